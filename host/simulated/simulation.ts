@@ -63,7 +63,7 @@ export class Simulation implements VirtualTime {
   async run(durationMs: number): Promise<void> {
     const endMs = this.nowMs + durationMs
     await settle()
-    this.#runEndOfTurn()
+    await this.#endTurn()
     await this.#advance(() => false, endMs)
     this.nowMs = endMs
   }
@@ -71,7 +71,7 @@ export class Simulation implements VirtualTime {
   /** Runs until `isDone`; throws with the seed when that takes more than `limitMs` or nothing more can happen. */
   async runUntil(isDone: () => boolean, limitMs = defaultLimitMs): Promise<void> {
     await settle()
-    this.#runEndOfTurn()
+    await this.#endTurn()
     const endMs = this.nowMs + limitMs
     if (isDone() || (await this.#advance(isDone, endMs))) return
     const reason = this.#queue.size === 0 ? 'nothing is left to happen' : `not within ${limitMs} virtual ms`
@@ -109,8 +109,7 @@ export class Simulation implements VirtualTime {
       const event = this.#queue.peek()
       const isNewTurn = event === undefined || event.timeMs > turnEndMs
       if (isNewTurn && this.#endOfTurn.length > 0) {
-        this.#runEndOfTurn()
-        await settle()
+        await this.#endTurn()
         if (isDone()) return true
         continue
       }
@@ -126,10 +125,11 @@ export class Simulation implements VirtualTime {
     }
   }
 
-  #runEndOfTurn(): void {
+  async #endTurn(): Promise<void> {
     const callbacks = this.#endOfTurn
     this.#endOfTurn = []
     for (const run of callbacks) run()
+    if (callbacks.length > 0) await settle()
   }
 }
 
