@@ -6,41 +6,74 @@
 //     …
 //   }
 //
-// Where the caller decides whether it may take long, the loop is a generator, which yields where it could give way:
+// Where the caller decides whether it may take long, the loop is a generator. It yields where it could give way, and it
+// yields what it has to wait for:
 //
-//   for (const _ of loading()) if (slices.isOver) await slices.next()
-//   const loaded = atOnce(loading())
+//   await slices.run(loading())    others have their turn, and the pool waits
+//   atOnce(loading())              nobody has, and the event loop waits
 
 import type { Host } from './host.ts'
 
+/** A wait for a device, in both ways. Its error is thrown where it was yielded. */
+export interface Wait {
+  inLoop(): void
+  inPool(done: (error: Error | null) => void): void
+}
+
 /** Work that may take long, and yields where its caller could give way. */
-export type Steps<Result = void> = Generator<undefined, Result, undefined>
+export type Steps<Result = void> = Generator<Wait | undefined, Result, undefined>
 
 /** For a caller who cannot wait. */
 export function atOnce<Result>(steps: Steps<Result>): Result {
-  for (;;) {
-    const step = steps.next()
-    if (step.done === true) return step.value
+  let step = steps.next()
+  while (step.done !== true) {
+    try {
+      step.value?.inLoop()
+    } catch (error) {
+      step = steps.throw(error)
+      continue
+    }
+    step = steps.next()
   }
+  return step.value
 }
 
 const SLICE_MS = 5
 
 export class Slices {
   readonly #host: Pick<Host, 'clock' | 'timers'>
+  readonly #sliceMs: number
   #endMs: number
 
-  constructor(host: Pick<Host, 'clock' | 'timers'>) {
+  constructor(host: Pick<Host, 'clock' | 'timers'>, sliceMs = SLICE_MS) {
     this.#host = host
-    this.#endMs = host.clock.monotonic() + SLICE_MS
+    this.#sliceMs = sliceMs
+    this.#endMs = host.clock.monotonic() + sliceMs
   }
 
   get isOver(): boolean {
     return this.#host.clock.monotonic() >= this.#endMs
   }
 
+  /** To their end, or until they are not wanted any more: then only their `finally` blocks run. */
+  async run(steps: Steps, isWanted = (): boolean => true): Promise<void> {
+    let step = steps.next()
+    while (step.done !== true) {
+      const error = step.value === undefined ? null : await this.#waitFor(step.value)
+      if (this.isOver) await this.next()
+      if (!isWanted()) step = steps.return()
+      else step = error === null ? steps.next() : steps.throw(error)
+    }
+  }
+
+  async #waitFor(wait: Wait): Promise<Error | null> {
+    const error = await new Promise<Error | null>((resolve) => wait.inPool(resolve))
+    this.#endMs = this.#host.clock.monotonic() + this.#sliceMs
+    return error
+  }
+
   async next(): Promise<void> {
     await new Promise<void>((resolve) => this.#host.timers.after(0, resolve))
-    this.#endMs = this.#host.clock.monotonic() + SLICE_MS
+    this.#endMs = this.#host.clock.monotonic() + this.#sliceMs
   }
 }

@@ -9,7 +9,9 @@
 // Source: CheckpointFile, OffsetCheckpointFile, LeaderEpochCheckpointFile.
 
 import type { Disk } from '../host/disk.ts'
+import { atOnce, type Steps } from '../host/slices.ts'
 import { StorageFault } from './storage-fault.ts'
+import { directorySync, openFileSync } from './sync-files.ts'
 
 const VERSION = 0
 export const TMP_SUFFIX = '.tmp'
@@ -40,7 +42,11 @@ export function readTextFile(disk: Disk, path: string): string | null {
 }
 
 /** Not synced. */
-export function writeFile(disk: Disk, path: string, content: Uint8Array | string, sync = false): void {
+export function writeFile(disk: Disk, path: string, content: Uint8Array | string): void {
+  atOnce(writingFile(disk, path, content, false))
+}
+
+function* writingFile(disk: Disk, path: string, content: Uint8Array | string, isSynced: boolean): Steps {
   const file = disk.open(path, 'write')
   try {
     const bytes = typeof content === 'string' ? encoder.encode(content) : content
@@ -48,7 +54,7 @@ export function writeFile(disk: Disk, path: string, content: Uint8Array | string
     // 40 µs, for each of thousands of partitions.
     if (file.size() > 0) file.truncate(0)
     if (bytes.length > 0) file.writeSync([bytes], 0)
-    if (sync) file.syncSync()
+    if (isSynced) yield openFileSync(file)
   } finally {
     file.close()
   }
@@ -56,10 +62,15 @@ export function writeFile(disk: Disk, path: string, content: Uint8Array | string
 
 /** Durable at return, and never half there. */
 export function replaceFile(disk: Disk, directory: string, name: string, content: Uint8Array | string): void {
+  atOnce(replacingFile(disk, directory, name, content))
+}
+
+/** The same in steps. */
+export function* replacingFile(disk: Disk, directory: string, name: string, content: Uint8Array | string): Steps {
   const path = `${directory}/${name}`
-  writeFile(disk, path + TMP_SUFFIX, content, true)
+  yield* writingFile(disk, path + TMP_SUFFIX, content, true)
   disk.rename(path + TMP_SUFFIX, path)
-  disk.syncDirectory(directory)
+  yield directorySync(disk, directory)
 }
 
 /** Lines of a checkpoint, null when there is no file. Throws StorageFault where the file is not one. */

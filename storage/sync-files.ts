@@ -1,7 +1,9 @@
-// Syncs many files, or directories, through the pool, some at a time: a journal takes several together.
+// Syncs of files and directories: one, as a step (host/slices.ts), or many through the pool, some at a
+// time, since a file system's journal takes several together.
 
-import { type Disk, DiskError } from '../host/disk.ts'
+import { type Disk, DiskError, type DiskFile } from '../host/disk.ts'
 import type { Host } from '../host/host.ts'
+import type { Wait } from '../host/slices.ts'
 import { parentOf } from './file-names.ts'
 
 /** 48 files of 4 KiB: 38 µs of CPU each; 12 at once 57. The pool that the command starts has 64 threads. */
@@ -17,6 +19,21 @@ export function syncFiles(disk: Disk, paths: readonly string[], onError: OnError
 
 export function syncDirectories(disk: Disk, paths: readonly string[], onError: OnError): Promise<boolean> {
   return syncAll(paths, (path, ended) => disk.syncDirectoryLater(path, (error) => ended(path, error)), onError)
+}
+
+/** Fails with DiskError. */
+export function fileSync(disk: Disk, path: string): Wait {
+  return { inLoop: () => syncFile(disk, path), inPool: (done) => start(disk, path, (_path, error) => done(error)) }
+}
+
+/** Fails with DiskError. */
+export function openFileSync(file: DiskFile): Wait {
+  return { inLoop: () => file.syncSync(), inPool: (done) => file.sync(done) }
+}
+
+/** Fails with DiskError. */
+export function directorySync(disk: Disk, path: string): Wait {
+  return { inLoop: () => disk.syncDirectory(path), inPool: (done) => disk.syncDirectoryLater(path, done) }
 }
 
 /** Durable at return. Throws DiskError. */
@@ -67,10 +84,9 @@ function syncAll(paths: readonly string[], startSync: Start, onError: OnError): 
 function start(disk: Disk, path: string, ended: (path: string, error: DiskError | null) => void): void {
   try {
     const file = disk.open(path, 'write')
-    file.sync((error) => {
-      file.close()
-      ended(path, error)
-    })
+    file.sync((error) => ended(path, error))
+    // The sync still ends; the file's directory may be renamed meanwhile.
+    file.close()
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
     ended(path, error)

@@ -10,7 +10,7 @@
 // KafkaRaftClient, KafkaMetadataLog, FileQuorumStateStore.
 
 import { DiskError } from '../../host/disk.ts'
-import { Slices } from '../../host/slices.ts'
+import { atOnce, Slices } from '../../host/slices.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { LeaderChangeMessage } from '../../protocol/messages/control-records.ts'
 import { viewOf } from '../../protocol/records/batch.ts'
@@ -288,7 +288,7 @@ export class LocalQuorum implements Quorum {
     this.#snapshots = this.#snapshots.filter((one) => !old.includes(one))
     this.#log.deleteRecordsBefore(logStartOf(this.#snapshots))
     // A crash may bring some of the files back; the next start finds in the snapshots' names which of them.
-    this.#log.deleteExpired()
+    if (!this.#log.isEnding) atOnce(this.#log.deleteExpired())
     // So that a later snapshot finds a segment that it can let go.
     this.#log.roll()
   }

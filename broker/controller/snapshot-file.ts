@@ -104,8 +104,9 @@ export function writeSnapshotFile(
   let file: DiskFile | undefined
   const end = (error: DiskError | null) => {
     file?.close()
-    const failed = error ?? attempt(() => disk.rename(part, path)) ?? attempt(() => disk.syncDirectory(directory))
-    if (failed !== null) attempt(() => disk.remove(part))
+    const failed = error ?? attempt(() => disk.rename(part, path))
+    if (failed === null) return disk.syncDirectoryLater(directory, done)
+    attempt(() => disk.remove(part))
     done(failed)
   }
   const failed = attempt(() => {

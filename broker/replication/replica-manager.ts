@@ -162,12 +162,9 @@ export class ReplicaManager {
   }
 
   /** After an unclean stop logs are read, a gigabyte of one may be: others have their turn meanwhile. */
-  async #inSlices(steps: Steps, slices: Slices): Promise<void> {
+  #inSlices(steps: Steps, slices: Slices): Promise<void> {
     this.#changes = []
-    for (const _ of steps) {
-      if (slices.isOver) await slices.next()
-      if (this.#isStopped) return
-    }
+    return slices.run(steps, () => !this.#isStopped)
   }
 
   #applyChanges(): void {

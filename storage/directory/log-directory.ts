@@ -194,7 +194,7 @@ export class LogDirectory {
       log.abandon()
       throw this.#fault
     }
-    log.onLogStartOffset = this.#logStartMoved
+    log.onRecordsDeleted = this.#logStartMoved
     log.onTruncated = this.#writeRecoveryPoints
     log.onDiskFailed = this.#goOffline
     this.#names.set(name, log)
@@ -378,11 +378,9 @@ export class LogDirectory {
 
   /** For what waits for it, DeleteRecords or the deletion of segments: null when it outlives a restart. */
   async keepLogStartOffsets(): Promise<DiskError | null> {
-    const unnamed = this.#attempt('sync of names', () => {
-      for (const log of this.logs()) if (log.logStartOffset > 0) log.names.syncNames()
-    })
-    if (unnamed !== null) return unnamed
-    const error = await this.#checkpoints.logStartOffsets.keep(this.logs())
+    const unnamed = await this.#retention.syncNames()
+    if (this.#fault !== null) return this.#fault
+    const error = unnamed ?? (await this.#checkpoints.logStartOffsets.keep(this.logs()))
     if (error !== null) this.#failed('checkpoint', error)
     return error
   }
@@ -461,7 +459,7 @@ export class LogDirectory {
 
   /** Retention on all logs. Also from a timer. */
   applyRetention(): void {
-    this.#retention.apply()
+    void this.#retention.apply()
   }
 
   /**

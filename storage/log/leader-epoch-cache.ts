@@ -10,7 +10,8 @@
 
 import type { Disk } from '../../host/disk.ts'
 import type { Host, Logger } from '../../host/host.ts'
-import { checkpointText, readCheckpoint, replaceFile, TMP_SUFFIX, writeFile } from '../checkpoint.ts'
+import type { Steps } from '../../host/slices.ts'
+import { checkpointText, readCheckpoint, replacingFile, TMP_SUFFIX, writeFile } from '../checkpoint.ts'
 import { join, LEADER_EPOCH_CHECKPOINT } from '../file-names.ts'
 import { StorageFault } from '../storage-fault.ts'
 
@@ -124,12 +125,12 @@ export class LeaderEpochCache {
     return text !== null && !body(text).startsWith(body(this.#writtenText))
   }
 
-  /** Writes the checkpoint if it has changed. Durable at return. */
-  flush(logEndOffset: number): void {
+  /** Writes the checkpoint if it has changed. Durable at its end. */
+  *flush(logEndOffset: number): Steps {
     this.#next = null
     const text = this.#changedText(logEndOffset)
     if (text === null) return
-    replaceFile(this.#disk, this.#directory, LEADER_EPOCH_CHECKPOINT, text)
+    yield* replacingFile(this.#disk, this.#directory, LEADER_EPOCH_CHECKPOINT, text)
     this.#writtenText = text
   }
 

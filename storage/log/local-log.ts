@@ -13,10 +13,11 @@
 //                                   └ written first: in the loop, or in the pool while the device keeps writers waiting
 
 import { DiskError } from '../../host/disk.ts'
+import { atOnce } from '../../host/slices.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { LOG_SUFFIX, parentOf } from '../file-names.ts'
 import { Segment } from '../segment/segment.ts'
-import { deleteSegments, newSegment, removeSegments, sideFiles } from '../segment/segment-files.ts'
+import { deleteSegment, newSegment, removeSegments, setLogFileAside, sideFiles } from '../segment/segment-files.ts'
 import { Tail } from '../shared/tail-cache.ts'
 import type { LeaderEpochCache, NextCheckpoint } from './leader-epoch-cache.ts'
 import type { LogConfig } from './log-config.ts'
@@ -294,7 +295,8 @@ export class LocalLog implements SyncedLog {
       ended.flushIndexes(false)
       this.sync.ended(ended)
       next.writeSnapshot()
-      this.sync.syncNames()
+      // Of a log that is filled in its first minute, once: the wait is bearable.
+      atOnce(this.sync.syncNames())
       next.segment.makeFile()
       this.sync.namesAdded(false)
       this.#unborn = this.#unborn.slice(1)
@@ -311,7 +313,7 @@ export class LocalLog implements SyncedLog {
     for (const segment of dropped) {
       segment.discardPending()
       // Its file may have been made, and something else not.
-      if (disk.exists(segment.path(LOG_SUFFIX))) removeSegments(this.#environment, [segment])
+      if (disk.exists(segment.path(LOG_SUFFIX))) atOnce(removeSegments(this.#environment, [segment]))
       else segment.abandon()
     }
   }
@@ -354,7 +356,7 @@ export class LocalLog implements SyncedLog {
     const kept = this.segments.filter((segment) => segment.baseOffset <= offset)
     const dropped = this.segments.slice(kept.length)
     this.segments = kept
-    removeSegments(this.#environment, dropped)
+    atOnce(removeSegments(this.#environment, dropped))
     return this.#truncated(this.active.truncateTo(offset))
   }
 
@@ -370,7 +372,7 @@ export class LocalLog implements SyncedLog {
     const dropped = this.segments
     this.segments = []
     this.#unborn = NO_SEGMENTS
-    removeSegments(this.#environment, dropped)
+    atOnce(removeSegments(this.#environment, dropped))
     this.segments = [newSegment(this.#environment, this.directory, offset)]
     this.sync.namesAdded(false)
   }
@@ -389,32 +391,32 @@ export class LocalLog implements SyncedLog {
   }
 
   /**
-   * How many segments are below `offset` as a whole and may go: the snapshot at the begin of what is kept must be on
-   * disk before the batches that it stands for are deleted.
+   * It is below `offset` as a whole and may go: the snapshot at the begin of what is kept must be on disk before the
+   * batches that it stands for are deleted.
    */
-  deletableBelow(offset: number): number {
-    const { recoveryPoint } = this.sync
-    let count = Math.min(this.countBelow(offset), this.segments.length - 1 - this.#unborn.length)
-    while (count > 0 && this.segments[count]!.baseOffset > recoveryPoint) count--
-    return count
+  isOldestDeletable(offset: number): boolean {
+    return (
+      this.segments[0] !== this.writing && this.segments[1]!.baseOffset <= Math.min(offset, this.sync.recoveryPoint)
+    )
   }
 
-  countBelow(offset: number): number {
-    let count = 0
-    while (count + 1 < this.segments.length && this.segments[count + 1]!.baseOffset <= offset) count++
-    return count
-  }
-
-  /** `isStartKept` false: as many of them as nobody is reading. */
-  deleteFirst(count: number, delayMs: number, isStartKept: boolean): number {
+  /** Its files go when nobody reads them any more. */
+  deleteOldest(delayMs: number): void {
     this.sync.releaseFiles()
-    const some = this.segments.slice(0, count)
-    const pinned = isStartKept ? -1 : some.findIndex((segment) => segment.isPinned)
-    const deleted = pinned < 0 ? some : some.slice(0, pinned)
-    this.segments = this.segments.slice(deleted.length)
+    const oldest = this.segments[0]!
+    this.segments = this.segments.slice(1)
     this.sync.deleted()
-    deleteSegments(this.#environment, deleted, delayMs, isStartKept, () => this.#isAbandoned)
-    return deleted.length
+    deleteSegment(this.#environment, oldest, delayMs, () => this.#isAbandoned)
+  }
+
+  /** Its file has lost its name at return. False: somebody is reading it. Throws DiskError: then it stays, too. */
+  deleteOldestNow(delayMs: number): boolean {
+    const oldest = this.segments[0]!
+    if (!oldest.closeFile()) return false
+    oldest.cutRecipients(0)
+    setLogFileAside(this.#environment, oldest, delayMs)
+    this.deleteOldest(delayMs)
+    return true
   }
 
   /** One for several that stand side by side; their files are the caller's. False: they do not, or not any more. */

@@ -3,59 +3,65 @@
 // Source: UnifiedLog.deleteOldSegments.
 
 import { DiskError } from '../../host/disk.ts'
+import type { Steps } from '../../host/slices.ts'
+import type { StorageEnvironment } from '../environment.ts'
+import { directorySync } from '../sync-files.ts'
 import type { LocalLog } from './local-log.ts'
 import type { LogConfig } from './log-config.ts'
 import type { PartitionProducers } from './partition-producers.ts'
 import { expiredSegmentCount } from './retention.ts'
 
-/** Each is some files to rename: a topic whose retention is shortened may have ten thousand. */
-const DELETED_AT_ONCE = 50
-
 export interface RetainedLog {
   readonly config: LogConfig
   readonly highWatermark: number
   readonly logStartOffset: number
+  readonly producers: PartitionProducers
   /** Throws DiskError. */
   roll(): void
   writeFailed(cause: unknown): void
   moveLogStart(offset: number): void
 }
 
-/** True when there are segments to be deleted. */
-export function expire(log: RetainedLog, local: LocalLog, now: number): boolean {
-  const { config, highWatermark } = log
-  const { segments, logEndOffset } = local
-  if (config.cleanupPolicy.includes('delete')) {
-    const count = expiredSegmentCount(segments, config, now, highWatermark, logEndOffset)
-    // All of them expired: the log goes on in a new, empty one.
-    const isAll = count > 0 && count === segments.length
-    const gone = isAll && !rollIfPossible(log, local) ? count - 1 : count
-    if (gone > 0) log.moveLogStart(local.segments[gone]!.baseOffset)
-  }
-  return local.countBelow(log.logStartOffset) > 0
+/** The log begins after what has expired. Throws DiskError. */
+export function* expire(log: RetainedLog, local: LocalLog, now: number): Steps {
+  const expiredCount = (): number =>
+    log.config.cleanupPolicy.includes('delete')
+      ? expiredSegmentCount(local.segments, log.config, now, log.highWatermark, local.logEndOffset)
+      : 0
+  // All of them: the log goes on in a new, empty one.
+  if (local.sync.needsNames && expiredCount() === local.segments.length) yield* local.sync.syncNames()
+  const count = expiredCount()
+  const gone = count === local.segments.length && !rollIfPossible(log, local) ? count - 1 : count
+  if (gone > 0) log.moveLogStart(local.segments[gone]!.baseOffset)
 }
 
 /**
- * Some of them; returns how many, 0 when none is left. `kept` is the log start offset whose checkpoint was written: the
- * log may have moved on meanwhile. `isStartKept` false: a full disk did not take it, and segments go one by one.
+ * A segment a step: a topic whose retention is shortened may have ten thousand. `kept` is the log start offset whose
+ * checkpoint was written: the log may have moved on meanwhile. Throws DiskError.
  */
-export function deleteExpired(
-  log: RetainedLog,
-  local: LocalLog,
-  producers: PartitionProducers,
-  kept: number,
-  isStartKept: boolean,
-): number {
-  const deletable = local.deletableBelow(Math.min(kept, log.logStartOffset))
-  if (deletable === 0) return 0
-  const some = isStartKept ? Math.min(DELETED_AT_ONCE, deletable) : deletable
-  const count = local.deleteFirst(some, log.config.fileDeleteDelayMs, isStartKept)
-  producers.deletedBelow(local.segments[0]!.baseOffset)
-  return count
+export function* deleteExpired(log: RetainedLog, local: LocalLog, kept: number): Steps {
+  while (local.isOldestDeletable(Math.min(kept, log.logStartOffset))) {
+    local.deleteOldest(log.config.fileDeleteDelayMs)
+    log.producers.deletedBelow(local.segments[0]!.baseOffset)
+    yield
+  }
 }
 
-/** False: a full disk has no room for a new segment, and retention goes as far as it can without. */
+/**
+ * On a full disk, which takes no checkpoint: each segment is gone for good before its snapshot or the next one goes,
+ * and where one cannot go the rest stays. Throws DiskError.
+ */
+export function* makeRoom(log: RetainedLog, local: LocalLog, { host }: StorageEnvironment): Steps {
+  do {
+    yield directorySync(host.disk, local.directory)
+    log.producers.deletedBelow(local.segments[0]!.baseOffset)
+  } while (local.isOldestDeletable(log.logStartOffset) && local.deleteOldestNow(log.config.fileDeleteDelayMs))
+}
+
+/** False: retention goes as far as it can without a new segment, for which a full disk has no room. */
 function rollIfPossible(log: RetainedLog, local: LocalLog): boolean {
+  // Their own sync has them, or they came since: the roll would wait for the disk, and the next check will not.
+  if (local.sync.needsNames) return false
   try {
     log.roll()
     return true

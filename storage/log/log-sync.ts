@@ -13,6 +13,7 @@
 // there, and recovery begins it anew. Not so a log that has rolled: which segments it had is known by their names.
 
 import { DiskError } from '../../host/disk.ts'
+import type { Steps } from '../../host/slices.ts'
 import type { Syncable } from '../commit/group-commit.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { join, PARTITION_METADATA, parentOf } from '../file-names.ts'
@@ -21,7 +22,7 @@ import type { JournalRecord } from '../journal/journal-record.ts'
 import type { Segment } from '../segment/segment.ts'
 import { sideFiles } from '../segment/segment-files.ts'
 import type { Tail } from '../shared/tail-cache.ts'
-import { syncFile } from '../sync-files.ts'
+import { directorySync, fileSync } from '../sync-files.ts'
 import type { NextCheckpoint } from './leader-epoch-cache.ts'
 import { SyncRun } from './sync-run.ts'
 
@@ -82,6 +83,8 @@ export class LogSync implements Syncable, JournaledLog {
   /** The run has it. */
   #isTopicIdUnderWay = false
   #newNames: NewNames = 'none'
+  /** How often names were added: tells a sync of names whether others came while it ran. */
+  #namesVersion = 0
 
   constructor(environment: StorageEnvironment, log: SyncedLog, endOffset: number, journal: Journal | null) {
     this.#environment = environment
@@ -142,6 +145,7 @@ export class LogSync implements Syncable, JournaledLog {
 
   /** `isNew`: the log's directory is. Otherwise files in it are. */
   namesAdded(isNew: boolean): void {
+    this.#namesVersion++
     if (isNew) this.#newNames = 'directory'
     else if (this.#newNames === 'none') this.#newNames = 'files'
   }
@@ -202,15 +206,23 @@ export class LogSync implements Syncable, JournaledLog {
     if (this.#newNames !== 'none' && this.#fileEndOffset < this.#durableEndOffset) this.syncOwnFile()
   }
 
+  /** Some of it is durable in the journal alone, and a crash could lose the names by which it is found without. */
+  get needsNames(): boolean {
+    return this.#hasNewNames && (this.#fileEndOffset < this.#durableEndOffset || this.#isJournaling)
+  }
+
   /**
-   * If only the journal knows of the log, so does its directory at return: before a second segment, and before a
-   * checkpoint tells something of it by its name. Once a log, so the wait is bearable. Throws DiskError.
+   * If only the journal knows of the log, so does its directory in the end: before a second segment, and before anybody
+   * relies on a checkpoint that knows it by its name. Throws DiskError.
    */
-  syncNames(): void {
-    if (!this.#hasNewNames || (this.#fileEndOffset === this.#durableEndOffset && !this.#isJournaling)) return
+  *syncNames(): Steps {
+    if (!this.needsNames) return
     const { disk } = this.#environment.host
-    if (this.#isTopicIdWritten || this.#isTopicIdUnderWay) syncFile(disk, this.#topicIdPath)
-    for (const path of [...this.#directories, ...(this.#run?.directories ?? [])]) disk.syncDirectory(path)
+    const version = this.#namesVersion
+    const directories = new Set([...this.#directories, ...(this.#run?.directories ?? [])])
+    if (this.#isTopicIdWritten || this.#isTopicIdUnderWay) yield fileSync(disk, this.#topicIdPath)
+    for (const path of directories) yield directorySync(disk, path)
+    if (version !== this.#namesVersion) return
     this.#isTopicIdWritten = false
     this.#newNames = 'none'
   }

@@ -29,7 +29,7 @@ import { closeNow, LogClose } from './log-close.ts'
 import type { LogConfig } from './log-config.ts'
 import { IDLE_LISTENER, type LogListener, type LogOptions } from './log-options.ts'
 import { type ReadDone, readLog, readLogSync, type SendDone, sendPart } from './log-reader.ts'
-import { deleteExpired, expire } from './log-retention.ts'
+import { deleteExpired, expire, makeRoom } from './log-retention.ts'
 import { LogWrites, type WrittenLog } from './log-writes.ts'
 import { PartitionProducers } from './partition-producers.ts'
 import { type LoadedLog, loadLog, type RecoveryReport } from './recovery.ts'
@@ -47,8 +47,8 @@ export class Log implements SyncOwner, WrittenLog, GatedLog {
   cleanedOffset: number | null
   /** To another directory: of what it has begun to copy, compaction would take away the tombstones and markers. */
   isCopied = false
-  /** Set when logStartOffset moves, for whoever keeps the checkpoint. */
-  onLogStartOffset: ((log: Log) => void) | null = null
+  /** For whoever keeps the checkpoint of logStartOffset, which has moved by the end of the turn. */
+  onRecordsDeleted: ((log: Log) => void) | null = null
   /** Set when the recovery point may have moved back. */
   onTruncated: ((log: Log) => void) | null = null
   /** A sync or a write has failed, and not for want of room: what else lies on that disk is in doubt too. */
@@ -316,7 +316,7 @@ export class Log implements SyncOwner, WrittenLog, GatedLog {
   }
 
   /** For a log whose directory only the journal knows. */
-  get names(): Pick<LocalLog['sync'], 'settleNames' | 'syncNames'> {
+  get names(): Pick<LocalLog['sync'], 'needsNames' | 'settleNames' | 'syncNames'> {
     return this.#local.sync
   }
 
@@ -410,7 +410,7 @@ export class Log implements SyncOwner, WrittenLog, GatedLog {
   #keepTruncation(): void {
     this.#afterTruncation()
     this.#producers.truncated(this.#highWatermark)
-    this.#epochs.flush(this.logEndOffset)
+    atOnce(this.#epochs.flush(this.logEndOffset))
     this.onTruncated?.(this)
   }
 
@@ -429,6 +429,7 @@ export class Log implements SyncOwner, WrittenLog, GatedLog {
     if (offset > this.#highWatermark) {
       throw new Error(`assertion: records up to ${offset} are deleted above high watermark ${this.#highWatermark}`)
     }
+    if (offset > this.#logStartOffset) this.onRecordsDeleted?.(this)
     this.moveLogStart(offset)
     return this.#logStartOffset
   }
@@ -438,17 +439,16 @@ export class Log implements SyncOwner, WrittenLog, GatedLog {
     if (offset <= this.#logStartOffset) return
     this.#logStartOffset = offset
     this.#epochs.truncateFromStart(offset)
-    this.onLogStartOffset?.(this)
   }
 
-  /** Retention, first half: the log begins after what has expired. True when there are segments to be deleted. */
-  expire(now: number): boolean {
-    return !this.isEnding && expire(this, this.#local, now)
+  /** Retention, first half: the log begins after what has expired. Neither half goes on once the log `isEnding`. */
+  expire(now: number): Steps {
+    return expire(this, this.#local, now)
   }
 
-  /** Retention, second half, when log start offset `kept` is on disk. Returns how many segments were deleted. */
-  deleteExpired(kept = this.#logStartOffset, isStartKept = true): number {
-    return this.isEnding ? 0 : deleteExpired(this, this.#local, this.#producers, kept, isStartKept)
+  /** Retention, second half, when log start offset `kept` is on disk. null: a full disk did not take it. */
+  deleteExpired(kept: number | null = this.#logStartOffset): Steps {
+    return kept === null ? makeRoom(this, this.#local, this.#environment) : deleteExpired(this, this.#local, kept)
   }
 
   // Compaction; for storage/cleaner

@@ -128,7 +128,7 @@ function* load(options: LoadOptions): Steps<LoadedSegments> {
   const bases = names.map((name) => offsetOfFileName(name, LOG_SUFFIX)).filter((offset) => offset >= 0)
   bases.sort((a, b) => a - b)
   const segments = bases.map((base) => new Segment(environment, directory, base))
-  if (!options.cleanShutdown) dropBelowLogStart(segments, options)
+  if (!options.cleanShutdown) yield* dropBelowLogStart(segments, options)
   if (segments.length === 0 && beginsInJournal(options)) return yield* beginAnew(options, hasTopicId)
   if (segments.length === 0) {
     const { logStartOffset } = options
@@ -160,7 +160,7 @@ function* load(options: LoadOptions): Steps<LoadedSegments> {
   if (!options.cleanShutdown)
     return { ...(yield* recover(segments, options, replaced)), hasDirectory: true, hasTopicId }
   const logEndOffset = segments[segments.length - 1]!.nextOffset()
-  return { ...finish(segments, options, logEndOffset, null, null, []), hasDirectory: true, hasTopicId }
+  return { ...(yield* finish(segments, options, logEndOffset, null, null, [])), hasDirectory: true, hasTopicId }
 }
 
 function notThere({ environment, directory, logStartOffset }: LoadOptions): LoadedSegments {
@@ -194,14 +194,14 @@ function* beginAnew(options: LoadOptions, hasTopicId: boolean): Steps<LoadedSegm
  * Retention was about to delete them, and of what it had begun a crash may have undone a part. It goes as far as the
  * snapshot at what is kept is on disk: without one it had not come that far.
  */
-function dropBelowLogStart(segments: Segment[], options: LoadOptions): void {
+function* dropBelowLogStart(segments: Segment[], options: LoadOptions): Steps {
   let count = 0
   while (count + 1 < segments.length && segments[count + 1]!.baseOffset <= options.logStartOffset) count++
   while (count > 0 && !options.snapshots.isSound(segments[count]!.baseOffset)) count--
   if (count === 0) return
   // After a kill it may be in the page cache alone.
-  options.snapshots.sync(segments[count]!.baseOffset)
-  removeSegments(options.environment, segments.splice(0, count))
+  yield* options.snapshots.sync(segments[count]!.baseOffset)
+  yield* removeSegments(options.environment, segments.splice(0, count))
   options.snapshots.removeBelow(segments[0]!.baseOffset)
 }
 
@@ -260,7 +260,7 @@ function* recoverAll(segments: Segment[], options: LoadOptions, replaced: readon
   const removed = segments.slice(count)
   for (const segment of removed) bytesCut += segment.size
   const kept = segments.slice(0, count)
-  removeSegments(environment, removed)
+  yield* removeSegments(environment, removed)
   if (reason !== null) snapshots.truncateTo(next)
   const epochOf = (offset: number): number => options.epochs.epochForOffset(offset)
   const replayed = replay(kept, options, producers, { offset: next, lastCrc, epochOf })
@@ -281,7 +281,7 @@ function* recoverAll(segments: Segment[], options: LoadOptions, replaced: readon
   }
   const isNews = reason !== null || replayed.count > 0
   if (isNews) environment.host.logger.warn('log recovered', { log: directory, ...report })
-  return finish(kept, options, next, producers, report, scanned)
+  return yield* finish(kept, options, next, producers, report, scanned)
 }
 
 /** Appends what the journal holds behind the end of the last segment, which rolls as with any append. */
@@ -361,7 +361,7 @@ function* recoverSegment(segment: Segment, options: LoadOptions, producers: Prod
   }
   reason ??= scanner.fault === null ? null : `a batch is damaged (${scanner.fault})`
   const { position } = scanner
-  if (reason !== null) segment.cutFile(position)
+  if (reason !== null) yield* segment.cutFile(position)
   // Below the recovery point nothing may be missing: the disk has lost what it had promised to keep.
   if (reason !== null && next < recoveryPoint) reason += `, below the recovery point ${recoveryPoint}`
   return { nextOffset: next, lastCrc, isSparse, bytesCut: size - position, position, reason }
@@ -408,14 +408,14 @@ function batchFaultAt(scanner: SegmentScanner, next: number, segment: Segment): 
   return null
 }
 
-function finish(
+function* finish(
   segments: Segment[],
   options: LoadOptions,
   logEndOffset: number,
   producers: ProducerState | null,
   report: RecoveryReport | null,
   scanned: readonly Segment[],
-): Loaded {
+): Steps<Loaded> {
   const { environment, directory, epochs, snapshots } = options
   const logStartOffset = Math.max(options.logStartOffset, segments[0]!.baseOffset)
   if (logEndOffset < logStartOffset) {
@@ -423,7 +423,7 @@ function finish(
     const size = segments.reduce((sum, segment) => sum + segment.size, 0)
     const fields = { log: directory, logEndOffset, logStartOffset, segments: segments.length, size }
     environment.host.logger.warn('the log ends before its log start offset and begins anew there', fields)
-    removeSegments(environment, segments)
+    yield* removeSegments(environment, segments)
     const segment = newSegment(environment, directory, logStartOffset)
     epochs.truncateFromEnd(logStartOffset)
     snapshots.truncateTo(-1)
@@ -434,7 +434,7 @@ function finish(
     epochs.truncateFromEnd(logEndOffset)
     epochs.truncateFromStart(logStartOffset)
     // Those of the active segment are found again by the next recovery.
-    if (scanned.length > 1 || epochs.hasForgotten(logEndOffset)) epochs.flush(logEndOffset)
+    if (scanned.length > 1 || epochs.hasForgotten(logEndOffset)) yield* epochs.flush(logEndOffset)
   }
   // Also after a clean stop, each of which leaves one.
   snapshots.removeStray(segments)

@@ -9,6 +9,7 @@ import { join, offsetOfFileName, SNAPSHOT_SUFFIX, segmentFileName } from '../fil
 import type { Segment } from '../segment/segment.ts'
 import { SegmentScanner } from '../segment/segment-scanner.ts'
 import { segmentIndexFor } from '../segment/segment-search.ts'
+import { fileSync } from '../sync-files.ts'
 import { decodeSnapshot, encodeSnapshot } from './producer-snapshot.ts'
 import { ProducerState } from './producer-state.ts'
 
@@ -56,11 +57,8 @@ export class ProducerSnapshots {
     this.#offsets = [...this.#offsets, offset].sort((a, b) => a - b)
   }
 
-  sync(offset: number): void {
-    if (!this.#offsets.includes(offset)) return
-    const file = this.#environment.host.disk.open(this.#path(offset), 'write')
-    file.syncSync()
-    file.close()
+  *sync(offset: number): Steps {
+    if (this.#offsets.includes(offset)) yield fileSync(this.#environment.host.disk, this.#path(offset))
   }
 
   isSound(offset: number): boolean {

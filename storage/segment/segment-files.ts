@@ -2,6 +2,7 @@
 // read or sync under way goes when that is over.
 
 import { type Disk, DiskError } from '../../host/disk.ts'
+import type { Steps } from '../../host/slices.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import {
   DELETED_SUFFIX,
@@ -12,6 +13,7 @@ import {
   TIME_INDEX_SUFFIX,
   TRANSACTION_INDEX_SUFFIX,
 } from '../file-names.ts'
+import { directorySync } from '../sync-files.ts'
 import { Segment } from './segment.ts'
 
 export function newSegment(
@@ -43,66 +45,55 @@ export function sideFiles(disk: Disk, segment: Segment, segments: readonly Segme
  * At once and durably: truncation takes back what was appended, the names may be needed again, and must not come
  * back. A read or sync under way ends on a file without a name.
  */
-export function removeSegments(environment: StorageEnvironment, segments: readonly Segment[]): void {
+export function* removeSegments(environment: StorageEnvironment, segments: readonly Segment[]): Steps {
   const { disk } = environment.host
   for (const segment of segments) {
     segment.cutRecipients(0)
     segment.abandon()
     for (const suffix of SEGMENT_SUFFIXES) disk.remove(segment.path(suffix))
   }
-  if (segments.length > 0) disk.syncDirectory(segments[0]!.directory)
+  if (segments.length > 0) yield directorySync(disk, segments[0]!.directory)
 }
 
 /**
- * As Kafka: renamed now, so that a restart knows, and removed after file.delete.delay.ms; oldest first. `isStartKept`
- * false: no checkpoint says that the log begins after them. Then each is gone for good before the next one goes, and
- * where one cannot go the rest stays; none of them may have a read under way. `haveMoved`: with their directory, before
- * the last read of one has ended; what has its name then is of another log.
+ * As Kafka: renamed now, so that a restart knows, and removed after file.delete.delay.ms. `haveMoved`:
+ * with its directory, before the last read of it has ended; what has its name then is of another log.
  */
-export function deleteSegments(
+export function deleteSegment(
   environment: StorageEnvironment,
-  segments: readonly Segment[],
+  segment: Segment,
   delayMs: number,
-  isStartKept: boolean,
   haveMoved: () => boolean,
 ): void {
-  const { disk, logger } = environment.host
-  let hasFailed = false
-  for (const segment of segments) {
-    if (!isStartKept) segment.cutRecipients(0)
-    segment.release(() => {
-      if (haveMoved()) return
-      const path = segment.path(LOG_SUFFIX)
-      try {
-        const renamed = hasFailed && !isStartKept ? [] : renameFiles(disk, segment)
-        if (!isStartKept) disk.syncDirectory(segment.directory)
-        removeLater(environment, renamed, delayMs)
-      } catch (error) {
-        if (!(error instanceof DiskError)) throw error
-        // The next start sees it below the log start offset, or as the log's first, and retention meets it again.
-        logger.warn('a segment that has expired stays on disk', { path, error: error.message })
-        hasFailed = true
-      }
-    })
-  }
+  segment.release(() => {
+    if (haveMoved()) return
+    try {
+      setSegmentAside(environment, segment, delayMs)
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      // The next start sees it below the log start offset, and retention meets it again.
+      const fields = { path: segment.path(LOG_SUFFIX), error: error.message }
+      environment.host.logger.warn('a segment that has expired stays on disk', fields)
+    }
+  })
 }
 
-/** A cleaned segment has taken its place. It has been released. Throws DiskError. */
+/** It has been released. Throws DiskError. */
 export function setSegmentAside(environment: StorageEnvironment, segment: Segment, delayMs: number): void {
-  removeLater(environment, renameFiles(environment.host.disk, segment), delayMs)
-}
-
-function renameFiles(disk: Disk, segment: Segment): string[] {
   // Whoever has just read its records has yet to ask which of them are of aborted transactions.
   segment.indexes.transactions.load()
-  const renamed: string[] = []
-  for (const suffix of SEGMENT_SUFFIXES) {
-    const path = segment.path(suffix)
-    if (!disk.exists(path)) continue
-    disk.rename(path, path + DELETED_SUFFIX)
-    renamed.push(path + DELETED_SUFFIX)
-  }
-  return renamed
+  removeLater(environment, renameFiles(environment.host.disk, segment, SEGMENT_SUFFIXES), delayMs)
+}
+
+/** The one of its files by which a start knows of it; it is closed. Throws DiskError. */
+export function setLogFileAside(environment: StorageEnvironment, segment: Segment, delayMs: number): void {
+  removeLater(environment, renameFiles(environment.host.disk, segment, [LOG_SUFFIX]), delayMs)
+}
+
+function renameFiles(disk: Disk, segment: Segment, suffixes: readonly string[]): string[] {
+  const paths = suffixes.map((suffix) => segment.path(suffix)).filter((path) => disk.exists(path))
+  for (const path of paths) disk.rename(path, path + DELETED_SUFFIX)
+  return paths.map((path) => path + DELETED_SUFFIX)
 }
 
 function removeLater({ host, removals }: StorageEnvironment, paths: readonly string[], delayMs: number): void {

@@ -9,8 +9,10 @@
 
 import { DiskError, type DiskFile } from '../../host/disk.ts'
 import { hold, letGoOfAll } from '../../host/slab.ts'
+import { atOnce, type Steps } from '../../host/slices.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { join, LOG_SUFFIX, segmentFileName } from '../file-names.ts'
+import { openFileSync } from '../sync-files.ts'
 import { ReadPositions } from './read-positions.ts'
 import { SegmentIndexes } from './segment-indexes.ts'
 import { SegmentScanner } from './segment-scanner.ts'
@@ -258,20 +260,20 @@ export class Segment {
     this.#size = this.writtenSize
     this.#inPoolSize = 0
     this.#forgetPending()
-    if (this.#isTorn) this.#cut()
+    if (this.#isTorn) atOnce(this.#cut())
     this.#isTorn = false
   }
 
   /**
    * Synced at once: otherwise a crash could bring parts of the old end back among what is appended next, each with a
-   * checksum that is right. Rare, so the wait is bearable.
+   * checksum that is right.
    */
-  #cut(): void {
+  *#cut(): Steps {
     const file = this.file()
     if (file.size() <= this.#size) return
     this.cutRecipients(this.#size)
     file.truncate(this.#size)
-    file.syncSync()
+    yield openFileSync(file)
   }
 
   /**
@@ -301,10 +303,6 @@ export class Segment {
       if (error.reason !== 'exhausted' || !files.shed()) throw error
       return host.disk.open(path, 'write')
     }
-  }
-
-  get isPinned(): boolean {
-    return this.#pins > 0
   }
 
   pin(): void {
@@ -422,7 +420,7 @@ export class Segment {
     }
     scanner.close()
     this.#size = position
-    this.#cut()
+    atOnce(this.#cut())
     this.forgetFrom(offset)
     // Between batches `offset` itself is the end, also where compaction has left a gap before it.
     return isCut ? next : offset
@@ -447,9 +445,9 @@ export class Segment {
     this.#readPositions = null
   }
 
-  cutFile(size: number): void {
+  *cutFile(size: number): Steps {
     this.#size = size
-    this.#cut()
+    yield* this.#cut()
   }
 
   /** The offset after the last batch, found from the last index entry on. More is to be appended there. */

@@ -98,6 +98,7 @@ class Run {
 
   async step(): Promise<void> {
     const { random } = this
+    this.noteStarts()
     const one = random.pick(this.logs)
     const dice = random.below(100)
     if (dice < 50) this.append(one)
@@ -195,13 +196,11 @@ class Run {
     void this.directory.keepLogStartOffsets().then((error) => {
       if (error === null) model.deletedTo = Math.max(model.deletedTo, offset)
     })
-    this.noteStarts()
   }
 
   applyRetention(): void {
     this.moveHighWatermarks()
     this.directory.applyRetention()
-    this.noteStarts()
   }
 
   moveHighWatermarks(): void {
@@ -246,6 +245,7 @@ class Run {
       await setImmediate()
       this.node[how]()
     }
+    this.noteStarts()
     this.node.restart()
     this.directory = this.openDirectory()
     for (const [partition, one] of this.logs.entries()) one.log = this.openLog(partition, one.model, one.config)

@@ -1,13 +1,9 @@
 // DeleteRecords (21), v0–2. KIP-107: moves the start of partitions forward; -1 means up to the high watermark. The new
 // start is kept in log-start-offset-checkpoint, so that it survives a restart before whole segments go.
 
-import { DiskError } from '../../../host/disk.ts'
-import { Slices } from '../../../host/slices.ts'
-import type { RequestOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Log } from '../../../storage/log/log.ts'
 import { isInternalTopic } from '../../metadata/internal-topics.ts'
-import type { Services } from '../../services.ts'
 import { handler } from '../handler.ts'
 import { findByName } from './find-partition.ts'
 
@@ -15,7 +11,6 @@ const HIGH_WATERMARK = -1
 const NO_LOW_WATERMARK = -1n
 
 export const deleteRecords = handler('DeleteRecords', async (services, request) => {
-  await syncNames(services, request.topics)
   const moved = new Set<Log>()
   const topics = request.topics.map(({ name, partitions }) => ({
     name,
@@ -56,20 +51,3 @@ export const deleteRecords = handler('DeleteRecords', async (services, request) 
     })),
   }
 })
-
-/** The checkpoint knows logs by their names, which of new ones are not on disk: some of them at a time. */
-async function syncNames(services: Services, topics: RequestOf<'DeleteRecords'>['topics']): Promise<void> {
-  const slices = new Slices(services.host)
-  for (const { name, partitions } of topics) {
-    for (const { partitionIndex } of partitions) {
-      if (slices.isOver) await slices.next()
-      const partition = findByName(services, name, partitionIndex)
-      try {
-        if (typeof partition !== 'number') partition.log.names.syncNames()
-      } catch (error) {
-        // The checkpoint meets it again, and says so.
-        if (!(error instanceof DiskError)) throw error
-      }
-    }
-  }
-}

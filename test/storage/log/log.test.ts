@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { type Simulation, simulate } from '../../../host/simulated/simulation.ts'
+import { atOnce } from '../../../host/slices.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import {
   batchBaseOffset,
@@ -342,7 +343,7 @@ t.test('a cold read that a truncation or a deletion overtakes answers with nothi
     if (overtake === 'truncate') log.truncateTo(1)
     else if (overtake === 'delete') {
       log.deleteRecordsBefore(40)
-      log.deleteExpired()
+      atOnce(log.deleteExpired())
     } else log.abandon()
     t.same(answers, [])
     await simulation.run(10)

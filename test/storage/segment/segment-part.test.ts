@@ -2,6 +2,7 @@ import t from 'tap'
 import { type FilePart, isPart, MAX_PIECE_SIZE } from '../../../host/file-part.ts'
 import { type Simulation, simulate } from '../../../host/simulated/simulation.ts'
 import { letGo, letGoOfAll } from '../../../host/slab.ts'
+import { atOnce } from '../../../host/slices.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { readRecords } from '../../../protocol/records/record.ts'
@@ -96,7 +97,8 @@ t.test('of a segment that is deleted the rest comes into memory before its file 
   log.updateHighWatermark(log.logEndOffset)
   log.deleteRecordsBefore(log.segments[1]!.baseOffset)
   await simulation.run(1000)
-  t.equal(log.deleteExpired(), 1)
+  atOnce(log.deleteExpired())
+  t.equal(log.segments[0]!.baseOffset, log.logStartOffset)
   await simulation.run(log.config.fileDeleteDelayMs + 60_000)
   t.notOk(node.host.disk.exists(`${log.directory}/00000000000000000000.log`))
   t.notOk(node.host.disk.exists(`${log.directory}/00000000000000000000.log.deleted`))

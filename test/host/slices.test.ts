@@ -1,0 +1,45 @@
+import t from 'tap'
+import { simulate } from '../../host/simulated/simulation.ts'
+import { atOnce, Slices, type Steps, type Wait } from '../../host/slices.ts'
+
+const { host } = simulate(1).node('a')
+
+/** Two waits, of which the second fails; `seen` is what happened. */
+function* work(seen: string[]): Steps {
+  const wait = (error: Error | null): Wait => ({
+    inLoop() {
+      seen.push('loop')
+      if (error !== null) throw error
+    },
+    inPool(done) {
+      seen.push('pool')
+      done(error)
+    },
+  })
+  try {
+    yield wait(null)
+    yield
+    yield wait(new Error('the disk has failed'))
+    seen.push('went on')
+  } finally {
+    seen.push('tidied')
+  }
+}
+
+t.test('at once the loop waits, and an error comes where it was waited for', async (t) => {
+  const seen: string[] = []
+  t.throws(() => atOnce(work(seen)), /the disk has failed/)
+  t.same(seen, ['loop', 'loop', 'tidied'])
+})
+
+t.test('in slices the pool does', async (t) => {
+  const seen: string[] = []
+  await t.rejects(new Slices(host).run(work(seen)), /the disk has failed/)
+  t.same(seen, ['pool', 'pool', 'tidied'])
+})
+
+t.test('what is not wanted any more tidies up and does no more', async (t) => {
+  const seen: string[] = []
+  await new Slices(host).run(work(seen), () => false)
+  t.same(seen, ['pool', 'tidied'])
+})
