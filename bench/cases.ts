@@ -9,6 +9,7 @@
 //   lat/RATE/SIZE/ACKS/PARTITIONS                  open loop; sync-lat/RATE/SIZE/PARTITIONS with flush.messages=1
 //   conns/COUNT, parts/COUNT, many-groups/COUNT, mixed/MINUTES, startup/HOW   on a broker of their own
 //   stalls/…                                       as raw-produce, and how long the event loop kept events waiting
+//   stalls-retention/COUNT                         the same while so many partitions expire
 //   java-…, kafkajs-…, librdkafka-…/SIZE           real clients, default settings, 6 partitions
 
 import { CODECS, type Codec } from '../protocol/records/layout.ts'
@@ -24,6 +25,7 @@ import { impatient, mixed } from './load/mixed.ts'
 import { partitions } from './load/partitions.ts'
 import { Preload } from './load/preload.ts'
 import { type ProduceOptions, produce, usual } from './load/produce.ts'
+import { retention } from './load/retention.ts'
 import { stallsDuring } from './load/stalls.ts'
 import { again, cold, firstMessage } from './load/startup.ts'
 import { type Load, measured } from './sampler.ts'
@@ -97,6 +99,7 @@ const families: Readonly<Record<string, Family>> = {
       return producing({ ...broker.subject, around }, options)
     })
   },
+  'stalls-retention': (_subject, _scale, [count]) => retention(Number(count)),
   mixed: ({ kind }, scale, [minutes]) =>
     withBroker(kind, { settings: impatient }, ({ subject }) => mixed(subject, Number(minutes) * scale)),
   startup: ({ kind }, _scale, [how = '']) => known({ cold, again, 'first-message': firstMessage }, how)(kind),
@@ -137,6 +140,7 @@ export const allCases: readonly string[] = [
   ...['java', 'kafkajs', 'librdkafka'].flatMap((name) => ['1024', '100'].map((size) => `${name}/${size}`)),
   'stalls/1024/acksall/p12/none/b16k',
   'stalls/1024/acksall/p12/none/b1m',
+  'stalls-retention/2000',
   'mixed/5',
   'startup/cold',
   'startup/again',

@@ -1,7 +1,7 @@
 // Milena beside Apache Kafka under the same load: npm run bench -- compare [options]
 //
 //   --cases GLOB,GLOB   of cases.ts; all by default
-//   --rounds N          3 by default; in each round every case runs on Kafka and then on Milena
+//   --rounds N          3 by default; in each round every case runs on both, which take turns at being first
 //   --quick             a third of the load, one round, nothing of very many partitions or connections
 //   --continue          keeps what today's results have and runs what they lack
 //
@@ -61,7 +61,7 @@ export async function compare(args: readonly string[]): Promise<void> {
   const runs: Run[] = [...before]
   const done = (name: string, kind: Kind, round: number) =>
     runs.some((each) => each.name === name && each.kind === kind && each.round === round && each.error === undefined)
-  /** What has failed is not tried again in this run: Kafka takes seven minutes to run out of files. */
+  /** What has failed is not tried again in this run. */
   const hopeless = (name: string, kind: Kind) =>
     runs.slice(before.length).some((each) => each.name === name && each.kind === kind && each.error !== undefined)
   const brokers = new Map<Kind, BrokerProcess>()
@@ -73,9 +73,10 @@ export async function compare(args: readonly string[]): Promise<void> {
     }
     for (const name of names) {
       for (let round = 1; round <= rounds; round++) {
-        for (const [kind, broker] of brokers) {
+        // Who is always the second inherits what the first has left, which was 20 % between a broker and itself.
+        for (const [kind, broker] of round % 2 === 1 ? brokers : [...brokers].reverse()) {
           if (done(name, kind, round) || hopeless(name, kind)) continue
-          if (kind === 'kafka' && name.startsWith('stalls/')) continue
+          if (kind === 'kafka' && name.startsWith('stalls')) continue
           const outcome = await runOnce(name, scale, broker.subject)
           runs.push({ name, kind, round, ...outcome })
           print(`${name} ${kind} ${round}/${rounds}: ${inShort(outcome)}`)

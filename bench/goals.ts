@@ -120,6 +120,7 @@ export const goals: readonly Goal[] = [
     checks: [atMost('startup/cold', 'idle MB', 0.18), atMost('raw-produce/1024/*/p12/none/*', 'peak MB', 0.2)],
   },
   { title: 'Event loop under full load with fsync', checks: [alone('stalls/*/*/*/*/*', 'stall p99.9 ms', 10)] },
+  { title: 'Event loop under retention', checks: [alone('stalls-retention/*', 'stall p99.9 ms', 10)] },
 ]
 
 /** `*` stands for anything, slashes included. */

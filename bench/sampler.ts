@@ -30,6 +30,12 @@ export function cpuSecondsByThread(pid: number): Figures {
   return seconds
 }
 
+/** How many files a process that this one starts may have open. */
+export function openFileLimit(): number {
+  const [, hard] = /^Max open files +\S+ +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8')) ?? []
+  return Number(hard ?? Number.POSITIVE_INFINITY)
+}
+
 /** The name, in brackets, may hold anything; what counts comes after the last bracket. */
 export function cpuSecondsOf(stat: string): number {
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')

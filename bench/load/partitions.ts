@@ -15,7 +15,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { apis } from '../../protocol/apis.ts'
 import type { Memory } from '../memory.ts'
-import { cpuSeconds, diskSize, residentSize } from '../sampler.ts'
+import { cpuSeconds, diskSize, openFileLimit, residentSize } from '../sampler.ts'
 import { type Figures, Latencies } from '../statistics.ts'
 import { Admin } from './admin.ts'
 import { BrokerProcess, type Kind } from './broker.ts'
@@ -28,8 +28,10 @@ const other = 'more'
 const record: BatchShape = { recordSize: 100, count: 1, codec: 'none' }
 /** Partitions of one Produce request: a frame of some 50 KB, as clients make them. */
 const partitionsPerRequest = 250
-/** That are counted for the size of one: with 10,000 more Kafka would have no file handle left (ulimit -n 20000). */
+/** That are counted for the size of one of Kafka's. */
 const mostOthers = 5000
+/** Kafka keeps a file open for each partition, and these: jars, sockets, its metadata log. */
+const kafkaOwnFiles = 300
 /** Of Milena's KB/partition: topics that do not count, and how many partitions do, or those of one topic if more. */
 const topicsBefore = 2
 const counted = 10_000
@@ -43,6 +45,10 @@ const stuckMs = 60_000
 const notYet: ReadonlySet<number> = new Set([3, 5, 6])
 
 export async function partitions(kind: Kind, count: number): Promise<Figures> {
+  const spareFiles = openFileLimit() - kafkaOwnFiles - count
+  if (kind === 'kafka' && spareFiles < 0) {
+    throw new Error(`Kafka needs ${count + kafkaOwnFiles} open files, and ulimit -Hn allows ${openFileLimit()}`)
+  }
   await sleep(removedMs)
   const broker = await BrokerProcess.started(kind)
   try {
@@ -76,8 +82,8 @@ export async function partitions(kind: Kind, count: number): Promise<Figures> {
       if (topics[0]?.partitions.length !== count) throw new Error(`${topics[0]?.partitions.length} partitions`)
     }
     Object.assign(figures, latencies.figures('metadata'))
-    if (kind === 'kafka') {
-      const others = Math.min(count, mostOthers)
+    const others = Math.min(count, mostOthers)
+    if (kind === 'kafka' && others <= spareFiles) {
       figures['KB/partition'] = (await sizeOfOthers(broker, admin, others)) / 1000 / others
     }
     admin.close()
@@ -142,7 +148,7 @@ export async function restarted(
 }
 
 /** One record to each partition, acks=all, one request in flight; those that are refused are asked again. */
-async function produceToEach(bootstrap: string, topic: string, count: number): Promise<void> {
+export async function produceToEach(bootstrap: string, topic: string, count: number): Promise<void> {
   const records = readyBatch(record)
   let answer: (frame: Buffer) => void = () => {}
   const connection = await Connection.open(
