@@ -103,14 +103,19 @@ const print = (line: string) => process.stdout.write(`${line}\n`)
 type Outcome = Pick<Run, 'figures'> | Pick<Run, 'error'>
 
 /**
- * In a process of its own; no case pays for the dirty pages of the one before, nor for free memory that the host of a
- * virtual machine has taken back: a page of that costs up to ten times as much, so which broker gets it would decide.
+ * No case pays for the dirty pages of the one before, nor for free memory that the host of a virtual machine has taken
+ * back: a page of that costs up to ten times as much, so which broker gets it would decide.
  */
+export async function prepareMachine(name: string): Promise<void> {
+  await run('sync', [], { timeoutMs: syncLimitMs })
+  if (appending.test(name)) touchFreeMemory()
+  if (timing.test(name)) await diskIsQuiet()
+}
+
+/** In a process of its own. */
 export async function runOnce(name: string, scale: number, { kind, bootstrap, pid }: Subject): Promise<Outcome> {
   try {
-    await run('sync', [], { timeoutMs: syncLimitMs })
-    if (appending.test(name)) touchFreeMemory()
-    if (timing.test(name)) await diskIsQuiet()
+    await prepareMachine(name)
     const main = new URL('load/main.ts', import.meta.url).pathname
     const args = ['--conditions=milena-source', main, name, String(scale), kind, bootstrap, String(pid)]
     const printed = await run(process.execPath, args, { timeoutMs: limitMs(name) + endLimitMs })

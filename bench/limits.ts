@@ -54,6 +54,8 @@ export interface Costs {
 
 export async function limits(parent = tmpdir()): Promise<void> {
   await inDirectory(parent, async (directory) => {
+    // First: behind the gigabytes that follow a sync waits a second.
+    const syncRows = syncSizes.map((size) => [String(size), ...syncsOf(join(directory, `${size}`), size)])
     const costs = await costsIn(directory)
     const costTable: Table = {
       title: 'CPU s/GB',
@@ -71,7 +73,7 @@ export async function limits(parent = tmpdir()): Promise<void> {
     const syncs: Table = {
       title: 'fdatasync of appended blocks',
       columns: ['block bytes', 'per second', 'MB/s', 'p50 ms', 'p99 ms'],
-      rows: syncSizes.map((size) => [String(size), ...syncsOf(join(directory, `${size}`), size)]),
+      rows: syncRows,
     }
     const text = [describe(machine()), '', markdown(costTable), markdown(syncs)].join('\n')
     process.stdout.write(text)

@@ -6,12 +6,12 @@
 
 import { writeFileSync } from 'node:fs'
 import { runCase } from './cases.ts'
-import { resultFile } from './compare.ts'
+import { prepareMachine, resultFile } from './compare.ts'
 import { type Costs, costs } from './limits.ts'
 import { BrokerProcess } from './load/broker.ts'
 import { Preload } from './load/preload.ts'
 import { describe, machine } from './machine.ts'
-import { cpuSecondsByThread, type Load } from './sampler.ts'
+import { cpuSecondsByThread, type Load, readySeconds } from './sampler.ts'
 import type { Figures } from './statistics.ts'
 import { type Stack, stackedBars } from './svg.ts'
 import { markdown } from './table.ts'
@@ -107,14 +107,17 @@ async function profiled(name: string): Promise<Stack> {
   const around = async (load: () => Promise<Load>) => {
     await preload.ask(broker)
     const before = cpuSecondsByThread(broker.pid)
+    const readyBefore = readySeconds(broker.pid)
     const result = await load()
+    const ready = readySeconds(broker.pid) - readyBefore
     const used = Object.entries(cpuSecondsByThread(broker.pid)).map(([name, cpu]) => [name, cpu - (before[name] ?? 0)])
     const found: Profile = JSON.parse(await preload.ask(broker))
-    parts = partsOf(found, Object.fromEntries(used), (result.bytes ?? 0) / 1e9)
+    parts = partsOf(found, Object.fromEntries(used), (result.bytes ?? 0) / 1e9, ready)
     return result
   }
   try {
     await runCase(warmUp, broker.subject, scale)
+    await prepareMachine(name)
     await runCase(name, { ...broker.subject, around }, scale)
   } finally {
     await broker.dispose()
@@ -124,15 +127,15 @@ async function profiled(name: string): Promise<Stack> {
 
 /**
  * libuv's poll phase, which reads from the sockets, has no name in a profile: V8 takes all of it for idle. It is what
- * the thread has used beyond its samples. Where others had the processor meanwhile, samples are more than the thread
- * has used: then they only share that out, and receiving is not to be told apart.
+ * the thread has used beyond its samples. Those count the `ready` seconds too, in which others had its processor, and
+ * are made as much smaller. Where they are still more than it has used, receiving is not to be told apart.
  */
-export function partsOf(profile: Profile, used: Figures, gigabytes: number): Figures {
+export function partsOf(profile: Profile, used: Figures, gigabytes: number, ready = 0): Figures {
   const found = shares(profile)
   const main = used['MainThread'] ?? 0
   const busy = Object.values(found).reduce((sum, value) => sum + value, 0)
-  const scale = Math.min(1, main / busy)
-  const parts: Figures = { [receiving]: Math.max(0, main - busy) / gigabytes }
+  const scale = Math.min(main / (main + ready), main / busy)
+  const parts: Figures = { [receiving]: Math.max(0, main - busy * scale) / gigabytes }
   for (const [name, value] of Object.entries(found)) parts[name] = (value * scale) / gigabytes
   for (const [thread, cpu] of Object.entries(used)) {
     if (ownThreads.includes(thread)) continue

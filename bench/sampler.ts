@@ -30,6 +30,11 @@ export function cpuSecondsByThread(pid: number): Figures {
   return seconds
 }
 
+/** For how long the main thread could have run, and had no processor. */
+export function readySeconds(pid: number): number {
+  return Number(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'utf8').split(' ')[1]) / 1e9
+}
+
 /** How many files a process that this one starts may have open. */
 export function openFileLimit(): number {
   const [, hard] = /^Max open files +\S+ +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8')) ?? []

@@ -28,4 +28,6 @@ t.test('what the thread used beyond its samples is receiving; other threads stan
   })
   const contended = { 'receive, poll': 0, 'write to sockets': 0.15, checksums: 0.05, 'other threads': 0.3 }
   t.same(partsOf(profile, { MainThread: 2, unheardOf: 3 }, 10), contended)
+  const halfReady = { 'receive, poll': 0.2, 'write to sockets': 0.15, checksums: 0.05 }
+  t.same(partsOf(profile, { MainThread: 4 }, 10, 4), halfReady)
 })
