@@ -25,7 +25,7 @@ import { impatient, mixed } from './load/mixed.ts'
 import { partitions } from './load/partitions.ts'
 import { Preload } from './load/preload.ts'
 import { type ProduceOptions, produce, usual } from './load/produce.ts'
-import { retention } from './load/retention.ts'
+import { retention, watchful } from './load/retention.ts'
 import { stallsDuring } from './load/stalls.ts'
 import { again, cold, firstMessage } from './load/startup.ts'
 import { type Load, measured } from './sampler.ts'
@@ -99,7 +99,12 @@ const families: Readonly<Record<string, Family>> = {
       return producing({ ...broker.subject, around }, options)
     })
   },
-  'stalls-retention': (_subject, _scale, [count]) => retention(Number(count)),
+  'stalls-retention': (_subject, _scale, [count]) => {
+    const preload = new Preload('stalls.ts')
+    return withBroker('milena', { ...preload, settings: watchful }, (broker) =>
+      retention(broker, preload, Number(count)),
+    )
+  },
   mixed: ({ kind }, scale, [minutes]) =>
     withBroker(kind, { settings: impatient }, ({ subject }) => mixed(subject, Number(minutes) * scale)),
   startup: ({ kind }, _scale, [how = '']) => known({ cold, again, 'first-message': firstMessage }, how)(kind),

@@ -11,7 +11,7 @@
 import type { Disk } from '../host/disk.ts'
 import { atOnce, type Steps } from '../host/slices.ts'
 import { StorageFault } from './storage-fault.ts'
-import { directorySync, openFileSync } from './sync-files.ts'
+import { syncOfDirectory, syncOfFile } from './sync-files.ts'
 
 const VERSION = 0
 export const TMP_SUFFIX = '.tmp'
@@ -54,7 +54,7 @@ function* writingFile(disk: Disk, path: string, content: Uint8Array | string, is
     // 40 µs, for each of thousands of partitions.
     if (file.size() > 0) file.truncate(0)
     if (bytes.length > 0) file.writeSync([bytes], 0)
-    if (isSynced) yield openFileSync(file)
+    if (isSynced) yield syncOfFile(file)
   } finally {
     file.close()
   }
@@ -70,7 +70,7 @@ export function* replacingFile(disk: Disk, directory: string, name: string, cont
   const path = `${directory}/${name}`
   yield* writingFile(disk, path + TMP_SUFFIX, content, true)
   disk.rename(path + TMP_SUFFIX, path)
-  yield directorySync(disk, directory)
+  yield syncOfDirectory(disk, directory)
 }
 
 /** Lines of a checkpoint, null when there is no file. Throws StorageFault where the file is not one. */

@@ -22,17 +22,17 @@ export function syncDirectories(disk: Disk, paths: readonly string[], onError: O
 }
 
 /** Fails with DiskError. */
-export function fileSync(disk: Disk, path: string): Wait {
+export function syncOfPath(disk: Disk, path: string): Wait {
   return { inLoop: () => syncFile(disk, path), inPool: (done) => start(disk, path, (_path, error) => done(error)) }
 }
 
 /** Fails with DiskError. */
-export function openFileSync(file: DiskFile): Wait {
+export function syncOfFile(file: DiskFile): Wait {
   return { inLoop: () => file.syncSync(), inPool: (done) => file.sync(done) }
 }
 
 /** Fails with DiskError. */
-export function directorySync(disk: Disk, path: string): Wait {
+export function syncOfDirectory(disk: Disk, path: string): Wait {
   return { inLoop: () => disk.syncDirectory(path), inPool: (done) => disk.syncDirectoryLater(path, done) }
 }
 

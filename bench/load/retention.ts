@@ -7,13 +7,14 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { LOG_SUFFIX, partitionDirectoryName, segmentFileName } from '../../storage/file-names.ts'
 import type { Figures } from '../statistics.ts'
 import { Admin } from './admin.ts'
-import { BrokerProcess } from './broker.ts'
+import type { BrokerProcess } from './broker.ts'
 import { produceToEach } from './partitions.ts'
-import { Preload } from './preload.ts'
+import type { Preload } from './preload.ts'
 import { stallsDuring } from './stalls.ts'
 
 const topic = 'expiring'
-const settings = ['log.retention.check.interval.ms=1000', 'log.initial.task.delay.ms=0']
+/** The broker's settings: it looks every second. */
+export const watchful = ['log.retention.check.interval.ms=1000', 'log.initial.task.delay.ms=0']
 const shortened = {
   resourceType: 2,
   resourceName: topic,
@@ -23,9 +24,7 @@ const shortened = {
 const settleMs = 4000
 const pollMs = 50
 
-export async function retention(partitions: number): Promise<Figures> {
-  const preload = new Preload('stalls.ts')
-  const broker = await BrokerProcess.started('milena', { settings, nodeArguments: preload.nodeArguments })
+export async function retention(broker: BrokerProcess, preload: Preload, partitions: number): Promise<Figures> {
   const admin = new Admin(broker.bootstrap)
   try {
     await admin.topic(topic, partitions, { 'file.delete.delay.ms': '0' })
@@ -44,6 +43,5 @@ export async function retention(partitions: number): Promise<Figures> {
     return figures
   } finally {
     admin.close()
-    await broker.dispose()
   }
 }

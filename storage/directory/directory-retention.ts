@@ -3,7 +3,7 @@
 //
 //   expire: which logs begin later now ──► their names ──► log-start-offset-checkpoint ──► their segments go
 //
-// Whatever waits for the disk does so in the pool. Source: LogManager.cleanupLogs.
+// The syncs of all of them are the pool's. Source: LogManager.cleanupLogs.
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'

@@ -5,7 +5,7 @@
 import { DiskError } from '../../host/disk.ts'
 import type { Steps } from '../../host/slices.ts'
 import type { StorageEnvironment } from '../environment.ts'
-import { directorySync } from '../sync-files.ts'
+import { syncOfDirectory } from '../sync-files.ts'
 import type { LocalLog } from './local-log.ts'
 import type { LogConfig } from './log-config.ts'
 import type { PartitionProducers } from './partition-producers.ts'
@@ -53,14 +53,14 @@ export function* deleteExpired(log: RetainedLog, local: LocalLog, kept: number):
  */
 export function* makeRoom(log: RetainedLog, local: LocalLog, { host }: StorageEnvironment): Steps {
   do {
-    yield directorySync(host.disk, local.directory)
+    yield syncOfDirectory(host.disk, local.directory)
     log.producers.deletedBelow(local.segments[0]!.baseOffset)
   } while (local.isOldestDeletable(log.logStartOffset) && local.deleteOldestNow(log.config.fileDeleteDelayMs))
 }
 
 /** False: retention goes as far as it can without a new segment, for which a full disk has no room. */
 function rollIfPossible(log: RetainedLog, local: LocalLog): boolean {
-  // Their own sync has them, or they came since: the roll would wait for the disk, and the next check will not.
+  // Its names are still on their way to the disk, for which a roll would wait in the loop: the next check rolls.
   if (local.sync.needsNames) return false
   try {
     log.roll()

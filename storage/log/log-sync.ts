@@ -22,7 +22,7 @@ import type { JournalRecord } from '../journal/journal-record.ts'
 import type { Segment } from '../segment/segment.ts'
 import { sideFiles } from '../segment/segment-files.ts'
 import type { Tail } from '../shared/tail-cache.ts'
-import { directorySync, fileSync } from '../sync-files.ts'
+import { syncOfDirectory, syncOfPath } from '../sync-files.ts'
 import type { NextCheckpoint } from './leader-epoch-cache.ts'
 import { SyncRun } from './sync-run.ts'
 
@@ -220,8 +220,8 @@ export class LogSync implements Syncable, JournaledLog {
     const { disk } = this.#environment.host
     const version = this.#namesVersion
     const directories = new Set([...this.#directories, ...(this.#run?.directories ?? [])])
-    if (this.#isTopicIdWritten || this.#isTopicIdUnderWay) yield fileSync(disk, this.#topicIdPath)
-    for (const path of directories) yield directorySync(disk, path)
+    if (this.#isTopicIdWritten || this.#isTopicIdUnderWay) yield syncOfPath(disk, this.#topicIdPath)
+    for (const path of directories) yield syncOfDirectory(disk, path)
     if (version !== this.#namesVersion) return
     this.#isTopicIdWritten = false
     this.#newNames = 'none'

@@ -441,7 +441,7 @@ export class Log implements SyncOwner, WrittenLog, GatedLog {
     this.#epochs.truncateFromStart(offset)
   }
 
-  /** Retention, first half: the log begins after what has expired. Neither half goes on once the log `isEnding`. */
+  /** Retention, first half: the log begins after what has expired. The caller stops either once the log `isEnding`. */
   expire(now: number): Steps {
     return expire(this, this.#local, now)
   }

@@ -14,7 +14,7 @@ import type { Steps } from '../../host/slices.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { CLEANED_SUFFIX, DELETED_SUFFIX, join, LOG_SUFFIX, leadingOffset, SWAP_SUFFIX } from '../file-names.ts'
 import { SegmentScanner } from '../segment/segment-scanner.ts'
-import { directorySync } from '../sync-files.ts'
+import { syncOfDirectory } from '../sync-files.ts'
 
 export interface CompletedSwaps {
   /** Of the files that are left. */
@@ -64,7 +64,7 @@ export function* completeSwaps(
       if (offset >= low && offset < high) remove(other)
     }
   }
-  if (logs.length > 0) yield directorySync(disk, directory)
+  if (logs.length > 0) yield syncOfDirectory(disk, directory)
   const hasLog = (swap: string): boolean => logs.some((name) => leadingOffset(name) === leadingOffset(swap))
   for (const swap of swaps) {
     const name = swap.slice(0, -SWAP_SUFFIX.length)
@@ -72,7 +72,7 @@ export function* completeSwaps(
     else disk.remove(join(directory, swap))
   }
   logger.info('unfinished work on segments completed', { log: directory, files: temporary.join(',') })
-  yield directorySync(disk, directory)
+  yield syncOfDirectory(disk, directory)
   const left = disk
     .list(directory)
     .flatMap((entry) => (entry.isDirectory || entry.name.endsWith(DELETED_SUFFIX) ? [] : [entry.name]))

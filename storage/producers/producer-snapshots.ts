@@ -9,7 +9,7 @@ import { join, offsetOfFileName, SNAPSHOT_SUFFIX, segmentFileName } from '../fil
 import type { Segment } from '../segment/segment.ts'
 import { SegmentScanner } from '../segment/segment-scanner.ts'
 import { segmentIndexFor } from '../segment/segment-search.ts'
-import { fileSync } from '../sync-files.ts'
+import { syncOfPath } from '../sync-files.ts'
 import { decodeSnapshot, encodeSnapshot } from './producer-snapshot.ts'
 import { ProducerState } from './producer-state.ts'
 
@@ -58,7 +58,7 @@ export class ProducerSnapshots {
   }
 
   *sync(offset: number): Steps {
-    if (this.#offsets.includes(offset)) yield fileSync(this.#environment.host.disk, this.#path(offset))
+    if (this.#offsets.includes(offset)) yield syncOfPath(this.#environment.host.disk, this.#path(offset))
   }
 
   isSound(offset: number): boolean {

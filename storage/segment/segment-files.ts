@@ -13,7 +13,7 @@ import {
   TIME_INDEX_SUFFIX,
   TRANSACTION_INDEX_SUFFIX,
 } from '../file-names.ts'
-import { directorySync } from '../sync-files.ts'
+import { syncOfDirectory } from '../sync-files.ts'
 import { Segment } from './segment.ts'
 
 export function newSegment(
@@ -52,21 +52,21 @@ export function* removeSegments(environment: StorageEnvironment, segments: reado
     segment.abandon()
     for (const suffix of SEGMENT_SUFFIXES) disk.remove(segment.path(suffix))
   }
-  if (segments.length > 0) yield directorySync(disk, segments[0]!.directory)
+  if (segments.length > 0) yield syncOfDirectory(disk, segments[0]!.directory)
 }
 
 /**
- * As Kafka: renamed now, so that a restart knows, and removed after file.delete.delay.ms. `haveMoved`:
+ * As Kafka: renamed now, so that a restart knows, and removed after file.delete.delay.ms. `hasMoved`:
  * with its directory, before the last read of it has ended; what has its name then is of another log.
  */
 export function deleteSegment(
   environment: StorageEnvironment,
   segment: Segment,
   delayMs: number,
-  haveMoved: () => boolean,
+  hasMoved: () => boolean,
 ): void {
   segment.release(() => {
-    if (haveMoved()) return
+    if (hasMoved()) return
     try {
       setSegmentAside(environment, segment, delayMs)
     } catch (error) {

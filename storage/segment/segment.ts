@@ -12,7 +12,7 @@ import { hold, letGoOfAll } from '../../host/slab.ts'
 import { atOnce, type Steps } from '../../host/slices.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { join, LOG_SUFFIX, segmentFileName } from '../file-names.ts'
-import { openFileSync } from '../sync-files.ts'
+import { syncOfFile } from '../sync-files.ts'
 import { ReadPositions } from './read-positions.ts'
 import { SegmentIndexes } from './segment-indexes.ts'
 import { SegmentScanner } from './segment-scanner.ts'
@@ -273,7 +273,7 @@ export class Segment {
     if (file.size() <= this.#size) return
     this.cutRecipients(this.#size)
     file.truncate(this.#size)
-    yield openFileSync(file)
+    yield syncOfFile(file)
   }
 
   /**
