@@ -16,7 +16,7 @@
 // checkpoints, and then the batches before the gap have lost records as well, or the segment that was replaced still
 // waits for its removal. What the journal holds behind the end follows (journal-replay.ts).
 //
-// There may be a gigabyte to scan: these are steps, and between two reads the event loop may be somebody else's.
+// There may be a gigabyte to scan: these are steps, and while the pool reads the event loop is somebody else's.
 
 import type { Steps } from '../../host/slices.ts'
 import {
@@ -346,8 +346,7 @@ function* recoverSegment(segment: Segment, options: LoadOptions, producers: Prod
   let reason: string | null = null
   segment.pin()
   try {
-    while (scanner.next()) {
-      if (scanner.hasRead) yield
+    while (scanner.nextInMemory() || (yield* scanner.nextFromFile())) {
       reason = batchFaultAt(scanner, next, segment)
       if (reason !== null) break
       isSparse ||= scanner.magic === 2 && (scanner.baseOffset > next || lacksRecords(scanner))

@@ -86,10 +86,7 @@ function* nextOffset(environment: StorageEnvironment, path: string): Steps<numbe
   const scanner = new SegmentScanner(file, 0, file.size())
   let next = leadingOffset(path.slice(path.lastIndexOf('/') + 1))
   try {
-    while (scanner.next()) {
-      if (scanner.hasRead) yield
-      next = scanner.lastOffset + 1
-    }
+    while (scanner.nextInMemory() || (yield* scanner.nextFromFile())) next = scanner.lastOffset + 1
   } finally {
     scanner.close()
     file.close()

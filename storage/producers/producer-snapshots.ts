@@ -174,8 +174,7 @@ function* replay(segment: Segment, producers: ProducerState, from: number, to: n
   const scanner = new SegmentScanner(segment.file(), Math.min(segment.positionFor(from), size), size, true)
   segment.pin()
   try {
-    while (scanner.next()) {
-      if (scanner.hasRead) yield
+    while (scanner.nextInMemory() || (yield* scanner.nextFromFile())) {
       if (scanner.lastOffset < from) continue
       if (scanner.baseOffset >= to) break
       if (scanner.magic === 2) producers.apply(scanner.bytes, scanner.view, scanner.at)

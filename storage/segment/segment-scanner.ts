@@ -1,5 +1,5 @@
-// Steps over the batches of a segment file, of any magic, reading in pieces; synchronous: for starts, truncation and
-// searches by time.
+// Steps over the batches of a segment file, of any magic, reading in pieces: for starts, truncation and searches by
+// time.
 //
 //   scanner = new SegmentScanner(file, from, to)          headers only
 //   scanner = new SegmentScanner(file, from, to, true)    whole batches: checksums and records can be looked at
@@ -7,22 +7,29 @@
 //   if (scanner.fault !== null) …                         what stands at scanner.position is no batch, or not whole
 //   scanner.close()                                       gives the buffer back
 //
+// `next` waits for the file. Who has far to go does it in steps (host/slices.ts):
+//
+//   while (scanner.nextInMemory() || (yield* scanner.nextFromFile())) …
+//
 // `bytes`, `view` and `at` (where the current batch begins in them) are valid until the next call.
 
 import type { DiskFile } from '../../host/disk.ts'
+import { atOnce, type Steps } from '../../host/slices.ts'
 import { batchBaseOffset, batchMagic, batchMaxTimestamp, batchSize, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { getInt64 } from '../../protocol/records/int64.ts'
 import * as layout from '../../protocol/records/layout.ts'
 
 const READ_SIZE = 128 * 1024
+/** Each read of whole batches is twice the one before, up to this: fewer ways to the pool and back. */
+const MAX_READ_SIZE = 2 * 1024 * 1024
 /** A batch beyond this is damage: message.max.bytes is an int32, and so is a segment. */
 const MAX_BATCH_SIZE = 0x7fffffff
 
 export type ScanFault = 'truncated' | 'size' | 'magic'
 
-/** One buffer is kept for the next scanner: a start scans thousands of segments one after the other. */
-let spare: Uint8Array | null = null
+/** The last buffer, until it is collected: a start scans thousands of segments one after the other. */
+let spare: WeakRef<Uint8Array> | null = null
 
 export class SegmentScanner {
   bytes: Uint8Array
@@ -34,8 +41,6 @@ export class SegmentScanner {
   size = 0
   magic = 2
   fault: ScanFault | null = null
-  /** The last `next` has waited for the file: a place to give way. */
-  hasRead = false
   readonly #file: DiskFile
   readonly #end: number
   readonly #whole: boolean
@@ -43,34 +48,49 @@ export class SegmentScanner {
   /** [#start, #start + #length) of the file is in `bytes`. */
   #start = 0
   #length = 0
+  /** From `position` on: needed to go on, and not in `bytes`. */
+  #neededSize = 0
 
   constructor(file: DiskFile, from: number, to: number, whole = false) {
     this.#file = file
     this.position = from
     this.#end = to
     this.#whole = whole
-    this.bytes = spare ?? new Uint8Array(READ_SIZE)
+    this.bytes = spare?.deref() ?? new Uint8Array(READ_SIZE)
     spare = null
     this.view = viewOf(this.bytes)
   }
 
   next(): boolean {
+    return this.nextInMemory() || atOnce(this.nextFromFile())
+  }
+
+  /** False also where the next batch has not been read yet. */
+  nextInMemory(): boolean {
     this.position += this.size
     this.size = 0
-    this.hasRead = false
     const left = this.#end - this.position
     if (left === 0) return false
     if (left < layout.LEGACY_MIN_SIZE_V0) return this.#stop('truncated')
-    this.#fill(Math.min(left, layout.RECORDS))
+    if (!this.#holds(Math.min(left, layout.RECORDS))) return false
     const magic = batchMagic(this.view, this.at)
     if (magic < 0 || magic > 2) return this.#stop('magic')
     const size = batchSize(this.view, this.at)
     if (size < smallest(magic) || size > MAX_BATCH_SIZE) return this.#stop('size')
     if (size > left) return this.#stop('truncated')
-    if (this.#whole) this.#fill(size)
+    if (this.#whole && !this.#holds(size)) return false
     this.magic = magic
     this.size = size
     return true
+  }
+
+  /** Once `nextInMemory` has found none. Throws DiskError. */
+  *nextFromFile(): Steps<boolean> {
+    while (this.#neededSize > 0) {
+      yield* this.#read()
+      if (this.nextInMemory()) return true
+    }
+    return false
   }
 
   get baseOffset(): number {
@@ -94,7 +114,7 @@ export class SegmentScanner {
   }
 
   close(): void {
-    if (this.bytes.length === READ_SIZE) spare = this.bytes
+    spare = new WeakRef(this.bytes)
     this.bytes = new Uint8Array(0)
     this.view = viewOf(this.bytes)
     this.#length = 0
@@ -107,24 +127,23 @@ export class SegmentScanner {
     return this.#cursor
   }
 
-  /** Makes `size` bytes from the current position on available, and sets `at`. */
-  #fill(size: number): void {
-    const offset = this.position - this.#start
-    if (offset >= 0 && offset + size <= this.#length) {
-      this.at = offset
-      return
-    }
+  /** Whether `size` bytes from the current position on are in `bytes`; sets `at`. */
+  #holds(size: number): boolean {
+    this.at = this.position - this.#start
+    this.#neededSize = this.at + size <= this.#length ? 0 : size
+    return this.#neededSize === 0
+  }
+
+  *#read(): Steps {
+    const grownSize = this.#whole ? Math.min(this.#length * 2, MAX_READ_SIZE) : 0
+    const size = Math.min(Math.max(READ_SIZE, grownSize, this.#neededSize), this.#end - this.position)
     if (size > this.bytes.length) {
       this.bytes = new Uint8Array(Math.max(size, this.bytes.length * 2))
       this.view = viewOf(this.bytes)
     }
-    const want = Math.min(this.#whole ? this.bytes.length : READ_SIZE, this.#end - this.position)
-    const target = want === this.bytes.length ? this.bytes : this.bytes.subarray(0, want)
-    this.#length = this.#file.readSync(target, this.position)
-    this.hasRead = true
     this.#start = this.position
-    this.at = 0
-    if (this.#length < size) {
+    this.#length = yield* reading(this.#file, this.bytes.subarray(0, size), this.position)
+    if (this.#length < this.#neededSize) {
       throw new Error(`assertion: ${this.#file.path} ends at ${this.position + this.#length}, before ${this.#end}`)
     }
   }
@@ -133,6 +152,23 @@ export class SegmentScanner {
     this.fault = fault
     return false
   }
+}
+
+/** As DiskFile.readSync. */
+function* reading(file: DiskFile, target: Uint8Array, position: number): Steps<number> {
+  let readSize = 0
+  yield {
+    inLoop() {
+      readSize = file.readSync(target, position)
+    },
+    inPool(done) {
+      file.read(target, position, (error, size) => {
+        readSize = size
+        done(error)
+      })
+    },
+  }
+  return readSize
 }
 
 function smallest(magic: number): number {

@@ -1,9 +1,11 @@
-// Retention, DeleteRecords and recovery leave their syncs to the pool: others are served meanwhile.
+// Retention, DeleteRecords and recovery leave their syncs to the pool, recovery its reads too: others are served meanwhile.
 
 import t from 'tap'
+import { DiskError } from '../../host/disk.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
 import { Slices } from '../../host/slices.ts'
+import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import { defaultLogConfig, type LogConfig } from '../../storage/log/log-config.ts'
 import { append, id, losePower, open, valuesOf } from './journal/journaled-logs.ts'
 
@@ -25,6 +27,29 @@ function loopSyncs({ host: { disk } }: SimulatedNode): string[] {
     return file
   }
   return paths
+}
+
+/** The segments that the event loop itself reads, of those that are opened from now on. */
+function loopReads({ host: { disk } }: SimulatedNode): string[] {
+  const paths: string[] = []
+  const openFile = disk.open.bind(disk)
+  disk.open = (path, mode) => {
+    const file = openFile(path, mode)
+    const read = file.readSync.bind(file)
+    file.readSync = (target, position) => {
+      if (path.endsWith('.log')) paths.push(path)
+      return read(target, position)
+    }
+    return file
+  }
+  return paths
+}
+
+function recover(node: SimulatedNode, directory: LogDirectory): Promise<void> {
+  function* opening() {
+    yield* directory.openingLog('topic', id, 0, defaultLogConfig)
+  }
+  return new Slices(node.host).run(opening())
 }
 
 /** Three new logs; until they roll, what is durable of them is in the journal alone. */
@@ -103,10 +128,25 @@ t.test('recovery that cuts a segment, removes those behind it and what a compact
   node.restart()
   const { directory } = open(node)
   const synced = loopSyncs(node)
-  function* opening() {
-    yield* directory.openingLog('topic', id, 0, defaultLogConfig)
-  }
-  await simulation.complete(new Slices(node.host).run(opening()))
+  await simulation.complete(recover(node, directory))
   t.equal(directory.log('topic', 0)?.logEndOffset, 5)
   t.same(synced, [])
+})
+
+t.test('recovery of batches that lie across its reads, after an attempt in which a read has failed', async (t) => {
+  const { simulation, node, logs } = await setUp({}, 0)
+  const sizes = [100, 131_000, 900_000, 100, 300_000, 900_000, 900_000, 900_000, 100]
+  for (const size of sizes) append(logs[0]!, 'v', size)
+  await simulation.run(100)
+  node.kill()
+  node.restart()
+  const { directory } = open(node)
+  const read = loopReads(node)
+  let count = 0
+  node.disk.fault = (operation, path) =>
+    operation === 'read' && path.endsWith('.log') && ++count === 3 ? 'failed' : null
+  await t.rejects(simulation.complete(recover(node, directory)), DiskError)
+  await simulation.complete(recover(node, directory))
+  t.equal(directory.log('topic', 0)?.logEndOffset, sizes.length)
+  t.same(read, [])
 })

@@ -7,7 +7,7 @@ import { batchOf, type Client, World } from '../harness.ts'
 const RECORDS = 40
 const VALUE = 'v'.repeat(200_000)
 
-/** A broker whose recovery of `late` has begun and will take a while: each read of it is longer than a slice. */
+/** A broker whose recovery of `late` has begun and will take a while: the disk is slow to read. */
 async function recovering(t: Test): Promise<{ world: World; client: Client }> {
   const world = await World.start(t)
   const before = await world.connect()
@@ -19,17 +19,13 @@ async function recovering(t: Test): Promise<{ world: World; client: Client }> {
   await world.restart()
   const client = await world.connect()
   t.equal((await client.fetch('late', 0)).errorCode, ErrorCode.KAFKA_STORAGE_ERROR)
-  let spentMs = 0
-  const { clock, timers } = world.node.host
-  const { monotonic } = clock
-  const { after } = timers
-  Object.assign(clock, { monotonic: () => monotonic() + spentMs })
-  Object.assign(timers, { after: (delayMs: number, run: () => void) => after(Math.max(1, delayMs), run) })
+  disk.options.readLatencyMs = [20, 20]
+  let readCount = 0
   disk.fault = (operation, path) => {
-    if (operation === 'read' && path.startsWith('/data/late-0')) spentMs += 10
+    if (operation === 'read' && /^\/data\/late-0.*\.log$/.test(path)) readCount++
     return null
   }
-  while (spentMs < 50) await world.simulation.run(1)
+  while (readCount < 2) await world.simulation.run(1)
   return { world, client }
 }
 
