@@ -1,4 +1,4 @@
-// Retention, DeleteRecords and recovery leave their syncs to the pool, recovery its reads too: others are served meanwhile.
+// Retention, DeleteRecords and recovery leave their syncs to the pool, recovery its reads too: others are served.
 
 import t from 'tap'
 import { DiskError } from '../../host/disk.ts'
