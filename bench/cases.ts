@@ -10,12 +10,14 @@
 //   conns/COUNT, parts/COUNT, many-groups/COUNT, mixed/MINUTES, startup/HOW   on a broker of their own
 //   stalls/…                                       as raw-produce, and how long the event loop kept events waiting
 //   stalls-retention/COUNT                         the same while so many partitions expire
+//   stalls-cold/PARTITIONS                         … while fetches and searches by time find nothing in the page cache
 //   java-…, kafkajs-…, librdkafka-…/SIZE           real clients, default settings, 6 partitions
 
 import { CODECS, type Codec } from '../protocol/records/layout.ts'
 import { Admin } from './load/admin.ts'
 import { type BrokerOptions, BrokerProcess, type Kind, type Subject } from './load/broker.ts'
 import * as clients from './load/clients.ts'
+import { coldReads } from './load/cold.ts'
 import { connections } from './load/connections.ts'
 import { consume } from './load/consume.ts'
 import { groups } from './load/groups.ts'
@@ -105,6 +107,11 @@ const families: Readonly<Record<string, Family>> = {
       retention(broker, preload, Number(count)),
     )
   },
+  'stalls-cold': (_subject, scale, [partitions]) => {
+    const preload = new Preload('stalls.ts')
+    const fill = { ...shape(scale, '1024', partitions), acks: 1, batchSize: known(batchSizes, 'b16k') }
+    return withBroker('milena', preload, (broker) => coldReads(broker, preload, fill))
+  },
   mixed: ({ kind }, scale, [minutes]) =>
     withBroker(kind, { settings: impatient }, ({ subject }) => mixed(subject, Number(minutes) * scale)),
   startup: ({ kind }, _scale, [how = '']) => known({ cold, again, 'first-message': firstMessage }, how)(kind),
@@ -146,6 +153,7 @@ export const allCases: readonly string[] = [
   'stalls/1024/acksall/p12/none/b16k',
   'stalls/1024/acksall/p12/none/b1m',
   'stalls-retention/2000',
+  'stalls-cold/p12',
   'mixed/5',
   'startup/cold',
   'startup/again',

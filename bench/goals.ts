@@ -121,6 +121,7 @@ export const goals: readonly Goal[] = [
   },
   { title: 'Event loop under full load with fsync', checks: [alone('stalls/*/*/*/*/*', 'stall p99.9 ms', 10)] },
   { title: 'Event loop under retention', checks: [alone('stalls-retention/*', 'stall p99.9 ms', 10)] },
+  { title: 'Event loop under cold reads', checks: [alone('stalls-cold/*', 'stall p99.9 ms', 10)] },
 ]
 
 /** `*` stands for anything, slashes included. */

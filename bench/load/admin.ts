@@ -76,6 +76,11 @@ export class Admin {
     return this.#known(await this.#offsets(topic, partitions, latest))
   }
 
+  /** Of the first records with that time or a later one. */
+  async offsetsAt(topic: string, partitions: number, timestampMs: number): Promise<Offsets> {
+    return this.#known(await this.#offsets(topic, partitions, BigInt(timestampMs)))
+  }
+
   #known(offsets: Offsets | undefined): Offsets {
     if (offsets === undefined) throw new Error('a partition has no leader')
     return offsets

@@ -10,7 +10,7 @@ import { Admin } from './admin.ts'
 import type { BrokerProcess } from './broker.ts'
 import { produceToEach } from './partitions.ts'
 import type { Preload } from './preload.ts'
-import { stallsDuring } from './stalls.ts'
+import { settleMs, stallsDuring } from './stalls.ts'
 
 const topic = 'expiring'
 /** The broker's settings: it looks every second. */
@@ -20,8 +20,6 @@ const shortened = {
   resourceName: topic,
   configs: [{ name: 'retention.ms', configOperation: 0, value: '1' }],
 }
-/** The collection of the first idle second is not retention's. */
-const settleMs = 4000
 const pollMs = 50
 
 export async function retention(broker: BrokerProcess, preload: Preload, partitions: number): Promise<Figures> {

@@ -6,6 +6,9 @@ import type { Figures } from '../statistics.ts'
 import type { BrokerProcess } from './broker.ts'
 import type { Preload } from './preload.ts'
 
+/** Before a load on a broker that idles: the collection of its first idle second is not the load's. */
+export const settleMs = 4000
+
 /**
  * Adds to what the load has measured how long the loop kept an event waiting meanwhile; `own`: without the time for
  * which its thread had no processor, which others had.
