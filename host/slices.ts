@@ -38,6 +38,30 @@ export function atOnce<Result>(steps: Steps<Result>): Result {
   return step.value
 }
 
+/** Instead of the result of steps that were not wanted any more. */
+export const GIVEN_UP = Symbol('given up')
+
+/** `isWanted` is asked wherever others may have had their turn. Once it says no, only `finally` blocks run. */
+export function* asLongAs<Result>(isWanted: () => boolean, steps: Steps<Result>): Steps<Result | typeof GIVEN_UP> {
+  const wanted: Steps<Result | typeof GIVEN_UP> = steps
+  try {
+    let step = wanted.next()
+    while (step.done !== true) {
+      let failure: { readonly error: unknown } | null = null
+      try {
+        yield step.value
+      } catch (error) {
+        failure = { error }
+      }
+      if (!isWanted()) return GIVEN_UP
+      step = failure === null ? wanted.next() : wanted.throw(failure.error)
+    }
+    return step.value
+  } finally {
+    wanted.return(GIVEN_UP)
+  }
+}
+
 const SLICE_MS = 5
 
 export class Slices {
@@ -55,15 +79,14 @@ export class Slices {
     return this.#host.clock.monotonic() >= this.#endMs
   }
 
-  /** To their end, or until they are not wanted any more: then only their `finally` blocks run. */
-  async run(steps: Steps, isWanted = (): boolean => true): Promise<void> {
+  async run<Result>(steps: Steps<Result>): Promise<Result> {
     let step = steps.next()
     while (step.done !== true) {
       const error = step.value === undefined ? null : await this.#waitFor(step.value)
       if (this.isOver) await this.next()
-      if (!isWanted()) step = steps.return()
-      else step = error === null ? steps.next() : steps.throw(error)
+      step = error === null ? steps.next() : steps.throw(error)
     }
+    return step.value
   }
 
   async #waitFor(wait: Wait): Promise<Error | null> {
@@ -75,5 +98,23 @@ export class Slices {
   async next(): Promise<void> {
     await new Promise<void>((resolve) => this.#host.timers.after(0, resolve))
     this.#endMs = this.#host.clock.monotonic() + this.#sliceMs
+  }
+}
+
+/** For work that any number of clients may ask for, and that takes memory while it runs: one after the other. */
+export class StepQueue {
+  readonly #host: Pick<Host, 'clock' | 'timers'>
+  #last: Promise<unknown> = Promise.resolve()
+
+  constructor(host: Pick<Host, 'clock' | 'timers'>) {
+    this.#host = host
+  }
+
+  run<Result>(steps: Steps<Result>): Promise<Result> {
+    const start = () => new Slices(this.#host).run(steps)
+    // Of an error its own caller is told.
+    const result = this.#last.then(start, start)
+    this.#last = result
+    return result
   }
 }

@@ -1,6 +1,7 @@
 // What all logs of a broker share: the host, and the bounds that hold for all of them together.
 
 import type { Host } from '../host/host.ts'
+import { StepQueue } from '../host/slices.ts'
 import { DirectorySyncs } from './commit/directory-syncs.ts'
 import { GroupCommit } from './commit/group-commit.ts'
 import { TurnWriter, UNBOUNDED, type UnwrittenMemory } from './commit/turn-writer.ts'
@@ -54,6 +55,9 @@ export interface StorageEnvironment {
   readonly indexMemory: IndexMemory
   readonly tailCache: TailCache
   readonly reads: ReadPlace
+  /** Two queues: a search may read a gigabyte, for which no fetch shall wait. */
+  readonly indexLoads: StepQueue
+  readonly timeSearches: StepQueue
   readonly writer: TurnWriter
   readonly commits: GroupCommit
   readonly directorySyncs: DirectorySyncs
@@ -77,6 +81,8 @@ export function createStorageEnvironment(
     indexMemory: new IndexMemory(options.indexMemorySize),
     tailCache: new TailCache(options.tailCacheSize),
     reads: new ReadPlace(host),
+    indexLoads: new StepQueue(host),
+    timeSearches: new StepQueue(host),
     writer: new TurnWriter(commits, host.clock, options, unwritten),
     commits,
     directorySyncs: new DirectorySyncs(host.disk),

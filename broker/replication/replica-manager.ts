@@ -3,7 +3,7 @@
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host, Timer } from '../../host/host.ts'
-import { atOnce, Slices, type Steps } from '../../host/slices.ts'
+import { asLongAs, atOnce, Slices, type Steps } from '../../host/slices.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import type { Log } from '../../storage/log/log.ts'
@@ -162,9 +162,9 @@ export class ReplicaManager {
   }
 
   /** After an unclean stop logs are read, a gigabyte of one may be: others have their turn meanwhile. */
-  #inSlices(steps: Steps, slices: Slices): Promise<void> {
+  async #inSlices(steps: Steps, slices: Slices): Promise<void> {
     this.#changes = []
-    return slices.run(steps, () => !this.#isStopped)
+    await slices.run(asLongAs(() => !this.#isStopped, steps))
   }
 
   #applyChanges(): void {

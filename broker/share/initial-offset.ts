@@ -8,14 +8,15 @@ import type { ShareGroupSettings } from './share-group-settings.ts'
 export const EARLIEST = 'earliest'
 const BY_DURATION = 'by_duration:'
 
-export function initialOffset(log: Log, settings: ShareGroupSettings, clock: Clock): number {
+/** Rejects with DiskError. */
+export async function initialOffset(log: Log, settings: ShareGroupSettings, clock: Clock): Promise<number> {
   const { autoOffsetReset } = settings
   // Also for those who read what is committed alone: what is open now was written before they came.
   const end = log.highWatermark
   if (autoOffsetReset === EARLIEST) return log.logStartOffset
   if (!autoOffsetReset.toLowerCase().startsWith(BY_DURATION)) return end
   const since = clock.now() - durationMs(autoOffsetReset.slice(BY_DURATION.length))
-  const found = log.offsetForTimestamp(since)
+  const found = await log.offsetForTimestamp(since)
   return found === null ? end : Math.min(found.offset, end)
 }
 

@@ -153,7 +153,8 @@ export class SharePartition {
       return
     }
     this.#stateEpoch = stateEpoch
-    const start = startOffset >= 0 ? startOffset : this.#initialOffset()
+    const start = startOffset >= 0 ? startOffset : await this.#initialOffset()
+    if (this.#errorCode !== ErrorCode.NONE) return
     if (start === UNREADABLE) {
       this.fence(ErrorCode.KAFKA_STORAGE_ERROR)
       return
@@ -165,10 +166,10 @@ export class SharePartition {
     this.wake()
   }
 
-  #initialOffset(): number {
+  async #initialOffset(): Promise<number> {
     const { partition, settings, host } = this.#options
     try {
-      return initialOffset(partition.log, settings(), host.clock)
+      return await initialOffset(partition.log, settings(), host.clock)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       this.#log('where it begins cannot be read', ErrorCode.KAFKA_STORAGE_ERROR, error.message)

@@ -7,7 +7,7 @@
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
-import { Slices, type Steps } from '../../host/slices.ts'
+import { asLongAs, Slices, type Steps } from '../../host/slices.ts'
 import type { Log } from '../log/log.ts'
 
 /** Then others have a turn: retention is in no hurry. */
@@ -92,7 +92,7 @@ export class DirectoryRetention {
   async #run(slices: Slices, log: Log, steps: Steps): Promise<DiskError | null> {
     if (slices.isOver) await slices.next()
     try {
-      if (this.#isServed(log)) await slices.run(steps, () => this.#isServed(log))
+      if (this.#isServed(log)) await slices.run(asLongAs(() => this.#isServed(log), steps))
       return null
     } catch (error) {
       if (error instanceof DiskError) return error

@@ -18,6 +18,7 @@ import { BatchCursor } from '../../protocol/records/cursor.ts'
 import type { Segment } from '../segment/segment.ts'
 import { type PartFound, partFrom, type ReadWith } from '../segment/segment-part.ts'
 import { segmentIndexFor } from '../segment/segment-search.ts'
+import { visit } from '../segment/segment-visit.ts'
 import type { ReadPlace } from '../shared/read-place.ts'
 import type { Tail } from '../shared/tail-cache.ts'
 
@@ -50,7 +51,7 @@ const NO_BYTES = new Uint8Array(0)
 const cursor = new BatchCursor()
 
 export function readLog(
-  { host, reads }: ReadWith,
+  given: ReadWith,
   log: ReadableLog,
   logStartOffset: number,
   offset: number,
@@ -72,12 +73,29 @@ export function readLog(
     readTail(log.tail, offset, maxSize, bound, minOneBatch, done)
     return
   }
-  try {
-    const cold = new ColdRead(host.slabs, log, offset, maxSize, Math.min(bound, log.writtenEndOffset), minOneBatch)
-    startCold(cold, reads, done)
-  } catch (error) {
-    storageError(error, offset, done)
+  const segment = log.segments[segmentIndexFor(log.segments, offset)]!
+  const writtenBound = Math.min(bound, log.writtenEndOffset)
+  const start = (): void => {
+    try {
+      startCold(new ColdRead(given.host.slabs, log, offset, maxSize, writtenBound, minOneBatch), given.reads, done)
+    } catch (error) {
+      storageError(error, offset, done)
+    }
   }
+  const index = segment.indexes.offset
+  if (index.isLoaded || segment.rememberedPosition(offset) >= 0) {
+    start()
+    return
+  }
+  // Up to 10 MB, and as cold as the segment.
+  const { truncationCount } = log
+  given.indexLoads.run(visit(segment, index.load('all'))).then(
+    () => {
+      if (log.truncationCount === truncationCount && !segment.isReleased) start()
+      else done(ErrorCode.NONE, NOTHING, 0, OVERTAKEN)
+    },
+    (error: unknown) => storageError(error, offset, done),
+  )
 }
 
 /** Answers with a part of a file, of which nothing is read yet (segment-part.ts). False: readLog has to read. */

@@ -9,7 +9,7 @@ import { syncOfDirectory } from '../sync-files.ts'
 import type { LocalLog } from './local-log.ts'
 import type { LogConfig } from './log-config.ts'
 import type { PartitionProducers } from './partition-producers.ts'
-import { expiredSegmentCount } from './retention.ts'
+import { expiredSegmentCount, loadTimes } from './retention.ts'
 
 export interface RetainedLog {
   readonly config: LogConfig
@@ -28,6 +28,7 @@ export function* expire(log: RetainedLog, local: LocalLog, now: number): Steps {
     log.config.cleanupPolicy.includes('delete')
       ? expiredSegmentCount(local.segments, log.config, now, log.highWatermark, local.logEndOffset)
       : 0
+  if (log.config.cleanupPolicy.includes('delete')) yield* loadTimes(local.segments, log.config, now)
   // All of them: the log goes on in a new, empty one.
   if (local.sync.needsNames && expiredCount() === local.segments.length) yield* local.sync.syncNames()
   const count = expiredCount()

@@ -363,15 +363,15 @@ export class Log implements SyncOwner, WrittenLog, GatedLog {
   }
 
   /** The first record with this timestamp or a later one that is written, or could be at once; null: there is none. */
-  offsetForTimestamp(timestamp: number): OffsetAndTimestamp | null {
+  async offsetForTimestamp(timestamp: number): Promise<OffsetAndTimestamp | null> {
     if (!this.#local.isWriting) this.#write()
-    return findByTimestamp(this.segments, timestamp, this.#logStartOffset)
+    return await this.#environment.timeSearches.run(findByTimestamp(this, timestamp))
   }
 
   /** The record with the highest timestamp; null: its records have none, or that one is not written yet. */
-  offsetOfMaxTimestamp(): OffsetAndTimestamp | null {
+  async offsetOfMaxTimestamp(): Promise<OffsetAndTimestamp | null> {
     if (!this.#local.isWriting) this.#write()
-    return findMaxTimestamp(this.segments, this.#logStartOffset)
+    return await this.#environment.timeSearches.run(findMaxTimestamp(this))
   }
 
   endOffsetForEpoch(epoch: number): { epoch: number; endOffset: number } {

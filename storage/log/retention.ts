@@ -1,8 +1,23 @@
 // Which segments retention has done with: always from the oldest on, never one that reaches above the high watermark.
 // Source: UnifiedLog.deleteOldSegments.
 
+import { GIVEN_UP, type Steps } from '../../host/slices.ts'
 import type { Segment } from '../segment/segment.ts'
+import { visit } from '../segment/segment-visit.ts'
 import type { LogConfig } from './log-config.ts'
+
+/**
+ * Of the segments whose age `expiredSegmentCount` will ask for: after a start only the disk knows it. Not of the active
+ * one, whose end the start has just read. Throws DiskError.
+ */
+export function* loadTimes(segments: readonly Segment[], { retentionMs }: LogConfig, now: number): Steps {
+  if (retentionMs < 0) return
+  for (let index = 0; index < segments.length - 1; index++) {
+    const segment = segments[index]!
+    if ((yield* visit(segment, segment.loadMaxTimestamp())) === GIVEN_UP) return
+    if (segment.size > 0 && now - lastTime(segment) <= retentionMs) return
+  }
+}
 
 /** All of them may be: then the caller rolls first. An active segment goes by size where nothing is to be kept. */
 export function expiredSegmentCount(

@@ -1,11 +1,15 @@
-// Offsets by timestamp: the time index leads to a batch, the batch's records to the offset. Rare, so synchronous.
+// Offsets by timestamp: the time index leads to a batch, the batch's records to the offset. Where times do not
+// rise that may be a whole segment, so these are steps; when a segment goes under them, they begin again.
 // A batch that cannot be read has no record to be found, those behind it are.
 // Source: LogSegment.findOffsetByTimestamp, FileRecords.searchForTimestamp.
 
+import { DiskError } from '../../host/disk.ts'
+import { GIVEN_UP, type Steps } from '../../host/slices.ts'
 import { batchLeaderEpoch, batchRecordCount } from '../../protocol/records/batch.ts'
 import { findRecord } from '../../protocol/records/record.ts'
 import type { Segment } from '../segment/segment.ts'
-import { SegmentScanner } from '../segment/segment-scanner.ts'
+import { latestBatch, SegmentScanner } from '../segment/segment-scanner.ts'
+import { visit } from '../segment/segment-visit.ts'
 import { NO_TIMESTAMP } from '../segment/time-index.ts'
 
 export interface OffsetAndTimestamp {
@@ -22,60 +26,71 @@ export interface OffsetAndTimestamp {
 const MAX_DISAPPOINTMENTS = 8
 
 type IsWanted = (offset: number, timestamp: number) => boolean
+type Found = OffsetAndTimestamp | null
+type Attempt = Steps<Found | typeof GIVEN_UP>
 
-export function findByTimestamp(
-  segments: readonly Segment[],
-  timestamp: number,
-  logStartOffset: number,
-): OffsetAndTimestamp | null {
-  for (const segment of segments) {
-    // The file of one that waits for the pool is not there yet, and must not be before the one in front is whole.
-    if (segment.maxTimestamp < timestamp || segment.writtenSize === 0) continue
-    const start = segment.indexes.offset.lookup(Math.max(segment.indexes.time.lookup(timestamp), logStartOffset))
-    const isWanted: IsWanted = (offset, time) => time >= timestamp && offset >= logStartOffset
-    const found = findInSegment(segment, start, timestamp, logStartOffset, isWanted)
-    if (found !== null) return found
-  }
-  return null
+export interface SearchedLog {
+  readonly directory: string
+  readonly segments: readonly Segment[]
+  readonly logStartOffset: number
 }
 
-export function findMaxTimestamp(segments: readonly Segment[], logStartOffset: number): OffsetAndTimestamp | null {
-  let latest: Segment | null = null
-  let timestamp = NO_TIMESTAMP
-  for (const segment of segments) {
-    const maxTimestamp = segment.writtenSize > 0 ? maxTimestampFrom(segment, logStartOffset) : NO_TIMESTAMP
-    if (maxTimestamp <= timestamp) continue
-    latest = segment
-    timestamp = maxTimestamp
+/** The first record with this timestamp or a later one. Throws DiskError, also when the log is closed meanwhile. */
+export function findByTimestamp(log: SearchedLog, timestamp: number): Steps<Found> {
+  return search(log, function* (segments, logStartOffset): Attempt {
+    const isWanted: IsWanted = (offset, time) => time >= timestamp && offset >= logStartOffset
+    for (const segment of segments) {
+      const found = yield* visit(segment, findInSegment(segment, timestamp, timestamp, logStartOffset, isWanted))
+      if (found !== null) return found
+    }
+    return null
+  })
+}
+
+/** The first record with the highest timestamp. Throws as findByTimestamp does. */
+export function findMaxTimestamp(log: SearchedLog): Steps<Found> {
+  return search(log, function* (segments, logStartOffset): Attempt {
+    let latest: Segment | null = null
+    let timestamp = NO_TIMESTAMP
+    for (const segment of segments) {
+      const maxTimestamp = yield* visit(segment, maxTimestampFrom(segment, logStartOffset))
+      if (maxTimestamp === GIVEN_UP) return GIVEN_UP
+      if (maxTimestamp <= timestamp) continue
+      latest = segment
+      timestamp = maxTimestamp
+    }
+    if (latest === null) return null
+    const isWanted: IsWanted = (offset, time) => time === timestamp && offset >= logStartOffset
+    // Entries below that timestamp: the batch that has it comes after them.
+    return yield* visit(latest, findInSegment(latest, timestamp - 1, timestamp, logStartOffset, isWanted))
+  })
+}
+
+function* search(log: SearchedLog, attempt: (segments: readonly Segment[], from: number) => Attempt): Steps<Found> {
+  while (!log.segments.some(({ isReleased }) => isReleased)) {
+    const found = yield* attempt(log.segments, log.logStartOffset)
+    if (found !== GIVEN_UP) return found
   }
-  if (latest === null) return null
-  // Entries below that timestamp: the batch that has it comes after them.
-  const start = latest.indexes.offset.lookup(Math.max(latest.indexes.time.lookup(timestamp - 1), logStartOffset))
-  const isWanted: IsWanted = (offset, time) => time === timestamp && offset >= logStartOffset
-  return findInSegment(latest, start, timestamp, logStartOffset, isWanted)
+  throw new DiskError('missing', log.directory, 'the log was closed while it was searched')
 }
 
 /** Of the records from `offset` on: the segment's own may be that of a deleted one. */
-function maxTimestampFrom(segment: Segment, offset: number): number {
+function* maxTimestampFrom(segment: Segment, offset: number): Steps<number> {
+  if (segment.writtenSize === 0) return NO_TIMESTAMP
+  yield* segment.loadMaxTimestamp()
   if (segment.baseOffset >= offset) return segment.maxTimestamp
-  const [latest, next] = maxTimestampOfFirst(segment, offset)
+  const [timestamp, next] = yield* maxTimestampOfFirst(segment, offset)
   if (segment.offsetOfMaxTimestamp >= next.offset) return segment.maxTimestamp
-  const scanner = new SegmentScanner(segment.file(), next.position, segment.writtenSize)
-  try {
-    let max = latest
-    while (scanner.next()) max = Math.max(max, scanner.maxTimestamp)
-    return max
-  } finally {
-    scanner.close()
-  }
+  return (yield* latestBatch(segment.file(), next.position, segment.writtenSize, { timestamp, offset })).timestamp
 }
 
 /** Of the batch that holds `offset`, which may be in the middle of it; and where the next one begins. */
-function maxTimestampOfFirst(segment: Segment, offset: number) {
+function* maxTimestampOfFirst(segment: Segment, offset: number) {
+  yield* segment.indexes.offset.load('all')
   const scanner = new SegmentScanner(segment.file(), segment.positionFor(offset), segment.writtenSize, true)
   let latest = NO_TIMESTAMP
   try {
-    while (scanner.next()) {
+    while (scanner.nextInMemory() || (yield* scanner.nextFromFile())) {
       if (scanner.lastOffset < offset) continue
       findRecord(scanner.bytes, scanner.view, scanner.at, (found, timestamp) => {
         if (found >= offset) latest = Math.max(latest, timestamp)
@@ -89,17 +104,25 @@ function maxTimestampOfFirst(segment: Segment, offset: number) {
   }
 }
 
-function findInSegment(
+/** From the entry of the time index for `entryTimestamp` on, in batches that have `timestamp` or a later one. */
+function* findInSegment(
   segment: Segment,
-  start: number,
+  entryTimestamp: number,
   timestamp: number,
   logStartOffset: number,
   isWanted: IsWanted,
-): OffsetAndTimestamp | null {
-  const scanner = new SegmentScanner(segment.file(), Math.min(start, segment.writtenSize), segment.writtenSize, true)
+): Steps<Found> {
+  // The file of one that waits for the pool is not there yet, and must not be before the one in front is whole.
+  if (segment.writtenSize === 0) return null
+  yield* segment.loadMaxTimestamp()
+  if (segment.maxTimestamp < timestamp) return null
+  yield* segment.indexes.time.load('all')
+  const from = Math.max(segment.indexes.time.lookup(entryTimestamp), logStartOffset)
+  yield* segment.indexes.offset.load('all')
+  const scanner = new SegmentScanner(segment.file(), segment.positionFor(from), segment.writtenSize, true)
   let disappointments = 0
   try {
-    while (scanner.next()) {
+    while (scanner.nextInMemory() || (yield* scanner.nextFromFile())) {
       const { lastOffset, maxTimestamp } = scanner
       if (maxTimestamp < timestamp || lastOffset < logStartOffset || isEmpty(scanner)) continue
       const isBelieved = disappointments === MAX_DISAPPOINTMENTS && isWanted(lastOffset, maxTimestamp)

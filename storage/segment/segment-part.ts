@@ -11,6 +11,7 @@
 import { DiskError } from '../../host/disk.ts'
 import { type FilePart, MAX_PIECE_SIZE } from '../../host/file-part.ts'
 import { letGo, type SlabPool } from '../../host/slab.ts'
+import type { StepQueue } from '../../host/slices.ts'
 import { batchBaseOffset, batchMagic, viewOf } from '../../protocol/records/batch.ts'
 import { MAGIC } from '../../protocol/records/layout.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
@@ -29,6 +30,7 @@ const headerView = viewOf(header)
 export interface ReadWith {
   readonly host: { readonly slabs: SlabPool }
   readonly reads: ReadPlace
+  readonly indexLoads: StepQueue
 }
 
 /** `nextOffset`: where the next read goes on. */
@@ -50,8 +52,8 @@ export function partFrom(
 ): PartFound | null {
   if (maxSize < MIN_PART_SIZE || !reading.reads.isQuick(segment)) return null
   const position = segment.rememberedPosition(offset)
-  if (position < 0) return null
   const index = segment.indexes.offset
+  if (position < 0 || !index.isLoaded) return null
   const end = index.positionAtOrBefore(Math.min(position + maxSize, index.lookup(bound)))
   if (end - position < MIN_PART_SIZE) return null
   // Of a damaged index nothing is believed.

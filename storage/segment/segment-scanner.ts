@@ -171,6 +171,27 @@ function* reading(file: DiskFile, target: Uint8Array, position: number): Steps<n
   return readSize
 }
 
+/** A batch's max timestamp, and its last offset. */
+export interface BatchTime {
+  readonly timestamp: number
+  readonly offset: number
+}
+
+/** The first with the highest timestamp of the batches in [from, to), or `known` if none has a higher one than that. */
+export function* latestBatch(file: DiskFile, from: number, to: number, known: BatchTime): Steps<BatchTime> {
+  const scanner = new SegmentScanner(file, from, to)
+  let latest = known
+  try {
+    while (scanner.nextInMemory() || (yield* scanner.nextFromFile())) {
+      const timestamp = scanner.maxTimestamp
+      if (timestamp > latest.timestamp) latest = { timestamp, offset: scanner.lastOffset }
+    }
+    return latest
+  } finally {
+    scanner.close()
+  }
+}
+
 function smallest(magic: number): number {
   if (magic === 2) return layout.RECORDS
   return magic === 1 ? layout.LEGACY_MIN_SIZE_V1 : layout.LEGACY_MIN_SIZE_V0

@@ -15,7 +15,7 @@ import { join, LOG_SUFFIX, segmentFileName } from '../file-names.ts'
 import { syncOfFile } from '../sync-files.ts'
 import { ReadPositions } from './read-positions.ts'
 import { SegmentIndexes } from './segment-indexes.ts'
-import { SegmentScanner } from './segment-scanner.ts'
+import { latestBatch, SegmentScanner } from './segment-scanner.ts'
 import { NO_TIMESTAMP } from './time-index.ts'
 
 /** Relative offsets in indexes are int32, and so are positions. */
@@ -24,7 +24,7 @@ const UNKNOWN = -2
 /** Of most segments. Never changed. */
 const NO_CHUNKS: Uint8Array[] = []
 
-/** Somebody to whom a part of it is being sent, piece by piece. */
+/** Somebody who reads it piece by piece: to send a part of it, or on a visit. */
 export interface Recipient {
   onRelease(): void
   onCut(size: number): void
@@ -149,12 +149,12 @@ export class Segment {
 
   /** Of all batches in the segment; -1 when none has one. */
   get maxTimestamp(): number {
-    if (this.#maxTimestamp === UNKNOWN) this.#loadMaxTimestamp()
+    if (this.#maxTimestamp === UNKNOWN) atOnce(this.loadMaxTimestamp())
     return this.#maxTimestamp
   }
 
   get offsetOfMaxTimestamp(): number {
-    if (this.#maxTimestamp === UNKNOWN) this.#loadMaxTimestamp()
+    if (this.#maxTimestamp === UNKNOWN) atOnce(this.loadMaxTimestamp())
     return this.#offsetOfMaxTimestamp
   }
 
@@ -474,19 +474,21 @@ export class Segment {
    * From the time index, then from the batches after the last entry of the offset index: with that entry the time index
    * was told of all before it, by Kafka too. An empty time index tells nothing: it may have been lost.
    */
-  #loadMaxTimestamp(): void {
-    const { time } = this.indexes
-    this.#maxTimestamp = time.lastTimestamp
-    this.#offsetOfMaxTimestamp = time.lastOffset
+  *loadMaxTimestamp(): Steps {
+    if (this.#maxTimestamp !== UNKNOWN) return
+    const { size, indexes } = this
+    yield* indexes.time.load('last')
+    yield* indexes.offset.load('last')
+    const { count, lastTimestamp: timestamp, lastOffset: offset } = indexes.time
+    let latest = { timestamp, offset }
     // Of a new log there may be no file, nor a directory for it.
-    if (this.writtenSize === 0) return
-    const start = time.count === 0 ? 0 : Math.min(this.#lastIndexedPosition, this.writtenSize)
-    const scanner = new SegmentScanner(this.file(), start, this.writtenSize)
-    while (scanner.next()) {
-      if (scanner.maxTimestamp <= this.#maxTimestamp) continue
-      this.#maxTimestamp = scanner.maxTimestamp
-      this.#offsetOfMaxTimestamp = scanner.lastOffset
+    if (this.writtenSize > 0) {
+      const start = count === 0 ? 0 : Math.min(this.#lastIndexedPosition, this.writtenSize)
+      latest = yield* latestBatch(this.file(), start, this.writtenSize, latest)
     }
-    scanner.close()
+    // An append meanwhile could not wait, and has found it out itself.
+    if (this.size !== size) return
+    this.#maxTimestamp = latest.timestamp
+    this.#offsetOfMaxTimestamp = latest.offset
   }
 }

@@ -7,8 +7,11 @@
 // stop they are rebuilt from the log. So an append costs no system call. Memory is bounded from outside: IndexMemory
 // unloads what was not looked at for long. Kafka preallocates index files and maps them; it takes trimmed ones just
 // as well, and of a file that it left preallocated the zeros at the end are no entries.
+//
+// Whoever looks at an entry that is on disk only waits for it, unless it has had the pool `load` it before.
 
 import type { Disk } from '../../host/disk.ts'
+import { atOnce, type Steps } from '../../host/slices.ts'
 import type { IndexMemory } from '../shared/index-memory.ts'
 
 const EMPTY = new Uint8Array(0)
@@ -45,7 +48,7 @@ export abstract class SparseIndex {
   }
 
   get count(): number {
-    if (!this.#opened) this.#open()
+    if (!this.#opened) atOnce(this.#open())
     return this.#count
   }
 
@@ -54,17 +57,28 @@ export abstract class SparseIndex {
     return this.#buffer.length
   }
 
+  /** All entries are in memory. */
+  get isLoaded(): boolean {
+    return this.#opened && this.#bufferStart === 0
+  }
+
+  /** Brings entries into memory. It may grow or be unloaded between two steps, not be cut. Throws DiskError. */
+  *load(entries: 'all' | 'last'): Steps {
+    if (!this.#opened) yield* this.#open()
+    yield* this.#load(entries === 'all' ? 0 : Math.max(0, this.#count - 1))
+  }
+
   /** The position in `view` of an entry; loads what is only on disk. */
   protected at(index: number): number {
-    if (!this.#opened) this.#open()
+    if (!this.#opened) atOnce(this.#open())
     // A start asks for the last entry alone.
-    if (index < this.#bufferStart) this.#load(index === this.#count - 1 ? index : 0)
+    if (index < this.#bufferStart) atOnce(this.#load(index === this.#count - 1 ? index : 0))
     return (index - this.#bufferStart) * this.entrySize
   }
 
   /** Room for one more entry; the caller fills it in `view` at the position returned. */
   protected grow(): number {
-    if (!this.#opened) this.#open()
+    if (!this.#opened) atOnce(this.#open())
     const position = (this.#count - this.#bufferStart) * this.entrySize
     if (position + this.entrySize > this.#buffer.length) {
       const capacity = Math.max(INITIAL_ENTRIES * this.entrySize, this.#buffer.length * 2)
@@ -92,7 +106,7 @@ export abstract class SparseIndex {
 
   protected cut(count: number): void {
     if (count >= this.count) return
-    if (count < this.#bufferStart) this.#load(0)
+    if (count < this.#bufferStart) atOnce(this.#load(0))
     this.#count = count
     if (this.#persisted > count) {
       this.#persisted = count
@@ -111,7 +125,7 @@ export abstract class SparseIndex {
 
   /** Brings the file up to date: exactly the entries there are, also when there are none. */
   flush(sync: boolean): void {
-    if (!this.#opened) this.#open()
+    if (!this.#opened) atOnce(this.#open())
     const file = this.#disk.open(this.#path, 'write')
     try {
       const from = this.#persisted
@@ -146,47 +160,68 @@ export abstract class SparseIndex {
     this.#path = path
   }
 
-  #open(): void {
-    this.#opened = true
-    if (!this.#disk.exists(this.#path)) return
-    const file = this.#disk.open(this.#path, 'read')
-    try {
-      const entry = new Uint8Array(this.entrySize)
-      const isZero = (index: number): boolean => {
-        file.readSync(entry, index * this.entrySize)
-        return entry.every((byte) => byte === 0)
-      }
-      let count = Math.floor(file.size() / this.entrySize)
-      if (count > 0 && isZero(count - 1)) {
-        let low = 0
-        while (low < count) {
-          const middle = (low + count) >>> 1
-          if (isZero(middle)) count = middle
-          else low = middle + 1
-        }
-      }
-      this.#count = count
-      this.#persisted = count
-      this.#bufferStart = count
-      this.hasOnlyGrown = count * this.entrySize === file.size()
-    } finally {
-      file.close()
+  *#open(): Steps {
+    const size = this.#fileSize()
+    let low = 0
+    let count = Math.floor(size / this.entrySize)
+    // Where the zeros begin. The last one first: as a rule it is an entry.
+    for (let index = count - 1; low < count; index = (low + count) >>> 1) {
+      if ((yield* this.#read(index, index + 1)).every((byte) => byte === 0)) count = index
+      else low = index + 1
+      // By somebody who could not wait.
+      if (this.#opened) return
     }
+    this.#opened = true
+    this.#count = count
+    this.#persisted = count
+    this.#bufferStart = count
+    this.hasOnlyGrown = count * this.entrySize === size
+  }
+
+  #fileSize(): number {
+    if (!this.#disk.exists(this.#path)) return 0
+    const file = this.#disk.open(this.#path, 'read')
+    const size = file.size()
+    file.close()
+    return size
   }
 
   /** Brings the entries from `from` on into memory. */
-  #load(from: number): void {
-    const size = (this.#bufferStart - from) * this.entrySize
-    const bytes = new Uint8Array(size + this.#buffer.length)
-    const file = this.#disk.open(this.#path, 'read')
-    try {
-      file.readSync(bytes.subarray(0, size), from * this.entrySize)
-    } finally {
-      file.close()
+  *#load(from: number): Steps {
+    while (from < this.#bufferStart) {
+      const to = this.#bufferStart
+      const loaded = yield* this.#read(from, to)
+      // Otherwise they do not join what is in memory now.
+      if (this.#bufferStart === to) this.#prepend(loaded)
     }
-    bytes.set(this.#buffer, size)
-    this.#bufferStart = from
-    this.#setBuffer(bytes, bytes.length)
+  }
+
+  /** The file is closed while the pool reads: it may be removed meanwhile. */
+  *#read(from: number, to: number): Steps<Uint8Array> {
+    const entries = new Uint8Array((to - from) * this.entrySize)
+    const position = from * this.entrySize
+    const file = this.#disk.open(this.#path, 'read')
+    yield {
+      inLoop() {
+        try {
+          file.readSync(entries, position)
+        } finally {
+          file.close()
+        }
+      },
+      inPool(done) {
+        file.read(entries, position, done)
+        file.close()
+      },
+    }
+    return entries
+  }
+
+  #prepend(entries: Uint8Array): void {
+    const behind = this.#buffer
+    this.#bufferStart -= entries.length / this.entrySize
+    this.#setBuffer(entries, entries.length + behind.length)
+    this.#buffer.set(behind, entries.length)
   }
 
   #setBuffer(content: Uint8Array, capacity: number): void {

@@ -1,6 +1,6 @@
 import t from 'tap'
 import { simulate } from '../../host/simulated/simulation.ts'
-import { atOnce, Slices, type Steps, type Wait } from '../../host/slices.ts'
+import { asLongAs, atOnce, GIVEN_UP, Slices, StepQueue, type Steps, type Wait } from '../../host/slices.ts'
 
 const { host } = simulate(1).node('a')
 
@@ -40,6 +40,19 @@ t.test('in slices the pool does', async (t) => {
 
 t.test('what is not wanted any more tidies up and does no more', async (t) => {
   const seen: string[] = []
-  await new Slices(host).run(work(seen), () => false)
+  t.equal(await new Slices(host).run(asLongAs(() => false, work(seen))), GIVEN_UP)
   t.same(seen, ['pool', 'tidied'])
+})
+
+t.test('what is wanted is told of its errors', async (t) => {
+  const seen: string[] = []
+  await t.rejects(new Slices(host).run(asLongAs(() => true, work(seen))), /the disk has failed/)
+  t.same(seen, ['pool', 'pool', 'tidied'])
+})
+
+t.test('in a queue each begins when the one before has ended, also with an error', async (t) => {
+  const seen: string[] = []
+  const queue = new StepQueue(host)
+  await Promise.all([1, 2].map(() => t.rejects(queue.run(work(seen)), /the disk has failed/)))
+  t.same(seen, ['pool', 'pool', 'tidied', 'pool', 'pool', 'tidied'])
 })

@@ -1,13 +1,19 @@
-// Retention, DeleteRecords and recovery leave their syncs to the pool, recovery its reads too: others are served.
+// Retention, DeleteRecords, recovery, cold fetches and searches by time leave their waits to the pool.
 
 import t from 'tap'
 import { DiskError } from '../../host/disk.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
-import { Slices } from '../../host/slices.ts'
+import { letGoOfAll } from '../../host/slab.ts'
+import { atOnce, Slices } from '../../host/slices.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { buildBatch } from '../../protocol/records/builder.ts'
 import type { LogDirectory } from '../../storage/directory/log-directory.ts'
+import type { Log } from '../../storage/log/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../storage/log/log-config.ts'
+import { OVERTAKEN } from '../../storage/log/log-reader.ts'
 import { append, id, losePower, open, valuesOf } from './journal/journaled-logs.ts'
+import { openLog } from './logs.ts'
 
 /** The paths that the event loop itself syncs from now on: directories, and files that are opened from now on. */
 function loopSyncs({ host: { disk } }: SimulatedNode): string[] {
@@ -29,15 +35,15 @@ function loopSyncs({ host: { disk } }: SimulatedNode): string[] {
   return paths
 }
 
-/** The segments that the event loop itself reads, of those that are opened from now on. */
-function loopReads({ host: { disk } }: SimulatedNode): string[] {
+/** The files with such a name that the event loop itself reads, of those that are opened from now on. */
+function loopReads({ host: { disk } }: SimulatedNode, name: RegExp): string[] {
   const paths: string[] = []
   const openFile = disk.open.bind(disk)
   disk.open = (path, mode) => {
     const file = openFile(path, mode)
     const read = file.readSync.bind(file)
     file.readSync = (target, position) => {
-      if (path.endsWith('.log')) paths.push(path)
+      if (name.test(path)) paths.push(path)
       return read(target, position)
     }
     return file
@@ -141,7 +147,7 @@ t.test('recovery of batches that lie across its reads, after an attempt in which
   node.kill()
   node.restart()
   const { directory } = open(node)
-  const read = loopReads(node)
+  const read = loopReads(node, /\.log$/)
   let count = 0
   node.disk.fault = (operation, path) =>
     operation === 'read' && path.endsWith('.log') && ++count === 3 ? 'failed' : null
@@ -149,4 +155,112 @@ t.test('recovery of batches that lie across its reads, after an attempt in which
   await simulation.complete(recover(node, directory))
   t.equal(directory.log('topic', 0)?.logEndOffset, sizes.length)
   t.same(read, [])
+})
+
+const COLD_COUNT = 200
+
+/** After a clean stop: four segments of 50 batches. All have the time 1000, but the last of each, a later one. */
+async function coldLog(config: Partial<LogConfig> = {}) {
+  const simulation = simulate(2)
+  const node = simulation.node('a', { disk: { readLatencyMs: [1, 1] } })
+  const settings = { segmentBytes: 504_000, ...config }
+  const before = openLog(node, settings)
+  for (let offset = 0; offset < COLD_COUNT; offset++) {
+    const timestamp = offset % 50 === 49 ? 1001 + offset : 1000
+    before.append(buildBatch({ records: [{ key: null, value: new Uint8Array(10_000) }], timestamp }), 0, 'client')
+    await simulation.run(1)
+  }
+  before.close()
+  node.restart()
+  const log = openLog(node, settings, { cleanShutdown: true })
+  log.updateHighWatermark(COLD_COUNT)
+  for (const segment of log.segments) segment.closeFile()
+  return { simulation, node, log, read: loopReads(node, /\.(log|index|timeindex)$/) }
+}
+
+function fetch(log: Log, offset: number): Promise<{ errorCode: number; nextOffset: number }> {
+  return new Promise((resolve) => {
+    log.read(offset, 1, log.logEndOffset, true, (errorCode, slices, _size, nextOffset) => {
+      letGoOfAll(slices)
+      resolve({ errorCode, nextOffset })
+    })
+  })
+}
+
+t.test('fetches from the middle of a cold segment, whose index is read once for all of them', async (t) => {
+  const { simulation, node, log, read } = await coldLog()
+  let indexReads = 0
+  node.disk.fault = (operation, path) => {
+    if (operation === 'read' && path.endsWith('.index')) indexReads++
+    return null
+  }
+  const answers = await simulation.complete(Promise.all([70, 60, 80].map((offset) => fetch(log, offset))))
+  t.match(answers, [{ nextOffset: 71 }, { nextOffset: 61 }, { nextOffset: 81 }])
+  t.equal(indexReads, 2, 'its last entry, then all')
+  t.same(read, [])
+})
+
+t.test('an index that cannot be read fails the fetch, and is read for the next one', async (t) => {
+  const { simulation, node, log } = await coldLog()
+  node.disk.fault = (operation, path) => (operation === 'read' && path.endsWith('.index') ? 'failed' : null)
+  t.match(await simulation.complete(fetch(log, 70)), { errorCode: ErrorCode.KAFKA_STORAGE_ERROR })
+  node.disk.fault = null
+  t.match(await simulation.complete(fetch(log, 70)), { errorCode: ErrorCode.NONE, nextOffset: 71 })
+  t.equal(log.segments[1]!.indexes.offset.count, 49)
+})
+
+t.test('a fetch whose log is cut while its index is read has to read again', async (t) => {
+  const { simulation, log } = await coldLog()
+  const fetched = fetch(log, 70)
+  await simulation.run(1.5)
+  log.truncateTo(60)
+  t.same(await simulation.complete(fetched), { errorCode: ErrorCode.NONE, nextOffset: OVERTAKEN })
+  t.equal(log.segments[1]!.indexes.offset.lastOffset, 59)
+})
+
+t.test('searches by time in cold segments', async (t) => {
+  const { simulation, log, read } = await coldLog()
+  t.match(await simulation.complete(log.offsetForTimestamp(1060)), { offset: 99, timestamp: 1100 })
+  log.deleteRecordsBefore(20)
+  t.match(await simulation.complete(log.offsetOfMaxTimestamp()), { offset: 199, timestamp: 1200 })
+  t.same(read, [])
+})
+
+t.test('retention of cold segments', async (t) => {
+  const { simulation, node, log, read } = await coldLog({ retentionMs: 100 })
+  await simulation.complete(new Slices(node.host).run(log.expire(1210)))
+  t.equal(log.logStartOffset, 100)
+  t.same(read, [])
+})
+
+const disturbances: Record<string, [(log: Log) => void, number | null]> = {
+  'its segment is deleted': [
+    (log) => {
+      log.deleteRecordsBefore(50)
+      atOnce(log.deleteExpired())
+    },
+    99,
+  ],
+  'its segment is cut': [(log) => log.truncateTo(30), null],
+  'its log begins anew': [(log) => log.truncateFullyAndStartAt(500), null],
+}
+
+for (const [what, [disturb, offset]] of Object.entries(disturbances)) {
+  t.test(`a search by time finds what is left when ${what}, at whichever of its reads`, async (t) => {
+    for (let afterMs = 0.5; afterMs < 9; afterMs++) {
+      const { simulation, log } = await coldLog()
+      const found = log.offsetForTimestamp(1001)
+      await simulation.run(afterMs)
+      disturb(log)
+      t.equal((await simulation.complete(found))?.offset ?? null, offset)
+    }
+  })
+}
+
+t.test('a search by time in a log that is closed meanwhile fails', async (t) => {
+  const { simulation, log } = await coldLog()
+  const failed = t.rejects(log.offsetForTimestamp(1001), DiskError)
+  await simulation.run(2.5)
+  log.abandon()
+  await simulation.complete(failed)
 })

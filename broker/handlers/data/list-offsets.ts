@@ -45,7 +45,7 @@ export const listOffsets = handler('ListOffsets', async (services, request, { ap
       seen.add(key)
     }
   }
-  const answer = (name: string, index: number, epoch: number, timestamp: number) => {
+  const answer = async (name: string, index: number, epoch: number, timestamp: number) => {
     const blank = { partitionIndex: index, errorCode: ErrorCode.NONE, timestamp: -1n, offset: -1n, leaderEpoch: -1 }
     if (duplicates.has(`${name}-${index}`)) return { ...blank, errorCode: ErrorCode.INVALID_REQUEST }
     if ((SINCE[timestamp] ?? 0) > apiVersion || timestamp < EARLIEST_PENDING_UPLOAD) {
@@ -54,7 +54,7 @@ export const listOffsets = handler('ListOffsets', async (services, request, { ap
     const partition = findByName(services, name, index)
     const errorCode = typeof partition === 'number' ? partition : leaderEpochError(partition, epoch)
     if (typeof partition === 'number' || errorCode !== ErrorCode.NONE) return { ...blank, errorCode }
-    const found = findOrFail(partition, timestamp, readCommitted, request.replicaId === CONSUMER)
+    const found = await findOrFail(partition, timestamp, readCommitted, request.replicaId === CONSUMER)
     if (found === null) return { ...blank, errorCode: ErrorCode.KAFKA_STORAGE_ERROR }
     return {
       ...blank,
@@ -63,9 +63,9 @@ export const listOffsets = handler('ListOffsets', async (services, request, { ap
       leaderEpoch: found.leaderEpoch,
     }
   }
-  type Row = ReturnType<typeof answer>
+  type Row = Awaited<ReturnType<typeof answer>>
   const rows = new Map<string, Map<number, Row>>()
-  // A search by time reads index and log, of thousands of partitions if somebody asks for them.
+  // Of thousands of partitions, if somebody asks for them.
   const slices = new Slices(services.host)
   for (const { name, partitions } of request.topics) {
     const ofTopic = rows.get(name) ?? new Map<number, Row>()
@@ -74,7 +74,7 @@ export const listOffsets = handler('ListOffsets', async (services, request, { ap
       // One row each, also for what was asked twice.
       if (ofTopic.has(partitionIndex)) continue
       if (slices.isOver) await slices.next()
-      ofTopic.set(partitionIndex, answer(name, partitionIndex, currentLeaderEpoch, Number(timestamp)))
+      ofTopic.set(partitionIndex, await answer(name, partitionIndex, currentLeaderEpoch, Number(timestamp)))
     }
   }
   return { topics: Array.from(rows, ([name, ofTopic]) => ({ name, partitions: [...ofTopic.values()] })) }
@@ -82,23 +82,28 @@ export const listOffsets = handler('ListOffsets', async (services, request, { ap
 
 /**
  * null: what is searched by time is read from the disk, and the disk has failed, or is full with the last batches
- * unwritten.
+ * unwritten, or the log has been closed meanwhile. Clients ask again.
  */
-function findOrFail(
+async function findOrFail(
   partition: Partition,
   timestamp: number,
   readCommitted: boolean,
   isConsumer: boolean,
-): Found | null {
+): Promise<Found | null> {
   try {
-    return find(partition, timestamp, readCommitted, isConsumer)
+    return await find(partition, timestamp, readCommitted, isConsumer)
   } catch (error) {
     if (error instanceof DiskError) return null
     throw error
   }
 }
 
-function find({ log, leaderEpoch }: Partition, timestamp: number, readCommitted: boolean, isConsumer: boolean): Found {
+async function find(
+  { log, leaderEpoch }: Partition,
+  timestamp: number,
+  readCommitted: boolean,
+  isConsumer: boolean,
+): Promise<Found> {
   const end = !isConsumer ? log.logEndOffset : readCommitted ? log.lastStableOffset : log.highWatermark
   switch (timestamp) {
     case LATEST:
@@ -110,7 +115,7 @@ function find({ log, leaderEpoch }: Partition, timestamp: number, readCommitted:
     case EARLIEST_PENDING_UPLOAD:
       return NOT_FOUND
     default: {
-      const found = timestamp === MAX_TIMESTAMP ? log.offsetOfMaxTimestamp() : log.offsetForTimestamp(timestamp)
+      const found = await (timestamp === MAX_TIMESTAMP ? log.offsetOfMaxTimestamp() : log.offsetForTimestamp(timestamp))
       return found !== null && found.offset < end ? found : NOT_FOUND
     }
   }

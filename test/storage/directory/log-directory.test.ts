@@ -198,7 +198,7 @@ t.test('a log that was never appended to is not on disk', async (t) => {
   used.requestSync()
   await simulation.run(1000)
   t.same(idle.producers.active(), [])
-  t.equal(idle.offsetForTimestamp(0), null)
+  t.equal(await simulation.complete(idle.offsetForTimestamp(0)), null)
   t.same(files(node, 'used-0'), ['00000000000000000000.log', 'partition.metadata'])
   t.notOk(names(node).includes('idle-0'))
   directory.deleteLog(directory.openLog('gone', id, 0, config))

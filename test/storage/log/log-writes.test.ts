@@ -124,9 +124,9 @@ t.test('a search by time does not wait for a write under way, of which nobody se
   append(log, 1)
   await simulation.run(1)
   append(log, 2)
-  t.equal(log.offsetForTimestamp(1002), null)
+  t.equal(await simulation.complete(log.offsetForTimestamp(1002)), null)
   await simulation.run(50)
-  t.match(log.offsetForTimestamp(1002), { offset: 2 })
+  t.match(await simulation.complete(log.offsetForTimestamp(1002)), { offset: 2 })
 })
 
 t.test('a roll on request and a close overtake the write that is under way', async (t) => {
@@ -177,7 +177,7 @@ t.test('a log that is written while it waits for the pool tells so, and is synce
   t.same([last.writtenEndOffset, last.segments[0]?.isWriting], [0, false], 'it waits')
   let written = 0
   last.listener = { onWritten: () => written++, onDurable: () => {}, onFailed: () => {} }
-  t.match(last.offsetForTimestamp(0), { offset: 0 })
+  t.match(await simulation.complete(last.offsetForTimestamp(0)), { offset: 0 })
   await simulation.run(1000)
   t.match(last, { writtenEndOffset: 1, durableEndOffset: 1 })
   t.equal(written, 1)

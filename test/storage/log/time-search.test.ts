@@ -27,20 +27,23 @@ t.test('offsets by time: the first record at or after it, in any segment, under 
     if (index % 7 === 0) await simulation.run(1)
   }
   t.ok(log.segments.length > 3)
-  t.same(log.offsetForTimestamp(0), { offset: 0, timestamp: start, leaderEpoch: 3 })
+  t.same(await simulation.complete(log.offsetForTimestamp(0)), { offset: 0, timestamp: start, leaderEpoch: 3 })
   for (const index of [0, 13, 31, 59]) {
-    t.match(log.offsetForTimestamp(start + index * 10), { offset: index * 3, timestamp: start + index * 10 })
-    t.match(log.offsetForTimestamp(start + index * 10 + 1), {
+    t.match(await simulation.complete(log.offsetForTimestamp(start + index * 10)), {
+      offset: index * 3,
+      timestamp: start + index * 10,
+    })
+    t.match(await simulation.complete(log.offsetForTimestamp(start + index * 10 + 1)), {
       offset: index * 3 + 1,
       timestamp: start + index * 10 + 5,
     })
   }
-  t.equal(log.offsetForTimestamp(start + 596), null)
-  t.match(log.offsetOfMaxTimestamp(), { offset: 178, timestamp: start + 595 })
+  t.equal(await simulation.complete(log.offsetForTimestamp(start + 596)), null)
+  t.match(await simulation.complete(log.offsetOfMaxTimestamp()), { offset: 178, timestamp: start + 595 })
   log.updateHighWatermark(180)
   log.deleteRecordsBefore(100)
-  t.match(log.offsetForTimestamp(start), { offset: 100 })
-  t.equal(openLog(simulate(10).node('a')).offsetOfMaxTimestamp(), null)
+  t.match(await simulation.complete(log.offsetForTimestamp(start)), { offset: 100 })
+  t.equal(await simulation.complete(openLog(simulation.node('b')).offsetOfMaxTimestamp()), null)
 })
 
 t.test('a search by time passes over a batch whose records cannot be read', async (t) => {
@@ -52,34 +55,36 @@ t.test('a search by time passes over a batch whose records cannot be read', asyn
   view.setUint32(17, crc32c(spoilt, 21))
   t.match(log.append(spoilt, 0, 'client'), { errorCode: ErrorCode.NONE })
   log.append(record('b', { timestamp: 500 }), 0, 'client')
-  t.match(log.offsetForTimestamp(400), { offset: 1, timestamp: 500 })
-  t.match(log.offsetOfMaxTimestamp(), { offset: 1 })
+  t.match(await simulation.complete(log.offsetForTimestamp(400)), { offset: 1, timestamp: 500 })
+  t.match(await simulation.complete(log.offsetOfMaxTimestamp()), { offset: 1 })
 })
 
-t.test('a search by time finds the first record that is left, however many before it are not', (t) => {
-  const log = openLog(simulate(10).node('a'))
+t.test('a search by time finds the first record that is left, however many before it are not', async (t) => {
+  const simulation = simulate(10)
+  const log = openLog(simulation.node('a'))
   for (let index = 0; index < 30; index++) log.append(record('a', { timestamp: 100 + index }), 0, 'client')
   log.updateHighWatermark(30)
   log.deleteRecordsBefore(20)
-  t.match(log.offsetForTimestamp(1), { offset: 20, timestamp: 120 })
-  t.end()
+  t.match(await simulation.complete(log.offsetForTimestamp(1)), { offset: 20, timestamp: 120 })
 })
 
 t.test('a search by time does not go on for ever where headers claim times that no record has', async (t) => {
-  const log = openLog(simulate(10).node('a'))
+  const simulation = simulate(10)
+  const log = openLog(simulation.node('a'))
   for (let index = 0; index < 20; index++) {
     const bytes = record('a', { timestamp: 100, compression: 'gzip' })
     setMaxTimestamp(bytes, viewOf(bytes), 0, 900)
     t.match(log.append(bytes, 0, 'client'), { errorCode: ErrorCode.NONE })
   }
-  t.match(log.offsetForTimestamp(500), { offset: 8, timestamp: 900 })
+  t.match(await simulation.complete(log.offsetForTimestamp(500)), { offset: 8, timestamp: 900 })
 })
 
 t.test('the largest time is that of a record that is left', async (t) => {
   const times = [900, 500, 600, 550]
   const batches = [[times], times.map((time) => [time])]
   for (const each of batches) {
-    const log = openLog(simulate(10).node('a'))
+    const simulation = simulate(10)
+    const log = openLog(simulation.node('a'))
     for (const timestamps of each) {
       const value = new Uint8Array(1)
       const bytes = buildBatch({ records: timestamps.map((timestamp) => ({ key: null, value, timestamp })) })
@@ -87,14 +92,19 @@ t.test('the largest time is that of a record that is left', async (t) => {
     }
     log.updateHighWatermark(4)
     log.deleteRecordsBefore(1)
-    t.match(log.offsetOfMaxTimestamp(), { offset: 2, timestamp: 600 }, `${each.length} batches`)
+    t.match(
+      await simulation.complete(log.offsetOfMaxTimestamp()),
+      { offset: 2, timestamp: 600 },
+      `${each.length} batches`,
+    )
     log.deleteRecordsBefore(4)
-    t.equal(log.offsetOfMaxTimestamp(), null)
+    t.equal(await simulation.complete(log.offsetOfMaxTimestamp()), null)
   }
 })
 
 t.test('after a clean start the largest time is known without reading a segment from there on', async (t) => {
-  const node = simulate(11).node('a')
+  const simulation = simulate(11)
+  const node = simulation.node('a')
   const log = openLog(node)
   log.append(record('a', { timestamp: 2000 }), 0, 'client')
   for (let count = 0; count < 300; count++) log.append(record('a'.repeat(10_000), { timestamp: 1000 }), 0, 'client')
@@ -108,5 +118,5 @@ t.test('after a clean start the largest time is known without reading a segment 
   }
   again.append(record('a', { timestamp: 1000 }), 0, 'client')
   t.ok(reads <= 3, `${reads} reads`)
-  t.match(again.offsetOfMaxTimestamp(), { offset: 0, timestamp: 2000 })
+  t.match(await simulation.complete(again.offsetOfMaxTimestamp()), { offset: 0, timestamp: 2000 })
 })
