@@ -42,10 +42,12 @@ export function atOnce<Result>(steps: Steps<Result>): Result {
 export const GIVEN_UP = Symbol('given up')
 
 /** `isWanted` is asked wherever others may have had their turn. Once it says no, only `finally` blocks run. */
-export function* asLongAs<Result>(isWanted: () => boolean, steps: Steps<Result>): Steps<Result | typeof GIVEN_UP> {
-  const wanted: Steps<Result | typeof GIVEN_UP> = steps
+export function* asLongAs<Result>(
+  isWanted: () => boolean,
+  steps: Steps<Result | typeof GIVEN_UP>,
+): Steps<Result | typeof GIVEN_UP> {
   try {
-    let step = wanted.next()
+    let step = steps.next()
     while (step.done !== true) {
       let failure: { readonly error: unknown } | null = null
       try {
@@ -54,11 +56,11 @@ export function* asLongAs<Result>(isWanted: () => boolean, steps: Steps<Result>)
         failure = { error }
       }
       if (!isWanted()) return GIVEN_UP
-      step = failure === null ? wanted.next() : wanted.throw(failure.error)
+      step = failure === null ? steps.next() : steps.throw(failure.error)
     }
     return step.value
   } finally {
-    wanted.return(GIVEN_UP)
+    steps.return(GIVEN_UP)
   }
 }
 
@@ -89,8 +91,9 @@ export class Slices {
     return step.value
   }
 
-  async #waitFor(wait: Wait): Promise<Error | null> {
-    const error = await new Promise<Error | null>((resolve) => wait.inPool(resolve))
+  async #waitFor(wait: Wait): Promise<unknown> {
+    // What it throws at once is the steps' to hear of too: they have to tidy up.
+    const error = await new Promise((resolve) => wait.inPool(resolve)).catch((thrown: unknown) => thrown)
     this.#endMs = this.#host.clock.monotonic() + this.#sliceMs
     return error
   }

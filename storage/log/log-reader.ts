@@ -12,6 +12,7 @@
 import { DiskError } from '../../host/disk.ts'
 import type { Chunk } from '../../host/file-part.ts'
 import { hold, letGo, type SlabPool } from '../../host/slab.ts'
+import type { StepQueue } from '../../host/slices.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
@@ -43,6 +44,10 @@ export interface ReadableLog {
   readonly truncationCount: number
 }
 
+interface ReadLogWith extends ReadWith {
+  readonly indexLoads: StepQueue
+}
+
 /** Read beyond what was asked for, so that the batch in which the read begins need not be looked for first. */
 const SLACK_SIZE = 16 * 1024
 const NOTHING: Uint8Array[] = []
@@ -51,7 +56,7 @@ const NO_BYTES = new Uint8Array(0)
 const cursor = new BatchCursor()
 
 export function readLog(
-  given: ReadWith,
+  given: ReadLogWith,
   log: ReadableLog,
   logStartOffset: number,
   offset: number,
@@ -74,6 +79,11 @@ export function readLog(
     return
   }
   const segment = log.segments[segmentIndexFor(log.segments, offset)]!
+  // The log is closed.
+  if (segment.isReleased) {
+    done(ErrorCode.NONE, NOTHING, 0, offset)
+    return
+  }
   const writtenBound = Math.min(bound, log.writtenEndOffset)
   const start = (): void => {
     try {
@@ -127,9 +137,9 @@ function partAt(given: ReadWith, log: ReadableLog, offset: number, maxSize: numb
   }
 }
 
-/** As readLog, at once and from disk if need be: for recovery and the loading of coordinators. */
+/** As readLog, at once and from disk if need be: for the metadata log at a start, and the end of a move. */
 export function readLogSync(
-  given: ReadWith,
+  given: ReadLogWith,
   log: ReadableLog,
   logStartOffset: number,
   offset: number,

@@ -368,10 +368,10 @@ export class Log implements SyncOwner, WrittenLog, GatedLog {
     return await this.#environment.timeSearches.run(findByTimestamp(this, timestamp))
   }
 
-  /** The record with the highest timestamp; null: its records have none, or that one is not written yet. */
-  async offsetOfMaxTimestamp(): Promise<OffsetAndTimestamp | null> {
+  /** The record with the highest timestamp of those that are written now, and below `end`; null: they have none. */
+  async offsetOfMaxTimestamp(end = this.logEndOffset): Promise<OffsetAndTimestamp | null> {
     if (!this.#local.isWriting) this.#write()
-    return await this.#environment.timeSearches.run(findMaxTimestamp(this))
+    return await this.#environment.timeSearches.run(findMaxTimestamp(this, Math.min(end, this.writtenEndOffset)))
   }
 
   endOffsetForEpoch(epoch: number): { epoch: number; endOffset: number } {

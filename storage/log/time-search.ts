@@ -29,6 +29,15 @@ type IsWanted = (offset: number, timestamp: number) => boolean
 type Found = OffsetAndTimestamp | null
 type Attempt = Steps<Found | typeof GIVEN_UP>
 
+interface Sought {
+  /** Batches with a lower one are passed over. */
+  readonly timestamp: number
+  /** The search begins at the entry of the time index for this one. */
+  readonly entryTimestamp: number
+  readonly logStartOffset: number
+  readonly isWanted: IsWanted
+}
+
 export interface SearchedLog {
   readonly directory: string
   readonly segments: readonly Segment[]
@@ -40,20 +49,23 @@ export function findByTimestamp(log: SearchedLog, timestamp: number): Steps<Foun
   return search(log, function* (segments, logStartOffset): Attempt {
     const isWanted: IsWanted = (offset, time) => time >= timestamp && offset >= logStartOffset
     for (const segment of segments) {
-      const found = yield* visit(segment, findInSegment(segment, timestamp, timestamp, logStartOffset, isWanted))
+      const found = yield* visit(
+        segment,
+        findInSegment(segment, { timestamp, entryTimestamp: timestamp, logStartOffset, isWanted }),
+      )
       if (found !== null) return found
     }
     return null
   })
 }
 
-/** The first record with the highest timestamp. Throws as findByTimestamp does. */
-export function findMaxTimestamp(log: SearchedLog): Steps<Found> {
+/** The first record with the highest timestamp of those below `endOffset`, which are written. Throws the same. */
+export function findMaxTimestamp(log: SearchedLog, endOffset: number): Steps<Found> {
   return search(log, function* (segments, logStartOffset): Attempt {
     let latest: Segment | null = null
     let timestamp = NO_TIMESTAMP
     for (const segment of segments) {
-      const maxTimestamp = yield* visit(segment, maxTimestampFrom(segment, logStartOffset))
+      const maxTimestamp = yield* visit(segment, maxTimestampBetween(segment, logStartOffset, endOffset))
       if (maxTimestamp === GIVEN_UP) return GIVEN_UP
       if (maxTimestamp <= timestamp) continue
       latest = segment
@@ -62,7 +74,8 @@ export function findMaxTimestamp(log: SearchedLog): Steps<Found> {
     if (latest === null) return null
     const isWanted: IsWanted = (offset, time) => time === timestamp && offset >= logStartOffset
     // Entries below that timestamp: the batch that has it comes after them.
-    return yield* visit(latest, findInSegment(latest, timestamp - 1, timestamp, logStartOffset, isWanted))
+    const sought = { timestamp, entryTimestamp: timestamp - 1, logStartOffset, isWanted }
+    return yield* visit(latest, findInSegment(latest, sought))
   })
 }
 
@@ -74,14 +87,22 @@ function* search(log: SearchedLog, attempt: (segments: readonly Segment[], from:
   throw new DiskError('missing', log.directory, 'the log was closed while it was searched')
 }
 
-/** Of the records from `offset` on: the segment's own may be that of a deleted one. */
-function* maxTimestampFrom(segment: Segment, offset: number): Steps<number> {
-  if (segment.writtenSize === 0) return NO_TIMESTAMP
+/** Of the records in [from, to): the segment's own may be that of a deleted one, or of one that has just come. */
+function* maxTimestampBetween(segment: Segment, from: number, to: number): Steps<number> {
+  const { baseOffset, indexes } = segment
+  if (segment.writtenSize === 0 || Math.max(baseOffset, from) >= to) return NO_TIMESTAMP
   yield* segment.loadMaxTimestamp()
-  if (segment.baseOffset >= offset) return segment.maxTimestamp
-  const [timestamp, next] = yield* maxTimestampOfFirst(segment, offset)
-  if (segment.offsetOfMaxTimestamp >= next.offset) return segment.maxTimestamp
-  return (yield* latestBatch(segment.file(), next.position, segment.writtenSize, { timestamp, offset })).timestamp
+  const [timestamp, next] =
+    baseOffset < from ? yield* maxTimestampOfFirst(segment, from) : [NO_TIMESTAMP, { offset: baseOffset, position: 0 }]
+  if (segment.offsetOfMaxTimestamp >= next.offset && segment.offsetOfMaxTimestamp < to) return segment.maxTimestamp
+  yield* indexes.time.load('all')
+  yield* indexes.offset.load('all')
+  const entry = indexes.time.lastBelow(to)
+  const [known, position] =
+    entry.offset >= next.offset
+      ? [entry, segment.positionFor(entry.offset)]
+      : [{ timestamp, offset: from }, next.position]
+  return (yield* latestBatch(segment.file(), position, segment.writtenSize, known, to)).timestamp
 }
 
 /** Of the batch that holds `offset`, which may be in the middle of it; and where the next one begins. */
@@ -104,13 +125,9 @@ function* maxTimestampOfFirst(segment: Segment, offset: number) {
   }
 }
 
-/** From the entry of the time index for `entryTimestamp` on, in batches that have `timestamp` or a later one. */
 function* findInSegment(
   segment: Segment,
-  entryTimestamp: number,
-  timestamp: number,
-  logStartOffset: number,
-  isWanted: IsWanted,
+  { timestamp, entryTimestamp, logStartOffset, isWanted }: Sought,
 ): Steps<Found> {
   // The file of one that waits for the pool is not there yet, and must not be before the one in front is whole.
   if (segment.writtenSize === 0) return null

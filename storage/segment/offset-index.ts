@@ -35,10 +35,10 @@ export class OffsetIndex extends SparseIndex {
     return this.view.getInt32(at + 4)
   }
 
-  /** A position at or before the batch that holds `offset`; 0 when no entry is as low. */
+  /** A position at or before the batch that holds `offset`; 0 when no entry is as low, or that one is nonsense. */
   lookup(offset: number): number {
     const index = this.#floor(offset)
-    return index < 0 ? 0 : this.positionAt(index)
+    return index < 0 ? 0 : Math.max(0, this.positionAt(index))
   }
 
   /** Of the first batch with an entry that begins at `position` or later; null when there is none. */

@@ -11,7 +11,6 @@
 import { DiskError } from '../../host/disk.ts'
 import { type FilePart, MAX_PIECE_SIZE } from '../../host/file-part.ts'
 import { letGo, type SlabPool } from '../../host/slab.ts'
-import type { StepQueue } from '../../host/slices.ts'
 import { batchBaseOffset, batchMagic, viewOf } from '../../protocol/records/batch.ts'
 import { MAGIC } from '../../protocol/records/layout.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
@@ -30,7 +29,6 @@ const headerView = viewOf(header)
 export interface ReadWith {
   readonly host: { readonly slabs: SlabPool }
   readonly reads: ReadPlace
-  readonly indexLoads: StepQueue
 }
 
 /** `nextOffset`: where the next read goes on. */

@@ -19,6 +19,7 @@ import { batchBaseOffset, batchMagic, batchMaxTimestamp, batchSize, viewOf } fro
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { getInt64 } from '../../protocol/records/int64.ts'
 import * as layout from '../../protocol/records/layout.ts'
+import type { TimeEntry } from './time-index.ts'
 
 const READ_SIZE = 128 * 1024
 /** Each read of whole batches is twice the one before, up to this: fewer ways to the pool and back. */
@@ -130,7 +131,7 @@ export class SegmentScanner {
   /** Whether `size` bytes from the current position on are in `bytes`; sets `at`. */
   #holds(size: number): boolean {
     this.at = this.position - this.#start
-    this.#neededSize = this.at + size <= this.#length ? 0 : size
+    this.#neededSize = this.at >= 0 && this.at + size <= this.#length ? 0 : size
     return this.#neededSize === 0
   }
 
@@ -171,20 +172,24 @@ function* reading(file: DiskFile, target: Uint8Array, position: number): Steps<n
   return readSize
 }
 
-/** A batch's max timestamp, and its last offset. */
-export interface BatchTime {
-  readonly timestamp: number
-  readonly offset: number
-}
-
-/** The first with the highest timestamp of the batches in [from, to), or `known` if none has a higher one than that. */
-export function* latestBatch(file: DiskFile, from: number, to: number, known: BatchTime): Steps<BatchTime> {
+/**
+ * The first with the highest timestamp of the batches in [from, to) that end below `endOffset`; `known` if none has a
+ * higher one than that.
+ */
+export function* latestBatch(
+  file: DiskFile,
+  from: number,
+  to: number,
+  known: TimeEntry,
+  endOffset = Number.POSITIVE_INFINITY,
+): Steps<TimeEntry> {
   const scanner = new SegmentScanner(file, from, to)
   let latest = known
   try {
     while (scanner.nextInMemory() || (yield* scanner.nextFromFile())) {
-      const timestamp = scanner.maxTimestamp
-      if (timestamp > latest.timestamp) latest = { timestamp, offset: scanner.lastOffset }
+      const { maxTimestamp: timestamp, lastOffset: offset } = scanner
+      if (offset >= endOffset) break
+      if (timestamp > latest.timestamp) latest = { timestamp, offset }
     }
     return latest
   } finally {

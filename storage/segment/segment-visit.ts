@@ -2,20 +2,30 @@
 // compacted, cut, or closed.
 
 import { asLongAs, GIVEN_UP, type Steps } from '../../host/slices.ts'
-import type { Segment } from './segment.ts'
+import type { Recipient, Segment } from './segment.ts'
 
-/** Its file stays open for `steps`, and none of them runs once it is released or cut. */
+/** Its file stays open for `steps`, and none of them runs once it is released, or what they may have seen is cut. */
 export function* visit<Result>(segment: Segment, steps: Steps<Result>): Steps<Result | typeof GIVEN_UP> {
   if (segment.isReleased) return GIVEN_UP
-  let isThere = true
-  const leave = (): void => {
-    isThere = false
+  let isGone = false
+  let seenSize = segment.writtenSize
+  const visitor: Recipient = {
+    onRelease() {
+      isGone = true
+    },
+    // Not by what a failed write has left: on a full disk no search would come to its end.
+    onCut(size) {
+      isGone ||= size < seenSize
+    },
   }
-  const visitor = { onRelease: leave, onCut: leave }
+  const isThere = (): boolean => {
+    if (!isGone) seenSize = segment.writtenSize
+    return !isGone
+  }
   segment.addRecipient(visitor)
   segment.pin()
   try {
-    return yield* asLongAs(() => isThere, steps)
+    return yield* asLongAs(isThere, steps)
   } finally {
     segment.removeRecipient(visitor)
     segment.unpin()

@@ -479,14 +479,14 @@ export class Segment {
     const { size, indexes } = this
     yield* indexes.time.load('last')
     yield* indexes.offset.load('last')
-    const { count, lastTimestamp: timestamp, lastOffset: offset } = indexes.time
-    let latest = { timestamp, offset }
+    // An append meanwhile could not wait, and has found it out itself.
+    if (this.#maxTimestamp !== UNKNOWN) return
+    let latest = indexes.time.lastBelow(Number.POSITIVE_INFINITY)
     // Of a new log there may be no file, nor a directory for it.
     if (this.writtenSize > 0) {
-      const start = count === 0 ? 0 : Math.min(this.#lastIndexedPosition, this.writtenSize)
+      const start = indexes.time.count === 0 ? 0 : Math.min(this.#lastIndexedPosition, this.writtenSize)
       latest = yield* latestBatch(this.file(), start, this.writtenSize, latest)
     }
-    // An append meanwhile could not wait, and has found it out itself.
     if (this.size !== size) return
     this.#maxTimestamp = latest.timestamp
     this.#offsetOfMaxTimestamp = latest.offset

@@ -196,7 +196,7 @@ export abstract class SparseIndex {
     }
   }
 
-  /** The file is closed while the pool reads: it may be removed meanwhile. */
+  /** It keeps no handle between two steps: the file may be removed meanwhile. */
   *#read(from: number, to: number): Steps<Uint8Array> {
     const entries = new Uint8Array((to - from) * this.entrySize)
     const position = from * this.entrySize

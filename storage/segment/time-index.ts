@@ -17,6 +17,12 @@ import { SparseIndex } from './sparse-index.ts'
 export const TIME_INDEX_ENTRY_SIZE = 12
 export const NO_TIMESTAMP = -1
 
+/** No batch up to the one that ends at `offset` has a higher max timestamp than that one's. */
+export interface TimeEntry {
+  readonly timestamp: number
+  readonly offset: number
+}
+
 export class TimeIndex extends SparseIndex {
   constructor(disk: Disk, memory: IndexMemory, path: string, baseOffset: number) {
     super(disk, memory, path, baseOffset, TIME_INDEX_ENTRY_SIZE)
@@ -67,9 +73,21 @@ export class TimeIndex extends SparseIndex {
 
   /** Removes entries for `offset` and higher. */
   truncateTo(offset: number): void {
+    this.cut(this.#countBelow(offset))
+  }
+
+  /** The last entry for an offset below that one; without a timestamp when there is none. */
+  lastBelow(offset: number): TimeEntry {
+    const index = this.#countBelow(offset) - 1
+    if (index < 0) return { timestamp: NO_TIMESTAMP, offset: this.baseOffset }
+    return { timestamp: this.timestampAt(index), offset: this.offsetAt(index) }
+  }
+
+  /** From the end: it is asked for offsets near that. */
+  #countBelow(offset: number): number {
     let count = this.count
     while (count > 0 && this.offsetAt(count - 1) >= offset) count--
-    this.cut(count)
+    return count
   }
 
   isSane(): boolean {

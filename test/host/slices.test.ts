@@ -56,3 +56,17 @@ t.test('in a queue each begins when the one before has ended, also with an error
   await Promise.all([1, 2].map(() => t.rejects(queue.run(work(seen)), /the disk has failed/)))
   t.same(seen, ['pool', 'pool', 'tidied', 'pool', 'pool', 'tidied'])
 })
+
+t.test('a wait that cannot even begin is an error where it was yielded', async (t) => {
+  const refuse = (): void => {
+    throw new RangeError('no such position')
+  }
+  function* catching(): Steps<unknown> {
+    try {
+      return yield { inLoop: refuse, inPool: refuse }
+    } catch (error) {
+      return error
+    }
+  }
+  t.type(await new Slices(host).run(catching()), RangeError)
+})

@@ -264,3 +264,16 @@ t.test('a search by time in a log that is closed meanwhile fails', async (t) => 
   log.abandon()
   await simulation.complete(failed)
 })
+
+t.test('a fetch from a cold log that is closed gets nothing, and is not told to read again for ever', async (t) => {
+  const { simulation, log } = await coldLog()
+  log.abandon()
+  t.same(await simulation.complete(fetch(log, 70)), { errorCode: ErrorCode.NONE, nextOffset: 70 })
+})
+
+t.test('an index whose positions are negative leads to the begin of its segment', async (t) => {
+  const { simulation, node, log } = await coldLog()
+  for (let entry = 0; entry < 49; entry++) node.disk.flipBit(log.segments[1]!.path('.index'), entry * 8 + 4, 7)
+  t.same(await simulation.complete(fetch(log, 70)), { errorCode: ErrorCode.NONE, nextOffset: 71 })
+  t.match(await simulation.complete(log.offsetForTimestamp(1100)), { offset: 99 })
+})

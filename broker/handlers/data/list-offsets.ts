@@ -104,7 +104,8 @@ async function find(
   readCommitted: boolean,
   isConsumer: boolean,
 ): Promise<Found> {
-  const end = !isConsumer ? log.logEndOffset : readCommitted ? log.lastStableOffset : log.highWatermark
+  const visibleEnd = isConsumer ? log.highWatermark : log.logEndOffset
+  const end = isConsumer && readCommitted ? log.lastStableOffset : visibleEnd
   switch (timestamp) {
     case LATEST:
       return { offset: end, timestamp: -1, leaderEpoch }
@@ -115,7 +116,9 @@ async function find(
     case EARLIEST_PENDING_UPLOAD:
       return NOT_FOUND
     default: {
-      const found = await (timestamp === MAX_TIMESTAMP ? log.offsetOfMaxTimestamp() : log.offsetForTimestamp(timestamp))
+      const found = await (timestamp === MAX_TIMESTAMP
+        ? log.offsetOfMaxTimestamp(visibleEnd)
+        : log.offsetForTimestamp(timestamp))
       return found !== null && found.offset < end ? found : NOT_FOUND
     }
   }

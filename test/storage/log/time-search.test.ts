@@ -120,3 +120,28 @@ t.test('after a clean start the largest time is known without reading a segment 
   t.ok(reads <= 3, `${reads} reads`)
   t.match(await simulation.complete(again.offsetOfMaxTimestamp()), { offset: 0, timestamp: 2000 })
 })
+
+t.test(
+  'the largest time is that of the records between the begin of the log and an end, whatever comes behind',
+  async (t) => {
+    const simulation = simulate(12)
+    const node = simulation.node('a')
+    const log = openLog(node, { segmentBytes: 1500, indexIntervalBytes: 150 })
+    const times: number[] = []
+    const append = (): void => {
+      times.push(1000 + times.length + node.host.random.below(30))
+      log.append(record('a', { timestamp: times.at(-1)! }), 0, 'client')
+    }
+    for (let count = 0; count < 60; count++) append()
+    log.updateHighWatermark(60)
+    for (let start = 0; start < 60; start += 7) {
+      log.deleteRecordsBefore(start)
+      for (let end = start + 1; end <= 60; end += 4) {
+        const found = log.offsetOfMaxTimestamp(end)
+        append()
+        const timestamp = Math.max(...times.slice(start, end))
+        t.match(await simulation.complete(found), { timestamp, offset: times.indexOf(timestamp, start) })
+      }
+    }
+  },
+)
