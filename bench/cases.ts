@@ -7,12 +7,14 @@
 //   tail-consume/SIZE/PARTITIONS/CODEC             what was appended last, read again and again
 //   groups/COUNT                                   consumer groups at the end of one log
 //   lat/RATE/SIZE/ACKS/PARTITIONS                  open loop; sync-lat/RATE/SIZE/PARTITIONS with flush.messages=1
+//   lat-beside/RATE/SIZE/MB                        acks=all, while MB a second go to other partitions with acks=1
 //   conns/COUNT, parts/COUNT, many-groups/COUNT, mixed/MINUTES, startup/HOW   on a broker of their own
 //   stalls/…                                       as raw-produce, and how long the event loop kept events waiting
 //   stalls-retention/COUNT                         the same while so many partitions expire
 //   stalls-cold/PARTITIONS                         … while fetches and searches by time find nothing in the page cache
 //   java-…, kafkajs-…, librdkafka-…/SIZE           real clients, default settings, 6 partitions
 
+import { randomUUID } from 'node:crypto'
 import { CODECS, type Codec } from '../protocol/records/layout.ts'
 import { Admin } from './load/admin.ts'
 import { type BrokerOptions, BrokerProcess, type Kind, type Subject } from './load/broker.ts'
@@ -80,6 +82,15 @@ const families: Readonly<Record<string, Family>> = {
   lat: (subject, scale, [rate, size, acks, partitions]) => timing(subject, scale, { rate, size, acks, partitions }, {}),
   'sync-lat': (subject, scale, [rate, size, partitions]) =>
     timing(subject, scale, { rate, size, acks: 'acksall', partitions }, flushed),
+  // For longer than the kernel keeps back what is not synced.
+  'lat-beside': async (subject, scale, [rate, size, megabytes]) => {
+    const bulk = { rate: String(Number(megabytes) * 62.5), size: '16000', acks: 'acks1', partitions: 'p12' }
+    const [figures] = await Promise.all([
+      timing(subject, scale * 4, { rate, size, acks: 'acksall', partitions: 'p1' }, {}),
+      timing(subject, scale * 4, bulk, {}),
+    ])
+    return figures
+  },
   conns: ({ kind }, scale, [count]) =>
     withBroker(kind, {}, ({ subject }) => {
       const warmUp = { ...shape(scale, '100', 'p12'), acks: 1, batchSize: 1 }
@@ -147,6 +158,7 @@ export const allCases: readonly string[] = [
     ['acks1', 'acksall'].map((acks) => `lat/${load}/${acks}/${load.startsWith('1000/') ? 'p1' : 'p12'}`),
   ),
   'sync-lat/100/1024/p1',
+  'lat-beside/500/1024/20',
   'conns/1000',
   'conns/10000',
   ...['java', 'kafkajs', 'librdkafka'].flatMap((name) => ['1024', '100'].map((size) => `${name}/${size}`)),
@@ -260,7 +272,7 @@ async function withTopic(
   prepare: (topic: string) => Promise<unknown> = async () => {},
 ): Promise<Figures> {
   const admin = new Admin(bootstrap)
-  const topic = `bench-${process.pid}-${Date.now().toString(36)}`
+  const topic = `bench-${randomUUID()}`
   await admin.topic(topic, partitions, { ...removedAtOnce, ...settings })
   await prepare(topic)
   const run = () => load(topic)

@@ -38,7 +38,7 @@ const syncLimitMs = 60_000
 const appending = /^(raw-produce|sync-produce|stalls)\//
 const appendedSize = 4e9
 /** Cases that time single syncs. */
-const timing = /^(lat|sync-lat)\//
+const timing = /^(lat|sync-lat|lat-beside)\//
 const quiet = { probes: 40, pauseMs: 50, slowestMs: 20, limitMs: 30_000 }
 
 export async function compare(args: readonly string[]): Promise<void> {

@@ -51,6 +51,8 @@ export class GroupCommit {
   /** Since the process began; for metrics and tests. */
   startedCount = 0
   roundCount = 0
+  /** Of those started: the ones that somebody waited for. */
+  awaitedCount = 0
 
   constructor(timers: Timers, maxConcurrent: number) {
     this.#timers = timers
@@ -175,6 +177,7 @@ export class GroupCommit {
 
   #start(log: Syncable, ended: (log: Syncable) => void): void {
     this.startedCount++
+    if (log.isAwaited) this.awaitedCount++
     try {
       log.startSync(ended)
     } catch (error) {

@@ -5,11 +5,6 @@ import { decodeHead, encodeHead, type JournalHead, SECTOR_SIZE } from './journal
 
 /** Written at a time while the file is made, each synced before the next: no other sync waits long behind it. */
 const FILL_SIZE = 1024 * 1024
-/**
- * Of records, between two logs whose own files are synced while the lap goes on. All of a lap at its end would be
- * 32 MiB, behind which records wait for the device: docs/decisions/group-commit.md.
- */
-const OWN_SYNC_INTERVAL_SIZE = 512 * 1024
 
 export class JournalFile<Log> {
   readonly path: string
@@ -18,7 +13,7 @@ export class JournalFile<Log> {
   salt = 0
   /** Where the next record goes. Beyond the end: a lap is to begin before. */
   position = Number.POSITIVE_INFINITY
-  /** Up to where logs rely on it: gone when their own files are synced up to there. In the order of their turns. */
+  /** Up to where logs rely on it: gone when their own files are synced up to there. */
   readonly ends = new Map<Log, number>()
   readonly #disk: Disk
   #file: DiskFile | null = null
@@ -30,7 +25,6 @@ export class JournalFile<Log> {
   /** For the same reason: for syncs that run beside another one. */
   #syncer: DiskFile | null = null
   #size = 0
-  #ownSyncPosition = 0
   #isHeadDue = false
   /** Its head says that it counts. */
   #isInUse = false
@@ -97,21 +91,8 @@ export class JournalFile<Log> {
     this.lap = lap
     this.salt = salt
     this.position = SECTOR_SIZE
-    this.#ownSyncPosition = OWN_SYNC_INTERVAL_SIZE
     this.#isInUse = true
     this.#isHeadDue = true
-  }
-
-  /** Asked with each record: the log whose turn it is to sync its own file. Null: it is not time yet. */
-  nextToSync(): Log | null {
-    if (this.position < this.#ownSyncPosition) return null
-    this.#ownSyncPosition = this.position + OWN_SYNC_INTERVAL_SIZE
-    const [first] = this.ends
-    if (first === undefined) return null
-    const [log, end] = first
-    this.ends.delete(log)
-    this.ends.set(log, end)
-    return log
   }
 
   /** Durable at return. Throws DiskError. */

@@ -5,7 +5,7 @@
 //            log B ─┤
 //            log C ─┘
 //   its end  │ record: batches of A, B, C │ ──► one write, one fdatasync ──► durable: A, B, C
-//   later    the .log files of A, B, C are synced in turn ──► recovery points, and room in the journal
+//   later    the .log files of A, B, C are synced, a few at a time ──► recovery points, and room in the journal
 //
 // Two files take turns. When one is full, every log in it is synced past what it has there, beside the rounds; before
 // that the file is not written over. While there is no room, logs are synced one by one as without a journal.
@@ -389,7 +389,8 @@ export class Journal implements LaneOwner<JournaledLog> {
   /** Throws DiskError: then it has not begun. */
   #beginLap(): void {
     const full = this.#current
-    this.#other.beginLap(full.lap + 1, this.#environment.host.random.below(0xffffffff))
+    const { random } = this.#environment.host
+    this.#other.beginLap(full.lap + 1, random.below(0xffffffff))
     this.#current = this.#other
     for (const log of [...full.ends.keys()]) log.syncOwnFile()
   }
@@ -399,7 +400,6 @@ export class Journal implements LaneOwner<JournaledLog> {
     this.#fillOn()
     const file = this.#current
     lane.file = file
-    file.nextToSync()?.syncOwnFile()
     const { writer } = this.#environment
     const bytes = lane.record.finish(file.lap, file.salt)
     try {

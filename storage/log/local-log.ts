@@ -201,8 +201,9 @@ export class LocalLog implements SyncedLog {
 
   #writePending(segment: Segment): void {
     if (segment.hasUnwritten) {
+      const size = segment.unwrittenSize
       this.#writeOrSpendReserve(segment)
-      this.sync.changed(segment)
+      this.sync.written(segment, size)
     }
     this.writtenEndOffset = this.#unborn[0]?.segment.baseOffset ?? this.logEndOffset
   }
@@ -238,7 +239,7 @@ export class LocalLog implements SyncedLog {
       }
       if (error === null) {
         segment.keepWritten()
-        this.sync.changed(segment)
+        this.sync.written(segment, size)
         this.writtenEndOffset = endOffset
       }
       done(error ?? this.#errorOf(() => this.#finishEnded()))

@@ -1,6 +1,6 @@
 // What of one log is not on disk yet, and the syncs that bring it there: the log's half of group commit.
 //
-//   changed(segment)  ended(segment)  topicIdWritten  namesAdded   what the next sync has to take along
+//   written(segment)  ended(segment)  topicIdWritten  namesAdded   what the next sync has to take along
 //   want(offset) ──► queue ──► GroupCommit ──► startSync ──► SyncRun ──► finishSync ──► durableEndOffset, listener
 //
 // One sync runs at a time; it is for everything written when it starts. A truncation while it runs caps what it makes
@@ -11,6 +11,9 @@
 //
 // A new log is left to the journal too: until its names are synced with its own files, all that is durable of it is
 // there, and recovery begins it anew. Not so a log that has rolled: which segments it had is known by their names.
+//
+// Write-behind: what nobody wants synced the kernel keeps back, and then writes at once, and every sync
+// waits for the device meanwhile. So where syncs are waited for, a log syncs its file unasked, a little at a time.
 
 import { DiskError } from '../../host/disk.ts'
 import type { Steps } from '../../host/slices.ts'
@@ -28,6 +31,10 @@ import { SyncRun } from './sync-run.ts'
 
 /** After a sync for which there was no file handle left. */
 const RETRY_AFTER_MS = 100
+/** Write-behind begins at so many bytes: a millisecond of a disk. docs/decisions/group-commit.md has the numbers. */
+const WRITE_BEHIND_SIZE = 512 * 1024
+/** … and when so many syncs have been waited for since the log's last one: a commit of offsets now and then is not. */
+const WRITE_BEHIND_AFTER_SYNCS = 10
 
 /** Which a crash could lose: of files in the log's directory, or its own too. */
 type NewNames = 'none' | 'files' | 'directory'
@@ -75,6 +82,9 @@ export class LogSync implements Syncable, JournaledLog {
   #journaledEndOffset = 0
   /** The journal wants its room back. */
   #isOwnFileDue = false
+  /** Written since the last sync of its own files began, and GroupCommit.awaitedCount then. */
+  #unsyncedSize = 0
+  #awaitedCountThen: number
   #run: SyncRun | null = null
   /** Written to, or ended, since their last sync; oldest first. */
   #segments: Segment[] = NO_SEGMENTS
@@ -93,6 +103,7 @@ export class LogSync implements Syncable, JournaledLog {
     this.#durableEndOffset = endOffset
     this.#fileEndOffset = endOffset
     this.#wanted = endOffset
+    this.#awaitedCountThen = environment.commits.awaitedCount
     this.lastSyncMs = environment.host.clock.now()
   }
 
@@ -119,13 +130,18 @@ export class LogSync implements Syncable, JournaledLog {
     this.#durableEndOffset = durableEndOffset
     this.#fileEndOffset = durableEndOffset
     for (const segment of segments) {
-      if (segment === this.#log.segments.at(-1)) this.changed(segment)
+      if (segment === this.#log.segments.at(-1)) this.#changed(segment)
       else this.ended(segment)
     }
     this.queue()
   }
 
-  changed(segment: Segment): void {
+  written(segment: Segment, size: number): void {
+    this.#unsyncedSize += size
+    this.#changed(segment)
+  }
+
+  #changed(segment: Segment): void {
     if (this.#segments.length === 0) this.#segments = [segment]
     else if (this.#segments[this.#segments.length - 1] !== segment) this.#segments.push(segment)
   }
@@ -135,7 +151,7 @@ export class LogSync implements Syncable, JournaledLog {
    * can follow.
    */
   ended(segment: Segment): void {
-    this.changed(segment)
+    this.#changed(segment)
     this.#hasEndedSegment = true
   }
 
@@ -188,9 +204,14 @@ export class LogSync implements Syncable, JournaledLog {
       if (isAwaited) this.#environment.commits.hurry(this)
       return
     }
-    if (!isAwaited && !this.#hasEndedSegment && !this.#isOwnFileDue) return
+    if (!isAwaited && !this.#hasEndedSegment && !this.#isOwnFileDue && !this.#isWriteBehindDue) return
     this.#isQueued = true
     this.#environment.commits.add(this)
+  }
+
+  get #isWriteBehindDue(): boolean {
+    if (this.#unsyncedSize < WRITE_BEHIND_SIZE) return false
+    return this.#environment.commits.awaitedCount - this.#awaitedCountThen >= WRITE_BEHIND_AFTER_SYNCS
   }
 
   get #isUndurable(): boolean {
@@ -308,6 +329,8 @@ export class LogSync implements Syncable, JournaledLog {
     this.#segments = NO_SEGMENTS
     this.#hasEndedSegment = false
     this.#isOwnFileDue = false
+    this.#unsyncedSize = 0
+    this.#awaitedCountThen = this.#environment.commits.awaitedCount
     this.#isTopicIdUnderWay = this.#isTopicIdWritten
     this.#isTopicIdWritten = false
     this.#newNames = 'none'

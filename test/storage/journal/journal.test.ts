@@ -47,29 +47,6 @@ t.test('small appends to twelve logs in one turn are one sync, and come back aft
   t.same(valuesOf(open(node).log(3)), ['first', 'second', 'third'])
 })
 
-t.test('while a lap goes on, its logs sync their own files in turn', async (t) => {
-  const simulation = simulate(1)
-  const node = simulation.node('a', { disk: { syncLatencyMs: [1, 1], writeLatencyMs: [0.1, 0.1] } })
-  const { directory, log } = open(node, { journalSize: 16 * 1024 * 1024 })
-  await simulation.complete(directory.whenRecovered())
-  append(log(99), 'makes the journal')
-  await simulation.run(5000)
-  const synced: string[] = []
-  node.disk.fault = (operation, path) => {
-    if (operation === 'sync' && path.endsWith('.log')) synced.push(path)
-    return null
-  }
-  // 2.7 MB of a lap of 8 MiB.
-  for (let round = 0; round < 90; round++) {
-    for (const partition of [0, 1, 2]) append(log(partition), 'v', 10_000)
-    await simulation.run(10)
-  }
-  t.same(synced, [0, 1, 2, 0].map(fileOf))
-  losePower(node)
-  const next = open(node)
-  for (const partition of [0, 1, 2]) t.equal(next.log(partition).logEndOffset, 90)
-})
-
 t.test('one with much to write is synced in its own file', async (t) => {
   const { simulation, node, logs, commits } = await setUp(2, 1)
   const before = commits.startedCount
