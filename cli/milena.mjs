@@ -14,7 +14,7 @@
 //   settle   a second after the broker is up: the cache is written if it was cold, and the heap gets room to grow. With
 //            V8's own 2 MB above what lives it would collect nine times in the first three seconds of load, and what no
 //            collection found in use would be compiled anew. Of 5,000 records a second the slowest hundredth waits
-//            6 ms instead of 9
+//            6 ms instead of 9. A heap that is large gets less: that is looked at every second
 //   collect  after the first second in which little was asked of the broker: what loading left behind is collected,
 //            which also shrinks the young generation (8 MB). Again after such a second when the heap has grown since:
 //            V8 keeps what a load has made it take (270 MB resident, 120 after). It takes 40 ms, in which nobody is
@@ -38,8 +38,10 @@ const ONE_THREAD_COLLECTS = [
   '--no-parallel-compaction',
   '--no-parallel-pointer-update',
 ]
-/** To three times of what lived at the last collection, garbage included. */
-const ROOM_TO_GROW = ['--heap-growing-percent=200', '--no-flush-bytecode']
+/** Percent of what lived at the last collection, garbage included. */
+const GROWTH = { ofSmallHeap: 200, ofLargeHeap: 50 }
+/** Taken, not used: while 10,000 clients connect again and again a collection leaves 20 MB or 80, as it happens. */
+const LARGE_HEAP_SIZE = 96 * 1024 * 1024
 const nodeVersion = Number.parseInt(process.versions.node, 10)
 const COMPILERS = nodeVersion >= 24 ? ['opt', 'maglev'] : []
 
@@ -61,8 +63,15 @@ function begin() {
 
 function settle() {
   module.flushCompileCache()
-  for (const flag of ROOM_TO_GROW) setFlagsFromString(flag)
+  setFlagsFromString('--no-flush-bytecode')
+  fitGrowth()
   collectWhenIdle()
+}
+
+function fitGrowth(before = 0) {
+  const percent = heapSize() < LARGE_HEAP_SIZE ? GROWTH.ofSmallHeap : GROWTH.ofLargeHeap
+  if (percent !== before) setFlagsFromString(`--heap-growing-percent=${percent}`)
+  setTimeout(fitGrowth, SETTLE_AFTER_MS, percent).unref()
 }
 
 function collectWhenIdle(collectFrom = 0) {
