@@ -74,12 +74,13 @@ async function clientMetrics(s: Session): Promise<void> {
   await alter('a pattern that is no expression', { match: 'client_id=(' })
   await alter('two patterns', { match: 'client_id=a.*, client_source_port = 1' })
   await alter('no name', { metrics: '*' }, '')
+  await alter('another', { metrics: 'third', 'interval.ms': '30000', match: 'client_id=nobody' }, 'another')
+  // The last change is the one that is waited for.
   await alter('all of it', {
     metrics: 'org.apache.kafka.producer.,other',
     'interval.ms': '60000',
     match: 'client_id=conf.*',
   })
-  await alter('another', { metrics: 'third', 'interval.ms': '30000', match: 'client_id=nobody' }, 'another')
   const described = { resourceType: CLIENT_METRICS, resourceName: 'subscription', configurationKeys: null }
   const asked = { resources: [described], includeSynonyms: true }
   await s.settled('subscription', 'DescribeConfigs', 4, asked, (body) =>
