@@ -12,8 +12,8 @@
 // A new log is left to the journal too: until its names are synced with its own files, all that is durable of it is
 // there, and recovery begins it anew. Not so a log that has rolled: which segments it had is known by their names.
 //
-// Write-behind: what nobody wants synced the kernel keeps back, and then writes at once, and every sync
-// waits for the device meanwhile. So where syncs are waited for, a log syncs its file unasked, a little at a time.
+// Write-behind: the kernel keeps back what nobody wants synced and then writes it all at once, while every sync waits
+// for the device. So where syncs are waited for, a log syncs its file unasked, a little at a time.
 
 import { DiskError } from '../../host/disk.ts'
 import type { Steps } from '../../host/slices.ts'
