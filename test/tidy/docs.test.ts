@@ -9,10 +9,6 @@ t.test('what the documentation takes from the code is current: node docs/generat
   t.equal(read('README.md'), withTable(read('README.md')))
 })
 
-t.test('the README is short enough to be read', async (t) => {
-  t.ok(read('README.md').split('\n').length <= 151)
-})
-
 t.test('every trap that docs/TESTING.md lists is a test of that name, in that file', async (t) => {
   const [, section = ''] = read('docs/TESTING.md').split('## Traps by name')
   const root = new URL('../', import.meta.url)

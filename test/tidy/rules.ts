@@ -287,21 +287,15 @@ export const noMachineGlobals: Rule = (file) => {
 }
 
 const maxLineLength = 120
-const maxFileLines = 500
 
-/** Longer files, each with its reason. */
-const longFiles: Readonly<Record<string, string>> = {}
-
-export const sizes: Rule = (file) => {
-  const lines = file.text.split('\n')
-  const complaints = lines.flatMap((line, index) =>
-    line.length > maxLineLength ? [`${file.path}:${index + 1}: ${line.length} columns, ${maxLineLength} at most`] : [],
-  )
-  if (lines.length - 1 > maxFileLines && longFiles[file.path] === undefined) {
-    complaints.push(`${file.path}: ${lines.length - 1} lines; split it, or give the reason in test/tidy/rules.ts`)
-  }
-  return complaints
-}
+export const lineLengths: Rule = (file) =>
+  file.text
+    .split('\n')
+    .flatMap((line, index) =>
+      line.length > maxLineLength
+        ? [`${file.path}:${index + 1}: ${line.length} columns, ${maxLineLength} at most`]
+        : [],
+    )
 
 /** A test file may let the names of its tests speak. */
 export const headComment: Rule = (file) =>

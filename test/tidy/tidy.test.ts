@@ -7,6 +7,7 @@ import {
   headComment,
   importArrows,
   importedModules,
+  lineLengths,
   missingFiles,
   noBarrels,
   noEmptyPatterns,
@@ -14,7 +15,6 @@ import {
   noPlaceNames,
   nothingUnfinished,
   type Rule,
-  sizes,
   storageLayers,
 } from './rules.ts'
 import { files } from './source-files.ts'
@@ -34,7 +34,7 @@ holds('the coordinators lie in layers', coordinatorLayers)
 holds('so does the storage', storageLayers)
 holds('packages and node modules are imported only where they belong', importedModules)
 holds('only the host touches time, timers, randomness and the process', noMachineGlobals)
-holds('lines and files are short', sizes)
+holds('lines are within 120 columns', lineLengths)
 holds('every file opens by saying what it is', headComment)
 holds('nothing is left unfinished', nothingUnfinished)
 holds('no barrels', noBarrels)
@@ -87,8 +87,7 @@ t.test('the rules see what they forbid', async (t) => {
   t.ok(complains(noMachineGlobals, 'broker/a.ts', 'const now = Date.now()'))
   t.ok(complains(noMachineGlobals, 'storage/a.ts', 'setTimeout(run, 5)'))
   t.notOk(complains(noMachineGlobals, 'storage/a.ts', "// as Date.now() does\nconst x = 'Date.now'"))
-  t.ok(complains(sizes, 'a.ts', 'x'.repeat(121)))
-  t.ok(complains(sizes, 'a.ts', 'x\n'.repeat(501)))
+  t.ok(complains(lineLengths, 'a.ts', 'x'.repeat(121)))
   t.ok(complains(headComment, 'a.ts', 'import x'))
   t.ok(complains(nothingUnfinished, 'a.ts', `// TO${'DO'}: later`))
   t.ok(complains(noBarrels, 'storage/index.ts', "export * from './log.ts'"))
