@@ -12,6 +12,7 @@ import { families } from '../metrics/families.ts'
 import type { MetricSources } from '../metrics/sources.ts'
 import { ListenerError } from '../network/listeners.ts'
 import { type HttpAnswer, HttpServer } from './http-server.ts'
+import { reasonsNotReady } from './readiness.ts'
 
 const PROMETHEUS = 'text/plain; version=0.0.4; charset=utf-8'
 /** Of one answer; families beyond are left out, and told. */
@@ -67,20 +68,9 @@ export class OperatorHttp {
   }
 
   #readiness(): HttpAnswer {
-    const reasons = [...this.#reasons()]
+    const reasons = this.#sources === null ? [this.#state] : [...reasonsNotReady(this.#sources)]
     if (reasons.length === 0) return { status: 200, body: 'ready\n' }
     return { status: 503, body: `${reasons.join('\n')}\n` }
-  }
-
-  *#reasons(): Generator<string> {
-    if (this.#sources === null) {
-      yield this.#state
-      return
-    }
-    const { metadata, nodeId, replicas } = this.#sources
-    const broker = metadata.image.brokers.get(nodeId)
-    if (broker === undefined || broker.fenced) yield 'fenced'
-    if (replicas.directories.every(({ isOffline }) => isOffline)) yield 'no log directory is online'
   }
 
   /** Who asks while it is being written gets the same. */

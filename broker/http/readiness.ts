@@ -1,0 +1,12 @@
+// The reasons why a running broker is not ready. /readyz lists them under status 503, one a line.
+//
+// Operators alert on these lines, so a released one keeps its wording.
+
+import type { MetricSources } from '../metrics/sources.ts'
+
+/** Empty when the broker can serve clients. Runs on every probe, so each check has to be cheap. */
+export function* reasonsNotReady({ metadata, nodeId, replicas }: MetricSources): Generator<string> {
+  const broker = metadata.image.brokers.get(nodeId)
+  if (broker === undefined || broker.fenced) yield 'fenced'
+  if (replicas.directories.every(({ isOffline }) => isOffline)) yield 'no log directory is online'
+}
