@@ -1,6 +1,5 @@
-// The differences that we mean, as rows of a table in docs/DIFFERENCES.md: the first cell of a row names where, in back
-// quotes, as `Api.path`, and may go on with `request`, the label of the only requests that it is for; * stands for
-// anything and {a,b} for either. A row that no answer needs is itself a failure: it has grown old.
+// Reads the allow-list of intentional differences from accepted.md, which also explains the row format, and tracks
+// which rows a run has used.
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -8,7 +7,7 @@ import { join } from 'node:path'
 export class Accepted {
   readonly #rows: { readonly pattern: string; readonly path: RegExp; readonly request: RegExp; used: boolean }[]
 
-  constructor(text = readFileSync(join(import.meta.dirname, '..', '..', 'docs', 'DIFFERENCES.md'), 'utf8')) {
+  constructor(text = readFileSync(join(import.meta.dirname, 'accepted.md'), 'utf8')) {
     this.#rows = [...text.matchAll(/^\| `([^`]+)`(?: `([^`]+)`)? \|/gm)].map(([, path, request]) => ({
       pattern: `${path} ${request ?? ''}`.trim(),
       path: expressionOf(path!),

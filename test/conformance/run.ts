@@ -3,7 +3,7 @@
 //                                                             'controller*' what the controllers are asked
 // KAFKA=HOST:PORT and MILENA_BOOTSTRAP=HOST:PORT take brokers that run already (fresh ones: names are the same in every
 // run); --on kafka compares Kafka with itself, which tells what in an answer is chance. One answer is one check.
-// Accepted differences are rows of docs/DIFFERENCES.md.
+// Accepted differences are rows of test/conformance/accepted.md.
 
 import { parseArgs } from 'node:util'
 import { type Broker, runningBroker, startBroker } from '../clients/brokers.ts'
@@ -113,7 +113,7 @@ for (const scenarios of rounds) {
   if (names.length > 0) await runRound(scenarios, names)
 }
 if (positionals.length === 0 && values.on !== 'kafka')
-  for (const pattern of accepted.unused()) fail('docs/DIFFERENCES.md', [`no answer needs the row ${pattern}`])
+  for (const pattern of accepted.unused()) fail('test/conformance/accepted.md', [`no answer needs the row ${pattern}`])
 write(`conformance: ${passed} passed, ${failed} failed`)
 process.exitCode = failed === 0 && passed > 0 ? 0 : 1
 

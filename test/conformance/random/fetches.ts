@@ -11,7 +11,7 @@ interface Consumer {
   readonly epoch: number
 }
 
-/** Between these Kafka fills up the limit with a piece of the next batch: a row of docs/DIFFERENCES.md. */
+/** Between these Kafka fills up the limit with a piece of the next batch: a row of test/conformance/accepted.md. */
 const SIZES = [1, 1 << 20]
 const PARTITIONS = [3, 1, 2]
 const ABSENT_ID = 'unknown-unknown-unknow'

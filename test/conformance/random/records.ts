@@ -26,7 +26,7 @@ export async function records(s: Session, seed: number): Promise<void> {
     'segment.ms': '9223372036854775807',
   })
   let end = 0
-  /** Whether the largest time may be that of a deleted record: a row of docs/DIFFERENCES.md. */
+  /** Whether the largest time may be that of a deleted record: a row of test/conformance/accepted.md. */
   let isTrimmed = false
 
   const produce = async () => {

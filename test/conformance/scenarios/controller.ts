@@ -11,7 +11,7 @@ import { quotaScenarios } from './quotas.ts'
 import { securingScenarios } from './securing.ts'
 import { topicScenarios } from './topics.ts'
 
-/** Before the names of these scenarios, and the labels that rows of docs/DIFFERENCES.md give of them. */
+/** Before the names of these scenarios, and the labels that rows of test/conformance/accepted.md give of them. */
 export const CONTROLLER = 'controller: '
 
 /** What an administrator's client asks a controller. */
@@ -25,7 +25,7 @@ const served: readonly ApiName[] = [
   'AlterUserScramCredentials',
 ]
 
-/** What only other nodes ask, or what security needs: docs/DIFFERENCES.md. */
+/** What only other nodes ask, or what security needs: test/conformance/accepted.md. */
 const ofNodes: readonly ApiName[] = [
   ...(['Fetch', 'Vote', 'BeginQuorumEpoch', 'EndQuorumEpoch', 'AlterPartition', 'Envelope', 'FetchSnapshot'] as const),
   ...(['BrokerRegistration', 'BrokerHeartbeat', 'AllocateProducerIds', 'ControllerRegistration'] as const),

@@ -15,7 +15,7 @@ const skipped: Partial<Record<ApiName, RegExp>> = { DescribeLogDirs: /^(the leas
 /** Kafka's controller must not be asked it: see configs.ts. */
 const HARMFUL = /^resources\.configs\.(value null|configOperation .*)$/
 
-/** Not served before there is security: docs/DIFFERENCES.md. */
+/** Not served before there is security: test/conformance/accepted.md. */
 const later: ReadonlySet<string> = new Set([
   'SaslHandshake',
   'SaslAuthenticate',
