@@ -1,6 +1,5 @@
-// Who asks for what is just being created is answered when it is there, which takes milliseconds. Told that it is not,
-// clients ask again after 100 to 300 ms: so long takes the first record of a new topic, and the first member of a new
-// broker, with Apache Kafka.
+// FindCoordinator waits for the internal topic that it causes to be created, which takes milliseconds. A client that is
+// told COORDINATOR_NOT_AVAILABLE instead retries after 100 to 300 ms.
 
 import type { Timers } from '../../host/host.ts'
 

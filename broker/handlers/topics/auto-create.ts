@@ -11,28 +11,27 @@ const DEFAULT = -1
 /** Of one request's topics; each is a line. */
 const MAX_LOGGED = 10
 
-/** Per controller channel, what is being created, by name: every client of a new topic asks at once. */
-const inFlight = new WeakMap<Services, Map<string, Promise<void>>>()
+/** The names that each broker is creating: all clients of a new topic ask for it at the same time. */
+const inFlight = new WeakMap<Services, Set<string>>()
 
 /**
- * Settles when the controller has answered for each of them; what came of it is seen in the metadata. Internal topics
- * are made by their coordinators, which know their settings: Burrow reads that of the groups before there is a group.
+ * Starts the creation in the background; its result shows in the metadata image. Internal topics are created by their
+ * coordinators, which know their settings: Burrow reads `__consumer_offsets` before any group exists.
  */
-export async function autoCreateTopics(
-  services: Services,
-  names: readonly string[],
-  client: QuotaClient,
-): Promise<void> {
-  const creating = inFlight.get(services) ?? new Map<string, Promise<void>>()
+export function autoCreateTopics(services: Services, names: readonly string[], client: QuotaClient): void {
+  if (names.length === 0) return
+  const creating = inFlight.get(services) ?? new Set<string>()
   inFlight.set(services, creating)
-  const wanted = names.filter((name) => !creating.has(name) && !isInternalTopic(name))
-  if (wanted.length > 0) {
-    const creation = create(services, wanted, client).finally(() => {
+  const wanted = names.filter((name) => !creating.has(name))
+  for (const name of wanted) creating.add(name)
+  const creations = wanted.filter(isInternalTopic).map((name) => services.coordinators.createTopic(name))
+  const userTopics = wanted.filter((name) => !isInternalTopic(name))
+  if (userTopics.length > 0) creations.push(create(services, userTopics, client))
+  Promise.all(creations)
+    .catch((error: unknown) => services.host.logger.error('topics were not created', { error: String(error) }))
+    .finally(() => {
       for (const name of wanted) creating.delete(name)
     })
-    for (const name of wanted) creating.set(name, creation)
-  }
-  await Promise.all(new Set(names.map((name) => creating.get(name) ?? services.coordinators.createTopic(name))))
 }
 
 async function create(services: Services, names: readonly string[], client: QuotaClient): Promise<void> {
@@ -48,16 +47,12 @@ async function create(services: Services, names: readonly string[], client: Quot
   const mutations = services.quotas.mutations?.forRequest(client, true)
   const request = { topics, timeoutMs: TIMEOUT_MS, validateOnly: false }
   const unanswered = () => ({ throttleTimeMs: 0, topics: [] })
-  try {
-    const response = await askController(services, 'CreateTopics', request, unanswered, mutations)
-    const refused = response.topics.filter(
-      ({ errorCode }) => errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS,
-    )
-    for (const { name, errorCode, errorMessage } of refused.slice(0, MAX_LOGGED)) {
-      logger.warn('topic was not created', { name, error: errorName(errorCode), reason: errorMessage })
-    }
-    if (refused.length > MAX_LOGGED) logger.warn('more topics were not created', { count: refused.length - MAX_LOGGED })
-  } catch (error) {
-    logger.error('topics were not created', { error: String(error) })
+  const response = await askController(services, 'CreateTopics', request, unanswered, mutations)
+  const refused = response.topics.filter(
+    ({ errorCode }) => errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS,
+  )
+  for (const { name, errorCode, errorMessage } of refused.slice(0, MAX_LOGGED)) {
+    logger.warn('topic was not created', { name, error: errorName(errorCode), reason: errorMessage })
   }
+  if (refused.length > MAX_LOGGED) logger.warn('more topics were not created', { count: refused.length - MAX_LOGGED })
 }

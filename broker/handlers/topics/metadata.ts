@@ -2,14 +2,13 @@
 // v10; by id from v12).
 //
 // Null topics are all of them; so is an empty array at v0, where there is no null. A topic that is not there is created
-// when the client allows it (always before v4) and auto.create.topics.enable does. The answer waits a moment for that;
-// Apache Kafka's says UNKNOWN_TOPIC_OR_PARTITION, and the client asks again.
+// when the client allows it (always before v4) and auto.create.topics.enable does. As in Apache Kafka, the response
+// to that request says UNKNOWN_TOPIC_OR_PARTITION, and the client asks again.
 
 import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
 import { topicNameFault } from '../../controller/topic-names.ts'
-import { createdOrLate } from '../../metadata/creation-wait.ts'
 import type { TopicImage } from '../../metadata/image.ts'
 import { isInternalTopic } from '../../metadata/internal-topics.ts'
 import type { Services } from '../../services.ts'
@@ -29,13 +28,12 @@ export const metadata = handler('Metadata', (services, request, context) => {
     const topics = (request.topics ?? []).map(({ name, topicId }) => failed(name ?? '', topicId, wrong))
     return { throttleTimeMs: 0, brokers: [], topics, errorCode: wrong }
   }
-  const names = namesToCreate(services, request)
-  if (names.length === 0) return answer(services, request, context)
-  const creation = autoCreateTopics(services, names, context.quotaClient)
-  return createdOrLate(services.host.timers, creation).then(() => answer(services, request, context))
+  const response = responseTo(services, request, context)
+  autoCreateTopics(services, namesToCreate(services, request), context.quotaClient)
+  return response
 })
 
-function answer(services: Services, request: RequestOf<'Metadata'>, context: RequestContext) {
+function responseTo(services: Services, request: RequestOf<'Metadata'>, context: RequestContext) {
   return {
     throttleTimeMs: 0,
     brokers: services.metadata.image.brokers.endpoints(context.listener),
