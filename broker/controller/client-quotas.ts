@@ -7,6 +7,7 @@ import { checkCount } from '../metadata/controller-channel.ts'
 import { entityKey, type QuotaEntity, quotaValue } from '../metadata/kept.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { ENTITIES, ENTITY, QUOTA } from '../quotas/names.ts'
+import { sortedEntity } from '../quotas/order.ts'
 import { type ControllerState, type Decision, type Fault, fault, NO_FAULT, recordMaker } from './decision.ts'
 
 type Answer = ResponseInputOf<'AlterClientQuotas'>
@@ -28,7 +29,8 @@ export function alterClientQuotas(state: ControllerState, request: RequestOf<'Al
       : alterEntity(state, entity, ops)
     const wrong = 'errorCode' in done ? done : NO_FAULT
     if (!('errorCode' in done)) records.push(...done)
-    results.set(key, { ...wrong, entity: entity.map(({ entityType, entityName }) => ({ entityType, entityName })) })
+    const parts = entity.map(({ entityType, entityName }) => ({ entityType, entityName }))
+    results.set(key, { ...wrong, entity: sortedEntity(parts) })
   }
   const answer = { throttleTimeMs: 0, entries: [...results.values()] }
   return { records: request.validateOnly ? [] : records, answer }

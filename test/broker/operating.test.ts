@@ -112,7 +112,7 @@ t.test('quotas are kept over a restart, each value of an entity alone', async (t
     entries?.map(({ values }) => values),
     [[{ key: 'request_percentage', value: 12.5 }]],
   )
-  t.match(entries?.[0]?.entity, entity)
+  t.match(entries?.[0]?.entity, entity.toReversed())
   await world.stop()
 })
 

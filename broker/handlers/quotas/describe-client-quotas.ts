@@ -6,6 +6,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { type Fault, fault } from '../../controller/decision.ts'
 import { type QuotaEntity, quotasOf } from '../../metadata/kept.ts'
 import { ENTITIES, ENTITY } from '../../quotas/names.ts'
+import { sortedEntity, sortedValues } from '../../quotas/order.ts'
 import { handler } from '../handler.ts'
 
 type Component = RequestOf<'DescribeClientQuotas'>['components'][number]
@@ -20,7 +21,7 @@ export const describeClientQuotas = handler('DescribeClientQuotas', (services, {
     (!strict || entity.length === components.length) && components.every((component) => isMatch(component, entity))
   const entries = quotasOf(services.metadata.image)
     .filter(({ entity }) => isAsked(entity))
-    .map(({ entity, values }) => ({ entity, values: Array.from(values, ([key, value]) => ({ key, value })) }))
+    .map(({ entity, values }) => ({ entity: sortedEntity(entity), values: sortedValues(values) }))
   return { errorCode: ErrorCode.NONE, errorMessage: '', entries }
 })
 
