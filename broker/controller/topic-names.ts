@@ -1,4 +1,4 @@
-// Which names topics may have. Source: Topic.validate, Topic.hasCollision.
+// Which names topics may have. Source: Topic.validate.
 
 export const MAX_TOPIC_NAME_LENGTH = 249
 const VALID = /^[a-zA-Z0-9._-]+$/
@@ -14,9 +14,4 @@ export function topicNameFault(name: string): string | null {
   if (VALID.test(name)) return null
   const allowed = "ASCII alphanumerics, '.', '_' and '-'"
   return `Topic name is invalid: '${name}' contains one or more characters other than ${allowed}`
-}
-
-/** Names that are equal here cannot stand beside each other: metrics write `.` as `_`. */
-export function collisionKey(name: string): string {
-  return name.replaceAll('.', '_')
 }

@@ -22,7 +22,7 @@ import {
   recordMaker,
 } from './decision.ts'
 import { directoryFor, placeReplicas } from './placement.ts'
-import { collisionKey, MAX_TOPIC_NAME_LENGTH, topicNameFault } from './topic-names.ts'
+import { MAX_TOPIC_NAME_LENGTH, topicNameFault } from './topic-names.ts'
 
 type CreatableTopic = RequestOf<'CreateTopics'>['topics'][number]
 type CreateResult = ResponseInputOf<'CreateTopics'>['topics'][number]
@@ -47,7 +47,6 @@ export function createTopics(
   for (const name of duplicates) {
     results.push(refusal(name, fault(ErrorCode.INVALID_REQUEST, 'Duplicate topic name.')))
   }
-  const collisions = new Collisions(state.image)
   const wanted = request.topics.filter(({ name }) => !duplicates.has(name) && !TAKEN.has(name))
   const total = wanted.reduce((sum, topic) => sum + partitionCountOf(state, topic), 0)
   // KAFKA-17870: all or none, before any is looked at.
@@ -58,7 +57,7 @@ export function createTopics(
   let left = MAX_PARTITIONS_PER_REQUEST
   for (const topic of request.topics) {
     if (duplicates.has(topic.name)) continue
-    const outcome = checkNewName(state.image, topic.name, collisions) ?? createTopic(state, topic, left)
+    const outcome = checkNewName(state.image, topic.name) ?? createTopic(state, topic, left)
     if ('errorCode' in outcome) {
       results.push(refusal(topic.name, outcome))
       continue
@@ -88,32 +87,16 @@ function refusal(name: string, { errorCode, errorMessage }: Fault): CreateResult
   return { name, topicId: ZERO_UUID, errorCode, errorMessage, numPartitions: -1, replicationFactor: -1, configs: [] }
 }
 
-function checkNewName(image: MetadataImage, name: string, collisions: Collisions): Fault | null {
+function checkNewName(image: MetadataImage, name: string): Fault | null {
   if (TAKEN.has(name)) return fault(ErrorCode.INVALID_REQUEST, `Creation of internal topic ${name} is prohibited.`)
   const invalid = topicNameFault(name)
   if (invalid !== null) return fault(ErrorCode.INVALID_TOPIC_EXCEPTION, invalid)
   if (image.topics.byName(name) !== undefined) {
     return fault(ErrorCode.TOPIC_ALREADY_EXISTS, `Topic '${name}' already exists.`)
   }
-  const other = collisions.of(name)
+  const other = image.topics.collidingName(name)
   if (other === undefined) return null
   return fault(ErrorCode.INVALID_TOPIC_EXCEPTION, `Topic '${name}' collides with existing topic: ${other}`)
-}
-
-/** Only names with a `.` or `_` can collide, and only then are all names looked at: once a request. */
-class Collisions {
-  readonly #image: MetadataImage
-  #names: Map<string, string> | null = null
-
-  constructor(image: MetadataImage) {
-    this.#image = image
-  }
-
-  of(name: string): string | undefined {
-    if (!/[._]/.test(name)) return undefined
-    this.#names ??= new Map(Array.from(this.#image.topics.values(), (topic) => [collisionKey(topic.name), topic.name]))
-    return this.#names.get(collisionKey(name))
-  }
 }
 
 interface NewTopic {

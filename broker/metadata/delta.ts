@@ -10,6 +10,7 @@ import {
   BrokersImage,
   type ConfigResource,
   ConfigsImage,
+  collisionKey,
   DIRECTORY,
   FeaturesImage,
   MetadataImage,
@@ -128,7 +129,7 @@ export class MetadataDelta {
       timestamp,
       features: this.featuresChanged ? new FeaturesImage(this.#features) : this.from.features,
       brokers: this.changedBrokers.size > 0 ? new BrokersImage(this.#brokers) : this.from.brokers,
-      topics: new TopicsImage(topics.byId.finish(), topics.idByName.finish()),
+      topics: new TopicsImage(topics.byId.finish(), topics.idByName.finish(), topics.dottedNames.finish()),
       configs: new ConfigsImage(this.#configs.finish()),
       producerIds: this.#producerIds,
       kept: this.#kept.finish(),
@@ -140,6 +141,17 @@ export class MetadataDelta {
     if (this.#topic(topicId) !== undefined) throw new Error(`assertion: topic id ${topicId} is created twice`)
     this.#drafts.set(topicId, { name, id: topicId, partitions: [], changed: new Set() })
     this.#topics.idByName.set(name, topicId)
+    this.#indexDottedName(name, true)
+  }
+
+  #indexDottedName(name: string, exists: boolean): void {
+    const key = collisionKey(name)
+    if (key === name) return
+    const { dottedNames } = this.#topics
+    const names = (dottedNames.get(key) ?? []).filter((other) => other !== name)
+    if (exists) names.push(name)
+    if (names.length > 0) dottedNames.set(key, names)
+    else dottedNames.delete(key)
   }
 
   #topic(id: string): TopicImage | TopicDraft | undefined {
@@ -203,7 +215,10 @@ export class MetadataDelta {
     if (before !== undefined) this.deletedTopics.push(before)
     this.#drafts.delete(id)
     this.#topics.byId.delete(id)
-    if (this.#topics.idByName.get(topic.name) === id) this.#topics.idByName.delete(topic.name)
+    if (this.#topics.idByName.get(topic.name) === id) {
+      this.#topics.idByName.delete(topic.name)
+      this.#indexDottedName(topic.name, false)
+    }
     // A topic takes its configs with it: there are no records that remove them one by one.
     this.#configDraft(RESOURCE.topic, topic.name).values.clear()
   }

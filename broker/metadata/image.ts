@@ -31,16 +31,25 @@ export interface TopicImage {
   readonly partitions: readonly PartitionImage[]
 }
 
+/** Topics whose names have the same key cannot coexist, because Kafka's metrics write `.` as `_`. */
+export function collisionKey(name: string): string {
+  return name.replaceAll('.', '_')
+}
+
 export class TopicsImage {
   readonly #byId: PersistentMap<TopicImage>
   readonly #idByName: PersistentMap<string>
+  /** Names with a dot, by collision key; any other name is its own key. One request can create several of a key. */
+  readonly #dottedNames: PersistentMap<readonly string[]>
 
   constructor(
     byId: PersistentMap<TopicImage> = new PersistentMap(),
     idByName: PersistentMap<string> = new PersistentMap(),
+    dottedNames: PersistentMap<readonly string[]> = new PersistentMap(),
   ) {
     this.#byId = byId
     this.#idByName = idByName
+    this.#dottedNames = dottedNames
   }
 
   get size(): number {
@@ -56,6 +65,12 @@ export class TopicsImage {
     return id === undefined ? undefined : this.#byId.get(id)
   }
 
+  /** The name of an existing topic with the same collision key. */
+  collidingName(name: string): string | undefined {
+    const key = collisionKey(name)
+    return this.#idByName.has(key) ? key : this.#dottedNames.get(key)?.[0]
+  }
+
   partition(name: string, partitionIndex: number): PartitionImage | undefined {
     return this.byName(name)?.partitions[partitionIndex]
   }
@@ -66,7 +81,7 @@ export class TopicsImage {
   }
 
   edit() {
-    return { byId: this.#byId.edit(), idByName: this.#idByName.edit() }
+    return { byId: this.#byId.edit(), idByName: this.#idByName.edit(), dottedNames: this.#dottedNames.edit() }
   }
 }
 

@@ -6,7 +6,7 @@ import type { ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type ControllerChannel, NotCommitted } from './controller-channel.ts'
 import type { MetadataDelta } from './delta.ts'
-import { MetadataImage } from './image.ts'
+import { MetadataImage, type TopicImage } from './image.ts'
 import { METADATA_TOPIC, METADATA_TOPIC_ID } from './internal-topics.ts'
 import { MetadataReplay } from './replay.ts'
 
@@ -83,11 +83,19 @@ export class MetadataLoader {
     while (!this.#isStopped) {
       const before = this.#replay.offset
       await this.#fetch()
-      if (!this.#isStopped && this.#replay.offset > before) this.#publish()
+      if (!this.#isStopped && this.#replay.offset > before) this.#logTopicChanges(this.#publish())
     }
   }
 
-  #publish(): void {
+  /** Not called for the replay at start, whose delta lists every existing topic as created. */
+  #logTopicChanges({ deletedTopics, createdTopics }: MetadataDelta): void {
+    const { logger } = this.#options.host
+    const fields = ({ name, id, partitions }: TopicImage) => ({ topic: name, id, partitions: partitions.length })
+    for (const topic of deletedTopics) logger.info('topic deleted', fields(topic))
+    for (const topic of createdTopics) logger.info('topic created', fields(topic))
+  }
+
+  #publish(): MetadataDelta {
     const { image, delta } = this.#replay.publish()
     if (delta.unknownCount > 0) {
       this.#options.host.logger.warn('metadata records of types that are not known here', { count: delta.unknownCount })
@@ -96,6 +104,7 @@ export class MetadataLoader {
     const done = this.#waiting.filter(({ offset }) => offset <= image.offset)
     this.#waiting = this.#waiting.filter(({ offset }) => offset > image.offset)
     for (const { resolve } of done) resolve()
+    return delta
   }
 
   /** One fetch; returns the high watermark it told. */
