@@ -3,6 +3,7 @@
 // (host/simulated/).
 
 import type { Disk } from './disk.ts'
+import type { Http } from './http.ts'
 import type { Network } from './network.ts'
 import type { SlabPool } from './slab.ts'
 
@@ -12,6 +13,7 @@ export interface Host {
   readonly random: Random
   readonly disk: Disk
   readonly network: Network
+  readonly http: Http
   /** Memory for batches, from a socket to the disk and on to consumers. */
   readonly slabs: SlabPool
   /**

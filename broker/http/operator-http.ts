@@ -1,98 +1,110 @@
-// What the operator's door answers: /metrics to Prometheus, /healthz and /readyz to whoever supervises the process.
+// The HTTP endpoints for operators, on the addresses of milena.http.listeners.
 //
-//   /healthz   200 as long as the process turns its event loop: another answer than none means that a restart would
-//              not help
-//   /readyz    200 while clients are served; 503 and the reasons while it starts, stops, is fenced by its controller
-//              or has no log directory left
+//   /metrics   Prometheus text (scrapes.ts)
+//   /healthz   200 as long as the event loop turns: any response means that a restart would not help
+//   /readyz    200 while clients are served; otherwise 503 with `starting`, `stopping` or the reasons of readiness.ts
 
 import type { Host } from '../../host/host.ts'
-import { Slices } from '../../host/slices.ts'
-import { lines } from '../metrics/exposition.ts'
-import { families } from '../metrics/families.ts'
+import {
+  type HttpLimits,
+  type HttpListener,
+  type HttpRequest,
+  type HttpResponse,
+  type HttpService,
+  textResponse,
+} from '../../host/http.ts'
+import type { Address } from '../../host/network.ts'
+import { RateLimitedLog } from '../../host/rate-limited-log.ts'
+import { brokerFamilies, clientFamilies } from '../metrics/families.ts'
 import type { MetricSources } from '../metrics/sources.ts'
 import { ListenerError } from '../network/listeners.ts'
-import { type HttpAnswer, HttpServer } from './http-server.ts'
 import { reasonsNotReady } from './readiness.ts'
+import { Scrapes } from './scrapes.ts'
 
-const PROMETHEUS = 'text/plain; version=0.0.4; charset=utf-8'
-/** Of one answer; families beyond are left out, and told. */
-const MAX_SIZE = 64 * 1024 * 1024
+const LIMITS: HttpLimits = {
+  maxConnections: 128,
+  maxHeaderSize: 16 * 1024,
+  requestTimeoutMs: 30_000,
+  // Well above the usual scrape timeouts, so that the scraper is the one who gives up.
+  responseTimeoutMs: 120_000,
+}
 const LISTENER = /^http:\/\/(\[[0-9a-fA-F:.]+\]|[^:/\s]*):(\d{1,5})\/?$/
 
-export class OperatorHttp {
+type Route = (request: HttpRequest) => HttpResponse | Promise<HttpResponse>
+
+export class OperatorHttp implements HttpService {
+  readonly limits = LIMITS
   readonly #host: Host
-  readonly #server: HttpServer
-  /** null before the broker serves and once it stops. */
-  #sources: MetricSources | null = null
-  #scrape: Promise<HttpAnswer> | null = null
-  #state: 'starting' | 'serving' | 'stopping' = 'starting'
+  readonly #log: RateLimitedLog
+  readonly #listeners: HttpListener[] = []
+  readonly #routes = new Map<string, Route>([
+    ['/metrics', (request) => this.#metrics(request)],
+    ['/healthz', () => textResponse(200, 'ok\n')],
+    ['/readyz', () => this.#readiness()],
+  ])
+  #state: 'starting' | 'stopping' | { readonly sources: MetricSources; readonly scrapes: Scrapes } = 'starting'
 
   constructor(host: Host) {
     this.#host = host
-    this.#server = new HttpServer(
-      host,
-      new Map([
-        ['/metrics', () => this.#metrics()],
-        ['/healthz', () => ({ status: 200, body: 'ok\n' }) as const],
-        ['/readyz', () => this.#readiness()],
-      ]),
-    )
+    this.#log = new RateLimitedLog(host.logger, host.timers)
   }
 
-  /** Of `milena.http.listeners`. Throws ListenerError, NetworkError. */
-  async listen(listeners: readonly string[]): Promise<void> {
-    for (const listener of listeners) {
-      const [, host = '', port = ''] = LISTENER.exec(listener) ?? []
+  /** Takes `milena.http.listeners`, and resolves to the bound addresses. Throws ListenerError, NetworkError. */
+  async listen(listeners: readonly string[]): Promise<Address[]> {
+    for (const url of listeners) {
+      const [, host = '', port = ''] = LISTENER.exec(url) ?? []
       if (port === '' || Number(port) > 65_535) {
-        throw new ListenerError(`milena.http.listeners: '${listener}' is not http://HOST:PORT`)
+        throw new ListenerError(`milena.http.listeners: '${url}' is not http://HOST:PORT`)
       }
-      const address = { host: host.replace(/^\[|\]$/g, ''), port: Number(port) }
-      const taken = await this.#server.listen(address)
-      this.#host.logger.info('metrics and health are served', { at: `http://${host}:${taken.port}` })
+      const listener = await this.#host.http.listen({ host: host.replace(/^\[|\]$/g, ''), port: Number(port) }, this)
+      this.#listeners.push(listener)
+      this.#host.logger.info('metrics and health are served', { at: `http://${host}:${listener.address.port}` })
     }
+    return this.#listeners.map(({ address }) => address)
   }
 
   serve(sources: MetricSources): void {
-    this.#sources = sources
-    this.#state = 'serving'
+    const source = { brokerFamilies: () => brokerFamilies(sources), clientFamilies: () => clientFamilies(sources) }
+    this.#state = { sources, scrapes: new Scrapes(this.#host, this.#log, source) }
   }
 
-  /** The door stays open while the broker stops, and says so. */
+  /** The listeners stay open while the broker stops, so that probes are told. */
   stopping(): void {
-    this.#sources = null
+    if (typeof this.#state !== 'string') this.#state.scrapes.stop()
     this.#state = 'stopping'
   }
 
-  close(): Promise<void> {
-    return this.#server.close()
+  async close(): Promise<void> {
+    await Promise.all(this.#listeners.splice(0).map((listener) => listener.close()))
+    this.#log.flush()
   }
 
-  #readiness(): HttpAnswer {
-    const reasons = this.#sources === null ? [this.#state] : [...reasonsNotReady(this.#sources)]
-    if (reasons.length === 0) return { status: 200, body: 'ready\n' }
-    return { status: 503, body: `${reasons.join('\n')}\n` }
-  }
-
-  /** Who asks while it is being written gets the same. */
-  #metrics(): HttpAnswer | Promise<HttpAnswer> {
-    if (this.#sources === null) return { status: 503, body: `${this.#state}\n` }
-    this.#scrape ??= this.#write(this.#sources).finally(() => {
-      this.#scrape = null
-    })
-    return this.#scrape
-  }
-
-  async #write(sources: MetricSources): Promise<HttpAnswer> {
-    const parts: string[] = []
-    let size = 0
-    const slices = new Slices(this.#host)
-    for (const line of lines(families(sources))) {
-      parts.push(line)
-      size += line.length
-      if (size > MAX_SIZE) break
-      if (slices.isOver) await slices.next()
+  async handle(request: HttpRequest): Promise<HttpResponse> {
+    const { method, path } = request
+    const route = this.#routes.get(path)
+    if (route === undefined) return textResponse(404, `not found; try ${[...this.#routes.keys()].join(' ')}\n`)
+    if (method !== 'GET' && method !== 'HEAD') return textResponse(405, 'GET and HEAD only\n', { Allow: 'GET, HEAD' })
+    try {
+      return await route(request)
+    } catch (error) {
+      this.#host.logger.error('an HTTP request failed', { path, error })
+      return textResponse(500, "internal error; see the broker's log\n")
     }
-    if (size > MAX_SIZE) this.#host.logger.warn('metrics are cut', { limit: MAX_SIZE })
-    return { status: 200, type: PROMETHEUS, body: new TextEncoder().encode(parts.join('')) }
+  }
+
+  onDropped(from: Address | null, reason: string): void {
+    const fields = { from: from === null ? undefined : `${from.host}:${from.port}`, reason }
+    this.#log.write('warn', 'HTTP connection closed', reason, fields)
+  }
+
+  #readiness(): HttpResponse {
+    const state = this.#state
+    const reasons = typeof state === 'string' ? [state] : [...reasonsNotReady(state.sources)]
+    return reasons.length === 0 ? textResponse(200, 'ready\n') : textResponse(503, `${reasons.join('\n')}\n`)
+  }
+
+  #metrics(request: HttpRequest): HttpResponse | Promise<HttpResponse> {
+    const state = this.#state
+    return typeof state === 'string' ? textResponse(503, `${state}\n`) : state.scrapes.respond(request)
   }
 }

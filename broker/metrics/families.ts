@@ -10,8 +10,8 @@ import type { MetricSources } from './sources.ts'
 /** Kafka's BrokerState.RUNNING. */
 const RUNNING = 3
 
-export function families(sources: MetricSources): Family[] {
-  const all = [
+export function brokerFamilies(sources: MetricSources): Family[] {
+  return [
     family('milena_info', 'gauge', 'Which node of which cluster it is.', () => [
       { labels: { cluster_id: sources.clusterId, node_id: sources.nodeId }, value: 1 },
     ]),
@@ -21,7 +21,6 @@ export function families(sources: MetricSources): Family[] {
     ...logFamilies(sources),
     ...groupFamilies(sources),
   ]
-  return [...all, ...clientFamilies(sources)]
 }
 
 function processFamilies({ host }: MetricSources): Family[] {
@@ -36,7 +35,7 @@ function processFamilies({ host }: MetricSources): Family[] {
 }
 
 /** What clients have pushed (KIP-714), by their own names: org_apache_kafka_producer_… */
-function clientFamilies({ telemetry }: MetricSources): Family[] {
+export function clientFamilies({ telemetry }: MetricSources): Family[] {
   const byName = new Map<string, ClientSeries[]>()
   for (const series of telemetry.metrics) {
     const found = byName.get(series.name)

@@ -82,6 +82,7 @@ const lag = ({ offset, endOffset, doneCount }: Position): number => Math.max(0, 
 
 function* byTopic(positions: Iterable<Position>, value: (position: Position) => number): Generator<Sample | null> {
   const sums = new Map<string, { readonly labels: Labels; value: number }>()
+  let count = 0
   for (const position of positions) {
     const { consumergroup = '', type = '', topic = '' } = position.labels
     // Topics and types have no slash.
@@ -89,7 +90,7 @@ function* byTopic(positions: Iterable<Position>, value: (position: Position) => 
     const sum = sums.get(key)
     if (sum === undefined) sums.set(key, { labels: { consumergroup, type, topic }, value: value(position) })
     else sum.value += value(position)
-    yield null
+    if (++count % 1000 === 0) yield null
   }
   yield* sums.values()
 }

@@ -5,6 +5,7 @@ import { jsonLogLine, type LogFormat, logLine } from '../log-line.ts'
 import { SlabPool } from '../slab.ts'
 import { RealDisk } from './disk.ts'
 import { clearInterval, setInterval } from './globals.ts'
+import { realHttp } from './http.ts'
 import { RealNetwork } from './network.ts'
 import { realRandom } from './random.ts'
 import { holdProcess, realClock, realTimers } from './time.ts'
@@ -32,6 +33,7 @@ export function realHost(options: RealHostOptions = {}): Host {
     random: realRandom,
     disk: new RealDisk(),
     network: new RealNetwork(),
+    http: realHttp,
     slabs,
     offload: (inPool) => inPool(),
     logger: new StreamLogger(

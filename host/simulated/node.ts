@@ -6,6 +6,7 @@ import { SimulatedDisk } from './disk.ts'
 import type { DiskOptions } from './disk-options.ts'
 import type { Process } from './endpoint.ts'
 import type { VirtualTime } from './event-queue.ts'
+import { SimulatedHttp } from './http.ts'
 import { SimulatedLogger } from './logger.ts'
 import type { SimulatedFabric } from './network.ts'
 import type { SeededRandom } from './random.ts'
@@ -50,6 +51,11 @@ export class SimulatedNode {
   /** The process that runs now (after a crash: the one that has ended, until the restart). */
   get host(): Host {
     return this.#host
+  }
+
+  /** The HTTP servers of the process that runs now. */
+  get http(): SimulatedHttp {
+    return this.#host.http
   }
 
   wallClockMs(): number {
@@ -100,6 +106,7 @@ export class SimulatedHost implements Host, Process {
   readonly random: Random
   readonly disk: Host['disk']
   readonly network: Host['network']
+  readonly http: SimulatedHttp
   readonly slabs = new SlabPool({ poisons: true })
   readonly offload: Host['offload'] = async (_inPool, atOnce) => atOnce()
   readonly logger: SimulatedLogger
@@ -124,5 +131,6 @@ export class SimulatedHost implements Host, Process {
     }
     this.disk = node.disk.session((delayMs, run) => time.schedule(delayMs, whileAlive(run)))
     this.network = network.session(this, node.name)
+    this.http = new SimulatedHttp(this.network)
   }
 }

@@ -1,8 +1,8 @@
-// The operator's door: metrics as Prometheus reads them, health, and what does not belong there.
+// The HTTP endpoints of a simulated broker. The wire format is tested in test/host/http.test.ts.
 
 import t, { type Test } from 'tap'
 import { batchOf, World } from '../harness.ts'
-import { ask, get, HTTP_PORT } from './scraper.ts'
+import { get, HTTP_PORT, request } from './scraper.ts'
 
 async function start(t: Test): Promise<World> {
   return World.start(t, { 'milena.http.listeners': `http://broker:${HTTP_PORT}` })
@@ -50,7 +50,6 @@ t.test('what was produced, fetched and committed is counted under the names of K
   const text = await get(world, '/metrics?all')
   t.match(text, /^HTTP\/1\.1 200 OK\r\nContent-Type: text\/plain; version=0\.0\.4/)
   const body = text.slice(text.indexOf('\r\n\r\n') + 4)
-  t.match(text, `Content-Length: ${Buffer.byteLength(body)}\r\n`)
   for (const line of [
     'kafka_server_brokertopicmetrics_messagesin_total{topic="orders"} 3',
     `kafka_server_brokertopicmetrics_bytesin_total{topic="orders"} ${batchSize}`,
@@ -128,28 +127,27 @@ t.test('a broker whose last log directory has failed is not ready', async (t) =>
   t.match(await get(world, '/healthz'), /^HTTP\/1\.1 200 /)
 })
 
-t.test('other requests are refused, and the broker goes on', async (t) => {
+t.test('other paths and methods are refused', async (t) => {
   const world = await start(t)
-  t.match(await get(world, '/'), /^HTTP\/1\.1 404 /)
-  t.match(await ask(world, 'POST /metrics HTTP/1.1\r\nContent-Length: 3\r\n\r\nabc'), /^HTTP\/1\.1 405 /)
-  t.match(await ask(world, 'nonsense\r\n\r\n'), /^HTTP\/1\.1 400 /)
-  t.match(await ask(world, 'x'.repeat(10_000)), /^HTTP\/1\.1 400 /)
-  t.match(await ask(world, 'HEAD /healthz HTTP/1.0\r\n\r\n'), /^HTTP\/1\.1 200 OK\r\n[\s\S]*\r\n\r\n$/)
-  t.equal(await ask(world, 'GET /metrics HTTP/1.1\r\n'), '', 'a request that does not end is closed in the end')
-  t.match(await get(world, '/readyz'), /^HTTP\/1\.1 200 /)
+  t.equal((await request(world, 'GET', '/')).status, 404)
+  t.match(await request(world, 'POST', '/metrics'), { status: 405, headers: { Allow: 'GET, HEAD' } })
+  t.equal((await request(world, 'HEAD', '/healthz')).status, 200)
+  await world.stop()
+})
+
+t.test('families can be excluded from a scrape', async (t) => {
+  const world = await start(t)
+  const names = async (path: string) =>
+    [...(await get(world, path)).matchAll(/^# TYPE (\w+)/gm)].map(([, name]) => name)
+  const all = await names('/metrics')
+  t.ok(all.includes('kafka_brokers') && all.includes('milena_info'))
+  t.strictSame(
+    await names('/metrics?exclude[]=kafka_brokers&exclude%5B%5D=milena_info'),
+    all.filter((name) => name !== 'kafka_brokers' && name !== 'milena_info'),
+  )
   await world.stop()
 })
 
 t.test('a listener that is none is the operator’s mistake', async (t) => {
   await t.rejects(World.start(t, { 'milena.http.listeners': 'broker:9644' }), /is not http:\/\/HOST:PORT/)
-})
-
-t.test('whoever connects and asks nothing makes room for others', async (t) => {
-  const world = await World.start(t, { 'milena.http.listeners': `http://broker:${HTTP_PORT}` })
-  const { network } = world.simulation.node('idle').host
-  for (let index = 0; index < 40; index++) {
-    const connection = await world.simulation.complete(network.connect({ host: 'broker', port: HTTP_PORT }))
-    connection.start({ onBytes: () => {}, onDrain: () => {}, onClose: () => {} })
-  }
-  t.match(await get(world, '/healthz'), /^HTTP.1.1 200 OK/)
 })

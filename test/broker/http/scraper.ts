@@ -1,25 +1,18 @@
-// Asks a simulated broker's door for operators.
+// An HTTP client for a simulated broker.
 
+import { STATUS_CODES } from 'node:http'
+import type { HttpResponse } from '../../../host/http.ts'
 import type { World } from '../harness.ts'
 
 export const HTTP_PORT = 9644
 
-/** Sends the bytes and reads until the broker closes. */
-export async function ask(world: World, request: string): Promise<string> {
-  const { network } = world.simulation.node('scraper').host
-  const connection = await world.simulation.complete(network.connect({ host: 'broker', port: HTTP_PORT }))
-  let received = ''
-  const closed = new Promise<string>((resolve) => {
-    connection.start({
-      onBytes: (bytes) => {
-        received += new TextDecoder().decode(bytes)
-      },
-      onDrain: () => {},
-      onClose: () => resolve(received),
-    })
-  })
-  connection.write([new TextEncoder().encode(request)])
-  return world.simulation.complete(closed)
+export function request(world: World, method: string, target: string): Promise<HttpResponse> {
+  return world.simulation.complete(world.node.http.request(HTTP_PORT, method, target))
 }
 
-export const get = (world: World, path: string) => ask(world, `GET ${path} HTTP/1.1\r\nHost: broker\r\n\r\n`)
+/** The response as `curl --include` prints it. */
+export async function get(world: World, target: string): Promise<string> {
+  const { status, headers, body } = await request(world, 'GET', target)
+  const head = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`)
+  return `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${head.join('')}\r\n${Buffer.concat(body)}`
+}
