@@ -16,6 +16,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   storage: ['host', 'protocol'],
   'broker/network': ['host'],
   'broker/metadata': ['host', 'protocol'],
+  'broker/peers': ['host', 'protocol', 'broker/metadata'],
   'broker/config': ['host', 'protocol', 'storage', 'broker/metadata'],
   'broker/replication': ['host', 'protocol', 'storage', 'broker/metadata', 'broker/config'],
   'broker/quotas': ['host', 'protocol', 'broker/metadata', 'broker/config'],

@@ -1,0 +1,205 @@
+// The request client for one other node: connects on demand, negotiates API versions, bounds each request in time and
+// backs off after a failed connection attempt. It never retries; only the caller knows whether a request is idempotent.
+//
+// Each request in flight has a connection to itself, and the limit on them is per API. Requests of one API therefore
+// never wait behind another's, which could deadlock: AddPartitionsToTxn waits for markers that WriteTxnMarkers brings.
+
+import type { Host } from '../../host/host.ts'
+import { type Address, type Connection, NetworkError } from '../../host/network.ts'
+import type { SlabPool } from '../../host/slab.ts'
+import { type Api, type ApiName, apis, type RequestInputOf, type ResponseOf } from '../../protocol/apis.ts'
+import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
+import { PeerConnection, type Received } from './connection.ts'
+import { PeerError } from './peer-error.ts'
+
+/** Kafka's default request.timeout.ms. */
+const DEFAULT_TIMEOUT_MS = 30_000
+const MAX_IN_FLIGHT_PER_API = 16
+const MAX_QUEUED_PER_API = 100_000
+const FIRST_BACKOFF_MS = 10
+/** Short, because a restarted node is back within a fraction of a second. */
+const MAX_BACKOFF_MS = 200
+/** Every Kafka since 2.4 serves this version of ApiVersions. */
+const API_VERSIONS_VERSION = 3
+const SOFTWARE = { clientSoftwareName: 'milena', clientSoftwareVersion: '1' }
+
+export type PeerHost = Pick<Host, 'network' | 'clock' | 'timers' | 'slabs'>
+
+export interface SendOptions {
+  /** For the whole request: queueing, connecting and the response. */
+  readonly timeoutMs?: number
+  /** The highest version that both nodes have is used, within these bounds. */
+  readonly minVersion?: number
+  readonly maxVersion?: number
+}
+
+/** The requests of one API. */
+interface Lane {
+  inFlight: number
+  /** In the order of arrival. */
+  readonly queued: Set<Attempt>
+}
+
+/** One request, from `send` until it is settled. */
+interface Attempt {
+  /** Set once it has timed out or the client was closed. */
+  error: PeerError | null
+  connection: PeerConnection | null
+  readonly run: () => void
+  readonly fail: (error: PeerError) => void
+}
+
+export class PeerClient {
+  readonly address: Address
+  readonly #host: PeerHost
+  readonly #clientId: string
+  readonly #lanes = new Map<ApiName, Lane>()
+  readonly #attempts = new Set<Attempt>()
+  #idle: PeerConnection[] = []
+  /** After a failed connection attempt, requests that need a new connection fail at once until then. */
+  #backoff: { readonly untilMs: number; readonly delayMs: number; readonly cause: string } | null = null
+  #isClosed = false
+
+  constructor(host: PeerHost, address: Address, clientId: string) {
+    this.#host = host
+    this.address = address
+    this.#clientId = clientId
+  }
+
+  /** Rejects with PeerError. */
+  async send<Name extends ApiName>(
+    name: Name,
+    request: RequestInputOf<Name>,
+    options: SendOptions = {},
+  ): Promise<ResponseOf<Name>> {
+    return (await this.#send(name, request, options, null)).response
+  }
+
+  /** As `send`, for responses that carry record batches: the caller releases the frame (host/slab.ts). */
+  sendPooled<Name extends ApiName>(
+    name: Name,
+    request: RequestInputOf<Name>,
+    options: SendOptions = {},
+  ): Promise<Received<Name>> {
+    return this.#send(name, request, options, this.#host.slabs)
+  }
+
+  /** Fails every request that is queued or in flight; later ones connect again. */
+  abort(reason: string): void {
+    for (const attempt of [...this.#attempts].reverse()) attempt.fail(this.#error('closed', reason))
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.abort('the client was closed')
+    for (const connection of [...this.#idle]) connection.close(this.#error('closed', 'the client was closed'))
+  }
+
+  #send<Name extends ApiName>(
+    name: Name,
+    request: RequestInputOf<Name>,
+    options: SendOptions,
+    slabs: SlabPool | null,
+  ): Promise<Received<Name>> {
+    if (this.#isClosed) return Promise.reject(this.#error('unreachable', 'the client was closed'))
+    const lane = this.#lanes.get(name) ?? { inFlight: 0, queued: new Set() }
+    this.#lanes.set(name, lane)
+    if (lane.queued.size >= MAX_QUEUED_PER_API) {
+      return Promise.reject(this.#error('overloaded', `${MAX_QUEUED_PER_API} ${name} requests are queued`))
+    }
+    return new Promise((resolve, reject) => {
+      const { timeoutMs = DEFAULT_TIMEOUT_MS } = options
+      const settle = (): void => {
+        if (!this.#attempts.delete(attempt)) return
+        timer.cancel()
+        if (lane.queued.delete(attempt)) return
+        lane.inFlight--
+        const [next] = lane.queued
+        if (next !== undefined) start(lane, next)
+      }
+      const attempt: Attempt = {
+        error: null,
+        connection: null,
+        run: () => void this.#exchange(attempt, name, request, options, slabs).finally(settle).then(resolve, reject),
+        fail: (error) => {
+          attempt.error = error
+          attempt.connection?.close(error)
+          settle()
+          reject(error)
+        },
+      }
+      const timer = this.#host.timers.after(timeoutMs, () => {
+        attempt.fail(this.#error('timeout', `no response to ${name} within ${timeoutMs} ms`))
+      })
+      this.#attempts.add(attempt)
+      if (lane.inFlight < MAX_IN_FLIGHT_PER_API) start(lane, attempt)
+      else lane.queued.add(attempt)
+    })
+  }
+
+  async #exchange<Name extends ApiName>(
+    attempt: Attempt,
+    name: Name,
+    request: RequestInputOf<Name>,
+    options: SendOptions,
+    slabs: SlabPool | null,
+  ): Promise<Received<Name>> {
+    const connection = this.#idle.pop() ?? (await this.#connect(attempt))
+    attempt.connection = connection
+    try {
+      return await connection.request(name, this.#version(connection, apis[name], options), request, slabs)
+    } finally {
+      attempt.connection = null
+      if (connection.isOpen) this.#idle.push(connection)
+    }
+  }
+
+  async #connect(attempt: Attempt): Promise<PeerConnection> {
+    const connection = new PeerConnection(await this.#openSocket(), this.#clientId, (closed) => {
+      this.#idle = this.#idle.filter((other) => other !== closed)
+    })
+    if (attempt.error !== null) throw connection.close(attempt.error)
+    attempt.connection = connection
+    const { response } = await connection.request('ApiVersions', API_VERSIONS_VERSION, SOFTWARE)
+    if (response.errorCode !== ErrorCode.NONE) {
+      throw connection.close(this.#error('unsupported', `ApiVersions failed with ${errorName(response.errorCode)}`))
+    }
+    for (const range of response.apiKeys) connection.versions.set(range.apiKey, range)
+    return connection
+  }
+
+  async #openSocket(): Promise<Connection> {
+    const { clock, network } = this.#host
+    const backoff = this.#backoff
+    if (backoff !== null && clock.monotonic() < backoff.untilMs) throw this.#error('unreachable', backoff.cause)
+    try {
+      const socket = await network.connect(this.address)
+      this.#backoff = null
+      return socket
+    } catch (error) {
+      if (!(error instanceof NetworkError)) throw error
+      const delayMs = backoff === null ? FIRST_BACKOFF_MS : Math.min(MAX_BACKOFF_MS, backoff.delayMs * 2)
+      this.#backoff = { untilMs: clock.monotonic() + delayMs, delayMs, cause: error.message }
+      throw this.#error(error.code === 'ECONNREFUSED' ? 'refused' : 'unreachable', error.message)
+    }
+  }
+
+  #version({ versions }: PeerConnection, api: Api, { minVersion = 0, maxVersion = api.maxVersion }: SendOptions) {
+    const theirs = versions.get(api.key)
+    const ours = api.latestVersionUnstable ? api.maxVersion - 1 : api.maxVersion
+    const version = Math.min(ours, maxVersion, theirs?.maxVersion ?? -1)
+    if (theirs !== undefined && version >= Math.max(api.minVersion, minVersion, theirs.minVersion)) return version
+    const served = theirs === undefined ? 'none' : `${theirs.minVersion} to ${theirs.maxVersion}`
+    throw this.#error('unsupported', `no common version of ${api.name} (the peer serves ${served})`)
+  }
+
+  #error(reason: PeerError['reason'], message: string): PeerError {
+    return new PeerError(reason, `${this.address.host}:${this.address.port}: ${message}`)
+  }
+}
+
+function start(lane: Lane, attempt: Attempt): void {
+  lane.queued.delete(attempt)
+  lane.inFlight++
+  attempt.run()
+}
