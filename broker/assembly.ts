@@ -151,6 +151,8 @@ function openStorage({ config, hostOf, budgets, endings }: Base) {
   }
   const environment = createStorageEnvironment(hostOf('storage'), options, budgets.requests)
   endings.push(() => environment.reserve.stop())
+  const { descriptors } = environment.host
+  if (descriptors !== undefined) endings.push(descriptors.onShortage(() => environment.files.closeIdleFile()))
   /** Of this life, for the next one to tell; -1 while the broker is not registered. */
   const life = { brokerEpoch: () => -1 }
   const { online, offlinePaths, first, metadata } = openLogDirs(environment, config, (directory) => {
@@ -167,7 +169,17 @@ async function takePorts({ host, config, hostOf, budgets, endings }: Base, plan:
   const limits = serverLimits(config, { clock, network, logger })
   const createServer = () => {
     const admission = quotas.connections
-    const options = { network, clock, timers, slabs, logger, ...budgets, limits, admission }
+    const options = {
+      network,
+      clock,
+      timers,
+      slabs,
+      logger,
+      descriptors: host.descriptors,
+      ...budgets,
+      limits,
+      admission,
+    }
     const server = new Server(options)
     endings.push(() => server.close())
     return server

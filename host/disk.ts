@@ -64,7 +64,7 @@ export interface DiskFile {
   truncate(size: number): void
   /** As truncate, in the pool. */
   truncateLater(size: number, done: DiskCallback): void
-  /** Idempotent. */
+  /** Idempotent, and never throws. Writes that a failed close may have lost make the file's next sync fail. */
   close(): void
 }
 

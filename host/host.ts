@@ -22,10 +22,26 @@ export interface Host {
    */
   readonly offload: <T>(inPool: () => Promise<T>, atOnce: () => T) => Promise<T>
   readonly logger: Logger
+  /** Absent where open files have no limit. */
+  readonly descriptors?: FileDescriptors
   /** What the process has used; absent where there is none. */
   readonly usage?: () => Usage
   /** Keeps the process alive until it is cancelled: for work that must end and may have to wait on timers alone. */
   readonly hold?: () => Timer
+}
+
+/** The process's limit of open files (ulimit -n), which files and connections share. */
+export interface FileDescriptors {
+  readonly limit: number
+  /** False: one more connection would take a descriptor that is reserved for files. */
+  readonly acceptsConnections: boolean
+  /** The connection that was just accepted has taken one of those, and has to be closed. */
+  readonly hasTooManyConnections: boolean
+  /**
+   * `closeIdleFile` is called while few descriptors are free, until it returns false: from within any call that opens a
+   * file or accepts a connection. Returns the function that ends the subscription.
+   */
+  onShortage(closeIdleFile: () => boolean): () => void
 }
 
 export interface Usage {

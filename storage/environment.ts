@@ -17,7 +17,7 @@ export interface StorageOptions {
   readonly tailCacheSize: number
   /** Bytes of index entries in memory. */
   readonly indexMemorySize: number
-  /** Of segments. Far below what a process is commonly allowed (4,096 and more), since clients' sockets need theirs. */
+  /** Of segments. Fewer stay open while the process is short of file descriptors. */
   readonly maxOpenFiles: number
   /** Syncs under way at once; the pool that the command starts has 64 threads, and cold reads and writes need some. */
   readonly maxConcurrentSyncs: number
@@ -48,6 +48,9 @@ const defaultStorageOptions: StorageOptions = {
   journalBesideSize: 16 * 1024,
 }
 
+/** A sync holds up to five files that cannot be closed meanwhile; all syncs together get a third of the limit. */
+const DESCRIPTORS_PER_SYNC = 16
+
 export interface StorageEnvironment {
   readonly host: Host
   readonly options: StorageOptions
@@ -73,7 +76,8 @@ export function createStorageEnvironment(
   unwritten: UnwrittenMemory = UNBOUNDED,
 ): StorageEnvironment {
   const options = { ...defaultStorageOptions, ...overrides }
-  const commits = new GroupCommit(host.timers, options.maxConcurrentSyncs)
+  const affordableSyncs = Math.ceil((host.descriptors?.limit ?? Number.POSITIVE_INFINITY) / DESCRIPTORS_PER_SYNC)
+  const commits = new GroupCommit(host.timers, Math.min(options.maxConcurrentSyncs, affordableSyncs))
   return {
     host,
     options,

@@ -57,27 +57,37 @@ export function makeDurably({ disk, logger }: Host, path: string): void {
   }
 }
 
+/** A loop over a queue, because a sync whose file cannot be opened ends within the call that starts it. */
 function syncAll(paths: readonly string[], startSync: Start, onError: OnError): Promise<boolean> {
   return new Promise((resolve) => {
-    let next = 0
+    const waiting = paths.toReversed()
+    let maxRunning = AT_ONCE
     let running = 0
+    let isStarting = false
     let isClean = true
-    const ended = (path: string, error: DiskError | null): void => {
-      if (error !== null) {
+    const ended = (path: string, error: DiskError | null, wasAlone: boolean): void => {
+      running--
+      if (error?.reason === 'exhausted' && !wasAlone) {
+        // The syncs under way hold descriptors: this one is repeated with fewer beside it.
+        maxRunning = Math.max(1, Math.min(running, maxRunning - 1))
+        waiting.push(path)
+      } else if (error !== null) {
         onError(path, error)
         isClean = false
       }
-      running--
-      more()
+      if (!isStarting) startMore()
     }
-    const more = (): void => {
-      while (running < AT_ONCE && next < paths.length) {
+    const startMore = (): void => {
+      isStarting = true
+      while (running < maxRunning && waiting.length > 0) {
         running++
-        startSync(paths[next++]!, ended)
+        const isAlone = maxRunning === 1
+        startSync(waiting.pop()!, (path, error) => ended(path, error, isAlone))
       }
+      isStarting = false
       if (running === 0) resolve(isClean)
     }
-    more()
+    startMore()
   })
 }
 

@@ -1,7 +1,7 @@
 // Listeners and their connections: accepts within the limits (max.connections, max.connections.per.ip), closes the idle
 // ones (connections.max.idle.ms), and closes all of them at the end.
 
-import type { Clock, Logger, Timer, Timers } from '../../host/host.ts'
+import type { Clock, FileDescriptors, Logger, Timer, Timers } from '../../host/host.ts'
 import type { Address, Connection, Listener, Network, NetworkError } from '../../host/network.ts'
 import type { SlabPool } from '../../host/slab.ts'
 import { ClientConnection, type ConnectionOptions } from './connection.ts'
@@ -52,6 +52,7 @@ export interface ServerOptions {
   readonly timers: Timers
   readonly slabs: SlabPool
   readonly logger: Logger
+  readonly descriptors?: FileDescriptors | undefined
   /** Memory of requests, and of answers that their peers have not taken. */
   readonly requests: MemoryBudget
   readonly answers: MemoryBudget
@@ -158,6 +159,7 @@ export class Server {
 
   #accept(newcomer: Newcomer): void {
     const { connection, listener } = newcomer
+    if (this.#refuse(newcomer)) return
     const connectionOptions = this.#connectionOptions
     if (connectionOptions === null) {
       this.#early.push(newcomer)
@@ -165,7 +167,6 @@ export class Server {
       if (this.#early.length > MAX_HELD) this.#early.shift()?.connection.destroy()
       return
     }
-    if (this.#refuse(newcomer)) return
     const { waitMs, isRefused } = this.#options.admission.admit(connection.remote.host, listener)
     if (waitMs > 0) this.#hold(newcomer, waitMs, isRefused)
     else this.#take(newcomer, connectionOptions)
@@ -186,8 +187,9 @@ export class Server {
   }
 
   #limitReached(host: string, fromHost: number, listener: string): string | null {
-    const { limits } = this.#options
+    const { limits, descriptors } = this.#options
     const { size: open } = this.#connections
+    if (descriptors?.hasTooManyConnections) return 'open files (ulimit -n)'
     if (fromHost >= (limits.maxConnectionsPerIpOverrides.get(host) ?? limits.maxConnectionsPerIp)) {
       return 'max.connections.per.ip'
     }

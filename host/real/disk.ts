@@ -37,6 +37,9 @@ import {
   type DiskFile,
   type DiskLock,
 } from '../disk.ts'
+import type { Logger } from '../host.ts'
+import { descriptors } from './descriptors.ts'
+import { FailedCloses } from './failed-closes.ts'
 import { setImmediate } from './globals.ts'
 import { lockFile } from './lock.ts'
 
@@ -83,13 +86,46 @@ function attempt<T>(path: string, call: () => T): T {
   }
 }
 
+/** As `attempt`, for a call that needs a descriptor: when none is left, idle files are closed and it runs again. */
+function attemptOpening<T>(path: string, call: () => T): T {
+  try {
+    return call()
+  } catch (failure) {
+    const error = diskError(path, failure)
+    if (error.reason !== 'exhausted' || !descriptors.reclaim()) throw error
+    return attempt(path, call)
+  }
+}
+
+/** The descriptor is released even when close(2) reports an error, so the call is never repeated. */
+function closeDescriptor(path: string, descriptor: number): DiskError | null {
+  try {
+    closeSync(descriptor)
+    return null
+  } catch (error) {
+    return diskError(path, error)
+  }
+}
+
 export class RealDisk implements Disk {
+  readonly #failedCloses: FailedCloses
+
+  constructor(logger: Logger) {
+    this.#failedCloses = new FailedCloses(logger)
+  }
+
   open(path: string, mode: 'read' | 'write'): DiskFile {
-    return attempt(path, () => {
-      if (mode === 'read') return new RealFile(path, openSync(path, 'r'))
-      // No flag of Node's says "read, write, create, keep what is there".
-      return new RealFile(path, openSync(path, constants.O_RDWR | constants.O_CREAT))
-    })
+    // No flag of Node's says "read, write, create, keep what is there".
+    const flags = mode === 'read' ? constants.O_RDONLY : constants.O_RDWR | constants.O_CREAT
+    const descriptor = attemptOpening(path, () => openSync(path, flags))
+    descriptors.opened('file')
+    try {
+      return new RealFile(path, descriptor, this.#failedCloses)
+    } catch (error) {
+      this.#failedCloses.report(path, closeDescriptor(path, descriptor))
+      descriptors.closed('file')
+      throw diskError(path, error)
+    }
   }
 
   exists(path: string): boolean {
@@ -101,7 +137,7 @@ export class RealDisk implements Disk {
   }
 
   list(path: string): DirectoryEntry[] {
-    const entries = attempt(path, () => readdirSync(path, { withFileTypes: true }))
+    const entries = attemptOpening(path, () => readdirSync(path, { withFileTypes: true }))
     return entries
       .map((entry) => ({
         name: entry.name,
@@ -126,20 +162,18 @@ export class RealDisk implements Disk {
   }
 
   removeDirectory(path: string): void {
-    attempt(path, () => rmSync(path, { force: true, recursive: true }))
+    attemptOpening(path, () => rmSync(path, { force: true, recursive: true }))
   }
 
   syncDirectory(path: string): void {
     // Windows opens no directories, and journals their entries itself.
     if (process.platform === 'win32') return
-    attempt(path, () => {
-      const descriptor = openSync(path, 'r')
-      try {
-        fsyncSync(descriptor)
-      } finally {
-        closeSync(descriptor)
-      }
-    })
+    const descriptor = attemptOpening(path, () => openSync(path, 'r'))
+    try {
+      attempt(path, () => fsyncSync(descriptor))
+    } finally {
+      this.#failedCloses.report(path, closeDescriptor(path, descriptor))
+    }
   }
 
   syncDirectoryLater(path: string, done: DiskCallback): void {
@@ -147,18 +181,34 @@ export class RealDisk implements Disk {
       setImmediate(done, null)
       return
     }
-    open(path, 'r', (failure, descriptor) => {
-      if (failure !== null) return done(diskError(path, failure))
-      fsync(descriptor, (error) => {
-        close(descriptor, () => done(error === null ? null : diskError(path, error)))
+    descriptors.opened('file')
+    const ended = (error: Error | null): void => {
+      descriptors.closed('file')
+      done(error === null ? null : diskError(path, error))
+    }
+    const start = (mayRetry: boolean): void => {
+      open(path, 'r', (failure, descriptor) => {
+        if (failure !== null) {
+          const isFreed = mayRetry && diskError(path, failure).reason === 'exhausted' && descriptors.reclaim()
+          return isFreed ? start(false) : ended(failure)
+        }
+        fsync(descriptor, (error) => {
+          close(descriptor, (closeError) => {
+            this.#failedCloses.report(path, closeError)
+            ended(error)
+          })
+        })
       })
-    })
+    }
+    start(true)
   }
 
   space(path: string): { freeSize: number; totalSize: number } {
     return attempt(path, () => {
-      const { bavail, blocks, bsize } = statfsSync(path)
-      return { freeSize: bavail * bsize, totalSize: blocks * bsize }
+      // Blocks are counted in units of frsize, which older versions of Node do not report.
+      const { bavail, blocks, bsize, frsize } = statfsSync(path)
+      const unit = frsize || bsize
+      return { freeSize: bavail * unit, totalSize: blocks * unit }
     })
   }
 
@@ -195,11 +245,19 @@ class RealFile implements DiskFile {
   /** Calls in the pool. The descriptor is closed after the last: its number may name another file by the next open. */
   #pending = 0
   #isClosed = false
+  readonly #failedCloses: FailedCloses
+  /** With the time of creation, because inode numbers are reused. */
+  readonly #fileId: string
+  #writeCount = 0
+  /** `#writeCount` at the start of the last sync that succeeded. */
+  #syncedWriteCount = 0
 
-  constructor(path: string, descriptor: number) {
+  constructor(path: string, descriptor: number, failedCloses: FailedCloses) {
     this.path = path
     this.#descriptor = descriptor
-    const { size, nlink } = fstatSync(descriptor)
+    this.#failedCloses = failedCloses
+    const { size, nlink, ino, birthtimeMs } = fstatSync(descriptor)
+    this.#fileId = `${ino}@${birthtimeMs}`
     this.#size = size
     this.isLinked = nlink > 1
   }
@@ -239,6 +297,7 @@ class RealFile implements DiskFile {
 
   writeSync(chunks: readonly Uint8Array[], position: number): void {
     this.#checkOpen()
+    this.#writeCount++
     let at = position
     try {
       for (let index = 0; index < chunks.length; index += maxChunksPerWrite) {
@@ -276,6 +335,7 @@ class RealFile implements DiskFile {
         }
         if (rest.length > 0) return next()
         this.#size = Math.max(this.#size, at)
+        this.#writeCount++
         this.#end()
         done(null)
       })
@@ -285,15 +345,25 @@ class RealFile implements DiskFile {
 
   sync(done: DiskCallback): void {
     this.#begin()
-    fdatasync(this.#descriptor, (error) => {
+    const writeCount = this.#writeCount
+    fdatasync(this.#descriptor, (failure) => {
+      const error = failure === null ? this.#synced(writeCount) : diskError(this.path, failure)
       this.#end()
-      done(error === null ? null : diskError(this.path, error))
+      done(error)
     })
   }
 
   syncSync(): void {
     this.#checkOpen()
     attempt(this.path, () => fdatasyncSync(this.#descriptor))
+    const error = this.#synced(this.#writeCount)
+    if (error !== null) throw error
+  }
+
+  /** Returns the error with which an earlier handle of the file has lost writes, if one has. */
+  #synced(writeCount: number): DiskError | null {
+    this.#syncedWriteCount = Math.max(this.#syncedWriteCount, writeCount)
+    return this.#failedCloses.take(this.path, this.#fileId)
   }
 
   truncate(size: number): void {
@@ -314,7 +384,15 @@ class RealFile implements DiskFile {
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
-    if (this.#pending === 0) closeSync(this.#descriptor)
+    if (this.#pending === 0) this.#closeDescriptor()
+  }
+
+  #closeDescriptor(): void {
+    const error = closeDescriptor(this.path, this.#descriptor)
+    descriptors.closed('file')
+    if (error === null) return
+    this.#failedCloses.report(this.path, error)
+    if (this.#writeCount > this.#syncedWriteCount) this.#failedCloses.keep(this.path, this.#fileId, error)
   }
 
   #begin(): void {
@@ -324,7 +402,7 @@ class RealFile implements DiskFile {
 
   #end(): void {
     this.#pending--
-    if (this.#isClosed && this.#pending === 0) closeSync(this.#descriptor)
+    if (this.#isClosed && this.#pending === 0) this.#closeDescriptor()
   }
 
   /** After a failed write nobody knows how much of it is in the file. */

@@ -3,6 +3,7 @@
 import { type Host, type LogFields, type Logger, type LogLevel, logLevels, type Usage } from '../host.ts'
 import { jsonLogLine, type LogFormat, logLine } from '../log-line.ts'
 import { SlabPool } from '../slab.ts'
+import { watchDescriptors } from './descriptors.ts'
 import { RealDisk } from './disk.ts'
 import { clearInterval, setInterval } from './globals.ts'
 import { realHttp } from './http.ts'
@@ -27,20 +28,22 @@ export interface RealHostOptions {
 export function realHost(options: RealHostOptions = {}): Host {
   const slabs = new SlabPool({ poisons: options.poisonsSlabs ?? false })
   trimNowAndThen(slabs)
+  const logger = new StreamLogger(
+    options.logLevel ?? 'info',
+    options.logFormat ?? 'text',
+    options.writeLog ?? ((line) => process.stderr.write(line)),
+  )
   return {
     clock: realClock,
     timers: realTimers,
     random: realRandom,
-    disk: new RealDisk(),
-    network: new RealNetwork(),
+    disk: new RealDisk(logger),
+    network: new RealNetwork(logger),
     http: realHttp,
     slabs,
     offload: (inPool) => inPool(),
-    logger: new StreamLogger(
-      options.logLevel ?? 'info',
-      options.logFormat ?? 'text',
-      options.writeLog ?? ((line) => process.stderr.write(line)),
-    ),
+    logger,
+    descriptors: watchDescriptors(),
     usage,
     hold: holdProcess,
   }
@@ -61,8 +64,17 @@ function usage(): Usage {
   return {
     cpuSeconds: (user + system) / 1e6,
     busySeconds: performance.eventLoopUtilization().active / 1000,
-    residentBytes: process.memoryUsage.rss(),
+    residentBytes: residentSize(),
     startedAtSeconds: performance.timeOrigin / 1000,
+  }
+}
+
+/** Reading it takes a file descriptor on Linux. Without one the peak stands in, which needs none. */
+function residentSize(): number {
+  try {
+    return process.memoryUsage.rss()
+  } catch {
+    return process.resourceUsage().maxRSS * 1024
   }
 }
 

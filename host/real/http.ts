@@ -13,6 +13,7 @@ import {
   textResponse,
 } from '../http.ts'
 import { type Address, NetworkError } from '../network.ts'
+import { descriptors } from './descriptors.ts'
 import { realTimers } from './time.ts'
 
 export const realHttp: Http = {
@@ -83,6 +84,8 @@ class RealHttpListener implements HttpListener {
       hasRequest: false,
       deadline: this.#dropAfter(requestTimeoutMs, socket, 'no complete request arrived in time'),
     })
+    descriptors.opened('probe')
+    socket.on('close', () => descriptors.closed('probe'))
     socket.on('close', () => this.#forget(socket))
     if (this.#connections.size <= maxConnections) return
     // Finds the new connection itself when all others have a request.

@@ -21,6 +21,7 @@ import { hostname } from 'node:os'
 import { types } from 'node:util'
 import { setFlagsFromString } from 'node:v8'
 import { areInMemory, type Chunk, dropChunks } from '../file-part.ts'
+import type { Logger } from '../host.ts'
 import {
   type Address,
   type Connection,
@@ -30,7 +31,9 @@ import {
   type Network,
   NetworkError,
 } from '../network.ts'
+import { News } from '../news.ts'
 import { letGo, letGoOfAll } from '../slab.ts'
+import { descriptors } from './descriptors.ts'
 import { setImmediate, setTimeout } from './globals.ts'
 import { Outbox, type OutboxOwner } from './outbox.ts'
 import { realClock, realTimers } from './time.ts'
@@ -88,6 +91,20 @@ function networkError(error: unknown): NetworkError {
 }
 
 export class RealNetwork implements Network {
+  readonly #logger: Logger
+  readonly #acceptFailures = new News(realClock)
+
+  constructor(logger: Logger) {
+    this.#logger = logger
+  }
+
+  /** The listener stays open after a failed accept(2), such as one for lack of memory or of descriptors. */
+  readonly #acceptFailed = (error: Error): void => {
+    const { code, message } = networkError(error)
+    if (code === 'EMFILE' || code === 'ENFILE') descriptors.reclaim()
+    if (this.#acceptFailures.take()) this.#logger.error('a connection could not be accepted', { error: message })
+  }
+
   async listen({ host, port }: Address, onConnection: (connection: Connection) => void): Promise<Listener> {
     const accept = (accepted: Socket): void => {
       const connection = adopt(accepted)
@@ -105,6 +122,7 @@ export class RealNetwork implements Network {
       servers.push(await open({ host, port, ...shared }, accept))
       const bound = servers[0]!.address() as AddressInfo
       while (servers.length < acceptQueues) servers.push(await open({ host, port: bound.port, ...shared }, accept))
+      for (const server of servers) server.on('error', this.#acceptFailed)
       return { address: { host, port: bound.port }, close: closeAll }
     } catch (error) {
       await closeAll()
@@ -148,7 +166,8 @@ export class RealNetwork implements Network {
 function open(options: ListenOptions, onAccept: (accepted: Socket) => void): Promise<Server> {
   return new Promise((resolve, reject) => {
     const server = createServer({ pauseOnConnect: true, noDelay: true, keepAlive: true }, onAccept)
-    server.once('error', (error) => reject(networkError(error)))
+    // Not `once`: an error without a handler would end the process.
+    server.on('error', (error) => reject(networkError(error)))
     server.listen({ ...options, backlog }, () => resolve(server))
   })
 }
@@ -183,6 +202,7 @@ function adopt(accepted: Socket): Connection | null {
   accepted.destroy()
   if (handle === null) return null
   countAccepted(1)
+  descriptors.opened('connection')
   return new RealConnection({ handle, manualStart: true })
 }
 
@@ -247,6 +267,7 @@ class RealConnection implements Connection, OutboxOwner, Sharer {
   /** A write has answered false. */
   #owesDrain = false
   readonly #isAccepted: boolean
+  #isDescriptorCounted: boolean
   /** Parts of files that are being sent, and what waits behind them; null: there are none. */
   #outbox: Outbox | null = null
   #endsWhenSent = false
@@ -262,6 +283,7 @@ class RealConnection implements Connection, OutboxOwner, Sharer {
     socket.on('error', onError).on('drain', onDrain).on('close', onClose)
     this.#socket = socket
     this.#isAccepted = accepted.handle !== undefined
+    this.#isDescriptorCounted = this.#isAccepted
     this.#setRemote()
   }
 
@@ -385,6 +407,13 @@ class RealConnection implements Connection, OutboxOwner, Sharer {
   destroy(): void {
     this.#outbox?.drop()
     this.#socket.destroy()
+    // The descriptor is closed at once, while the 'close' event comes in a later turn.
+    this.#uncountDescriptor()
+  }
+
+  #uncountDescriptor(): void {
+    if (this.#isDescriptorCounted) descriptors.closed('connection')
+    this.#isDescriptorCounted = false
   }
 
   /** Answers where the next bytes go; undefined: where these went. */
@@ -429,6 +458,7 @@ class RealConnection implements Connection, OutboxOwner, Sharer {
     this.#isClosed = true
     this.#outbox?.drop()
     if (this.#isAccepted) countAccepted(-1)
+    this.#uncountDescriptor()
     this.#tellClose()
   }
 

@@ -194,13 +194,13 @@ export class LeaderEpochCache {
   #load(): EpochEntry[] {
     if (this.#entries !== null) return this.#entries
     const path = join(this.#directory, LEADER_EPOCH_CHECKPOINT)
-    this.#entries = []
     try {
       this.#entries = readEntries(this.#disk, path)
     } catch (error) {
       if (!(error instanceof StorageFault)) throw error
       // Without it followers truncate a little more than they need to; without the log nobody reads at all.
       this.#logger.warn('leader epochs are forgotten', { path, reason: error.reason })
+      this.#entries = []
     }
     this.#writtenText = textOf(this.#entries)
     addTo(this.#entries, this.#nextEpoch, this.#nextStartOffset)

@@ -289,19 +289,15 @@ export class Segment {
   }
 
   #open(isToBeWritten: boolean): DiskFile {
-    const { host, files } = this.#environment
+    const { host } = this.#environment
     const path = this.path(LOG_SUFFIX)
     this.#isReadOnly = false
     try {
       return host.disk.open(path, 'write')
     } catch (error) {
-      if (!(error instanceof DiskError)) throw error
-      if (error.reason === 'denied' && !isToBeWritten) {
-        this.#isReadOnly = true
-        return host.disk.open(path, 'read')
-      }
-      if (error.reason !== 'exhausted' || !files.shed()) throw error
-      return host.disk.open(path, 'write')
+      if (!(error instanceof DiskError) || error.reason !== 'denied' || isToBeWritten) throw error
+      this.#isReadOnly = true
+      return host.disk.open(path, 'read')
     }
   }
 

@@ -1,5 +1,6 @@
 // Bounds the open segment files of all logs together: a partition at rest holds none. The segment used longest ago
 // gives its handle back first; it is opened again when needed. A segment with I/O under way is pinned and keeps it.
+// Below that bound, files are closed in the same order whenever the process runs short of descriptors.
 
 export interface FileHolder {
   /** False: I/O is under way. */
@@ -9,6 +10,7 @@ export interface FileHolder {
 export class OpenFiles {
   readonly #limit: number
   readonly #holders = new Set<FileHolder>()
+  #latest: FileHolder | null = null
 
   constructor(limit: number) {
     this.#limit = limit
@@ -22,6 +24,7 @@ export class OpenFiles {
   touch(holder: FileHolder): void {
     this.#holders.delete(holder)
     this.#holders.add(holder)
+    this.#latest = holder
     if (this.#holders.size <= this.#limit) return
     for (const oldest of this.#holders) {
       if (oldest === holder || this.#holders.size <= this.#limit) break
@@ -29,18 +32,19 @@ export class OpenFiles {
     }
   }
 
-  /** The process has no handle left: some are given back. False: there were none. */
-  shed(): boolean {
-    const target = Math.floor(this.#holders.size / 2)
-    const before = this.#holders.size
+  /**
+   * Closes the idle file that was used longest ago. False: there is none. The file used last stays open, because its
+   * user may be the one who is opening an index beside it.
+   */
+  closeIdleFile(): boolean {
     for (const oldest of this.#holders) {
-      if (this.#holders.size <= target) break
-      if (oldest.closeFile()) this.#holders.delete(oldest)
+      if (oldest !== this.#latest && oldest.closeFile()) return this.#holders.delete(oldest)
     }
-    return this.#holders.size < before
+    return false
   }
 
   forget(holder: FileHolder): void {
+    if (this.#latest === holder) this.#latest = null
     this.#holders.delete(holder)
   }
 }

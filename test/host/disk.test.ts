@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t from 'tap'
 import { DiskError, type DiskFile } from '../../host/disk.ts'
-import { RealDisk } from '../../host/real/disk.ts'
+import { realHost } from '../../host/real/host.ts'
 import { SimulatedDisk } from '../../host/simulated/disk.ts'
 import { SeededRandom } from '../../host/simulated/random.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
@@ -409,7 +409,7 @@ t.test(
   'an error of the operating system is one text, with the path once',
   { skip: process.platform !== 'linux' },
   (t) => {
-    const disk = new RealDisk()
+    const disk = realHost().disk
     const textOf = (call: () => unknown) => {
       try {
         call()
@@ -441,7 +441,7 @@ t.test('errors of Node are known where Error is another one, as under Jest', asy
   })
   globalThis.Error = class extends original {} as ErrorConstructor
   t.equal(
-    reasonOf(() => new RealDisk().open('/no such directory/file', 'read')),
+    reasonOf(() => realHost().disk.open('/no such directory/file', 'read')),
     'missing',
   )
 })
@@ -450,7 +450,7 @@ t.test('a write to a disk that answers nothing any more fails, and nothing else 
   const directory = mkdtempSync(join(tmpdir(), 'milena-disk-'))
   t.teardown(() => rmSync(directory, { recursive: true, force: true }))
   const path = join(directory, 'a')
-  const file = new RealDisk().open(path, 'write')
+  const file = realHost().disk.open(path, 'write')
   const descriptor = readdirSync('/proc/self/fd').find((name) => linkOf(`/proc/self/fd/${name}`) === path)
   closeSync(Number(descriptor))
   t.type(await write(file, [bytes('a')], 0), DiskError)
@@ -471,7 +471,9 @@ t.test('of links only those that lead to a directory are directories', async (t)
   symlinkSync(tmpdir(), join(directory, 'a-0'))
   symlinkSync('b-0', join(directory, 'b-0'))
   symlinkSync('nowhere', join(directory, 'c-0'))
-  const listed = new RealDisk().list(directory).map(({ name, isDirectory }) => [name, isDirectory])
+  const listed = realHost()
+    .disk.list(directory)
+    .map(({ name, isDirectory }) => [name, isDirectory])
   t.same(listed, [
     ['a-0', true],
     ['b-0', false],

@@ -57,7 +57,8 @@ t.test(
   async (t) => {
     const { simulation, node, logs } = await setUp(9)
     node.disk.fault = (operation) => (operation === 'open' ? 'exhausted' : null)
-    for (const log of logs) append(log, 'lost')
+    // The last log holds the one handle.
+    for (const log of logs.slice(0, 2)) append(log, 'lost')
     await simulation.run(50)
     for (const log of logs) t.match(log, { logEndOffset: 1, isOffline: false })
     await simulation.run(200)
