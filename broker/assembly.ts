@@ -222,7 +222,10 @@ function openController({ host, properties, config, nodeId, hostOf, endings }: B
   const channel = new LocalChannel(host, controller)
   const metadata = new MetadataLoader({ host: hostOf('metadata'), channel, nodeId })
   endings.push(() => metadata.stop())
-  const telemetry = new ClientTelemetry(host.clock, host.random, () => config.get('telemetry.max.bytes'))
+  const telemetry = new ClientTelemetry(hostOf('handlers'), {
+    maxSize: () => config.get('telemetry.max.bytes'),
+    areMetricsServed: (config.get('milena.http.listeners') ?? []).length > 0,
+  })
   // The first to hear of an image, so that all others find its settings in force.
   metadata.subscribe((image, delta) => {
     const cordoned = config.text('cordoned.log.dirs')

@@ -7,6 +7,7 @@ import { type ConfigTable, configFault, splitList } from '../config/config-row.t
 import { groupConfigs } from '../config/group-configs.ts'
 import { topicConfigRow } from '../config/log-configs.ts'
 import { RESOURCE } from '../metadata/image.ts'
+import { Matcher } from '../telemetry/matcher.ts'
 import { parsePattern } from '../telemetry/subscription.ts'
 import { type ControllerState, type Fault, fault } from './decision.ts'
 import { topicNameFault } from './topic-names.ts'
@@ -196,9 +197,11 @@ function clientMetricsFault(name: string, values: Values): Fault | null {
     const bounds = `interval must be between ${MIN_INTERVAL_MS} and ${MAX_INTERVAL_MS} (1 hour)`
     return fault(ErrorCode.INVALID_REQUEST, `Invalid value ${interval} for interval.ms, ${bounds}`)
   }
-  const illegal = splitList(values.get('match') ?? '').find((pattern) => parsePattern(pattern) === null)
-  if (illegal !== undefined) {
-    return fault(ErrorCode.INVALID_CONFIG, `Illegal client matching pattern: ${illegal}`)
+  for (const text of splitList(values.get('match') ?? '')) {
+    const pattern = parsePattern(text)
+    if (pattern === null) return fault(ErrorCode.INVALID_CONFIG, `Illegal client matching pattern: ${text}`)
+    const reason = new Matcher().faultOf(pattern.expression)
+    if (reason !== null) return fault(ErrorCode.INVALID_CONFIG, `Cannot use client matching pattern ${text}: ${reason}`)
   }
   return null
 }

@@ -67,9 +67,3 @@ function numberText(value: number): string {
   if (Number.isNaN(value)) return 'NaN'
   return value > 0 ? '+Inf' : '-Inf'
 }
-
-/** What a name may consist of: org.apache.kafka.producer.record.rate → org_apache_kafka_producer_record_rate. */
-export function metricName(text: string): string {
-  const name = text.replaceAll(/[^A-Za-z0-9_]/g, '_')
-  return /^[0-9]/.test(name) ? `_${name}` : name
-}

@@ -1,7 +1,6 @@
-// All metrics of a broker.
+// All metrics of a broker. The prefixes of its own families are reserved in broker/telemetry/series-names.ts.
 
-import type { ClientSeries } from '../telemetry/client-metrics.ts'
-import { type Family, family, metricName, type Sample, single } from './exposition.ts'
+import { type Family, family, single } from './exposition.ts'
 import { groupFamilies } from './group-families.ts'
 import { logFamilies } from './log-families.ts'
 import { requestFamilies } from './request-families.ts'
@@ -34,25 +33,10 @@ function processFamilies({ host }: MetricSources): Family[] {
   ]
 }
 
-/** What clients have pushed (KIP-714), by their own names: org_apache_kafka_producer_… */
+/** What clients have pushed (KIP-714). Where clients disagree on the type of a name, the first one decides. */
 export function clientFamilies({ telemetry }: MetricSources): Family[] {
-  const byName = new Map<string, ClientSeries[]>()
-  for (const series of telemetry.metrics) {
-    const found = byName.get(series.name)
-    if (found === undefined) byName.set(series.name, [series])
-    else found.push(series)
-  }
-  // Two of a client's names may be one here.
-  const shown = Map.groupBy(byName, ([name]) => metricName(name))
-  return [...shown].map(([name, named]) =>
-    family(name, named[0]?.[1][0]?.kind ?? 'gauge', 'Pushed by clients.', function* () {
-      for (const [, all] of named) for (const series of all) yield sampleOf(series)
-    }),
+  return Array.from(
+    Map.groupBy(telemetry.metrics, ({ name }) => name),
+    ([name, series]) => family(name, series[0]!.kind, 'Metric pushed by Kafka clients (KIP-714).', () => series),
   )
-}
-
-function sampleOf({ labels, value }: ClientSeries): Sample {
-  const shown: Record<string, string> = {}
-  for (const [label, text] of labels) shown[metricName(label)] = text
-  return { labels: shown, value }
 }

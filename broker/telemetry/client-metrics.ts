@@ -1,61 +1,86 @@
-// The metrics that clients have pushed, as they stand: what the broker's own metrics show beside its own. Sums that
-// come as differences are added up.
+// The current values of the metrics that clients have pushed, which /metrics shows after the broker's own. Deltas are
+// added up.
 
-import type { MetricPoint } from './otlp.ts'
+import { type MetricPoint, TooManyPoints } from './otlp.ts'
+import { labelsOf, metricName } from './series-names.ts'
 import type { ClientAttributes } from './subscription.ts'
 
-/** Of all clients; the one that has pushed least recently makes room. */
+/** Of all clients. The client that has pushed least recently is evicted first. */
 const MAX_SERIES = 100_000
-/** And of what they are called, in characters: one name may be as long as a push. */
-const MAX_TEXT = 32 * 1024 * 1024
+/** Bytes of names and labels, likewise. This also bounds what clients add to a scrape. */
+const MAX_SIZE = 32 * 1024 * 1024
+/** Of one client, so that a single push cannot evict all others. */
+const MAX_CLIENT_SERIES = 10_000
+const MAX_CLIENT_SIZE = 4 * 1024 * 1024
 
 export interface ClientSeries {
-  /** As the client names it: org.apache.kafka.producer.connection.creation.rate. */
+  /** Valid in Prometheus, as the names of the labels are (series-names.ts). */
   readonly name: string
   readonly kind: MetricPoint['kind']
-  /** What is known of the client, and the attributes of the point. */
-  readonly labels: ReadonlyMap<string, string>
+  readonly labels: Readonly<Record<string, string>>
   readonly value: number
 }
 
-export class ClientMetrics {
-  /** By instance id, the one that has pushed last at the end. */
-  readonly #byClient = new Map<string, Map<string, ClientSeries>>()
-  #count = 0
-  #textSize = 0
+/** The series of one client, by name and labels. */
+class SeriesSet {
+  readonly byKey = new Map<string, ClientSeries>()
+  /** Bytes of the keys. */
+  size = 0
 
-  /** All gauges that the client has are among the points: what it shows no more is gone, as the lag of a partition. */
-  record(instanceId: string, client: ClientAttributes, points: readonly MetricPoint[]): void {
-    const before = this.#byClient.get(instanceId) ?? new Map<string, ClientSeries>()
-    this.forget(instanceId)
-    const series = new Map<string, ClientSeries>()
-    this.#byClient.set(instanceId, series)
-    for (const { name, kind, attributes, value, isDelta } of points) {
-      const key = JSON.stringify([name, ...attributes])
-      const known = series.get(key) ?? before.get(key)
-      const labels = known?.labels ?? labelsOf(attributes, client)
-      this.#add(series, key, { name, kind, labels, value: isDelta ? (known?.value ?? 0) + value : value })
+  /** False: the client's limits leave no room for it. */
+  set(key: string, series: ClientSeries): boolean {
+    if (!this.byKey.has(key)) {
+      const size = this.size + Buffer.byteLength(key)
+      if (size > MAX_CLIENT_SIZE || this.byKey.size >= MAX_CLIENT_SERIES) return false
+      this.size = size
     }
-    for (const [key, one] of before) if (one.kind === 'counter' && !series.has(key)) this.#add(series, key, one)
+    this.byKey.set(key, series)
+    return true
+  }
+}
+
+export class ClientMetrics {
+  /** By instance id, in the order of their last pushes. */
+  readonly #byClient = new Map<string, SeriesSet>()
+  #count = 0
+  #size = 0
+
+  /**
+   * A gauge that is missing from a push has ended, as the lag of a revoked partition does. A counter is retained while
+   * there is room for it.
+   * @throws {TooManyPoints} and leaves the client's series as they were.
+   */
+  record(instanceId: string, client: ClientAttributes, points: readonly MetricPoint[]): void {
+    const previous = this.#byClient.get(instanceId) ?? new SeriesSet()
+    const current = new SeriesSet()
+    for (const point of points) {
+      const name = metricName(point.name)
+      const labels = labelsOf(point.attributes, client)
+      const key = JSON.stringify([name, labels])
+      const known = current.byKey.get(key) ?? previous.byKey.get(key)
+      const value = point.isDelta ? (known?.value ?? 0) + point.value : point.value
+      if (!current.set(key, { name, kind: point.kind, labels, value })) {
+        throw new TooManyPoints(`more than ${MAX_CLIENT_SIZE} bytes of names and labels in one push`)
+      }
+    }
+    for (const [key, series] of previous.byKey) {
+      if (series.kind === 'counter' && !current.byKey.has(key)) current.set(key, series)
+    }
+    this.forget(instanceId)
+    this.#byClient.set(instanceId, current)
+    this.#count += current.byKey.size
+    this.#size += current.size
     for (const id of this.#byClient.keys()) {
-      if (this.#count <= MAX_SERIES && this.#textSize <= MAX_TEXT) break
+      if (this.#count <= MAX_SERIES && this.#size <= MAX_SIZE) break
       this.forget(id)
     }
-  }
-
-  #add(series: Map<string, ClientSeries>, key: string, one: ClientSeries): void {
-    if (!series.has(key)) {
-      this.#count++
-      this.#textSize += key.length
-    }
-    series.set(key, one)
   }
 
   forget(instanceId: string): void {
     const series = this.#byClient.get(instanceId)
     if (series === undefined) return
-    this.#count -= series.size
-    for (const key of series.keys()) this.#textSize -= key.length
+    this.#count -= series.byKey.size
+    this.#size -= series.size
     this.#byClient.delete(instanceId)
   }
 
@@ -64,13 +89,6 @@ export class ClientMetrics {
   }
 
   *[Symbol.iterator](): IterableIterator<ClientSeries> {
-    for (const series of this.#byClient.values()) yield* series.values()
+    for (const { byKey } of this.#byClient.values()) yield* byKey.values()
   }
-}
-
-function labelsOf(attributes: MetricPoint['attributes'], client: ClientAttributes): ReadonlyMap<string, string> {
-  const labels = new Map(attributes)
-  const ofClient = ['client_instance_id', 'client_id', 'client_software_name', 'client_software_version'] as const
-  for (const attribute of ofClient) labels.set(attribute, client[attribute])
-  return labels
 }

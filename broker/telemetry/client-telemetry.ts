@@ -5,7 +5,7 @@
 //            ▲                                                       │ UNKNOWN_SUBSCRIPTION_ID
 //            └───────────────────────────────────────────────────────┘
 
-import type { Clock, Random } from '../../host/host.ts'
+import type { Host } from '../../host/host.ts'
 import { randomUuid } from '../../host/random-uuid.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { decompress } from '../../protocol/records/compression.ts'
@@ -17,8 +17,10 @@ import type { MetadataImage } from '../metadata/image.ts'
 import { RESOURCE } from '../metadata/image.ts'
 import { METADATA_TOPIC_ID } from '../metadata/internal-topics.ts'
 import { ClientMetrics } from './client-metrics.ts'
-import { MalformedMetrics, readMetrics, TooManyPoints } from './otlp.ts'
-import { ALL_METRICS, type ClientAttributes, Matcher, type Subscription, subscriptionOf } from './subscription.ts'
+import { Matcher } from './matcher.ts'
+import { readMetrics, TooManyPoints } from './otlp.ts'
+import { MalformedMetrics } from './protobuf.ts'
+import { ALL_METRICS, type ClientAttributes, type Subscription, subscriptionOf } from './subscription.ts'
 
 const DEFAULT_INTERVAL_MS = 300_000
 /** Clients known at one time; the one that was heard of least recently makes room. */
@@ -55,27 +57,38 @@ export interface Push {
 /** Who asks; its instance id is not known before. */
 export type Asker = Omit<ClientAttributes, 'client_instance_id'> & { readonly connectionId: number }
 
+export interface TelemetryConfig {
+  /** telemetry.max.bytes, which can change. */
+  readonly maxSize: () => number
+  /** There is an HTTP listener, where pushed metrics are shown. */
+  readonly areMetricsServed: boolean
+}
+
 export class ClientTelemetry {
   readonly metrics = new ClientMetrics()
-  readonly #clock: Clock
-  readonly #random: Random
-  readonly #maxSize: () => number
-  readonly #matcher = new Matcher()
+  readonly #host: Pick<Host, 'clock' | 'random' | 'logger'>
+  readonly #config: TelemetryConfig
+  readonly #matcher: Matcher
+  #awaitsMatcher = false
   readonly #subscriptions = new Map<string, Subscription>()
   #generation = 0
   /** The one that was heard of last at the end. */
   readonly #instances = new Map<string, Instance>()
   readonly #byConnection = new Map<number, string>()
 
-  /** `maxSize`: telemetry.max.bytes. */
-  constructor(clock: Clock, random: Random, maxSize: () => number) {
-    this.#clock = clock
-    this.#random = random
-    this.#maxSize = maxSize
+  constructor(host: Pick<Host, 'clock' | 'random' | 'logger'>, config: TelemetryConfig, matcher = new Matcher()) {
+    this.#host = host
+    this.#config = config
+    this.#matcher = matcher
   }
 
   get maxSize(): number {
-    return this.#maxSize()
+    return this.#config.maxSize()
+  }
+
+  /** Whether ApiVersions lists the telemetry APIs. Clients that see them ask for a subscription, and some log it. */
+  get isAdvertised(): boolean {
+    return this.#config.areMetricsServed || this.#subscriptions.size > 0
   }
 
   /** Takes the subscriptions of a new image. */
@@ -84,27 +97,36 @@ export class ClientTelemetry {
       if (type !== RESOURCE.clientMetrics) continue
       const values = image.configs.of(type, name)
       if (values.size === 0) this.#subscriptions.delete(name)
-      else this.#subscriptions.set(name, subscriptionOf(values))
+      else this.#add(name, subscriptionOf(values))
       this.#generation++
     }
-    if (!this.#matcher.isLoaded && this.#hasPatterns) this.#loadMatcher()
   }
 
-  get #hasPatterns(): boolean {
-    return [...this.#subscriptions.values()].some(({ match }) => match.length > 0)
+  /** Its patterns may never have been validated here: Kafka or an earlier release may have stored them. */
+  #add(name: string, subscription: Subscription): void {
+    this.#subscriptions.set(name, subscription)
+    for (const pattern of subscription.match) {
+      const reason = pattern === null ? 'a pattern is not supported' : this.#matcher.faultOf(pattern.expression)
+      if (reason === null) continue
+      this.#host.logger.warn('a client metrics subscription matches no client', { subscription: name, reason })
+      this.#awaitsMatcher ||= pattern !== null && !this.#matcher.isLoaded
+      return
+    }
   }
 
-  /** Those who were not matched until now are asked anew. */
-  async #loadMatcher(): Promise<void> {
-    await this.#matcher.load()
+  /** The cause of a failed load, such as a lack of file descriptors, may have passed. Clients are then matched anew. */
+  #retryMatcher(): void {
+    if (!this.#awaitsMatcher || this.#matcher.load() !== null) return
+    this.#awaitsMatcher = false
     this.#generation++
+    this.#host.logger.info('client metrics subscriptions are matched again')
   }
 
   /** What is asked of the client, or an error code. */
   subscribe(clientInstanceId: string, asker: Asker): Instance | number {
-    const id = clientInstanceId === ZERO_UUID ? randomUuid(this.#random) : clientInstanceId
+    const id = clientInstanceId === ZERO_UUID ? randomUuid(this.#host.random) : clientInstanceId
     const instance = this.#instance(id, asker)
-    const now = this.#clock.monotonic()
+    const now = this.#host.clock.monotonic()
     const isDue = now - Math.max(instance.lastGet, instance.lastPush) >= instance.intervalMs
     if (isDue) instance.lastGet = now
     const mayAskAgain =
@@ -136,7 +158,7 @@ export class ClientTelemetry {
 
   #refusal(instance: Instance, push: Push): number {
     if (instance.isTerminating) return ErrorCode.INVALID_REQUEST
-    const now = this.#clock.monotonic()
+    const now = this.#host.clock.monotonic()
     // The first push after a subscription may come early: clients spread theirs over the interval.
     const isDue = instance.lastGet > instance.lastPush || now - instance.lastPush >= instance.intervalMs
     if (isDue) instance.lastPush = now
@@ -160,8 +182,9 @@ export class ClientTelemetry {
   }
 
   #instance(id: string, asker: Asker): Instance {
-    const now = this.#clock.monotonic()
+    const now = this.#host.clock.monotonic()
     this.#expire(now)
+    this.#retryMatcher()
     let instance = this.#instances.get(id)
     if (instance === undefined || instance.generation < this.#generation) {
       const before = instance

@@ -1,184 +1,162 @@
-// What clients push: OpenTelemetry's MetricsData in protobuf, of which gauges and sums are read, with their attributes.
-// A field is a tag (number and wire type) and a value; what is not known is skipped.
+// What clients push: OpenTelemetry's MetricsData (opentelemetry/proto/metrics/v1/metrics.proto), as a list of points.
 //
-//   MetricsData     1 ResourceMetrics*
-//   ResourceMetrics 1 Resource { 1 KeyValue* }   2 ScopeMetrics { 2 Metric* }*
-//   Metric          1 name   5 Gauge { 1 point* }   7 Sum { 1 point*  2 temporality  3 monotonic }
-//   point           4 double | 6 sfixed64   7 KeyValue*
-//   KeyValue        1 key   2 AnyValue { 1 string  2 bool  3 int  4 double }
+//   MetricsData          1 ResourceMetrics*
+//   ResourceMetrics      1 Resource { 1 KeyValue* }   2 ScopeMetrics { 2 Metric* }*
+//   Metric               1 name   5 Gauge | 7 Sum | 9 Histogram | 10 ExponentialHistogram | 11 Summary
+//   each of those five   1 point*   2 temporality   3 monotonic (Sum)
+//   number point         4 double | 6 sfixed64   7 KeyValue*
+//   histogram point      4 count   5 sum   6 bucket count*   7 bound*   9 KeyValue*
+//   exponential point    4 count   5 sum   1 KeyValue*
+//   summary point        4 count   5 sum   7 KeyValue*
+//   KeyValue             1 key   2 AnyValue { 1 string | 2 bool | 3 int64 | 4 double }
+//
+// The last three types become the points NAME.count and NAME.sum, and a histogram also NAME.bucket, as in Prometheus.
+
+import {
+  asDouble,
+  asFixed64,
+  asInt64,
+  asSfixed64,
+  asString,
+  BYTES,
+  FIXED64,
+  fieldsOf,
+  fixed64sOf,
+  lastOf,
+  MalformedMetrics,
+  messagesOf,
+  VARINT,
+} from './protobuf.ts'
+
+type Attributes = ReadonlyMap<string, string>
 
 export interface MetricPoint {
   readonly name: string
   readonly value: number
   readonly kind: 'gauge' | 'counter'
-  /** The value is what has come since the push before. */
+  /** The value is the change since the previous push. */
   readonly isDelta: boolean
-  readonly attributes: ReadonlyMap<string, string>
-}
-
-/** The bytes are not what they should be. */
-export class MalformedMetrics extends Error {
-  override readonly name: string = 'MalformedMetrics'
+  readonly attributes: Attributes
 }
 
 export class TooManyPoints extends MalformedMetrics {
   override readonly name = 'TooManyPoints'
 }
 
-/** Of one push: a point has the attributes of its resource, too, and few bytes of its own. */
+/** Limits of one push. A point inherits the attributes of its resource, so few bytes can stand for much text. */
 const MAX_POINTS = 10_000
 const MAX_ATTRIBUTES = 200_000
-/** In characters, of names and attributes. */
+/** Characters of names and attributes. */
 const MAX_TEXT = 16 * 1024 * 1024
-const VARINT = 0
-const FIXED64 = 1
-const BYTES = 2
-const FIXED32 = 5
-const DELTA = 1
 
-interface Field {
-  readonly number: number
-  readonly wireType: number
-  /** Of FIXED64 and BYTES. */
-  readonly bytes: Uint8Array
-  /** Of VARINT. */
-  readonly value: number
-}
-
-const EMPTY = new Uint8Array(0)
-
-function* fieldsOf(bytes: Uint8Array): IterableIterator<Field> {
-  let position = 0
-  const varint = (): number => {
-    let value = 0
-    for (let scale = 1; scale < 2 ** 70; scale *= 128) {
-      const byte = bytes[position++]
-      if (byte === undefined) throw new MalformedMetrics('a number is cut off')
-      value += (byte & 0x7f) * scale
-      if (byte < 0x80) return value
-    }
-    throw new MalformedMetrics('a number of more than ten bytes')
-  }
-  const take = (size: number): Uint8Array => {
-    if (size > bytes.length - position)
-      throw new MalformedMetrics(`${size} bytes where ${bytes.length - position} are left`)
-    position += size
-    return bytes.subarray(position - size, position)
-  }
-  while (position < bytes.length) {
-    const tag = varint()
-    const number = Math.floor(tag / 8)
-    const wireType = tag % 8
-    if (number === 0) throw new MalformedMetrics('a field without a number')
-    if (wireType === VARINT) yield { number, wireType, bytes: EMPTY, value: varint() }
-    else if (wireType === FIXED64) yield { number, wireType, bytes: take(8), value: 0 }
-    else if (wireType === BYTES) yield { number, wireType, bytes: take(varint()), value: 0 }
-    else if (wireType === FIXED32) yield { number, wireType, bytes: take(4), value: 0 }
-    else throw new MalformedMetrics(`wire type ${wireType}`)
-  }
-}
-
-/** Messages of one field. */
-function* messagesOf(bytes: Uint8Array, number: number): IterableIterator<Uint8Array> {
-  for (const field of fieldsOf(bytes)) if (field.number === number && field.wireType === BYTES) yield field.bytes
-}
-
-/** What has been read of one push. */
-class Push {
-  readonly points: MetricPoint[] = []
-  #attributeCount = 0
-  #textSize = 0
-
-  /** @throws {TooManyPoints} */
-  add(point: MetricPoint): void {
-    this.points.push(point)
-    this.#attributeCount += point.attributes.size
-    this.#textSize += point.name.length
-    for (const [key, value] of point.attributes) this.#textSize += key.length + value.length
-    const isTooMuch = this.#attributeCount > MAX_ATTRIBUTES || this.#textSize > MAX_TEXT
-    if (this.points.length > MAX_POINTS || isTooMuch)
-      throw new TooManyPoints(`more than ${MAX_POINTS} points, or attributes, in one push`)
-  }
-}
+const GAUGE = 5
+const SUM = 7
+const HISTOGRAM = 9
+const EXPONENTIAL_HISTOGRAM = 10
+const SUMMARY = 11
+/** The type of a metric → the field of its points that holds their attributes. */
+const ATTRIBUTE_FIELDS = new Map([
+  [GAUGE, 7],
+  [SUM, 7],
+  [HISTOGRAM, 9],
+  [EXPONENTIAL_HISTOGRAM, 1],
+  [SUMMARY, 7],
+])
+const DELTA = 1n
 
 /** @throws {MalformedMetrics} */
 export function readMetrics(bytes: Uint8Array): MetricPoint[] {
-  const push = new Push()
+  const points: MetricPoint[] = []
+  let attributeCount = 0
+  let textSize = 0
+  for (const point of pointsOfPush(bytes)) {
+    points.push(point)
+    attributeCount += point.attributes.size
+    textSize += point.name.length
+    for (const [key, value] of point.attributes) textSize += key.length + value.length
+    if (points.length > MAX_POINTS || attributeCount > MAX_ATTRIBUTES || textSize > MAX_TEXT) {
+      throw new TooManyPoints(`more than ${MAX_POINTS} points, or too many attributes, in one push`)
+    }
+  }
+  return points
+}
+
+function* pointsOfPush(bytes: Uint8Array): Generator<MetricPoint> {
   for (const ofResource of messagesOf(bytes, 1)) {
-    const shared = new Map<string, string>()
-    for (const resource of messagesOf(ofResource, 1)) readAttributes(resource, 1, shared)
+    const inherited = new Map<string, string>()
+    for (const resource of messagesOf(ofResource, 1)) readAttributes(resource, 1, inherited)
     for (const ofScope of messagesOf(ofResource, 2)) {
-      for (const metric of messagesOf(ofScope, 2)) readMetric(metric, shared, push)
+      for (const metric of messagesOf(ofScope, 2)) yield* pointsOfMetric(metric, inherited)
     }
   }
-  return push.points
 }
 
-function readMetric(metric: Uint8Array, shared: ReadonlyMap<string, string>, push: Push): void {
-  let name = ''
-  for (const field of fieldsOf(metric)) {
-    // The name comes first, as protobuf writes fields. Without one there is nothing to show, and a line that begins
-    // with its labels would spoil the whole scrape.
-    if (field.number === 1) name = textOf(field.bytes)
-    else if (name === '') continue
-    else if (field.number === 5) readPoints(field.bytes, { name, kind: 'gauge', isDelta: false }, shared, push)
-    else if (field.number === 7) readSum(field.bytes, name, shared, push)
-  }
-}
-
-function readSum(sum: Uint8Array, name: string, shared: ReadonlyMap<string, string>, push: Push): void {
-  let isDelta = false
-  let isMonotonic = false
-  for (const { number, value } of fieldsOf(sum)) {
-    if (number === 2) isDelta = value === DELTA
-    else if (number === 3) isMonotonic = value !== 0
-  }
-  readPoints(sum, { name, kind: isMonotonic ? 'counter' : 'gauge', isDelta }, shared, push)
-}
-
-function readPoints(
-  data: Uint8Array,
-  metric: Pick<MetricPoint, 'name' | 'kind' | 'isDelta'>,
-  shared: ReadonlyMap<string, string>,
-  push: Push,
-): void {
-  for (const point of messagesOf(data, 1)) {
-    const attributes = new Map(shared)
-    readAttributes(point, 7, attributes)
-    let value = 0
-    for (const { number, wireType, bytes } of fieldsOf(point)) {
-      if (wireType !== FIXED64 || (number !== 4 && number !== 6)) continue
-      const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-      value = number === 4 ? view.getFloat64(0, true) : Number(view.getBigInt64(0, true))
+function* pointsOfMetric(metric: Uint8Array, inherited: Attributes): Generator<MetricPoint> {
+  const name = asString(lastOf(metric, 1, BYTES))
+  if (name === '') return
+  for (const { number: type, wireType, bytes: data } of fieldsOf(metric)) {
+    const attributeField = ATTRIBUTE_FIELDS.get(type)
+    if (attributeField === undefined || wireType !== BYTES) continue
+    const isDelta = type !== GAUGE && asInt64(lastOf(data, 2, VARINT)) === DELTA
+    const isGauge = type === GAUGE || (type === SUM && asInt64(lastOf(data, 3, VARINT)) === 0n)
+    for (const point of messagesOf(data, 1)) {
+      const attributes = readAttributes(point, attributeField, new Map(inherited))
+      const common = { name, kind: isGauge ? 'gauge' : 'counter', isDelta, attributes } as const
+      if (type === GAUGE || type === SUM) yield { ...common, value: numberValue(point) }
+      else yield* pointsOfDistribution(point, common, type === HISTOGRAM)
     }
-    push.add({ ...metric, value, attributes })
   }
 }
 
-function readAttributes(message: Uint8Array, number: number, attributes: Map<string, string>): void {
+function numberValue(point: Uint8Array): number {
+  let value = 0
+  for (const { number, wireType, bytes } of fieldsOf(point)) {
+    if (wireType === FIXED64 && number === 4) value = asDouble(bytes)
+    if (wireType === FIXED64 && number === 6) value = asSfixed64(bytes)
+  }
+  return value
+}
+
+function* pointsOfDistribution(
+  point: Uint8Array,
+  common: Omit<MetricPoint, 'value'>,
+  hasBuckets: boolean,
+): Generator<MetricPoint> {
+  const { name } = common
+  const count = lastOf(point, 4, FIXED64)
+  const sum = lastOf(point, 5, FIXED64)
+  yield { ...common, name: `${name}.count`, value: count === undefined ? 0 : asFixed64(count) }
+  if (sum !== undefined) yield { ...common, name: `${name}.sum`, value: asDouble(sum) }
+  if (!hasBuckets) return
+  // OpenTelemetry counts each value in one bucket; a bucket of Prometheus includes those below it.
+  const bounds = fixed64sOf(point, 7)
+  let value = 0
+  for (const bucketCount of fixed64sOf(point, 6)) {
+    value += asFixed64(bucketCount)
+    const bound = bounds.next()
+    const attributes = new Map(common.attributes).set('le', bound.done ? '+Inf' : String(asDouble(bound.value)))
+    yield { ...common, name: `${name}.bucket`, attributes, value }
+    if (bound.done) return
+  }
+}
+
+function readAttributes(message: Uint8Array, number: number, attributes: Map<string, string>): Attributes {
   for (const pair of messagesOf(message, number)) {
-    let key = ''
-    let value = ''
-    for (const field of fieldsOf(pair)) {
-      if (field.number === 1) key = textOf(field.bytes)
-      else if (field.number === 2) value = anyValue(field.bytes)
-    }
-    if (key !== '') attributes.set(key, value)
+    const key = asString(lastOf(pair, 1, BYTES))
+    const value = lastOf(pair, 2, BYTES)
+    if (key !== '') attributes.set(key, value === undefined ? '' : anyValue(value))
   }
+  return attributes
 }
 
-function anyValue(bytes: Uint8Array): string {
-  for (const field of fieldsOf(bytes)) {
-    if (field.number === 1) return textOf(field.bytes)
-    if (field.number === 2) return String(field.value !== 0)
-    if (field.number === 3) return String(field.value)
-    if (field.number === 4 && field.wireType === FIXED64) {
-      return String(new DataView(field.bytes.buffer, field.bytes.byteOffset, 8).getFloat64(0, true))
-    }
+/** Arrays, maps and bytes have no text. */
+function anyValue(message: Uint8Array): string {
+  let text = ''
+  for (const { number, wireType, bytes } of fieldsOf(message)) {
+    if (number === 1 && wireType === BYTES) text = asString(bytes)
+    if (number === 2 && wireType === VARINT) text = String(asInt64(bytes) !== 0n)
+    if (number === 3 && wireType === VARINT) text = String(asInt64(bytes))
+    if (number === 4 && wireType === FIXED64) text = String(asDouble(bytes))
   }
-  return ''
-}
-
-function textOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8')
+  return text
 }

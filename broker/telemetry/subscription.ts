@@ -1,7 +1,6 @@
 // A subscription to metrics of clients: a config resource of the kind client-metrics (KIP-714). `match` says of which
 // clients, as patterns of what is known of them; all must match, and none is everyone.
 
-import type { RE2JS } from 're2js'
 import { clientMetricsConfigs } from '../config/client-metrics-configs.ts'
 import { splitList } from '../config/config-row.ts'
 import { MAX_PROGRAM_SIZE, programSize } from '../config/regex-size.ts'
@@ -19,8 +18,6 @@ export type MatchAttribute = (typeof MATCH_ATTRIBUTES)[number]
 /** What is known of a client. */
 export type ClientAttributes = Readonly<Record<MatchAttribute, string>>
 
-/** Instructions of all that are kept compiled. */
-const MAX_COMPILED_SIZE = 1_000_000
 const FLAGS = /\(\?[a-zA-Z-]+\)/g
 /** Looking around and back, which Java and JavaScript can, and RE2 cannot, for it would not be linear. */
 const NOT_LINEAR = /\(\?<?[=!]|(?<!\\)(?:\\\\)*\\[1-9k]/
@@ -58,52 +55,6 @@ export function parsePattern(text: string): Pattern | null {
     // For its syntax alone; flags within an expression, such as (?i), are Java's and RE2's, and not JavaScript's.
     new RegExp(expression.trim().replace(FLAGS, ''))
     return { attribute, expression: expression.trim() }
-  } catch {
-    return null
-  }
-}
-
-/** Holds patterns against what clients say of themselves, in linear time. Loaded when the first pattern comes. */
-export class Matcher {
-  #engine: typeof RE2JS | null = null
-  readonly #compiled = new Map<string, RE2JS | null>()
-  #compiledSize = 0
-
-  async load(): Promise<void> {
-    this.#engine ??= (await import('re2js')).RE2JS
-  }
-
-  get isLoaded(): boolean {
-    return this.#engine !== null
-  }
-
-  /** A pattern that cannot be compiled, or not yet, matches nobody. */
-  isMatch({ match }: Subscription, client: ClientAttributes): boolean {
-    return match.every((one) => one !== null && this.#compile(one.expression)?.matches(client[one.attribute]) === true)
-  }
-
-  #compile(expression: string): RE2JS | null {
-    if (this.#engine === null) return null
-    let compiled = this.#compiled.get(expression)
-    if (compiled === undefined) {
-      const size = programSize(expression)
-      if (this.#compiledSize + size > MAX_COMPILED_SIZE) this.#forget()
-      compiled = compileWith(this.#engine, expression)
-      this.#compiled.set(expression, compiled)
-      this.#compiledSize += size
-    }
-    return compiled
-  }
-
-  #forget(): void {
-    this.#compiled.clear()
-    this.#compiledSize = 0
-  }
-}
-
-function compileWith(engine: typeof RE2JS, expression: string): RE2JS | null {
-  try {
-    return engine.compile(expression)
   } catch {
     return null
   }

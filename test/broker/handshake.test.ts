@@ -10,9 +10,11 @@ import { WireClient } from '../wire-client.ts'
 import { World } from './harness.ts'
 
 const software = { clientSoftwareName: 'test', clientSoftwareVersion: '1.0' }
+/** The telemetry APIs are advertised when metrics are served. */
+const WITH_TELEMETRY = { 'milena.http.listeners': 'http://broker:9644' }
 
 t.test('KAFKA-18659, KAFKA-17011: every version of ApiVersions is answered with the handler table', async (t) => {
-  const world = await World.start(t)
+  const world = await World.start(t, WITH_TELEMETRY)
   const client = await world.connect()
   for (let version = 0; version <= 5; version++) {
     const answer = await client.request('ApiVersions', version, software)
@@ -37,7 +39,8 @@ const OF_CLUSTERS = new Set([1, 52, 53, 54, 56, 58, 59, 62, 63, 67, 70, 73, 82])
 t.test(
   'what Apache Kafka 4.4.0 advertises on either listener is advertised, but for security and other nodes',
   async (t) => {
-    const world = await World.start(t, { listeners: 'PLAINTEXT://broker:9092,CONTROLLER://broker:9093' })
+    const listeners = 'PLAINTEXT://broker:9092,CONTROLLER://broker:9093'
+    const world = await World.start(t, { ...WITH_TELEMETRY, listeners })
     const { network } = world.simulation.node('client').host
     for (const [listener, port] of [
       ['BROKER', 9092],

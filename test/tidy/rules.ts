@@ -192,7 +192,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   snappy: ['protocol/records'],
   'node:zlib': ['protocol/records'],
   'node:crypto': ['broker/controller', 'host'],
-  'node:module': ['protocol/records'],
+  'node:module': ['broker/telemetry', 'protocol/records'],
   'node:path': ['storage', 'broker'],
   kafkajs: ['test', 'bench'],
   '@platformatic/kafka': ['test', 'bench'],

@@ -3,6 +3,9 @@
 // The list is the handler table: what has no handler is not advertised. Produce is listed from version 0, though
 // versions 0–2 are not served, because librdkafka before 2.11 takes their absence for an old broker and stops
 // compressing (KAFKA-18659). Versions below 4 leave out features whose lowest level is 0 (KAFKA-17011).
+//
+// The telemetry APIs are always served, but listed only while /metrics is served or a subscription exists. Kafka lists
+// them only when a plugin receives telemetry.
 
 import { apis } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -11,6 +14,7 @@ import { handler } from '../handler.ts'
 
 const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
 const ZERO_FEATURES_SINCE = 4
+const TELEMETRY: ReadonlySet<string> = new Set(['GetTelemetrySubscriptions', 'PushTelemetry'])
 
 export const apiVersions = handler('ApiVersions', (services, request, context) => {
   const { apiVersion } = context
@@ -24,7 +28,8 @@ export const apiVersions = handler('ApiVersions', (services, request, context) =
   if (!isOurs && context.listener !== services.controllerListener?.name) {
     return { errorCode: ErrorCode.REBOOTSTRAP_REQUIRED, apiKeys: [] }
   }
-  const apiKeys = services.servedApis.map(({ apiKey, minVersion, maxVersion }) => ({
+  const listed = services.servedApis.filter(({ name }) => services.telemetry.isAdvertised || !TELEMETRY.has(name))
+  const apiKeys = listed.map(({ apiKey, minVersion, maxVersion }) => ({
     apiKey,
     minVersion: apiKey === apis.Produce.key ? 0 : minVersion,
     maxVersion,

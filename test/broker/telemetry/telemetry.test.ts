@@ -3,41 +3,17 @@
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import t from 'tap'
 import { ClientMetrics } from '../../../broker/telemetry/client-metrics.ts'
-import { MalformedMetrics, readMetrics } from '../../../broker/telemetry/otlp.ts'
-import { Matcher, parsePattern, subscriptionOf } from '../../../broker/telemetry/subscription.ts'
+import { Matcher } from '../../../broker/telemetry/matcher.ts'
+import { readMetrics } from '../../../broker/telemetry/otlp.ts'
+import { MalformedMetrics } from '../../../broker/telemetry/protobuf.ts'
+import { parsePattern, subscriptionOf } from '../../../broker/telemetry/subscription.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
 import { seed } from '../../host/implementations.ts'
 import { World } from '../harness.ts'
 import { get, HTTP_PORT } from '../http/scraper.ts'
-
-const varint = (value: number): number[] => (value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...varint(value >>> 7)])
-const bytes = (number: number, ...parts: (Uint8Array | number[])[]): Uint8Array => {
-  const content = Buffer.concat(parts.map((part) => Buffer.from(part)))
-  return Buffer.concat([Buffer.from([...varint(number * 8 + 2), ...varint(content.length)]), content])
-}
-const text = (number: number, value: string) => bytes(number, Buffer.from(value))
-const flag = (number: number, value: number) => Buffer.from([...varint(number * 8), ...varint(value)])
-const double = (number: number, value: number) => {
-  const buffer = Buffer.alloc(9)
-  buffer[0] = number * 8 + 1
-  buffer.writeDoubleLE(value, 1)
-  return buffer
-}
-const int = (number: number, value: bigint) => {
-  const buffer = Buffer.alloc(9)
-  buffer[0] = number * 8 + 1
-  buffer.writeBigInt64LE(value, 1)
-  return buffer
-}
-const attribute = (number: number, key: string, value: string) => bytes(number, text(1, key), bytes(2, text(1, value)))
-const gauge = (name: string, value: number) =>
-  bytes(2, text(1, name), text(2, 'a description'), bytes(5, bytes(1, double(4, value), attribute(7, 'topic', 'a'))))
-const sum = (name: string, value: bigint, temporality: number) =>
-  bytes(2, text(1, name), bytes(7, bytes(1, int(6, value)), flag(2, temporality), flag(3, 1)))
-const pushed = (...metrics: Uint8Array[]) =>
-  bytes(1, bytes(1, attribute(1, 'client_rack', 'r1')), bytes(2, bytes(1, text(1, 'scope')), ...metrics))
+import { attribute, bytes, double, flag, gauge, int, pushed, sum, text } from './otlp-encoder.ts'
 
 t.test('gauges and sums are read, with their attributes and those of the resource', async (t) => {
   const points = readMetrics(pushed(gauge('latency', 1.5), sum('count', -3n, 1), sum('total', 7n, 2)))
@@ -55,6 +31,59 @@ t.test('gauges and sums are read, with their attributes and those of the resourc
   )
   t.same(readMetrics(new Uint8Array(0)), [])
   t.same(readMetrics(pushed(gauge('', 1), sum('', 1n, 1))), [], 'without a name there is nothing to show')
+})
+
+const namesAndValues = (metric: Uint8Array) =>
+  readMetrics(pushed(metric)).map(({ name, attributes, value }) => [name, attributes.get('le'), value].join(' '))
+
+t.test('fields are read in any order', async (t) => {
+  const data = bytes(7, flag(3, 1), flag(2, 1), bytes(1, attribute(7, 'k', 'v'), int(6, 5n)))
+  const attributes = new Map([
+    ['client_rack', 'r1'],
+    ['k', 'v'],
+  ])
+  t.strictSame(readMetrics(pushed(bytes(2, data, text(1, 'late')))), [
+    { name: 'late', kind: 'counter', isDelta: true, attributes, value: 5 },
+  ])
+})
+
+t.test('integer attributes keep their sign and all 64 bits', async (t) => {
+  for (const [varint, expected] of [
+    ['ffffffffffffffffff01', '-1'],
+    ['80808080808080808001', '-9223372036854775808'],
+    ['ffffffffffffffff7f', '9223372036854775807'],
+    ['9601', '150'],
+  ]) {
+    const pair = bytes(7, text(1, 'n'), bytes(2, Buffer.from(`18${varint}`, 'hex')))
+    const [point] = readMetrics(pushed(bytes(2, text(1, 'g'), bytes(5, bytes(1, pair)))))
+    t.equal(point?.attributes.get('n'), expected)
+  }
+})
+
+t.test('a histogram becomes a count, a sum and cumulative buckets, packed or not', async (t) => {
+  const counts = [1n, 2n, 3n].map((count) => int(6, count))
+  const bounds = [0.5, 10].map((bound) => double(7, bound))
+  const packed = (number: number, fields: Uint8Array[]) => bytes(number, ...fields.map((field) => field.subarray(1)))
+  const totals = [int(4, 6n), double(5, 99.5)]
+  for (const buckets of [
+    [...counts, ...bounds],
+    [packed(6, counts), packed(7, bounds)],
+  ]) {
+    const histogram = bytes(2, text(1, 'h'), bytes(9, bytes(1, ...totals, ...buckets)))
+    t.strictSame(namesAndValues(histogram), [
+      'h.count  6',
+      'h.sum  99.5',
+      'h.bucket 0.5 1',
+      'h.bucket 10 3',
+      'h.bucket +Inf 6',
+    ])
+  }
+  for (const type of [10, 11]) {
+    t.strictSame(namesAndValues(bytes(2, text(1, 'h'), bytes(type, bytes(1, ...totals)))), [
+      'h.count  6',
+      'h.sum  99.5',
+    ])
+  }
 })
 
 t.test('bytes cut off or altered anywhere are refused in words, or read, and nothing else', async (t) => {
@@ -102,7 +131,7 @@ t.test('differences are added up, totals replace, and a client that goes takes i
       ['total', 9],
     ],
   )
-  t.equal([...metrics][0]?.labels.get('client_id'), 'orders-1')
+  t.equal([...metrics][0]?.labels['client_id'], 'orders-1')
   metrics.forget('i')
   t.equal(metrics.count, 0)
 })
@@ -123,11 +152,23 @@ t.test('names as long as a push are bounded by their length: few such clients ar
   t.equal(metrics.count, 34)
 })
 
+t.test('a long client id counts for every series, and a refused push changes nothing', async (t) => {
+  const metrics = new ClientMetrics()
+  const long = { ...client, client_id: 'x'.repeat(30_000) }
+  metrics.record('i', long, readMetrics(pushed(gauge('g', 1))))
+  const points = readMetrics(pushed(...Array.from({ length: 200 }, (_, index) => gauge(`g${index}`, 1))))
+  t.throws(() => metrics.record('i', long, points), { name: 'TooManyPoints' })
+  t.strictSame(
+    Array.from(metrics, ({ name }) => name),
+    ['g'],
+  )
+})
+
 t.test('a pattern must match as a whole, all patterns must, and one that backtracks costs nothing', async (t) => {
   const matcher = new Matcher()
   const of = (match: string) => matcher.isMatch(subscriptionOf(new Map([['match', match]])), client)
   t.notOk(of('client_id=orders-1'), 'not before the engine is there')
-  await matcher.load()
+  t.equal(matcher.load(), null)
   t.ok(of(''))
   t.ok(of('client_id=orders-.*'))
   t.notOk(of('client_id=orders'))
@@ -194,7 +235,7 @@ t.test('a gauge that a client shows no more is gone, a counter goes on', async (
   metrics.record('i', client, readMetrics(pushed(gauge('lag-3', 5000), sum('count', 5n, 1))))
   metrics.record('i', client, readMetrics(pushed(gauge('lag-4', 7))))
   metrics.record('i', client, readMetrics(pushed(gauge('lag-4', 8), sum('count', 1n, 1))))
-  t.same(Array.from(metrics, ({ name, value }) => `${name} ${value}`).sort(), ['count 6', 'lag-4 8'])
+  t.same(Array.from(metrics, ({ name, value }) => `${name} ${value}`).sort(), ['count 6', 'lag_4 8'])
 })
 
 t.test('few bytes that would be many attributes are refused', async (t) => {

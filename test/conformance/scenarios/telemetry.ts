@@ -103,6 +103,7 @@ async function clientMetrics(s: Session): Promise<void> {
     { clientInstanceId: ZERO_UUID },
     ({ requestedMetrics }) => requestedMetrics[0] === '*',
   )
+  await s.ask('while there is a subscription', 'ApiVersions', 0, {})
   await alter('no more', { metrics: null, 'interval.ms': null, match: null })
   await alter('no more of the other', { metrics: null, 'interval.ms': null, match: null }, 'another')
   await s.settled(
