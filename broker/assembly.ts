@@ -14,6 +14,7 @@ import { BrokerConfig } from './config/broker-config.ts'
 import { cleanerSettings } from './config/cleaner-settings.ts'
 import { createLoggers, LOGGERS } from './config/loggers.ts'
 import type { Properties } from './config/properties.ts'
+import { unusableSettings } from './config/unusable-settings.ts'
 import { LocalChannel } from './controller/channel.ts'
 import { Controller } from './controller/controller.ts'
 import { LocalQuorum } from './controller/local-quorum.ts'
@@ -31,6 +32,7 @@ import { unserved } from './metadata/unserved.ts'
 import { RequestMetrics } from './metrics/request-metrics.ts'
 import type { MetricSources } from './metrics/sources.ts'
 import {
+  checkHosts,
   type ListenerAddress,
   type ListenerPlan,
   type PlannedListener,
@@ -74,6 +76,7 @@ export async function assemble(host: Host, properties: Properties, endings: Endi
   const base = createBase(host, properties, endings)
   const http = await openHttp(base)
   const plan = readListeners(base)
+  await checkHosts(host.network, plan)
   const storage = openStorage(base)
   const ports = await takePorts(base, plan)
   const control = openController(base, storage, ports)
@@ -90,7 +93,9 @@ export async function assemble(host: Host, properties: Properties, endings: Endi
   const services = createServices(base, storage, ports, control, data)
   serve(base, ports, services)
   const servers = ports.controller === null ? [ports.clients] : [ports.clients, ports.controller]
-  serveHttp(base, http, { ...services, servers, environment: storage.environment, cleaner })
+  const settingProblems = () => unusableSettings(base.config, control.metadata.image)
+  for (const problem of settingProblems()) host.logger.warn(problem)
+  serveHttp(base, http, { ...services, servers, environment: storage.environment, cleaner, settingProblems })
   const logDirs = storage.directories.map(({ path }) => path)
   return { clusterId: storage.clusterId, nodeId: base.nodeId, listeners: ports.listeners, logDirs }
 }
@@ -117,7 +122,7 @@ function createBase(host: Host, properties: Properties, endings: Ending[]) {
     /** Memory of what is on its way. A batch is a request's until it is written, so that storage counts with it too. */
     budgets: {
       requests: new MemoryBudget(requestMemory(config), (run) => host.timers.endOfTurn(run)),
-      answers: new MemoryBudget(config.get('milena.queued.max.answer.bytes')),
+      answers: new MemoryBudget(config.get('milena.queued.max.response.bytes')),
     },
     endings,
   }
@@ -197,6 +202,8 @@ async function takePorts({ host, config, hostOf, budgets, endings }: Base, plan:
   for (const planned of plan.clients) listeners.push(await open(clients, planned))
   const controller = plan.controller === null ? null : createServer()
   const controllerListener = plan.controller && controller && (await open(controller, plan.controller)).advertised
+  const advertised = [...listeners.map((one) => one.advertised), controllerListener]
+  config.setAdvertisedPorts((name) => advertised.find((one) => one?.name === name)?.port)
   return { quotas, clients, listeners, controller, controllerListener }
 }
 

@@ -50,9 +50,14 @@ export function openLogDirs(
     (found: string | null, path) => found ?? clusterIdOf(disk, path),
     null,
   )
+  const wantedId = config.get('milena.cluster.id')
+  if (wantedId !== null && clusterId !== null && wantedId !== clusterId) {
+    const reason = `belongs to cluster ${clusterId}, but CLUSTER_ID or milena.cluster.id is ${wantedId}`
+    throw new StorageFault(paths.join(','), `${reason}: correct or unset it`)
+  }
   for (const path of paths) {
     try {
-      const directory = open(environment, path, config, online[0]?.clusterId ?? clusterId)
+      const directory = open(environment, path, config, online[0]?.clusterId ?? clusterId ?? wantedId)
       online.push(directory)
       onOpen(directory)
     } catch (error) {

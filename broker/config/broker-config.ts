@@ -15,7 +15,7 @@ import {
   serverSynonymsOf,
   shippedProperties,
 } from './broker-configs.ts'
-import { type ConfigRow, configFault, parseConfig } from './config-row.ts'
+import { type ConfigRow, configFault, parseConfig, splitList } from './config-row.ts'
 import { isCordoned } from './cordoned-log-dirs.ts'
 import type { ListenerBound } from './listener-configs.ts'
 import { type TopicConfigValues, toLogConfig, topicConfigValues } from './log-configs.ts'
@@ -26,9 +26,8 @@ import { MOVE_RATE } from './replication-quotas.ts'
 export type LogConfigListener = (topics: readonly string[] | null) => void
 
 export class BrokerConfig {
-  /** What was set before the start, and what Milena's own server.properties sets. */
-  readonly staticValues: ReadonlyMap<string, string>
   readonly nodeId: number
+  readonly #staticValues: Map<string, string>
   #configs = new ConfigsImage()
   readonly #values = new Map<string, unknown>()
   readonly #logConfigs = new Map<string, LogConfig>()
@@ -45,8 +44,29 @@ export class BrokerConfig {
     values.set('node.id', nodeId)
     values.set('broker.id', nodeId)
     if (values.get('log.dirs') === undefined) values.set('log.dirs', values.get('log.dir')!)
-    this.staticValues = values
+    const responseBytes = values.get('milena.queued.max.response.bytes') ?? values.get('milena.queued.max.answer.bytes')
+    if (responseBytes !== undefined) {
+      values.set('milena.queued.max.response.bytes', responseBytes)
+      values.set('milena.queued.max.answer.bytes', responseBytes)
+    }
+    this.#staticValues = values
     this.nodeId = Number(nodeId)
+  }
+
+  /** The properties given at the start, over the built-in ones. */
+  get staticValues(): ReadonlyMap<string, string> {
+    return this.#staticValues
+  }
+
+  /** Makes DescribeConfigs show the ports that were chosen where advertised.listeners says port 0. */
+  setAdvertisedPorts(portOf: (listenerName: string) => number | undefined): void {
+    const text = this.#staticValues.get('advertised.listeners')
+    if (text === undefined) return
+    const entries = splitList(text).map((entry) =>
+      entry.replace(/^([^:]+)(:.*):0$/, (_, name: string, rest) => `${name}${rest}:${portOf(name.toUpperCase()) ?? 0}`),
+    )
+    this.#staticValues.set('advertised.listeners', entries.join(','))
+    this.#values.delete('advertised.listeners')
   }
 
   get<Name extends BrokerConfigName>(name: Name): BrokerConfigValue<Name> {

@@ -11,43 +11,6 @@ const AUTHORIZER = 'authorizer.class.name'
 
 export type Properties = Readonly<Record<string, string>>
 
-/** Keys and values of a properties file; the last of equal keys counts. */
-export function parseProperties(text: string): Record<string, string> {
-  const properties: Record<string, string> = Object.create(null)
-  for (const line of logicalLines(text)) {
-    const [key, value] = splitLine(line)
-    properties[key] = value
-  }
-  return { ...properties }
-}
-
-/** Lines without comments and blank ones; one that ends in an odd number of backslashes goes on in the next. */
-function* logicalLines(text: string): Iterable<string> {
-  let pending: string | null = null
-  for (const raw of text.split(/\r\n|\r|\n/)) {
-    const line = raw.replace(/^[ \t\f]+/, '')
-    if (pending === null && (line === '' || line.startsWith('#') || line.startsWith('!'))) continue
-    const joined: string = (pending ?? '') + line
-    const slashes = /\\*$/.exec(joined)![0].length
-    pending = slashes % 2 === 1 ? joined.slice(0, -1) : null
-    if (pending === null) yield joined
-  }
-  if (pending !== null) yield pending
-}
-
-/** The key ends at the first `=`, `:` or blank that no backslash protects. */
-function splitLine(line: string): [key: string, value: string] {
-  const match = /^((?:\\.|[^\\=: \t\f])*)[ \t\f]*[=:]?[ \t\f]*(.*)$/s.exec(line)!
-  return [unescaped(match[1]!), unescaped(match[2]!)]
-}
-
-function unescaped(text: string): string {
-  const letters: Record<string, string> = { t: '\t', n: '\n', r: '\r', f: '\f' }
-  return text.replace(/\\(?:u([0-9a-fA-F]{4})|(.?))/gs, (_, hex: string | undefined, letter: string) =>
-    hex === undefined ? (letters[letter] ?? letter) : String.fromCharCode(Number.parseInt(hex, 16)),
-  )
-}
-
 export interface PropertiesReport {
   /** Any of them keeps the broker from starting; one line each. */
   readonly errors: string[]

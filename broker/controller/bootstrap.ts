@@ -4,12 +4,15 @@
 import { isControl, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { readBatch } from '../../protocol/records/record.ts'
-import { FEATURES, PRODUCTION_METADATA_VERSION } from '../metadata/features.ts'
+import { FEATURES, METADATA_VERSION, PRODUCTION_METADATA_VERSION } from '../metadata/features.ts'
 import { RESOURCE } from '../metadata/image.ts'
 import { decodeRecord, type MetadataRecord, newRecord } from '../metadata/records.ts'
 
 export const MIN_ISR = 'min.insync.replicas'
 export const ELR_VERSION = 'eligible.leader.replicas.version'
+
+/** 3.6-IV1, the first metadata.version with metadata transactions. */
+const TRANSACTIONS_METADATA_VERSION = 13
 
 /** Finalised feature levels of a new cluster. */
 export function featureRecords(): MetadataRecord[] {
@@ -25,9 +28,11 @@ export function featureRecords(): MetadataRecord[] {
  * transaction: a cluster never runs with half of its features.
  */
 export function bootstrapRecords(formatted: Uint8Array | null, minInsyncReplicas: string): MetadataRecord[] {
-  const version = PRODUCTION_METADATA_VERSION
   const given = formatted === null ? [] : snapshotRecords(formatted)
   const features = given.length > 0 ? given : featureRecords()
+  const version = metadataVersionOf(features) ?? PRODUCTION_METADATA_VERSION
+  // The records are appended as one batch, which is atomic too.
+  if (version < TRANSACTIONS_METADATA_VERSION) return features
   const minIsr = { resourceType: RESOURCE.broker, resourceName: '', name: MIN_ISR, value: minInsyncReplicas }
   return [
     newRecord('BeginTransactionRecord', version, { name: 'Bootstrap records' }),
@@ -36,6 +41,18 @@ export function bootstrapRecords(formatted: Uint8Array | null, minInsyncReplicas
     ...(features.some(enablesElr) ? [newRecord('ConfigRecord', version, minIsr)] : []),
     newRecord('EndTransactionRecord', version, {}),
   ]
+}
+
+/** Whether the batches that a storage tool has written set metadata.version. */
+export function statesMetadataVersion(formatted: Uint8Array | null): boolean {
+  return formatted !== null && metadataVersionOf(snapshotRecords(formatted)) !== null
+}
+
+function metadataVersionOf(records: readonly MetadataRecord[]): number | null {
+  for (const record of records) {
+    if (record.type === 'FeatureLevelRecord' && record.value.name === METADATA_VERSION) return record.value.featureLevel
+  }
+  return null
 }
 
 function enablesElr(record: MetadataRecord): boolean {

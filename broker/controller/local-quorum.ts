@@ -9,6 +9,7 @@
 // it in the page cache only. Appends of one turn, and all that arrive while a sync runs, share the next one. Source:
 // KafkaRaftClient, KafkaMetadataLog, FileQuorumStateStore.
 
+import { dirname } from 'node:path'
 import { DiskError } from '../../host/disk.ts'
 import { atOnce, Slices } from '../../host/slices.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
@@ -31,7 +32,8 @@ import type { MetadataImage } from '../metadata/image.ts'
 import { recordsOf } from '../metadata/image-records.ts'
 import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../metadata/internal-topics.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
-import { featureRecords } from './bootstrap.ts'
+import { featureRecords, statesMetadataVersion } from './bootstrap.ts'
+import { readBootstrapFile } from './bootstrap-file.ts'
 import { checkMetadataLog } from './log-check.ts'
 import type { Quorum, QuorumListener, QuorumVoters, ReadMetadata, SnapshotId } from './quorum.ts'
 import * as snapshots from './snapshot-file.ts'
@@ -123,15 +125,19 @@ export class LocalQuorum implements Quorum {
     })
     this.#logSize = this.#log.size
     const isNew = this.#log.logEndOffset === 0
-    if (isNew && !disk.exists(`${directory}/${snapshots.snapshotFileName(BOOTSTRAP_SNAPSHOT)}`)) this.#format()
+    const olderBootstrap = readBootstrapFile(disk, dirname(directory), isNew)
+    const isFormatted =
+      olderBootstrap !== null || disk.exists(`${directory}/${snapshots.snapshotFileName(BOOTSTRAP_SNAPSHOT)}`)
+    if (isNew && !isFormatted) this.#format()
     this.#snapshots = this.#soundSnapshots()
     if (this.latestSnapshot === null && this.logStartOffset > 0) {
       const reason = `begins at offset ${this.logStartOffset}, and no sound snapshot holds what was before`
       throw new StorageFault(directory, `${reason}; restore the directory from a copy`)
     }
     this.#startBehindSnapshot()
-    this.bootstrapSnapshot = snapshots.readSnapshotFile(disk, directory, BOOTSTRAP_SNAPSHOT)
-    this.#voters = readVoters(this.bootstrapSnapshot === null ? [] : [this.bootstrapSnapshot])
+    const firstSnapshot = snapshots.readSnapshotFile(disk, directory, BOOTSTRAP_SNAPSHOT)
+    this.bootstrapSnapshot = statesMetadataVersion(firstSnapshot) ? firstSnapshot : olderBootstrap
+    this.#voters = readVoters(firstSnapshot === null ? [] : [firstSnapshot])
     if (!isNew) this.#findVoters()
     const state = this.#readState()
     this.#refuseOthersVotes(state.voterIds)

@@ -5,9 +5,11 @@
 import type { MetricSources } from '../metrics/sources.ts'
 
 /** Empty when the broker can serve clients. Runs on every probe, so each check has to be cheap. */
-export function* reasonsNotReady({ host, metadata, nodeId, replicas }: MetricSources): Generator<string> {
+export function* reasonsNotReady(sources: MetricSources): Generator<string> {
+  const { host, metadata, nodeId, replicas } = sources
   const broker = metadata.image.brokers.get(nodeId)
   if (broker === undefined || broker.fenced) yield 'fenced'
   if (replicas.directories.every(({ isOffline }) => isOffline)) yield 'no log directory is online'
   if (host.descriptors?.acceptsConnections === false) yield 'too many open files: new connections are refused'
+  yield* sources.settingProblems()
 }

@@ -31,4 +31,6 @@ export interface MetricSources {
   readonly shareState: ShareCoordinator
   readonly transactions: TransactionCoordinator
   readonly telemetry: ClientTelemetry
+  /** One line for each setting that cannot work with the current number of brokers. */
+  readonly settingProblems: () => readonly string[]
 }

@@ -4,23 +4,26 @@
 //   listeners=INSIDE://:9092,OUTSIDE://:9094,CONTROLLER://:9093           NAME://HOST:PORT, comma-separated
 //   advertised.listeners=INSIDE://kafka-0:9092,OUTSIDE://example.com:9094
 //
-// Who connects to a listener is told the addresses of that listener alone. Source: KafkaConfig, ListenerInfo.
+// A client is given the addresses of the listener that it connected to. Source: KafkaConfig, ListenerInfo.
 
-import type { Address } from '../../host/network.ts'
+import { type Address, canonicalAddress, type Network, NetworkError } from '../../host/network.ts'
 
 export interface ListenerAddress extends Address {
   /** In capitals, e.g. PLAINTEXT. */
   readonly name: string
 }
 
-/** A mistake of the operator's, as one line that says what to do. */
+/** An invalid listener setting. The message is one line and says how to correct it. */
 export class ListenerError extends Error {}
 
-const LISTENER = /^([^:/\s]+):\/\/(\[[0-9a-fA-F:.]+\]|[^:/\s]*):(\d+)$/
+/** As in Kafka, an IPv6 address may have a zone, and its brackets are optional. */
+const LISTENER =
+  /^([^:/\s]+):\/\/(\[[0-9a-fA-F:.]+(?:%[\w.-]+)?\]|[\w.-]*|[0-9a-fA-F]*:[0-9a-fA-F.]*:[0-9a-fA-F:.]*):(\d+)$/
 const MAX_PORT = 65_535
 const PLAINTEXT = 'PLAINTEXT'
 const SECURITY_PROTOCOLS = new Set([PLAINTEXT, 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'])
-const ANY_HOSTS = new Set(['0.0.0.0', '::'])
+
+export const isWildcard = (host: string): boolean => host === '0.0.0.0' || canonicalAddress(host) === '::'
 
 export function parseListeners(property: string, parts: readonly string[]): ListenerAddress[] {
   const names = new Set<string>()
@@ -39,14 +42,14 @@ export function parseListeners(property: string, parts: readonly string[]): List
 
 export interface PlannedListener {
   readonly listen: ListenerAddress
-  /** Port 0: the port that listening takes. No host: the machine's name. null: nobody is told to come here. */
+  /** Port 0: the port that listening takes. No host: the machine's name. null: not advertised. */
   readonly advertise: ListenerAddress | null
 }
 
 export interface ListenerPlan {
   /** One at least is advertised. */
   readonly clients: readonly PlannedListener[]
-  /** Where tools reach the controller past the broker; null: nowhere. */
+  /** Where tools reach the controller directly; null if there is no such listener. */
   readonly controller: PlannedListener | null
 }
 
@@ -63,18 +66,18 @@ export function planListeners(
 ): ListenerPlan {
   const isClient = ({ name }: ListenerAddress): boolean => !controllerNames.includes(name)
   const all = parseListeners('listeners', listeners)
+  checkPorts(all)
   const advertisedAll = advertised.length === 0 ? all : parseListeners('advertised.listeners', advertised)
   const advertiseOf = ({ name }: ListenerAddress) => advertisedAll.find((one) => one.name === name) ?? null
   const clients = all.filter(isClient)
-  if (clients.length === 0)
-    throw new ListenerError('listeners names no listener for clients; add PLAINTEXT://HOST:PORT')
+  if (clients.length === 0) throw new ListenerError('listeners has no listener for clients; add PLAINTEXT://HOST:PORT')
   for (const { name } of clients) checkProtocol(name, securityProtocols)
   const known = clients.map(({ name }) => name).join(', ')
   for (const { name, host, port } of advertisedAll.filter(isClient)) {
     if (!clients.some((one) => one.name === name)) {
       throw new ListenerError(`advertised.listeners names ${name}, which listeners lacks; it has ${known}`)
     }
-    if (ANY_HOSTS.has(host)) {
+    if (isWildcard(host)) {
       const told = `advertised.listeners=${name}://HOST:${port}`
       throw new ListenerError(`clients cannot connect to '${host}': set ${told}, with a host that they can reach`)
     }
@@ -86,8 +89,37 @@ export function planListeners(
     clients: clients.map((listen) => ({ listen, advertise: advertiseOf(listen) })),
     controller:
       controller === undefined || (securityProtocols.get(controller.name) ?? PLAINTEXT) !== PLAINTEXT
-        ? null // One that asks for more is left closed: no other node needs it yet.
+        ? null // A controller listener with TLS or SASL stays closed: no other node needs it.
         : { listen: controller, advertise: nearby(advertiseOf(controller) ?? controller, first) },
+  }
+}
+
+/** Two listeners may share a port only on different hosts. */
+function checkPorts(listeners: readonly ListenerAddress[]): void {
+  for (const [index, { name, host, port }] of listeners.entries()) {
+    const overlaps = (other: Address) =>
+      [host, other.host].some((one) => one === '' || isWildcard(one)) || other.host === host
+    const earlier = listeners.slice(0, index).find((other) => port !== 0 && other.port === port && overlaps(other))
+    if (earlier === undefined) continue
+    throw new ListenerError(`listeners: ${earlier.name} and ${name} both use port ${port}; give each its own port`)
+  }
+}
+
+/**
+ * Binds each host on a free port for a moment, so that a name that does not resolve, or the address of another
+ * machine, stops the start before a data directory is formatted. Rejects with NetworkError.
+ */
+export async function checkHosts(network: Network, { clients, controller }: ListenerPlan): Promise<void> {
+  for (const { listen } of controller === null ? clients : [...clients, controller]) {
+    const { name, host } = listen
+    if (host === '' || host === '127.0.0.1' || isWildcard(host)) continue
+    try {
+      const probe = await network.listen({ host, port: 0 }, (connection) => connection.destroy())
+      await probe.close()
+    } catch (error) {
+      if (!(error instanceof NetworkError)) throw error
+      throw new NetworkError(error.code, `host ${host} of listener ${name} cannot be bound (${error.message})`)
+    }
   }
 }
 
@@ -100,9 +132,9 @@ function checkProtocol(name: string, securityProtocols: ReadonlyMap<string, stri
   throw new ListenerError(`listener.security.protocol.map lacks ${name}; add ${name}:PLAINTEXT`)
 }
 
-/** The controller is where the broker is. */
+/** A controller listener without a usable host is advertised under the broker's host. */
 function nearby(controller: ListenerAddress, { host }: ListenerAddress): ListenerAddress {
-  return controller.host === '' || ANY_HOSTS.has(controller.host) ? { ...controller, host } : controller
+  return controller.host === '' || isWildcard(controller.host) ? { ...controller, host } : controller
 }
 
 /** `A:1,B:2`, the form of several properties. */

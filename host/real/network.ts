@@ -114,14 +114,17 @@ export class RealNetwork implements Network {
     const closeAll = async (): Promise<void> => {
       await Promise.all(servers.map(close))
     }
+    const bindHost = await hostToBind(host)
     // Sockets that share a port would share it with another broker too: the first look is one that does not, and
     // nobody else looks meanwhile.
     const turn = port === 0 || acceptQueues === 1 ? null : await takeTurn(port)
     try {
-      if (port !== 0 && acceptQueues > 1) await close(await open({ host, port }, accept))
-      servers.push(await open({ host, port, ...shared }, accept))
+      if (port !== 0 && acceptQueues > 1) await close(await open({ host: bindHost, port }, accept))
+      servers.push(await open({ host: bindHost, port, ...shared }, accept))
       const bound = servers[0]!.address() as AddressInfo
-      while (servers.length < acceptQueues) servers.push(await open({ host, port: bound.port, ...shared }, accept))
+      while (servers.length < acceptQueues) {
+        servers.push(await open({ host: bindHost, port: bound.port, ...shared }, accept))
+      }
       for (const server of servers) server.on('error', this.#acceptFailed)
       return { address: { host, port: bound.port }, close: closeAll }
     } catch (error) {
@@ -154,11 +157,24 @@ export class RealNetwork implements Network {
   async ownName(): Promise<string> {
     const name = hostname()
     try {
-      const { address } = await lookup(name)
+      const { address } = await lookup(name, { order: 'ipv4first' })
       return (await lookupService(address, 0)).hostname
     } catch {
       return name // nobody else knows more of it
     }
+  }
+}
+
+/**
+ * Chooses the address as Java does. A name with addresses of both families is bound at its IPv4 address. 0.0.0.0 means
+ * all interfaces of both families, which node:net binds when it is given no host. Rejects with NetworkError.
+ */
+export async function hostToBind(host: string): Promise<string | undefined> {
+  if (host === '' || host === '0.0.0.0') return undefined
+  try {
+    return (await lookup(host, { order: 'ipv4first' })).address
+  } catch (error) {
+    throw networkError(error)
   }
 }
 

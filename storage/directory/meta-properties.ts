@@ -13,6 +13,7 @@ import type { Host, Random } from '../../host/host.ts'
 import { randomUuid } from '../../host/random-uuid.ts'
 import { readTextFile, replaceFile } from '../checkpoint.ts'
 import { join, META_PROPERTIES } from '../file-names.ts'
+import { escapeValue, PropertiesSyntaxError, parseProperties } from '../java-properties.ts'
 import { StorageFault } from '../storage-fault.ts'
 
 export interface MetaProperties {
@@ -21,34 +22,40 @@ export interface MetaProperties {
   readonly directoryId: string
 }
 
+/** Kafka before 3.7 wrote no directory.id. */
+export type StoredProperties = Omit<MetaProperties, 'directoryId'> & { readonly directoryId: string | null }
+
 /** null: the directory has not been formatted. */
-export function readMetaProperties(disk: Disk, directory: string): MetaProperties | null {
+export function readMetaProperties(disk: Disk, directory: string): StoredProperties | null {
   const path = join(directory, META_PROPERTIES)
   const text = readTextFile(disk, path)
   if (text === null) return null
-  const values = new Map<string, string>()
-  for (const line of text.split(/\r?\n/)) {
-    if (line.startsWith('#') || !line.includes('=')) continue
-    const split = line.indexOf('=')
-    values.set(line.slice(0, split).trim(), unescaped(line.slice(split + 1).trim()))
-  }
+  const values = parse(path, text)
   const need = (name: string): string => {
-    const value = values.get(name)
+    const value = values[name]?.trim()
     if (value === undefined || value === '') throw new StorageFault(path, `has no ${name}`)
     return value
   }
-  if (need('version') !== '1') throw new StorageFault(path, `is of version ${values.get('version')}; only 1 is known`)
+  const version = need('version')
+  if (version === '0') {
+    const advice =
+      'migrate the cluster to KRaft with Kafka 3.9 first, or copy its topics to a new directory over the network'
+    throw new StorageFault(path, `was written by a Kafka that keeps its metadata in ZooKeeper: ${advice}`)
+  }
+  if (version !== '1') throw new StorageFault(path, `is of version ${version}; only 1 is known`)
   const nodeId = Number(need('node.id'))
-  if (!Number.isInteger(nodeId) || nodeId < 0) throw new StorageFault(path, `has the node.id ${values.get('node.id')}`)
-  return { clusterId: need('cluster.id'), nodeId, directoryId: need('directory.id') }
+  if (!Number.isInteger(nodeId) || nodeId < 0) throw new StorageFault(path, `has the node.id ${values['node.id']}`)
+  const directoryId = values['directory.id'] === undefined ? null : need('directory.id')
+  return { clusterId: need('cluster.id'), nodeId, directoryId }
 }
 
-/** As java.util.Properties writes them. */
-const escaped = (value: string): string => value.replaceAll(/[\\=:#!]/g, '\\$&')
-const unescaped = (value: string): string =>
-  value.replaceAll(/\\(?:u([0-9a-f]{4})|(.))/gi, (_, code: string | undefined, other: string) =>
-    code === undefined ? other : String.fromCharCode(Number.parseInt(code, 16)),
-  )
+function parse(path: string, text: string): Record<string, string> {
+  try {
+    return parseProperties(text)
+  } catch (error) {
+    throw error instanceof PropertiesSyntaxError ? new StorageFault(path, `is damaged: ${error.message}`) : error
+  }
+}
 
 export interface WantedProperties {
   /** null: that of the directory, or a new one. */
@@ -72,7 +79,10 @@ export function readOrFormat(host: Host, directory: string, { clusterId, nodeId 
     const reason = `belongs to node ${found.nodeId}, not ${nodeId}: serve it with node.id=${found.nodeId}`
     throw new StorageFault(directory, reason)
   }
-  return found
+  const complete = { ...found, directoryId: found.directoryId ?? randomUuid(random) }
+  // Kafka, too, adds the id when it first opens a directory of an older version.
+  if (found.directoryId === null) writeMetaProperties(disk, directory, complete, clock.now())
+  return complete
 }
 
 function writeMetaProperties(disk: Disk, directory: string, properties: MetaProperties, now: number): void {
@@ -82,7 +92,7 @@ function writeMetaProperties(disk: Disk, directory: string, properties: MetaProp
     `node.id=${properties.nodeId}`,
     `directory.id=${properties.directoryId}`,
     'version=1',
-    `cluster.id=${escaped(properties.clusterId)}`,
+    `cluster.id=${escapeValue(properties.clusterId)}`,
     '',
   ].join('\n')
   replaceFile(disk, directory, META_PROPERTIES, text)

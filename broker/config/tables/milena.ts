@@ -7,9 +7,17 @@ export const milenaConfigs = {
   'milena.flush.on.acks.all': boolean(true, {
     doc: 'Whether acks=all waits until the records are synced to disk; false trusts the page cache, as Kafka does.',
   }),
+  'milena.cluster.id': string(null, {
+    check: (text) => (/^[\w.:=+/-]{1,255}$/.test(text) ? null : 'Must be 1 to 255 letters, digits or _ - . : = + /'),
+    doc: 'Cluster id for new data directories; random if not set. Existing directories must have this id.',
+  }),
+  'milena.queued.max.response.bytes': long(268435456, {
+    min: 1048576,
+    doc: 'Memory limit for responses that are read from disk or wait for slow clients; may be exceeded by 25 %.',
+  }),
   'milena.queued.max.answer.bytes': long(268435456, {
     min: 1048576,
-    doc: 'Memory for answers that are read from disk or wait for slow clients; a quarter more when it is spent.',
+    doc: 'Older name of milena.queued.max.response.bytes, which wins if both are set.',
   }),
   'milena.journal.size': int(67_108_864, {
     min: 0,

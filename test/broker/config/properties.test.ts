@@ -1,35 +1,7 @@
 import t from 'tap'
 import { shippedProperties } from '../../../broker/config/broker-configs.ts'
 import { nearestName } from '../../../broker/config/nearest-name.ts'
-import { checkProperties, parseProperties } from '../../../broker/config/properties.ts'
-
-t.test('a properties file reads as java.util.Properties reads it', (t) => {
-  const text = [
-    '# a comment',
-    '! another = comment',
-    'plain=value',
-    'colon : value with blanks ',
-    'blank value',
-    'escaped\\ key = a\\tb\\u0041',
-    'long = first, \\',
-    '       second',
-    'empty',
-    'path = C:\\\\data',
-    'twice = 1',
-    'twice = 2',
-  ].join('\n')
-  t.same(parseProperties(text), {
-    plain: 'value',
-    colon: 'value with blanks ',
-    blank: 'value',
-    'escaped key': 'a\tbA',
-    long: 'first, second',
-    empty: '',
-    path: 'C:\\data',
-    twice: '2',
-  })
-  t.end()
-})
+import { checkProperties } from '../../../broker/config/properties.ts'
 
 t.test('a misspelt key is an error with the nearest name, one without effect a warning', (t) => {
   t.same(checkProperties({ 'log.retention.ms': '5', 'node.id': '2' }), { errors: [], warnings: [] })

@@ -26,3 +26,17 @@ t.test('meta.properties is written and read as Java does it', async (t) => {
   t.match(readTextFile(host.disk, '/other/meta.properties'), /^cluster\.id=prod\\:eu\\=$/m)
   t.match(readMetaProperties(host.disk, '/other'), { clusterId: 'prod:eu=' })
 })
+
+t.test('a directory of Kafka before 3.7 is given a directory.id, once', async (t) => {
+  const { host } = simulate(1).node('a')
+  writeFile(host.disk, '/data/meta.properties', 'version=1\nnode.id=1\ncluster.id=x\n')
+  const first = readOrFormat(host, '/data', { clusterId: null, nodeId: 1 })
+  t.match(first, { clusterId: 'x', directoryId: /^[\w-]{22}$/ })
+  t.strictSame(readMetaProperties(host.disk, '/data'), first)
+})
+
+t.test('a directory of a ZooKeeper cluster is refused with advice', async (t) => {
+  const { disk } = simulate(1).node('a').host
+  writeFile(disk, '/data/meta.properties', 'version=0\nbroker.id=0\ncluster.id=x\n')
+  t.throws(() => readMetaProperties(disk, '/data'), /ZooKeeper: migrate the cluster to KRaft/)
+})

@@ -1,0 +1,30 @@
+// bootstrap.checkpoint, in which the storage tool of older Kafkas leaves the feature levels of a cluster that it has
+// formatted. It lies beside meta.properties, not in the directory of the metadata log. Source: BootstrapDirectory.
+
+import type { Disk } from '../../host/disk.ts'
+import { viewOf } from '../../protocol/records/batch.ts'
+import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { readFile } from '../../storage/checkpoint.ts'
+import { StorageFault } from '../../storage/storage-fault.ts'
+import { statesMetadataVersion } from './bootstrap.ts'
+
+/**
+ * null if the log directory has no such file. A damaged file throws StorageFault while the metadata log is empty, and
+ * is ignored later, when the log holds the feature levels.
+ */
+export function readBootstrapFile(disk: Disk, logDirectory: string, isLogEmpty: boolean): Uint8Array | null {
+  const path = `${logDirectory}/bootstrap.checkpoint`
+  const bytes = readFile(disk, path)
+  if (bytes === null || (hasValidBatches(bytes) && statesMetadataVersion(bytes))) return bytes
+  if (!isLogEmpty) return null
+  throw new StorageFault(path, 'is damaged: format the directory again, or remove the file to use the latest features')
+}
+
+function hasValidBatches(bytes: Uint8Array): boolean {
+  const cursor = new BatchCursor()
+  cursor.reset(bytes, viewOf(bytes), 0, bytes.length)
+  while (cursor.next()) {
+    if (!cursor.verifyCrc()) return false
+  }
+  return cursor.fault === null
+}
