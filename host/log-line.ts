@@ -7,6 +7,11 @@ import type { LogFields, LogLevel } from './host.ts'
 
 /** Longer values are cut: one field (a request's text, say) must not fill the log. */
 const maxValueLength = 2000
+/**
+ * Characters that a terminal or a log viewer acts on or hides: controls (ESC, DEL, C1), format characters (U+202E
+ * reverses the text), line and paragraph separators, and unpaired surrogates.
+ */
+const unprintable = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/gu
 
 export function logLine(timeMs: number, level: LogLevel, message: string, fields?: LogFields): string {
   let line = `${new Date(timeMs).toISOString()} ${level.toUpperCase().padEnd(5)} ${oneLine(message)}`
@@ -14,7 +19,7 @@ export function logLine(timeMs: number, level: LogLevel, message: string, fields
     const value = fields[key]
     if (value !== undefined) line += ` ${key}=${formatValue(value)}`
   }
-  return line
+  return printable(line)
 }
 
 export const logFormats = ['text', 'json'] as const
@@ -24,7 +29,7 @@ export function jsonLogLine(timeMs: number, level: LogLevel, message: string, fi
   const line: Record<string, unknown> = { time: new Date(timeMs).toISOString(), level, message }
   // A field of one of these names must not hide them.
   for (const key in fields) line[key in line ? `${key}_` : key] = jsonValue(fields[key])
-  return JSON.stringify(line)
+  return printable(JSON.stringify(line))
 }
 
 /** Numbers and the like stay what they are; everything else is the text of a readable line. */
@@ -44,9 +49,18 @@ function valueText(value: unknown): string {
 function formatValue(value: unknown): string {
   let text = valueText(value)
   if (text.length > maxValueLength) text = `${text.slice(0, maxValueLength)}…`
-  return /^[^\s"=\p{Cc}]+$/u.test(text) ? text : JSON.stringify(text)
+  return /^[^\s"=\\\p{Cc}\p{Cf}\p{Cs}]+$/u.test(text) ? text : JSON.stringify(text)
 }
 
 function oneLine(text: string): string {
-  return text.replaceAll(/\s*[\r\n]+\s*/g, ' ')
+  return text.replaceAll(/\s+/g, (space) => (/[\r\n]/.test(space) ? ' ' : space))
+}
+
+/** Replaces unprintable characters with `\uXXXX`. Within a JSON string, the result parses to the same text. */
+export function printable(text: string): string {
+  return text.replace(unprintable, (character) => character.split('').map(escapeCodeUnit).join(''))
+}
+
+function escapeCodeUnit(unit: string): string {
+  return `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
 }

@@ -11,10 +11,15 @@ const RUNNING = 3
 
 export function brokerFamilies(sources: MetricSources): Family[] {
   return [
-    family('milena_info', 'gauge', 'Which node of which cluster it is.', () => [
+    family('milena_info', 'gauge', 'Always 1; the labels hold the cluster id and the node id.', () => [
       { labels: { cluster_id: sources.clusterId, node_id: sources.nodeId }, value: 1 },
     ]),
-    single('kafka_server_kafkaserver_brokerstate', 'gauge', '3: it runs.', () => RUNNING),
+    single(
+      'kafka_server_kafkaserver_brokerstate',
+      'gauge',
+      "The broker's state as Kafka numbers it; 3 is running.",
+      () => RUNNING,
+    ),
     ...processFamilies(sources),
     ...requestFamilies(sources),
     ...logFamilies(sources),
@@ -26,10 +31,30 @@ function processFamilies({ host }: MetricSources): Family[] {
   const { usage } = host
   if (usage === undefined) return []
   return [
-    single('process_cpu_seconds_total', 'counter', 'CPU time, all threads.', () => usage().cpuSeconds),
-    single('milena_event_loop_busy_seconds_total', 'counter', 'Of the one thread.', () => usage().busySeconds),
-    single('process_resident_memory_bytes', 'gauge', 'Resident memory.', () => usage().residentBytes),
-    single('process_start_time_seconds', 'gauge', 'Since the epoch.', () => usage().startedAtSeconds),
+    single(
+      'process_cpu_seconds_total',
+      'counter',
+      'User and system CPU time of the process, in seconds.',
+      () => usage().cpuSeconds,
+    ),
+    single(
+      'milena_event_loop_busy_seconds_total',
+      'counter',
+      'Time that the event loop was busy, in seconds.',
+      () => usage().busySeconds,
+    ),
+    single(
+      'process_resident_memory_bytes',
+      'gauge',
+      'Resident memory of the process, in bytes.',
+      () => usage().residentBytes,
+    ),
+    single(
+      'process_start_time_seconds',
+      'gauge',
+      'Start time of the process, in seconds since the Unix epoch.',
+      () => usage().startedAtSeconds,
+    ),
   ]
 }
 

@@ -1,5 +1,5 @@
-// What kafka-exporter shows, named as it names it, so that its dashboards and alerts go on: topics, groups of every
-// kind, and how far each is behind. And transactions.
+// Topics, groups of every kind and their lag, under kafka-exporter's names, so that its dashboards and alerts keep
+// working. Also transactions.
 
 import type { Group } from '../coordinator/group/model/group.ts'
 import type { Partition } from '../replication/partition.ts'
@@ -9,9 +9,9 @@ import type { MetricSources } from './sources.ts'
 interface Position {
   readonly labels: Labels
   readonly offset: number
-  /** What comes next in the partition, as its consumers see it. */
+  /** The high watermark. */
   readonly endOffset: number
-  /** Above the offset, and done all the same: share groups acknowledge in any order. */
+  /** Records above the offset that are already acknowledged: share groups acknowledge in any order. */
   readonly doneCount: number
 }
 
@@ -22,26 +22,46 @@ export function groupFamilies(sources: MetricSources): Family[] {
   }
   return [
     ...topicFamilies(sources),
-    family('kafka_consumergroup_current_offset', 'gauge', 'The committed offset.', function* () {
-      for (const { labels, offset } of positions()) yield { labels, value: offset }
-    }),
-    family('kafka_consumergroup_current_offset_sum', 'gauge', 'Of all partitions of a topic.', () =>
-      byTopic(positions(), ({ offset }) => offset),
+    family(
+      'kafka_consumergroup_current_offset',
+      'gauge',
+      'Committed offset of a group in a partition; for a share group, its start offset.',
+      function* () {
+        for (const { labels, offset } of positions()) yield { labels, value: offset }
+      },
     ),
-    family('kafka_consumergroup_lag', 'gauge', 'Records from there to the end.', function* () {
-      for (const position of positions()) yield { labels: position.labels, value: lag(position) }
-    }),
-    family('kafka_consumergroup_lag_sum', 'gauge', 'Of all partitions of a topic.', () => byTopic(positions(), lag)),
-    family('kafka_consumergroup_members', 'gauge', 'Members of a group.', function* () {
+    family(
+      'kafka_consumergroup_current_offset_sum',
+      'gauge',
+      "Sum of a group's committed offsets over the partitions of a topic.",
+      () => byTopic(positions(), ({ offset }) => offset),
+    ),
+    family(
+      'kafka_consumergroup_lag',
+      'gauge',
+      'Offsets up to the high watermark of a partition that a group has yet to consume.',
+      function* () {
+        for (const position of positions()) yield { labels: position.labels, value: lag(position) }
+      },
+    ),
+    family('kafka_consumergroup_lag_sum', 'gauge', "Sum of a group's lag over the partitions of a topic.", () =>
+      byTopic(positions(), lag),
+    ),
+    family('kafka_consumergroup_members', 'gauge', 'Number of members of a group.', function* () {
       for (const group of groups(sources)) {
         const labels = { consumergroup: group.groupId, type: group.type, state: group.stateName }
         yield { labels, value: group.members.size }
       }
     }),
-    family('kafka_server_group_coordinator_metrics_group_count', 'gauge', 'Groups, by protocol.', function* () {
-      yield* counted(groups(sources), ({ type }) => ({ protocol: type }))
-    }),
-    family('milena_transactions', 'gauge', 'Transactional ids, by the state of their transaction.', function* () {
+    family(
+      'kafka_server_group_coordinator_metrics_group_count',
+      'gauge',
+      'Number of groups, by protocol.',
+      function* () {
+        yield* counted(groups(sources), ({ type }) => ({ protocol: type }))
+      },
+    ),
+    family('milena_transactions', 'gauge', 'Number of transactional ids, by transaction state.', function* () {
       const transactions: { readonly state: string }[] = []
       sources.transactions.forEachMachine((machine) => {
         for (const one of machine.transactions.values()) transactions.push(one)
@@ -59,20 +79,20 @@ function topicFamilies({ metadata, replicas }: MetricSources): Family[] {
       }
     })
   return [
-    single('kafka_brokers', 'gauge', 'Brokers of the cluster.', () => metadata.image.brokers.size),
-    family('kafka_topic_partitions', 'gauge', 'Partitions of a topic.', function* () {
+    single('kafka_brokers', 'gauge', 'Number of registered brokers in the cluster.', () => metadata.image.brokers.size),
+    family('kafka_topic_partitions', 'gauge', 'Number of partitions of a topic.', function* () {
       for (const { name, partitions } of metadata.image.topics.values()) {
         yield { labels: { topic: name }, value: partitions.length }
       }
     }),
     perPartition(
       'kafka_topic_partition_current_offset',
-      'The end of a partition, as its consumers see it.',
+      'High watermark of a partition.',
       ({ highWatermark }) => highWatermark,
     ),
     perPartition(
       'kafka_topic_partition_oldest_offset',
-      'The first offset of a partition.',
+      'Log start offset of a partition.',
       ({ log }) => log.logStartOffset,
     ),
   ]
@@ -118,7 +138,7 @@ function* counted<T>(things: readonly T[], labelsOf: (thing: T) => Labels): Gene
 function* committed({ groups, replicas }: MetricSources): Generator<Position> {
   for (const machine of machinesOf(groups)) {
     for (const { groupId, type } of machine.groups.values()) {
-      // What was committed before it became one is of no use to it.
+      // A share group ignores offsets that were committed under its id by an earlier group.
       if (type === 'share') continue
       for (const [topic, partitions] of machine.offsets.of(groupId)) {
         for (const [index, { offset }] of partitions) {
@@ -132,7 +152,7 @@ function* committed({ groups, replicas }: MetricSources): Generator<Position> {
   }
 }
 
-/** What a share group has yet to deliver or be told the end of. */
+/** The start offsets of share groups. */
 function* shared({ shareState, replicas }: MetricSources): Generator<Position> {
   for (const machine of machinesOf(shareState)) {
     for (const { key, state } of machine.states.values()) {

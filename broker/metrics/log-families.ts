@@ -1,4 +1,4 @@
-// Topics, partitions and logs, the disk below them, the cleaner above.
+// Metrics of topics, partitions, logs, fsyncs and compaction.
 
 import { DiskError } from '../../host/disk.ts'
 import type { Partition } from '../replication/partition.ts'
@@ -15,19 +15,42 @@ export function logFamilies(sources: MetricSources): Family[] {
       }
     })
   return [
-    traffic(sources, 'messagesin', 'Records produced.', ({ recordsIn }) => recordsIn),
-    traffic(sources, 'bytesin', 'Bytes of records produced.', ({ bytesIn }) => bytesIn),
-    traffic(sources, 'bytesout', 'Bytes of records fetched.', ({ bytesOut }) => bytesOut),
-    perLog('kafka_log_log_size', 'Bytes of the log.', ({ log }) => log.size),
-    perLog('kafka_log_log_logstartoffset', 'The first offset.', ({ log }) => log.logStartOffset),
-    perLog('kafka_log_log_logendoffset', 'The offset that comes next.', ({ log }) => log.logEndOffset),
-    perLog('kafka_log_log_numlogsegments', 'Segments.', ({ log }) => log.segments.length),
+    traffic(
+      sources,
+      'messagesin',
+      'Records produced. The series without a topic is the total.',
+      ({ recordsIn }) => recordsIn,
+    ),
+    traffic(
+      sources,
+      'bytesin',
+      'Record bytes produced. The series without a topic is the total.',
+      ({ bytesIn }) => bytesIn,
+    ),
+    traffic(
+      sources,
+      'bytesout',
+      'Record bytes fetched. The series without a topic is the total.',
+      ({ bytesOut }) => bytesOut,
+    ),
+    perLog('kafka_log_log_size', "Size of a partition's log, in bytes.", ({ log }) => log.size),
+    perLog('kafka_log_log_logstartoffset', "First offset in a partition's log.", ({ log }) => log.logStartOffset),
+    perLog(
+      'kafka_log_log_logendoffset',
+      'Offset that the next record in a partition will get.',
+      ({ log }) => log.logEndOffset,
+    ),
+    perLog(
+      'kafka_log_log_numlogsegments',
+      "Number of segments in a partition's log.",
+      ({ log }) => log.segments.length,
+    ),
     ...counts(sources),
     ...disk(sources),
   ]
 }
 
-/** null: a file has to be looked at, and cannot be. That must not keep the other metrics from being seen. */
+/** null when the value needs a file that cannot be read: one failed disk must not fail the scrape. */
 function readable(look: () => number): number | null {
   try {
     return look()
@@ -39,7 +62,7 @@ function readable(look: () => number): number | null {
 
 type Traffic = Pick<Partition, 'recordsIn' | 'bytesIn' | 'bytesOut'>
 
-/** Without a topic: of all, those deleted since included. */
+/** The series without a topic is the total, including deleted topics. */
 function traffic({ replicas }: MetricSources, name: string, help: string, value: (from: Traffic) => number): Family {
   return family(`kafka_server_brokertopicmetrics_${name}_total`, 'counter', help, function* () {
     let all = value(replicas.goneTraffic)
@@ -76,20 +99,20 @@ function counts({ replicas, metadata, controller }: MetricSources): Family[] {
   return [
     gauge(
       'kafka_server_replicamanager_partitioncount',
-      'Partitions of this broker.',
+      'Number of partitions hosted by this broker.',
       partitions(() => true),
     ),
     gauge(
       'kafka_server_replicamanager_leadercount',
-      'Those that it leads.',
+      'Number of partitions led by this broker.',
       partitions(({ isLeader }) => isLeader),
     ),
     gauge(
       'kafka_server_replicamanager_underreplicatedpartitions',
-      'Partitions with fewer replicas in sync than there are.',
+      'Number of partitions led by this broker that have replicas out of sync.',
       partitions(({ isLeader, isrSize, replicaCount }) => isLeader && isrSize < replicaCount),
     ),
-    gauge('kafka_server_replicamanager_offlinereplicacount', 'Partitions in failed log directories.', () => {
+    gauge('kafka_server_replicamanager_offlinereplicacount', 'Number of offline replicas on this broker.', () => {
       let count = 0
       for (const { name, partitions } of metadata.image.topics.values()) {
         for (let index = 0; index < partitions.length; index++) if (replicas.isOffline(name, index)) count++
@@ -98,33 +121,40 @@ function counts({ replicas, metadata, controller }: MetricSources): Family[] {
     }),
     gauge(
       'kafka_log_logmanager_offlinelogdirectorycount',
-      'Log directories that have failed.',
+      'Number of offline log directories.',
       () => replicas.offlinePaths.length,
     ),
-    family('kafka_log_logmanager_logdirectoryoffline', 'gauge', '1: the log directory has failed.', function* () {
-      const paths = new Set([...replicas.directories.map(({ path }) => path), ...replicas.offlinePaths])
-      for (const path of paths) {
-        yield { labels: { logdirectory: path }, value: replicas.offlinePaths.includes(path) ? 1 : 0 }
-      }
-    }),
-    gauge('kafka_controller_kafkacontroller_activecontrollercount', 'This node is the controller.', () =>
-      controller.fault === null ? 1 : 0,
+    family(
+      'kafka_log_logmanager_logdirectoryoffline',
+      'gauge',
+      '1 if the log directory is offline, else 0.',
+      function* () {
+        const paths = new Set([...replicas.directories.map(({ path }) => path), ...replicas.offlinePaths])
+        for (const path of paths) {
+          yield { labels: { logdirectory: path }, value: replicas.offlinePaths.includes(path) ? 1 : 0 }
+        }
+      },
     ),
-    gauge('kafka_controller_kafkacontroller_activebrokercount', 'Brokers that serve.', brokers(false)),
-    gauge('kafka_controller_kafkacontroller_fencedbrokercount', 'Brokers that do not.', brokers(true)),
+    gauge(
+      'kafka_controller_kafkacontroller_activecontrollercount',
+      '1 if this node is the active controller, else 0.',
+      () => (controller.fault === null ? 1 : 0),
+    ),
+    gauge('kafka_controller_kafkacontroller_activebrokercount', 'Number of unfenced brokers.', brokers(false)),
+    gauge('kafka_controller_kafkacontroller_fencedbrokercount', 'Number of fenced brokers.', brokers(true)),
     gauge(
       'kafka_controller_kafkacontroller_globaltopiccount',
-      'Topics of the cluster.',
+      'Number of topics in the cluster.',
       () => metadata.image.topics.size,
     ),
     gauge(
       'kafka_controller_kafkacontroller_globalpartitioncount',
-      'Partitions of the cluster.',
+      'Number of partitions in the cluster.',
       global(() => true),
     ),
     gauge(
       'kafka_controller_kafkacontroller_offlinepartitionscount',
-      'Partitions without a leader.',
+      'Number of partitions without a leader.',
       global((leader) => leader < 0),
     ),
   ]
@@ -135,29 +165,38 @@ function disk({ replicas, environment, cleaner }: MetricSources): Family[] {
   const count = (name: string, help: string, value: () => number, type: MetricType = 'counter') =>
     single(name, type, help, value)
   return [
-    count('milena_log_syncs_total', 'Syncs to disk.', () => commits.startedCount),
-    count('milena_log_sync_rounds_total', 'Rounds of syncs that were waited for together.', () => commits.roundCount),
-    family('milena_journal_records_total', 'counter', 'Records of the shared journal, one sync each.', function* () {
-      for (const { path, journalRecordCount } of replicas.directories) {
-        yield { labels: { directory: path }, value: journalRecordCount }
-      }
-    }),
+    count('milena_log_syncs_total', 'Fsyncs started by group commit.', () => commits.startedCount),
+    count(
+      'milena_log_sync_rounds_total',
+      'Group commit rounds; each waits for one or more fsyncs.',
+      () => commits.roundCount,
+    ),
+    family(
+      'milena_journal_records_total',
+      'counter',
+      "Records written to a log directory's journal (write-ahead log), one fsync each.",
+      function* () {
+        for (const { path, journalRecordCount } of replicas.directories) {
+          yield { labels: { directory: path }, value: journalRecordCount }
+        }
+      },
+    ),
     count(
       'kafka_log_logcleanermanager_max_dirty_percent',
-      'Of the log that needs the cleaner most.',
+      'Highest dirty ratio among the compacted logs, in percent.',
       () => Math.round(cleaner.dirtiestRatio * 100),
       'gauge',
     ),
     count(
       'kafka_log_logcleanermanager_uncleanable_partitions_count',
-      'Logs that the cleaner leaves alone, since they are damaged.',
+      'Number of partitions that compaction skips after an error.',
       () => cleaner.uncleanable.size,
       'gauge',
     ),
-    count('milena_cleaner_logs_total', 'Logs cleaned.', () => cleaner.totals.logs),
-    count('milena_cleaner_read_bytes_total', 'Bytes that the cleaner has read.', () => cleaner.totals.bytesRead),
-    count('milena_cleaner_written_bytes_total', 'Bytes that it has kept.', () => cleaner.totals.bytesWritten),
-    count('milena_cleaner_records_read_total', 'Records that it has read.', () => cleaner.totals.recordsRead),
-    count('milena_cleaner_records_kept_total', 'Records that it has kept.', () => cleaner.totals.recordsKept),
+    count('milena_cleaner_logs_total', 'Completed compactions of a log.', () => cleaner.totals.logs),
+    count('milena_cleaner_read_bytes_total', 'Bytes read by compaction.', () => cleaner.totals.bytesRead),
+    count('milena_cleaner_written_bytes_total', 'Bytes written by compaction.', () => cleaner.totals.bytesWritten),
+    count('milena_cleaner_records_read_total', 'Records read by compaction.', () => cleaner.totals.recordsRead),
+    count('milena_cleaner_records_kept_total', 'Records retained by compaction.', () => cleaner.totals.recordsKept),
   ]
 }

@@ -25,20 +25,25 @@ export function requestFamilies(sources: MetricSources): Family[] {
       for (const api of requestMetrics) yield { labels: { request: api.name }, value: value(api) }
     }
   return [
-    family('kafka_network_requestmetrics_requests_total', 'counter', 'Requests, by API and version.', function* () {
-      for (const { name, minVersion, counts } of requestMetrics) {
-        for (const request of namesOf(name)) {
-          for (let index = 0; index < counts.length; index++) {
-            const labels = { request, version: minVersion + index }
-            if (counts[index]! > 0) yield { labels, value: counts[index]! }
+    family(
+      'kafka_network_requestmetrics_requests_total',
+      'counter',
+      'Requests received, by API and version.',
+      function* () {
+        for (const { name, minVersion, counts } of requestMetrics) {
+          for (const request of namesOf(name)) {
+            for (let index = 0; index < counts.length; index++) {
+              const labels = { request, version: minVersion + index }
+              if (counts[index]! > 0) yield { labels, value: counts[index]! }
+            }
           }
         }
-      }
-    }),
+      },
+    ),
     family(
       'kafka_network_requestmetrics_errors_total',
       'counter',
-      'Error codes in answers, by API; NONE, too. Of an answer about several partitions each counts.',
+      'Error codes in responses, including NONE, by API. Each partition in a response counts once.',
       function* () {
         for (const { name, errors } of requestMetrics) {
           for (const [code, value] of errors) yield { labels: { request: name, error: errorName(code) }, value }
@@ -49,66 +54,76 @@ export function requestFamilies(sources: MetricSources): Family[] {
     family(
       'milena_request_bytes_total',
       'counter',
-      'Bytes of requests.',
+      'Request bytes received, by API.',
       perApi(({ requestBytes }) => requestBytes),
     ),
     family(
       'milena_response_bytes_total',
       'counter',
-      'Bytes of answers.',
+      'Response bytes sent, by API.',
       perApi(({ answerBytes }) => answerBytes),
     ),
     family(
       'milena_requests_closed_total',
       'counter',
-      'Requests that were answered by closing the connection.',
+      'Requests that ended with the connection being closed instead of a response, by API.',
       perApi(({ closed }) => closed),
     ),
     family(
       'milena_requests_throttled_total',
       'counter',
-      'Requests beyond a quota.',
+      'Requests throttled by a quota, by API.',
       perApi(({ throttled }) => throttled),
     ),
     family(
       'milena_throttle_milliseconds_total',
       'counter',
-      'How long clients were told to keep still.',
+      'Throttle time imposed on clients, in milliseconds, by API.',
       perApi(({ throttleMs }) => throttleMs),
     ),
-    single('kafka_server_brokertopicmetrics_totalproducerequests_total', 'counter', 'Produce requests.', () =>
+    single('kafka_server_brokertopicmetrics_totalproducerequests_total', 'counter', 'Produce requests received.', () =>
       requestsOf('Produce'),
     ),
-    single('kafka_server_brokertopicmetrics_totalfetchrequests_total', 'counter', 'Fetch requests.', () =>
+    single('kafka_server_brokertopicmetrics_totalfetchrequests_total', 'counter', 'Fetch requests received.', () =>
       requestsOf('Fetch'),
     ),
     single(
       'kafka_server_brokertopicmetrics_failedproducerequests_total',
       'counter',
-      'Produce requests that have failed for a partition as nobody expects.',
+      'Produce requests that failed for a partition with an unexpected error.',
       () => requestMetrics.failedProduces,
     ),
     single(
       'kafka_server_brokertopicmetrics_failedfetchrequests_total',
       'counter',
-      'Fetch requests that have failed for a partition as nobody expects.',
+      'Fetch requests that failed for a partition with an unexpected error.',
       () => requestMetrics.failedFetches,
     ),
     single(
       'milena_requests_in_flight',
       'gauge',
-      'Requests that are not answered yet, long polls and rebalances among them.',
+      'Requests awaiting a response, including long polls and rebalances.',
       () => requestMetrics.inFlight,
     ),
-    family('kafka_server_socket_server_metrics_connection_count', 'gauge', 'Open connections.', function* () {
-      for (const server of servers) {
-        for (const [listener, value] of server.connectionCounts) yield { labels: { listener }, value }
-      }
-    }),
-    family('milena_memory_used_bytes', 'gauge', 'Memory of requests and answers on their way.', function* () {
-      for (const [kind, budget] of budgets) yield { labels: { kind }, value: budget.used }
-    }),
-    family('milena_memory_limit_bytes', 'gauge', 'The limit of that memory.', function* () {
+    family(
+      'kafka_server_socket_server_metrics_connection_count',
+      'gauge',
+      'Number of open connections, by listener.',
+      function* () {
+        for (const server of servers) {
+          for (const [listener, value] of server.connectionCounts) yield { labels: { listener }, value }
+        }
+      },
+    ),
+    family(
+      'milena_memory_used_bytes',
+      'gauge',
+      'Memory held by requests and by responses (kind "answers") in flight, in bytes.',
+      function* () {
+        for (const [kind, budget] of budgets) yield { labels: { kind }, value: budget.used }
+      },
+    ),
+    family('milena_memory_limit_bytes', 'gauge', 'Limit of milena_memory_used_bytes, in bytes.', function* () {
       for (const [kind, budget] of budgets) yield { labels: { kind }, value: budget.limit }
     }),
   ]
@@ -130,7 +145,7 @@ function latencyFamilies({ host, requestMetrics }: MetricSources): Family[] {
     family(
       name,
       'gauge',
-      'Milliseconds from a request to its answer: quantiles of the last one to two minutes.',
+      'Request latency in milliseconds, as quantiles over the last one to two minutes.',
       function* (): Generator<Sample> {
         const now = host.clock.monotonic()
         for (const { name, latencies } of requestMetrics) {
@@ -143,7 +158,7 @@ function latencyFamilies({ host, requestMetrics }: MetricSources): Family[] {
         }
       },
     ),
-    since('_sum', 'Milliseconds, together.', ({ latencies }) => latencies.sumMs),
-    since('_count', 'Answers.', ({ latencies }) => latencies.count),
+    since('_sum', 'Sum of request latencies since the start, in milliseconds.', ({ latencies }) => latencies.sumMs),
+    since('_count', 'Number of request latencies measured since the start.', ({ latencies }) => latencies.count),
   ]
 }

@@ -27,3 +27,21 @@ t.test('a line of JSON, whatever the fields are', async (t) => {
   })
   t.ok(jsonLogLine(timeMs, 'info', 'long', { text: 'x'.repeat(10_000) }).length < 2200)
 })
+
+t.test("users' text is escaped wherever it stands, and can be read back", async (t) => {
+  const codePoints = [0x00, 0x1b, 0x7f, 0x85, 0x9b, 0x200b, 0x2028, 0x2029, 0x202e, 0x2066, 0xd800, 0xfeff, 0xe0041]
+  for (const codePoint of codePoints) {
+    const text = `a${String.fromCodePoint(codePoint)}b`
+    const hostile = { [text]: 1, list: [text], error: new Error(text), group: text }
+    const line = logLine(timeMs, 'warn', text, hostile)
+    const json = jsonLogLine(timeMs, 'warn', text, hostile)
+    t.match(line + json, /^[ -~]+$/, `U+${codePoint.toString(16)}`)
+    t.equal(JSON.parse(line.split(' group=')[1]!), text)
+    t.strictSame([JSON.parse(json).message, JSON.parse(json).group], [text, text])
+  }
+})
+
+t.test('letters of any script stay as they are; text that looks like an escape is quoted', async (t) => {
+  const line = logLine(timeMs, 'warn', 'x', { group: 'Jesenská-注文-🙂', other: 'a\\u202e' })
+  t.equal(line.slice(line.indexOf('group=')), 'group=Jesenská-注文-🙂 other="a\\\\u202e"')
+})
