@@ -3,21 +3,23 @@
 //   --cases GLOB,GLOB   of cases.ts; all by default
 //   --rounds N          3 by default; in each round every case runs on both, which take turns at being first
 //   --quick             a third of the load, one round, nothing of very many partitions or connections
-//   --continue          keeps what today's results have and runs what they lack
+//   --continue          resumes an interrupted run: keeps the results in its file and runs the missing ones
 //
 // Needs Java 17, and Maven for the first time; Linux. Both brokers stand all the while; cases about starting, memory
-// and connections start their own. Every run is kept in bench/results/DATE-compare.json as soon as it is there.
+// and connections start their own. A run of all cases replaces bench/results/compare.*; a quick run, or one of some
+// cases, goes to bench/results/partial-compare.*, which git ignores. The files are saved after every case.
 
 import { closeSync, existsSync, fdatasyncSync, openSync, readFileSync, rmSync, writeFileSync, writeSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { run } from '../test/clients/harness.ts'
 import { allCases, limitMs } from './cases.ts'
 import { matches, type Run } from './goals.ts'
 import { BrokerProcess, type Kind, kinds, type Subject } from './load/broker.ts'
-import { machine } from './machine.ts'
+import { describe, machine } from './machine.ts'
 import { type Comparison, page, picture, reason } from './report.ts'
 import { format } from './table.ts'
 
@@ -56,7 +58,8 @@ export async function compare(args: readonly string[]): Promise<void> {
   const rounds = Number(values.rounds ?? (values.quick ? 1 : 3))
   const scale = values.quick ? quickScale : 1
 
-  const file = resultFile('compare.json')
+  const isPartial = values.quick || !allCases.every((name) => names.includes(name))
+  const file = resultFile('compare.json', { isPartial })
   const before = values.continue && existsSync(file) ? readRuns(file) : []
   const runs: Run[] = [...before]
   const done = (name: string, kind: Kind, round: number) =>
@@ -154,12 +157,15 @@ export function inShort(outcome: Outcome): string {
   return figures.map(([name, value]) => `${name} ${format(value)}`).join(', ')
 }
 
-export function resultFile(name: string): string {
-  return new URL(`results/${new Date().toISOString().slice(0, 10)}-${name}`, import.meta.url).pathname
+/** A partial run gets a file of its own, so that it cannot replace the full results that the docs quote. */
+export function resultFile(name: string, { isPartial = false } = {}): string {
+  return fileURLToPath(new URL(`results/${isPartial ? 'partial-' : ''}${name}`, import.meta.url))
 }
 
 function readRuns(file: string): readonly Run[] {
   const comparison: Comparison = JSON.parse(readFileSync(file, 'utf8'))
+  const measuredOn = describe(comparison.machine)
+  if (measuredOn !== describe(machine())) throw new Error(`cannot continue ${file}: it was measured on ${measuredOn}`)
   return comparison.runs
 }
 

@@ -1,10 +1,9 @@
-// On what a result was measured: stands at the head of every one.
+// The hardware and software of a benchmark run, printed at the top of every result file.
 
 import { cpus, release, totalmem } from 'node:os'
 import { version } from '../cli/version.ts'
 
 export interface Machine {
-  readonly date: string
   readonly processor: string
   readonly memoryGiB: number
   readonly kernel: string
@@ -15,7 +14,6 @@ export interface Machine {
 export function machine(): Machine {
   const processors = cpus()
   return {
-    date: new Date().toISOString(),
     processor: `${processors.length} × ${processors[0]?.model ?? 'unknown'}`,
     memoryGiB: Math.round(totalmem() / 2 ** 30),
     kernel: release(),
@@ -24,6 +22,6 @@ export function machine(): Machine {
   }
 }
 
-export function describe({ date, processor, memoryGiB, kernel, node, milena }: Machine): string {
-  return `${date.slice(0, 16)} UTC; ${processor}, ${memoryGiB} GiB, Linux ${kernel}; Milena ${milena} on Node ${node}`
+export function describe({ processor, memoryGiB, kernel, node, milena }: Machine): string {
+  return `${processor}, ${memoryGiB} GiB, Linux ${kernel}; Milena ${milena} on Node ${node}`
 }

@@ -96,8 +96,9 @@ export async function profile(args: readonly string[]): Promise<void> {
   rows.push(['sum', ...stacks.map(sum)])
   const text = markdown({ title: 'CPU s/GB', columns: ['', ...stacks.map(({ label }) => label)], rows })
   process.stdout.write(text)
-  writeFileSync(resultFile('cpu.svg'), stackedBars('Where the broker’s CPU goes, s/GB', 's/GB', stacks))
-  writeFileSync(resultFile('cpu.md'), `# Where the time goes\n\n${describe(machine())}\n\n${text}`)
+  const scope = { isPartial: args.length > 0 }
+  writeFileSync(resultFile('cpu.svg', scope), stackedBars('Where the broker’s CPU goes, s/GB', 's/GB', stacks))
+  writeFileSync(resultFile('cpu.md', scope), `# Where the time goes\n\n${describe(machine())}\n\n${text}`)
 }
 
 async function profiled(name: string): Promise<Stack> {

@@ -31,7 +31,6 @@ t.test('a star stands for anything, and nothing else does', async (t) => {
 
 t.test('a page shows what is met, what is not, and what went wrong', async (t) => {
   const machine = {
-    date: '2026-11-23T08:00:00Z',
     processor: '2 × X',
     memoryGiB: 24,
     kernel: '6',
@@ -52,7 +51,7 @@ t.test('in short, a goal has its best and its worst case', async (t) => {
   const other = runs.map((run) => ({ ...run, name: name.replace('p1', 'p12') }))
   const slower = other.map((run) => (run.kind === 'milena' ? run : { ...run, figures: { 'MB/s': 200 } }))
   const third = { ...runs[0]!, round: 3 }
-  const machine = { date: '', processor: '', memoryGiB: 1, kernel: '', node: '', milena: '', kafka: '' }
+  const machine = { processor: '', memoryGiB: 1, kernel: '', node: '', milena: '', kafka: '' }
   const text = page({ machine, runs: [...runs, third, ...slower] }, 'picture.svg')
   t.match(text, /Medians of 2 to 3 alternating rounds/)
   t.match(text, /MB\/s \| +3\.50 … 1\.75 \| +≥ 3 \| 1 of 2 \|/)
