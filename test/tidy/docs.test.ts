@@ -1,19 +1,21 @@
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import t from 'tap'
-import { protocolPage, withTable } from '../../docs/generate.ts'
+import { LOGGERS } from '../../broker/config/loggers.ts'
+import { generatedPages } from '../../docs/generate.ts'
 
-const read = (name: string): string => readFileSync(new URL(`../../${name}`, import.meta.url), 'utf8')
+const repository = new URL('../../', import.meta.url)
+const read = (name: string): string => readFileSync(new URL(name, repository), 'utf8')
 
-t.test('what the documentation takes from the code is current: node docs/generate.ts', async (t) => {
-  t.equal(read('docs/PROTOCOL.md'), protocolPage())
-  t.equal(read('README.md'), withTable(read('README.md')))
+t.test('the generated sections are up to date: node docs/generate.ts', async (t) => {
+  for (const [page, text] of await generatedPages()) t.equal(read(page), text, page)
 })
 
-t.test('every trap that docs/TESTING.md lists is a test of that name, in that file', async (t) => {
-  const [, section = ''] = read('docs/TESTING.md').split('## Traps by name')
+t.test('every trap in test/known-traps.md has a test of that name, in that file', async (t) => {
   const root = new URL('../', import.meta.url)
   const tests = globSync('**/*.test.ts', { cwd: root }).map((path) => path.replace(/^broker\//, ''))
-  const rows = section.split('\n').filter((line) => line.startsWith('| ') && !line.startsWith('| trap'))
+  const rows = read('test/known-traps.md')
+    .split('\n')
+    .filter((line) => line.startsWith('| ') && !line.startsWith('| Trap'))
   t.ok(rows.length > 40)
   for (const row of rows) {
     let file = ''
@@ -27,14 +29,43 @@ t.test('every trap that docs/TESTING.md lists is a test of that name, in that fi
   }
 })
 
-t.test('links between the documents lead somewhere', async (t) => {
-  const root = new URL('../../', import.meta.url)
-  const documents = globSync(['README.md', 'docs/**/*.md', 'test/**/*.md'], { cwd: root })
+/** The anchors that GitHub gives to a page's headings. */
+function anchorsOf(page: string): string[] {
+  return [...page.matchAll(/^#+ (.+)/gm)].map(([, heading = '']) =>
+    heading
+      .toLowerCase()
+      .replaceAll(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
+  )
+}
+
+t.test('every link leads to a file, and to a heading in it', async (t) => {
+  const documents = globSync(['README.md', 'docs/**/*.md', 'test/**/*.md', 'bench/**/*.md'], { cwd: repository })
   t.ok(documents.length > 10)
-  for (const page of documents) {
-    for (const [, target = ''] of read(page).matchAll(/\]\((?!https?:|#)([^)#]+)/g)) {
-      const url = new URL(target, new URL(`../../${page}`, import.meta.url))
-      t.doesNotThrow(() => readFileSync(url), `${page} → ${target}`)
-    }
-  }
+  const broken = documents.flatMap((page) =>
+    [...read(page).matchAll(/\]\((?!https?:)([^)]+)\)/g)].flatMap(([, target = '']) => {
+      const url = new URL(target, new URL(page, repository))
+      const isFound =
+        existsSync(url) && (url.hash === '' || anchorsOf(readFileSync(url, 'utf8')).includes(url.hash.slice(1)))
+      return isFound ? [] : [`${page} → ${target}`]
+    }),
+  )
+  t.strictSame(broken, [])
+})
+
+t.test('every page of the manual is linked from its index', async (t) => {
+  const unlinked = (index: string, folder: string, prefix: string) =>
+    globSync('*.md', { cwd: new URL(folder, repository) }).filter(
+      (page) => page !== 'README.md' && !read(index).includes(`](${prefix}${page})`),
+    )
+  t.strictSame(unlinked('README.md', 'docs/', 'docs/'), [])
+  t.strictSame(unlinked('docs/decisions/README.md', 'docs/decisions/', ''), [])
+})
+
+t.test('docs/LOGGING.md names every logger', async (t) => {
+  const page = read('docs/LOGGING.md')
+  t.strictSame(
+    Object.values(LOGGERS).filter((name) => !page.includes(`\`${name}\``)),
+    [],
+  )
 })
