@@ -7,7 +7,7 @@ export const groupConfigs = {
   'consumer.assignment.interval.ms': int(1000, {
     server: 'group.consumer.assignment.interval.ms',
     min: 0,
-    doc: 'How soon after a target the next one may be worked out.',
+    doc: 'Shortest time between two target assignments.',
   }),
   'consumer.assignor.offload.enable': boolean(true, {
     server: 'group.consumer.assignor.offload.enable',
@@ -16,18 +16,18 @@ export const groupConfigs = {
   'consumer.heartbeat.interval.ms': int(5000, {
     server: 'group.consumer.heartbeat.interval.ms',
     min: 1,
-    doc: 'How often members are told to heartbeat.',
+    doc: 'Heartbeat interval of the members.',
   }),
   'consumer.session.timeout.ms': int(45_000, {
     server: 'group.consumer.session.timeout.ms',
     min: 1,
-    doc: 'How long a member may be silent.',
+    doc: 'Time without a heartbeat after which a member is removed.',
   }),
   'errors.deadletterqueue.copy.record.enable': boolean(false, {
     doc: 'Whether dead letters have the key and the value of the record.',
   }),
   'errors.deadletterqueue.topic.name': string('', {
-    doc: 'Where records go that a share group rejects or fails on too often; empty: nowhere.',
+    doc: 'Dead-letter topic for records that are rejected or exceed the delivery limit; empty disables it.',
   }),
   'share.assignment.interval.ms': int(1000, {
     server: 'group.share.assignment.interval.ms',
@@ -37,17 +37,17 @@ export const groupConfigs = {
   'share.assignor.offload.enable': boolean(true, { server: 'group.share.assignor.offload.enable', internal: true }),
   'share.auto.offset.reset': string('latest', {
     check: offsetReset,
-    doc: 'Where a share group begins: latest, earliest, or by_duration: and how long ago.',
+    doc: 'Start offset of a share group: latest, earliest, or by_duration:DURATION (ISO 8601).',
   }),
   'share.delivery.count.limit': int(5, {
     server: 'group.share.delivery.count.limit',
     min: 2,
-    doc: 'How often a record is delivered before it is given up.',
+    doc: 'Maximum delivery attempts per record.',
   }),
   'share.heartbeat.interval.ms': int(5000, {
     server: 'group.share.heartbeat.interval.ms',
     min: 1,
-    doc: 'How often members are told to send heartbeats.',
+    doc: 'Heartbeat interval of the members.',
   }),
   'share.isolation.level': string('read_uncommitted', {
     values: ['read_committed', 'read_uncommitted'],
@@ -61,13 +61,13 @@ export const groupConfigs = {
   'share.record.lock.duration.ms': int(30_000, {
     server: 'group.share.record.lock.duration.ms',
     min: 1000,
-    doc: 'How long a member has a record for itself.',
+    doc: 'How long an acquired record stays locked to its member.',
   }),
-  'share.renew.acknowledge.enable': boolean(true, { doc: 'Whether members may have their locks begin anew.' }),
+  'share.renew.acknowledge.enable': boolean(true, { doc: 'Whether members may renew their record locks.' }),
   'share.session.timeout.ms': int(45_000, {
     server: 'group.share.session.timeout.ms',
     min: 1,
-    doc: 'After so long without a heartbeat a member is removed.',
+    doc: 'Time without a heartbeat after which a member is removed.',
   }),
   'streams.acceptable.recovery.lag': long(10_000, {
     server: 'group.streams.acceptable.recovery.lag',
@@ -85,7 +85,7 @@ export const groupConfigs = {
   'streams.heartbeat.interval.ms': int(5000, {
     server: 'group.streams.heartbeat.interval.ms',
     min: 1,
-    doc: 'How often members are told to send heartbeats.',
+    doc: 'Heartbeat interval of the members.',
   }),
   'streams.initial.rebalance.delay.ms': int(3000, {
     server: 'group.streams.initial.rebalance.delay.ms',
@@ -95,7 +95,7 @@ export const groupConfigs = {
   'streams.num.standby.replicas': int(0, {
     server: 'group.streams.num.standby.replicas',
     min: 0,
-    doc: 'Copies of the state of each task, on other clients.',
+    doc: 'Standby replicas of each stateful task.',
   }),
   'streams.num.warmup.replicas': int(2, { server: 'group.streams.num.warmup.replicas', min: 0, internal: true }),
   'streams.rack.aware.assignment.tags': list('', {
@@ -105,12 +105,12 @@ export const groupConfigs = {
   'streams.session.timeout.ms': int(45_000, {
     server: 'group.streams.session.timeout.ms',
     min: 1,
-    doc: 'After so long without a heartbeat a member is removed.',
+    doc: 'Time without a heartbeat after which a member is removed.',
   }),
   'streams.task.offset.interval.ms': int(60_000, {
     server: 'group.streams.task.offset.interval.ms',
     min: 1,
     internal: true,
-    doc: 'How often members are told to report the offsets of their tasks.',
+    doc: 'Interval at which members report their task offsets.',
   }),
 }

@@ -6,10 +6,12 @@ import { boolean, className, int, list, long, string, UNLIMITED } from '../confi
 export const clusterConfigs = {
   'alter.config.policy.class.name': className(null),
   'auto.leader.rebalance.enable': boolean(true),
-  'broker.heartbeat.interval.ms': int(2000, { doc: 'How often a broker reports to the controller.' }),
+  'broker.heartbeat.interval.ms': int(2000, { doc: 'Interval between broker heartbeats to the controller.' }),
   'broker.id': int(-1, { doc: 'Older name of node.id.' }),
-  'broker.rack': string(null, { doc: 'Rack of this node, told to clients.' }),
-  'broker.session.timeout.ms': int(9000, { doc: 'Silence after which the controller fences a broker.' }),
+  'broker.rack': string(null, { doc: 'Rack of this node, reported to clients.' }),
+  'broker.session.timeout.ms': int(9000, {
+    doc: 'Time without a heartbeat after which the controller fences a broker.',
+  }),
   'controlled.shutdown.enable': boolean(true),
   'controller.listener.names': list(null, {
     doc: 'Listeners of the controller; opened where listeners names them and they are PLAINTEXT.',
@@ -29,9 +31,9 @@ export const clusterConfigs = {
   'controller.quorum.voters': list('', { nonEmpty: true }),
   'controller.quota.window.num': int(11, {
     min: 1,
-    doc: 'Windows of time whose share of partitions created and deleted may come at once.',
+    doc: 'Number of windows in the burst allowance of controller mutation quotas.',
   }),
-  'controller.quota.window.size.seconds': int(1, { min: 1, doc: 'Length of one of these windows.' }),
+  'controller.quota.window.size.seconds': int(1, { min: 1, doc: 'Length of one quota window.' }),
   'controller.socket.timeout.ms': int(30_000),
   'initial.broker.registration.timeout.ms': int(60_000),
   'internal.metadata.delete.delay.millis': long(60_000, { internal: true }),
@@ -52,7 +54,7 @@ export const clusterConfigs = {
   'metadata.max.idle.interval.ms': int(500, { min: 0 }),
   'metadata.max.retention.bytes': long(104_857_600),
   'metadata.max.retention.ms': long(604_800_000),
-  'node.id': int(null, { min: 0, doc: 'Number of this node in the cluster.' }),
+  'node.id': int(null, { min: 0, doc: 'Id of this node in the cluster.' }),
   'process.roles': list(null, {
     values: ['broker', 'controller'],
     doc: 'Roles of this node: both broker and controller run in one process.',

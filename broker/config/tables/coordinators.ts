@@ -6,21 +6,21 @@ import { boolean, className, int, list, long, short, string } from '../config-ro
 export const coordinatorConfigs = {
   'add.partitions.to.txn.retry.backoff.max.ms': int(100, {
     min: 0,
-    doc: 'How long the beginning of a transaction waits for the transaction before it to be complete.',
+    doc: 'How long a new transaction waits for the previous one to complete.',
   }),
   'add.partitions.to.txn.retry.backoff.ms': int(20, { min: 1 }),
   'errors.deadletterqueue.auto.create.topics.enable': boolean(false, {
     dynamic: 'cluster',
-    doc: 'Whether topics that share groups name for their dead letters are created.',
+    doc: 'Whether dead-letter topics of share groups are created automatically.',
   }),
   'errors.deadletterqueue.topic.name.prefix': string('dlq.', {
     dynamic: 'cluster',
-    doc: 'What the name of a topic for dead letters must begin with.',
+    doc: 'Required prefix of dead-letter topic names.',
   }),
   'group.consumer.assignment.interval.ms': int(1000, {
     min: 0,
     dynamic: 'cluster',
-    doc: 'How soon after a target of a consumer group the next one may be worked out.',
+    doc: 'Shortest time between two target assignments of a consumer group.',
   }),
   'group.consumer.assignor.offload.enable': boolean(true, { dynamic: 'cluster', internal: true }),
   'group.consumer.assignors': list('uniform,range', {
@@ -28,7 +28,7 @@ export const coordinatorConfigs = {
   }),
   'group.consumer.heartbeat.interval.ms': int(5000, {
     min: 1,
-    doc: 'How often members of consumer groups are told to heartbeat.',
+    doc: 'Heartbeat interval of consumer group members.',
   }),
   'group.consumer.max.assignment.interval.ms': int(15_000, {
     min: 0,
@@ -42,11 +42,11 @@ export const coordinatorConfigs = {
     min: 1,
     doc: "Upper bound of a group's own consumer.session.timeout.ms.",
   }),
-  'group.consumer.max.size': int(2_147_483_647, { min: 1, doc: 'Members that one consumer group may have.' }),
+  'group.consumer.max.size': int(2_147_483_647, { min: 1, doc: 'Maximum members of a consumer group.' }),
   'group.consumer.migration.policy': string('bidirectional', {
     values: ['DISABLED', 'DOWNGRADE', 'UPGRADE', 'BIDIRECTIONAL'],
     ignoreCase: true,
-    doc: 'Which way groups in use may change between the classic and the consumer protocol.',
+    doc: 'Directions in which a live group may migrate between the classic and consumer protocols.',
   }),
   'group.consumer.min.assignment.interval.ms': int(0, {
     min: 0,
@@ -67,21 +67,21 @@ export const coordinatorConfigs = {
   }),
   'group.consumer.session.timeout.ms': int(45_000, {
     min: 1,
-    doc: 'How long a member of a consumer group may be silent.',
+    doc: 'Time without a heartbeat after which a consumer group member is removed.',
   }),
   'group.coordinator.append.linger.ms': int(-1, { min: -1 }),
   'group.coordinator.background.threads': int(2, { min: 1 }),
   'group.coordinator.cached.buffer.max.bytes': int(1_048_588, { min: 524_288, dynamic: 'cluster' }),
   'group.coordinator.rebalance.protocols': list('classic,consumer,streams', {
     values: ['consumer', 'classic', 'share', 'streams'],
-    doc: 'Kinds of groups that are served, besides classic ones.',
+    doc: 'Group protocols that are enabled in addition to classic.',
   }),
   'group.coordinator.threads': int(4, { min: 1 }),
   'group.initial.rebalance.delay.ms': int(3000, {
     doc: 'How long the first rebalance of an empty group waits for more members.',
   }),
   'group.max.session.timeout.ms': int(1_800_000, { doc: 'Longest session timeout a member may ask for.' }),
-  'group.max.size': int(2_147_483_647, { min: 1, doc: 'Members that one group may have.' }),
+  'group.max.size': int(2_147_483_647, { min: 1, doc: 'Maximum members of a classic group.' }),
   'group.min.session.timeout.ms': int(6000, { doc: 'Shortest session timeout a member may ask for.' }),
   'group.share.assignment.interval.ms': int(1000, {
     min: 0,
@@ -93,14 +93,14 @@ export const coordinatorConfigs = {
   'group.share.delivery.count.limit': int(5, {
     min: 2,
     max: 10,
-    doc: 'How often a record is delivered to a share group before it is given up.',
+    doc: 'Maximum delivery attempts per record in a share group.',
   }),
   'group.share.dlq.manager.class.name': string('org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager', {
     internal: true,
   }),
   'group.share.heartbeat.interval.ms': int(5000, {
     min: 1,
-    doc: 'How often members of share groups are told to send heartbeats.',
+    doc: 'Heartbeat interval of share group members.',
   }),
   'group.share.initialize.retry.interval.ms': int(30_000, {
     min: 1,
@@ -134,8 +134,8 @@ export const coordinatorConfigs = {
     min: 1,
     doc: "Upper bound of a group's own share.session.timeout.ms.",
   }),
-  'group.share.max.share.sessions': int(2000, { min: 1, doc: 'Members of share groups that may fetch at one time.' }),
-  'group.share.max.size': int(200, { min: 1, max: 1000, doc: 'Members that one share group may have.' }),
+  'group.share.max.share.sessions': int(2000, { min: 1, doc: 'Maximum concurrent share sessions.' }),
+  'group.share.max.size': int(200, { min: 1, max: 1000, doc: 'Maximum members of a share group.' }),
   'group.share.min.assignment.interval.ms': int(0, {
     min: 0,
     doc: "Lower bound of a group's own share.assignment.interval.ms.",
@@ -174,11 +174,11 @@ export const coordinatorConfigs = {
   'group.share.record.lock.duration.ms': int(30_000, {
     min: 1000,
     max: 3_600_000,
-    doc: 'How long a member has a record for itself.',
+    doc: 'How long an acquired record stays locked to its member.',
   }),
   'group.share.session.timeout.ms': int(45_000, {
     min: 1,
-    doc: 'After so long without a heartbeat a member of a share group is removed.',
+    doc: 'Time without a heartbeat after which a share group member is removed.',
   }),
   'group.streams.acceptable.recovery.lag': long(10_000, {
     min: 0,
@@ -194,11 +194,11 @@ export const coordinatorConfigs = {
   'group.streams.assignors': list('sticky'),
   'group.streams.heartbeat.interval.ms': int(5000, {
     min: 1,
-    doc: 'How often members of streams groups are told to send heartbeats.',
+    doc: 'Heartbeat interval of streams group members.',
   }),
   'group.streams.initial.rebalance.delay.ms': int(3000, {
     min: 0,
-    doc: 'How long an empty streams group waits for more members than the first.',
+    doc: 'How long the first assignment of a streams group waits for more members.',
   }),
   'group.streams.max.assignment.interval.ms': int(15_000, {
     min: 0,
@@ -212,7 +212,7 @@ export const coordinatorConfigs = {
     min: 1,
     doc: "Upper bound of a group's own streams.session.timeout.ms.",
   }),
-  'group.streams.max.size': int(2_147_483_647, { min: 1, doc: 'Members that one streams group may have.' }),
+  'group.streams.max.size': int(2_147_483_647, { min: 1, doc: 'Maximum members of a streams group.' }),
   'group.streams.max.standby.replicas': int(2, {
     min: 0,
     doc: "Upper bound of a group's own streams.num.standby.replicas.",
@@ -247,7 +247,7 @@ export const coordinatorConfigs = {
   'group.streams.rack.aware.assignment.tags': list('', { doc: 'Tags that each client of a streams group must have.' }),
   'group.streams.session.timeout.ms': int(45_000, {
     min: 1,
-    doc: 'After so long without a heartbeat a member of a streams group is removed.',
+    doc: 'Time without a heartbeat after which a streams group member is removed.',
   }),
   'group.streams.task.offset.interval.ms': int(60_000, {
     min: 1,
@@ -258,7 +258,7 @@ export const coordinatorConfigs = {
   'offset.metadata.max.bytes': int(4096, { doc: 'Largest metadata string of a committed offset.' }),
   'offsets.commit.timeout.ms': int(5000, { min: 1, doc: 'How long a commit of offsets may wait to become durable.' }),
   'offsets.load.buffer.size': int(5_242_880, { min: 1 }),
-  'offsets.retention.check.interval.ms': long(600_000, { min: 1, doc: 'How often expired offsets are looked for.' }),
+  'offsets.retention.check.interval.ms': long(600_000, { min: 1, doc: 'Interval between checks for expired offsets.' }),
   'offsets.retention.minutes': int(10_080, { min: 1, doc: 'How long committed offsets of an empty group are kept.' }),
   'offsets.topic.compression.codec': int(0, { doc: 'Codec of what is written to __consumer_offsets, by its number.' }),
   'offsets.topic.num.partitions': int(50, { min: 1, doc: 'Partitions of __consumer_offsets when it is created.' }),
@@ -309,7 +309,7 @@ export const coordinatorConfigs = {
   'share.fetch.purgatory.purge.interval.requests': int(1000),
   'transaction.abort.timed.out.transaction.cleanup.interval.ms': int(10_000, {
     min: 1,
-    doc: 'How often transactions that take too long are looked for.',
+    doc: 'Interval between checks for timed-out transactions.',
   }),
   'transaction.max.timeout.ms': int(900_000, {
     min: 1,
@@ -317,11 +317,11 @@ export const coordinatorConfigs = {
   }),
   'transaction.partition.verification.enable': boolean(true, {
     dynamic: 'cluster',
-    doc: 'Whether batches of old clients must belong to a transaction that their coordinator knows.',
+    doc: 'Whether transactional batches of older clients are verified with the coordinator.',
   }),
   'transaction.remove.expired.transaction.cleanup.interval.ms': int(3_600_000, {
     min: 1,
-    doc: 'How often expired transactional ids are looked for.',
+    doc: 'Interval between checks for expired transactional ids.',
   }),
   'transaction.state.log.load.buffer.size': int(5_242_880, { min: 1 }),
   'transaction.state.log.min.isr': int(2, {
@@ -343,6 +343,6 @@ export const coordinatorConfigs = {
   'transaction.two.phase.commit.enable': boolean(false),
   'transactional.id.expiration.ms': int(604_800_000, {
     min: 1,
-    doc: 'How long a transactional id that nobody uses is kept.',
+    doc: 'How long an unused transactional id is kept.',
   }),
 }

@@ -4,10 +4,10 @@
 import { hostCounts, int, list, long, string } from '../config-row.ts'
 
 export const networkConfigs = {
-  'advertised.listeners': list(null, { doc: 'Addresses told to clients, when they differ from listeners.' }),
+  'advertised.listeners': list(null, { doc: 'Addresses sent to clients, if they differ from listeners.' }),
   'background.threads': int(10, { min: 1, dynamic: 'cluster' }),
-  'connections.max.idle.ms': long(600_000, { doc: 'Silence after which a connection is closed.' }),
-  'fetch.max.bytes': int(57_671_680, { min: 1024, doc: 'Largest answer to a Fetch request.' }),
+  'connections.max.idle.ms': long(600_000, { doc: 'Idle time after which a connection is closed.' }),
+  'fetch.max.bytes': int(57_671_680, { min: 1024, doc: 'Largest Fetch response.' }),
   'fetch.purgatory.purge.interval.requests': int(1000),
   'inter.broker.listener.name': string(null),
   listeners: list('PLAINTEXT://:9092', {
@@ -17,28 +17,30 @@ export const networkConfigs = {
   'max.connection.creation.rate': int(2_147_483_647, {
     min: 0,
     dynamic: 'cluster',
-    doc: 'Connections accepted a second; those beyond wait, for ten seconds at most, or are closed.',
+    doc: 'Connections accepted per second; others wait for up to ten seconds or are closed.',
   }),
-  'max.connections': int(2_147_483_647, { min: 0, dynamic: 'cluster', doc: 'Connections accepted at one time.' }),
+  'max.connections': int(2_147_483_647, { min: 0, dynamic: 'cluster', doc: 'Maximum open connections.' }),
   'max.connections.per.ip': int(2_147_483_647, {
     min: 0,
     dynamic: 'cluster',
-    doc: 'Connections accepted at one time from one address.',
+    doc: 'Maximum open connections per address.',
   }),
   'max.connections.per.ip.overrides': string('', {
     check: hostCounts,
     dynamic: 'cluster',
     doc: 'Limits for single addresses: HOST:COUNT, separated by commas.',
   }),
-  'max.incremental.fetch.session.cache.slots': int(1000, { min: 0, doc: 'Fetch sessions kept at one time.' }),
+  'max.incremental.fetch.session.cache.slots': int(1000, { min: 0, doc: 'Maximum cached fetch sessions.' }),
   'max.request.partition.size.limit': int(2000, {
     min: 1,
-    doc: 'Partitions in one answer to DescribeTopicPartitions.',
+    doc: 'Maximum partitions in a DescribeTopicPartitions response.',
   }),
   'num.io.threads': int(8, { min: 1, dynamic: 'cluster' }),
   'num.network.threads': int(3, { min: 1, dynamic: 'cluster' }),
   'num.replica.alter.log.dirs.threads': int(null),
-  'queued.max.request.bytes': long(-1, { doc: 'Memory for requests being served; -1 leaves it to the broker.' }),
+  'queued.max.request.bytes': long(-1, {
+    doc: 'Memory limit for requests in progress and unwritten appends; -1 means 256 MiB.',
+  }),
   'queued.max.requests': int(500, { min: 1 }),
   'request.timeout.ms': int(30_000, { doc: 'How long a decision about a transaction may take to become durable.' }),
   'socket.connection.setup.timeout.max.ms': long(30_000),

@@ -14,7 +14,7 @@ export const securityConfigs = {
   'early.start.listeners': list(null),
   'listener.security.protocol.map': string(
     'SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT',
-    { dynamic: 'broker', doc: 'Security protocol of each listener name; only PLAINTEXT is served yet.' },
+    { dynamic: 'broker', doc: 'Security protocol of each listener name; only PLAINTEXT is supported.' },
   ),
   'principal.builder.class': className('org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder', {
     dynamic: 'broker',
