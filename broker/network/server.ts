@@ -3,6 +3,7 @@
 
 import type { Clock, FileDescriptors, Logger, Timer, Timers } from '../../host/host.ts'
 import type { Address, Connection, Listener, Network, NetworkError } from '../../host/network.ts'
+import { RateLimitedLog } from '../../host/rate-limited-log.ts'
 import type { SlabPool } from '../../host/slab.ts'
 import { ClientConnection, type ConnectionOptions } from './connection.ts'
 import type { Dispatcher } from './dispatcher.ts'
@@ -71,10 +72,15 @@ const MAX_HELD = 10_000
 /** Of a connection whose requests cannot go on: less would not help, unless there are many of them. */
 const HELD_UP_SIZE = 1024 * 1024
 
+/** The one reason to close a connection that is routine, and so is logged without a warning. */
+const IDLE = 'no request within connections.max.idle.ms'
+
 let lastConnectionId = 0
 
 export class Server {
   readonly #options: ServerOptions
+  /** For connections that the broker refuses or closes. */
+  readonly #log: RateLimitedLog
   readonly #connections = new Set<ClientConnection>()
   readonly #countByHost = new Map<string, number>()
   readonly #countByListener = new Map<string, number>()
@@ -91,6 +97,7 @@ export class Server {
 
   constructor(options: ServerOptions) {
     this.#options = options
+    this.#log = new RateLimitedLog(options.logger, options.timers)
   }
 
   /**
@@ -145,7 +152,11 @@ export class Server {
       connection.destroy()
     }
     this.#held.clear()
-    if (this.#connections.size === 0) return
+    if (this.#connections.size > 0) await this.#drainConnections()
+    this.#log.flush()
+  }
+
+  async #drainConnections(): Promise<void> {
     const empty = new Promise<void>((resolve) => {
       this.#onEmpty = resolve
     })
@@ -164,7 +175,7 @@ export class Server {
     if (connectionOptions === null) {
       this.#early.push(newcomer)
       // Nobody reads from them yet: those that came first may have gone long ago.
-      if (this.#early.length > MAX_HELD) this.#early.shift()?.connection.destroy()
+      if (this.#early.length > MAX_HELD) this.#drop(this.#early.shift()!, 'connections waiting for the start')
       return
     }
     const { waitMs, isRefused } = this.#options.admission.admit(connection.remote.host, listener)
@@ -173,17 +184,18 @@ export class Server {
   }
 
   /** Closes it if it is one too many. Those that wait count when their turn comes, as in Kafka's ConnectionQuotas. */
-  #refuse({ connection, listener }: Newcomer): boolean {
+  #refuse(newcomer: Newcomer): boolean {
+    const { host } = newcomer.connection.remote
+    const limit = this.#limitReached(host, this.#countByHost.get(host) ?? 0, newcomer.listener)
+    if (limit !== null) this.#drop(newcomer, limit)
+    return limit !== null
+  }
+
+  #drop({ connection, listener }: Newcomer, limit: string): void {
     const { host, port } = connection.remote
-    const fromHost = this.#countByHost.get(host) ?? 0
-    const limit = this.#limitReached(host, fromHost, listener)
-    if (limit === null) return false
-    const { size: open } = this.#connections
-    const { size: held } = this.#held
-    const from = `${host}:${port}`
-    this.#options.logger.warn('connection refused', { from, listener, limit, open, held, fromHost })
+    const counts = { open: this.#connections.size, held: this.#held.size, fromHost: this.#countByHost.get(host) ?? 0 }
+    this.#log.write('warn', 'connection refused', limit, { from: `${host}:${port}`, listener, limit, ...counts })
     connection.destroy()
-    return true
   }
 
   #limitReached(host: string, fromHost: number, listener: string): string | null {
@@ -203,8 +215,7 @@ export class Server {
     const timer = this.#options.timers.after(waitMs, () => {
       this.#held.delete(newcomer)
       if (isRefused || this.#connectionOptions === null) {
-        this.#options.logger.debug('connection refused', { from: newcomer.connection.remote.host, limit: 'its rate' })
-        newcomer.connection.destroy()
+        this.#drop(newcomer, 'connection_creation_rate')
       }
       // Meanwhile others may have taken all there was room for.
       else if (!this.#refuse(newcomer)) this.#take(newcomer, this.#connectionOptions)
@@ -227,9 +238,10 @@ export class Server {
     this.#connections.delete(client)
     count(this.#countByListener, listener, -1)
     if (count(this.#countByHost, host, -1) === 0) this.#countByHost.delete(host)
-    if (reason !== null) this.#options.logger.warn('connection closed', { from: `${host}:${port}`, reason })
-    else if (error !== null)
-      this.#options.logger.debug('connection lost', { from: `${host}:${port}`, code: error.code })
+    const from = `${host}:${port}`
+    if (reason === IDLE) this.#log.write('info', 'idle connection closed', reason, { from, reason })
+    else if (reason !== null) this.#log.write('warn', 'connection closed', reason, { from, reason })
+    else if (error !== null) this.#options.logger.debug('connection lost', { from, code: error.code })
     if (this.#connections.size === 0) this.#onEmpty?.()
   }
 
@@ -264,7 +276,7 @@ export class Server {
       else if (isInNeed && connection.holdingMs(now) >= SLOW_ANSWER_IN_WAY_MS)
         connection.close('its answers are taken too slowly, and their memory is needed')
       else if (isInWay(connection, quietMs)) connection.close('its requests cannot go on, and their memory is needed')
-      else if (maxIdleMs >= 0 && quietMs >= maxIdleMs && connection.isIdle) connection.close(null)
+      else if (maxIdleMs >= 0 && quietMs >= maxIdleMs && connection.isIdle) connection.close(IDLE)
     }
     this.#closeExcess()
     requests.relieve()

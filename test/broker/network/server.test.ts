@@ -158,15 +158,16 @@ t.test('connections that were kept waiting for the rate count when their turn co
 
 t.test('connections kept waiting to be closed, since their address comes too fast, count for no limit', async (t) => {
   const admission = { admit: (host: string) => ({ waitMs: host === 'fast' ? 1000 : 0, isRefused: host === 'fast' }) }
-  const { simulation, connect } = await world(t, { maxConnections: 2 }, echo, admission)
+  const { simulation, connect, lines } = await world(t, { maxConnections: 2 }, echo, admission)
   const fast = [await connect('fast'), await connect('fast'), await connect('fast')]
   t.equal((await connect('slow')).isClosed, false)
   await simulation.run(1500)
   t.ok(fast.every(({ isClosed }) => isClosed))
+  t.equal(lines().match(/WARN +connection refused from=fast:.*limit=connection_creation_rate/g)?.length, 3)
 })
 
 t.test('a connection that does nothing is closed after connections.max.idle.ms', async (t) => {
-  const { simulation, connect } = await world(t, { maxIdleMs: 1000 })
+  const { simulation, connect, lines } = await world(t, { maxIdleMs: 1000 })
   const idle = await connect()
   const busy = await connect()
   for (let i = 0; i < 20; i++) {
@@ -175,6 +176,15 @@ t.test('a connection that does nothing is closed after connections.max.idle.ms',
   }
   t.equal(idle.isClosed, true)
   t.equal(busy.isClosed, false)
+  t.match(lines(), /^\S+ INFO +idle connection closed from=\S+ reason=".*connections.max.idle.ms"$/)
+})
+
+t.test('a flood of refused connections is logged in a few lines that count them all', async (t) => {
+  const { simulation, server, connect, lines } = await world(t, { maxConnections: 1 })
+  for (let index = 0; index <= 50; index++) await connect()
+  await simulation.complete(server.close())
+  t.equal(lines().match(/connection refused .*limit=max.connections/g)?.length, 11)
+  t.match(lines(), / suppressed=40$/)
 })
 
 t.test('a peer that goes while it is muted does not keep its connection until the end of that time', async (t) => {
