@@ -75,15 +75,22 @@ if (process.argv.includes('--package')) {
     define: { 'import.meta.url': '__filename' },
     write: true,
   }).catch(() => process.exit(1))
-  writeFileSync(
-    join(dist, 'broker', 'index.d.cts'),
-    `import type * as milena from ${JSON.stringify('./index.js')} with { 'resolution-mode': 'import' }
+  writeFileSync(join(dist, 'broker', 'index.d.cts'), commonJsTypes())
+}
 
-export declare const Broker: typeof milena.Broker
-export type Broker = milena.Broker
-export type BrokerOptions = milena.BrokerOptions
-export declare const ConfigError: typeof milena.ConfigError
-export type ConfigError = milena.ConfigError
-`,
-  )
+/** A CommonJS declaration file cannot re-export values from an ES module, so each export is declared anew. */
+function commonJsTypes() {
+  const source = readFileSync(join(root, 'broker', 'index.ts'), 'utf8')
+  const lines = [
+    `import type * as milena from ${JSON.stringify('./index.js')} with { 'resolution-mode': 'import' }`,
+    '',
+  ]
+  for (const [, allAreTypes, list] of source.matchAll(/^export (type )?\{([^}]*)\}/gm)) {
+    for (const [, isType, name] of list.matchAll(/(type )?(?:\w+ as )?(\w+)/g)) {
+      // Every value that the library exports is a class, and so a type too.
+      if (!allAreTypes && !isType) lines.push(`export declare const ${name}: typeof milena.${name}`)
+      lines.push(`export type ${name} = milena.${name}`)
+    }
+  }
+  return `${lines.join('\n')}\n`
 }

@@ -16,7 +16,9 @@ const hash = createHash('sha256')
 if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== hash) {
   process.stderr.write('milena: installing dependencies from package-lock.json …\n')
   const npm = process.platform === 'win32' ? 'npm.cmd' : 'npm'
-  const result = spawnSync(npm, ['ci', '--include=dev', '--no-audit', '--no-fund', '--loglevel=error'], {
+  // --no-global: under `npm install --global`, that setting is inherited through the environment.
+  const options = ['--include=dev', '--no-global', '--no-audit', '--no-fund', '--loglevel=error']
+  const result = spawnSync(npm, ['ci', ...options], {
     cwd: root,
     stdio: ['ignore', 'ignore', 'inherit'],
     shell: process.platform === 'win32',

@@ -1,32 +1,19 @@
-// What npm would publish: compiled, packed, installed into an empty folder, and used there on a Node of its own age,
-// without this repository and its development dependencies.
+// The package as users get it, from `npm pack` and from a git URL: installed into an empty project and used there,
+// without this repository and its development dependencies. The git URL installs HEAD, not uncommitted changes.
 
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, type Report, run, type Target } from '../harness.ts'
-
-const EMBEDDED = `
-import { Broker } from 'milena'
+import { pathToFileURL } from 'node:url'
 import { Kafka, logLevel } from 'kafkajs'
+import { expect, type Report, run, type Target, until } from '../harness.ts'
 
-const broker = await Broker.start()
-const kafka = new Kafka({ brokers: [broker.bootstrap], logLevel: logLevel.NOTHING })
-const producer = kafka.producer({ idempotent: true })
-await producer.connect()
-await producer.send({ topic: 'letters', messages: [{ value: 'Dear' }] })
-await producer.disconnect()
-const consumer = kafka.consumer({ groupId: 'readers' })
-await consumer.connect()
-await consumer.subscribe({ topics: ['letters'], fromBeginning: true })
-const value = await new Promise((resolve) => {
-  consumer.run({ eachMessage: async ({ message }) => resolve(message.value.toString()) })
-})
-await consumer.disconnect()
-await broker.stop()
-console.log('consumed ' + value)
-`
+const root = join(import.meta.dirname, '..', '..', '..')
+const node = process.execPath
+const INSTALL_TIMEOUT_MS = 600_000
 
 /** As Jest loads a package: CommonJS, dynamic imports refused, and an Error that is not Node's. */
 const REQUIRED = `
@@ -64,39 +51,96 @@ export const port: Promise<number> = started.then((broker) => broker.bootstrap)
 
 export async function suite(_target: Target, report: Report): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'milena-package-'))
-  const node = process.execPath
-  const kafkajs = 'kafkajs@2'
+  const packed = join(folder, 'packed')
+  const cloned = join(folder, 'cloned')
   try {
-    await report.check('is built, packed and installed', async () => {
-      await run('npm', ['run', 'build'], { timeoutMs: 300_000 })
-      await run('npm', ['pack', '--ignore-scripts', '--pack-destination', folder, '--loglevel=error'])
-      writeFileSync(join(folder, 'package.json'), '{ "private": true, "type": "module" }\n')
-      const quiet = ['--no-audit', '--no-fund', '--loglevel=error']
-      await run('npm', ['install', ...quiet, join(folder, 'milena-0.1.0.tgz'), kafkajs], { cwd: folder })
-    })
-    await report.check('tells its version and its usage', async () => {
-      const milena = join(folder, 'node_modules', 'milena', 'dist', 'cli', 'milena.js')
-      assert.equal((await run(node, [milena, '--version'])).trim(), '0.1.0')
-      expect(await run(node, [milena, '--help']), /milena serve/)
-    })
-    await report.check('starts a broker inside a program, which ends when the broker has stopped', async () => {
-      writeFileSync(join(folder, 'embedded.js'), EMBEDDED)
-      expect(await run(node, [join(folder, 'embedded.js')], { cwd: folder }), /^consumed Dear$/m)
-    })
-    await report.check('is required by CommonJS, as Jest does it', async () => {
-      writeFileSync(join(folder, 'required.cjs'), REQUIRED)
-      expect(await run(node, [join(folder, 'required.cjs')], { cwd: folder }), /^started twice$/m)
-    })
-    await report.check('has types for modules of both kinds', async () => {
-      const modules = join(process.cwd(), 'node_modules')
-      const types = ['--types', 'node', '--typeRoots', join(modules, '@types')]
-      const files = ['typed.mts', 'typed.cts'].map((name) => join(folder, name))
-      for (const file of files) writeFileSync(file, TYPED)
-      const tsc = join(modules, 'typescript', 'bin', 'tsc')
-      const options = ['--ignoreConfig', '--noEmit', '--strict', '--target', 'es2022', '--module', 'node16']
-      await run(node, [tsc, ...options, ...types, ...files])
-    })
+    await report.check('npm pack: is installed', async () => install(packed, await pack(folder)))
+    await checkUse(report, 'npm pack', packed)
+    await report.check('git URL: is installed', () => install(cloned, `git+${pathToFileURL(root)}`))
+    await checkUse(report, 'git URL', cloned)
   } finally {
     rmSync(folder, { recursive: true, force: true })
+  }
+}
+
+/** Resolves to the path of the tarball. Files of earlier builds must not stand in for what `prepack` fails to build. */
+async function pack(destination: string): Promise<string> {
+  rmSync(join(root, 'dist', 'broker'), { recursive: true, force: true })
+  const options = { cwd: root, timeoutMs: INSTALL_TIMEOUT_MS }
+  await run('npm', ['pack', '--pack-destination', destination, '--loglevel=error'], options)
+  return join(destination, readdirSync(destination).find((name) => name.endsWith('.tgz'))!)
+}
+
+async function install(project: string, source: string): Promise<void> {
+  mkdirSync(project)
+  await run('npm', ['init', '--yes'], { cwd: project })
+  const flags = ['--save-dev', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error']
+  await run('npm', ['install', ...flags, 'kafkajs@2', source], { cwd: project, timeoutMs: INSTALL_TIMEOUT_MS })
+}
+
+async function checkUse(report: Report, source: string, cwd: string): Promise<void> {
+  await report.check(`${source}: tells its version and its usage`, async () => {
+    const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+    const milena = join(cwd, 'node_modules', 'milena', 'dist', 'cli', 'milena.js')
+    assert.equal((await run(node, [milena, '--version'])).trim(), version)
+    expect(await run(node, [milena, '--help']), /milena serve/)
+  })
+  await report.check(`${source}: npx milena serve serves a client, and stops at Ctrl-C`, () => serveByNpx(cwd))
+  await report.check(`${source}: the README's example passes, and its process ends`, async () => {
+    writeFileSync(join(cwd, 'letters.test.mjs'), readmeExample())
+    expect(await run(node, ['--test', '--test-reporter=tap'], { cwd }), /^ok 1 - a letter arrives$/m, /^# fail 0$/m)
+  })
+  await report.check(`${source}: is required by CommonJS, as Jest does it`, async () => {
+    writeFileSync(join(cwd, 'required.cjs'), REQUIRED)
+    expect(await run(node, [join(cwd, 'required.cjs')], { cwd }), /^started twice$/m)
+  })
+  await report.check(`${source}: has types for modules of both kinds`, async () => {
+    const modules = join(root, 'node_modules')
+    const types = ['--types', 'node', '--typeRoots', join(modules, '@types')]
+    const files = ['typed.mts', 'typed.cts'].map((name) => join(cwd, name))
+    // Importing a name that has no declaration is an error.
+    const names = Object.keys(await import('../../../broker/index.ts')).map((name) => `${name} as Exported${name}`)
+    for (const file of files) writeFileSync(file, `${TYPED}export { ${names.join(', ')} } from 'milena'\n`)
+    const tsc = join(modules, 'typescript', 'bin', 'tsc')
+    const options = ['--ignoreConfig', '--noEmit', '--strict', '--target', 'es2022', '--module', 'node16']
+    await run(node, [tsc, ...options, ...types, ...files])
+  })
+}
+
+function readmeExample(): string {
+  const blocks = readFileSync(join(root, 'README.md'), 'utf8').matchAll(/^```js\n(.*?)^```$/gms)
+  const example = Array.from(blocks, ([, code]) => code!).find((code) => code.includes('Broker.start('))
+  assert.ok(example !== undefined && /^ +assert\b/m.test(example), 'the README has an example with an assertion')
+  return example
+}
+
+async function serveByNpx(cwd: string): Promise<void> {
+  // --no: a command that is missing from the project is an error, and not fetched from the registry.
+  const args = ['--no', 'milena', 'serve', '--listen', '127.0.0.1:0']
+  // A process group of its own lets a signal reach npx and the broker together, as one from a terminal does.
+  const npx = spawn('npx', args, { cwd, detached: true, stdio: ['ignore', 'pipe', 'pipe'] })
+  await once(npx, 'spawn')
+  let output = ''
+  let isClosed = false
+  for (const stream of [npx.stdout, npx.stderr]) {
+    stream.on('data', (text) => {
+      output += text
+    })
+  }
+  npx.on('close', () => {
+    isClosed = true
+  })
+  try {
+    await until('the ready line', () => isClosed || output.includes(', ready in '))
+    const [, address, clusterId] = / serves (\S+) .*, cluster (\S+), /.exec(output) ?? assert.fail(output)
+    const admin = new Kafka({ brokers: [address!], logLevel: logLevel.NOTHING }).admin()
+    await admin.connect()
+    const cluster = await admin.describeCluster().finally(() => admin.disconnect())
+    assert.equal(cluster.clusterId, clusterId)
+    process.kill(-npx.pid!, 'SIGINT')
+    await until('the stop', () => isClosed)
+    expect(output, /^milena has stopped$/m)
+  } finally {
+    if (!isClosed) process.kill(-npx.pid!, 'SIGKILL')
   }
 }
