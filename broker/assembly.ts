@@ -6,6 +6,7 @@
 // Endings run latest first: a part goes before what it stands on.
 
 import type { Host } from '../host/host.ts'
+import type { Address } from '../host/network.ts'
 import { LogCleaner } from '../storage/cleaner/log-cleaner.ts'
 import { createStorageEnvironment } from '../storage/environment.ts'
 import { METADATA_LOG } from '../storage/file-names.ts'
@@ -57,9 +58,9 @@ const PLAINTEXT = 0
 export type Ending = () => void | Promise<void>
 
 export interface OpenListener {
-  /** Where it listens. */
+  /** The address that is bound. */
   readonly address: ListenerAddress
-  /** What its clients are told to connect to; null: nothing, since advertised.listeners leaves it out. */
+  /** The address given to clients; null if advertised.listeners omits this listener. */
   readonly advertised: ListenerAddress | null
 }
 
@@ -68,13 +69,14 @@ export interface BrokerFacts {
   readonly clusterId: string
   readonly nodeId: number
   readonly listeners: readonly OpenListener[]
+  readonly httpListeners: readonly Address[]
   readonly logDirs: readonly string[]
 }
 
 /** Resolves when the broker serves. Where it throws, `endings` are the caller's to run, as at a stop. */
 export async function assemble(host: Host, properties: Properties, endings: Ending[]): Promise<BrokerFacts> {
   const base = createBase(host, properties, endings)
-  const http = await openHttp(base)
+  const { http, httpListeners } = await openHttp(base)
   const plan = readListeners(base)
   await checkHosts(host.network, plan)
   const storage = openStorage(base)
@@ -97,7 +99,7 @@ export async function assemble(host: Host, properties: Properties, endings: Endi
   for (const problem of settingProblems()) host.logger.warn(problem)
   serveHttp(base, http, { ...services, servers, environment: storage.environment, cleaner, settingProblems })
   const logDirs = storage.directories.map(({ path }) => path)
-  return { clusterId: storage.clusterId, nodeId: base.nodeId, listeners: ports.listeners, logDirs }
+  return { clusterId: storage.clusterId, nodeId: base.nodeId, listeners: ports.listeners, httpListeners, logDirs }
 }
 
 type Base = ReturnType<typeof createBase>
@@ -129,11 +131,11 @@ function createBase(host: Host, properties: Properties, endings: Ending[]) {
 }
 
 /** Opened first and closed last: who asks is told that the broker starts, or stops, for as long as that takes. */
-async function openHttp({ config, hostOf, endings }: Base): Promise<OperatorHttp> {
+async function openHttp({ config, hostOf, endings }: Base) {
   const http = new OperatorHttp(hostOf('http'))
   endings.push(() => http.close())
-  await http.listen(config.get('milena.http.listeners') ?? [])
-  return http
+  const httpListeners = await http.listen(config.get('milena.http.listeners') ?? [])
+  return { http, httpListeners }
 }
 
 /** Before anything is written: a mistake in the listeners leaves the disk as it is. */

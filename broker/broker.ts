@@ -1,80 +1,87 @@
-// A broker from its start to its stop. What it is made of, and in which order: assembly.ts.
+// The Broker class of the library: start, stop, and what a caller may know. assembly.ts builds the parts.
+
+/// <reference lib="esnext.disposable" preserve="true" />
 
 import type { Host } from '../host/host.ts'
 import type { Address } from '../host/network.ts'
 import { assemble, type BrokerFacts, type Ending, type OpenListener } from './assembly.ts'
-import { checkProperties, type Properties } from './config/properties.ts'
+import { checkProperties } from './config/properties.ts'
 import { embedded } from './embedded.ts'
 import { ListenerError } from './network/listeners.ts'
+import { checkNodeVersion } from './node-version.ts'
+import { type BrokerOptions, ConfigError, readOptions } from './options.ts'
 
-export interface BrokerOptions {
-  /** Kafka's server properties. */
-  readonly properties?: Properties
-  readonly host?: Host
-}
-
-/** Properties that no broker can start with; one line. */
-export class ConfigError extends Error {}
-
-export class Broker {
+export class Broker implements AsyncDisposable {
   readonly clusterId: string
   readonly nodeId: number
-  /** Those for clients. */
+  /** The listeners for clients. */
   readonly listeners: readonly OpenListener[]
+  /** Where /metrics, /healthz and /readyz are served; empty unless `milena.http.listeners` is set. */
+  readonly httpListeners: readonly Address[]
+  /** Absolute paths of the data directories; empty when the data is in memory. */
   readonly logDirs: readonly string[]
   readonly #host: Host
   readonly #endings: Ending[]
   #stopping: Promise<void> | null = null
 
   /**
-   * Resolves when the broker serves. Without a host it is an embedded one (embedded.ts): on a free port, in memory
-   * unless the properties name `log.dirs`.
-   * @throws ConfigError, DiskError, StorageFault, NetworkError: what the operator can mend.
+   * Resolves when the broker accepts requests. By default it listens on a free port of 127.0.0.1, and keeps its data
+   * in memory unless `log.dirs` is set. Configuration warnings are written to stderr.
+   * @throws ConfigError, DiskError, StorageFault or NetworkError for a problem that the caller can correct.
    */
   static async start(options: BrokerOptions = {}): Promise<Broker> {
-    const { host, properties } = embedded(options)
-    const { errors } = checkProperties(properties)
+    checkNodeVersion(process.versions.node)
+    const given = readOptions(options)
+    const { host, properties, isInMemory } = embedded(given)
+    const { errors, warnings } = checkProperties(given.properties, (path) => host.disk.exists(path))
     if (errors.length > 0) throw new ConfigError(errors.join('; '))
+    for (const warning of warnings) host.logger.warn(warning)
     const endings: Ending[] = []
     try {
-      return new Broker(await assemble(host, properties, endings), host, endings)
+      const facts = await assemble(host, properties, endings)
+      return new Broker(isInMemory ? { ...facts, logDirs: [] } : facts, host, endings)
     } catch (error) {
       await end(host, endings)
       throw error instanceof ListenerError ? new ConfigError(error.message) : error
     }
   }
 
-  /** @internal Use Broker.start. */
-  constructor(facts: BrokerFacts, host: Host, endings: Ending[]) {
+  private constructor(facts: BrokerFacts, host: Host, endings: Ending[]) {
     this.clusterId = facts.clusterId
     this.nodeId = facts.nodeId
     this.listeners = facts.listeners
+    this.httpListeners = facts.httpListeners
     this.logDirs = facts.logDirs
     this.#host = host
     this.#endings = endings
   }
 
-  /** HOST:PORT for a client's bootstrap servers, at the first listener that is advertised. */
+  /** HOST:PORT of the first advertised listener, for a client's bootstrap servers. */
   get bootstrap(): string {
     return hostAndPort(this.listeners.flatMap(({ advertised }) => advertised ?? [])[0]!)
   }
 
-  /** A clean stop: the next start scans nothing. Idempotent. */
+  /** Shuts down cleanly, so that the next start needs no recovery. Idempotent. */
   stop(): Promise<void> {
     this.#stopping ??= end(this.#host, this.#endings)
     return this.#stopping
   }
+
+  /** Stops the broker at the end of the block that declares it with `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop()
+  }
 }
 
-/** As it is written where a client is configured. */
+/** HOST:PORT, with an IPv6 address in brackets. */
 export function hostAndPort({ host, port }: Address): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }
 
-/** All of them, whatever one of them throws: the first fault is told in the end. */
+/** Runs every shutdown hook, even if one throws, and then throws the first error. */
 async function end(host: Host, endings: Ending[]): Promise<void> {
   const faults: unknown[] = []
-  // Its doors are closed first, and timers alone keep no process alive.
+  // The listeners close first, and timers alone do not keep the process alive.
   const held = host.hold?.()
   for (const ending of endings.splice(0).reverse()) {
     try {

@@ -1,8 +1,8 @@
-// The command line, read into what is to be done. Mistakes are one line that says what to do instead.
+// Parses the command line. A mistake is reported in one line that says how to correct it.
 
 import { parseArgs } from 'node:util'
 
-/** What the operator wrote cannot be done; the message says what can. Ends the command with exit code 2. */
+/** A mistake that the operator can correct. It ends the command with exit code 2. */
 export class UsageError extends Error {
   override readonly name = 'UsageError'
 }
@@ -13,25 +13,32 @@ export interface ServeCommand {
   readonly configFile: string | null
   /** Kafka's server properties from the command line, --listen and --data among them. */
   readonly properties: Readonly<Record<string, string>>
-  /** What the file says of these belongs to what --listen and --data have replaced. */
+  /** Dropped from the file and the environment, because they go with what --listen or --data replace. */
   readonly outdated: readonly string[]
 }
 
 export type Command = ServeCommand | { readonly name: 'help' } | { readonly name: 'version' }
 
-export const helpText = `milena: a message broker with Apache Kafka's protocol and Apache Kafka's data format
+export const helpText = `Milena is a message broker compatible with Apache Kafka's protocol and data format.
 
-  milena serve [options] [FILE] [key=value …]
-
-      --listen HOST:PORT    where to listen; port 0 takes a free one      (127.0.0.1:9092)
-      --data DIR            where the data is kept                        (./data)
-      FILE                  a server.properties as Apache Kafka reads it; also --config FILE
-      key=value             any of Apache Kafka's server properties; goes before the file's; also --override key=value
-
+Usage:
+  milena serve [options] [FILE] [key=value ...]
   milena --help
   milena --version
 
-Ctrl-C shuts down cleanly, pressed again it stops at once.
+Options:
+  --listen HOST:PORT     Address to listen on. Port 0 picks a free port. Default: 127.0.0.1:9092
+  --data DIR             Data directory. Default: ./data
+  --config FILE          A Kafka server.properties file. Same as FILE.
+  --override key=value   Sets a Kafka broker property. Same as key=value.
+
+Environment:
+  KAFKA_*, KAFKA_CFG_*   Broker properties, as in Kafka's container images:
+                         KAFKA_NUM_PARTITIONS=3 sets num.partitions.
+  CLUSTER_ID             Cluster id for a new data directory. Default: random
+
+Arguments override the file, and the file overrides the environment.
+Press Ctrl-C to shut down cleanly. Press it again to exit at once.
 `
 
 export function parseArguments(words: readonly string[]): Command {
@@ -39,33 +46,33 @@ export function parseArguments(words: readonly string[]): Command {
   try {
     parsed = parseWords(words)
   } catch (error) {
-    // Node's text goes on with advice about positional arguments, which is not ours.
+    // The rest of Node's message is advice about positional arguments, which does not apply here.
     const text = error instanceof Error ? error.message.split(/\. |\n/)[0] : String(error)
-    throw new UsageError(`${text}; milena --help shows what there is`)
+    throw new UsageError(`${text}; see milena --help`)
   }
   const { values, positionals } = parsed
   if (values.version === true) return { name: 'version' }
   if (values.help === true || positionals[0] === 'help' || words.length === 0) return { name: 'help' }
   const [command, ...rest] = positionals
   if (command !== 'serve') {
-    const what = command === undefined ? 'no command is given' : `there is no command '${command}'`
-    throw new UsageError(`${what}; milena serve starts a broker, milena --help shows the rest`)
+    const what = command === undefined ? 'no command given' : `unknown command '${command}'`
+    throw new UsageError(`${what}; run milena serve to start a broker, or see milena --help`)
   }
   const isProperty = (word: string): boolean => word.includes('=')
   const files = [...(values.config ?? []), ...rest.filter((word) => !isProperty(word))]
-  if (files.length > 1) throw new UsageError(`${files.join(' and ')}: one file of properties is read; name one`)
+  if (files.length > 1) throw new UsageError(`${files.join(' and ')}: only one properties file can be read; name one`)
   const pairs = [...rest.filter(isProperty), ...(values.override ?? [])]
   const properties: Record<string, string> = Object.fromEntries(pairs.map(parseProperty))
   const outdated: string[] = []
   if (values.listen !== undefined) {
     properties['listeners'] = parseListen(values.listen)
-    // Clients would be sent there, to Kafka maybe.
+    // The old advertised address would send clients elsewhere, perhaps to a Kafka.
     outdated.push('advertised.listeners')
   }
   if (values.data?.trim() === '') throw new UsageError('--data: write a directory, for example --data ./data')
   if (values.data !== undefined) {
     properties['log.dirs'] = values.data
-    // That one knows topics whose data is elsewhere.
+    // The old metadata log describes topics whose data is in other directories.
     outdated.push('metadata.log.dir')
   }
   return { name: 'serve', configFile: files[0] ?? null, properties, outdated }
@@ -88,13 +95,14 @@ function parseWords(words: readonly string[]) {
 
 function parseProperty(word: string): [key: string, value: string] {
   const equals = word.indexOf('=')
-  if (equals < 1) throw new UsageError(`'${word}' is not a property; write key=value, for example num.partitions=3`)
+  if (word.slice(0, Math.max(0, equals)).trim() === '')
+    throw new UsageError(`'${word}' is not a property; write key=value, for example num.partitions=3`)
   return [word.slice(0, equals).trim(), word.slice(equals + 1).trim()]
 }
 
 /** `9092`, `:9092`, `localhost:9092`, `[::1]:0`. */
 function parseListen(value: string): string {
-  const [, host, port] = /^(?:(\[[0-9a-fA-F:.]+\]|[^:[\]/]*):)?(\d{1,5})$/.exec(value) ?? []
+  const [, host, port] = /^(?:(\[[0-9a-fA-F:.]+(?:%[\w.-]+)?\]|[\w.-]*):)?(\d{1,5})$/.exec(value) ?? []
   if (port === undefined || Number(port) > 65535) {
     throw new UsageError(`--listen ${value}: write HOST:PORT, for example --listen 127.0.0.1:9092`)
   }

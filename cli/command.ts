@@ -1,17 +1,17 @@
-// What a command line asks for, done. The broker is loaded only once the arguments are known to ask for one.
+// Runs a command line. The broker's modules are loaded only for `serve`.
 
 import { helpText, parseArguments, UsageError } from './arguments.ts'
 import { version } from './version.ts'
 
-/** What the process does at points of a broker's start. */
+/** Hooks into the phases of a broker's start. */
 export interface Phases {
-  /** All of its modules are there, and nothing else has been done. */
+  /** Called when the broker's modules are loaded, before it starts. */
   readonly whenLoaded: () => void
-  /** It serves. */
+  /** Called when the broker accepts requests. */
   readonly whenUp: () => void
 }
 
-/** Answers the exit code. */
+/** Resolves to the exit code. */
 export async function run(words: readonly string[], { whenLoaded, whenUp }: Phases): Promise<number> {
   try {
     const command = parseArguments(words)

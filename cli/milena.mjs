@@ -97,7 +97,9 @@ function collect() {
 // would end in a SyntaxError.
 const [major, minor] = process.versions.node.split('.').map(Number)
 if (major < 22 || minor < { 22: 18, 23: 8 }[major]) {
-  process.stderr.write(`milena: Node 22.18 or later, of 23 from 23.8 on, is needed, this is ${process.version}\n`)
+  process.stderr.write(
+    `milena: Node 22.18 or later is required (on Node 23: 23.8 or later), but this is ${process.version}\n`,
+  )
   process.exit(2)
 }
 begin()

@@ -1,13 +1,17 @@
-// server.properties: reading one (java.util.Properties' format) and checking what it says before the broker starts.
+// Checks the broker's properties before the start, so that a mistake stops it before anything is written.
 
-import { brokerConfigRow, brokerConfigs, shippedProperties } from './broker-configs.ts'
-import { configFault, splitList } from './config-row.ts'
+import { brokerConfigRow, shippedProperties } from './broker-configs.ts'
+import { type ConfigRow, configFault, splitList } from './config-row.ts'
 import { perIpFault } from './connections-per-ip.ts'
 import { CORDONED_LOG_DIRS, cordonFault } from './cordoned-log-dirs.ts'
 import { actsOfListener, baseOfListener } from './listener-configs.ts'
-import { nearestName } from './nearest-name.ts'
+import { logDirPath } from './log-dir-path.ts'
+import { type Finding, isProviderKey, unknownKeyFinding } from './unknown-keys.ts'
+import { DIRECTORY_PROPERTIES, pathMistake, valueMistake } from './value-mistakes.ts'
 
 const AUTHORIZER = 'authorizer.class.name'
+/** A file of another format has an error on every line; the first ones show the cause. */
+const MAX_ERRORS = 20
 
 export type Properties = Readonly<Record<string, string>>
 
@@ -17,51 +21,100 @@ export interface PropertiesReport {
   readonly warnings: string[]
 }
 
-export function checkProperties(properties: Properties): PropertiesReport {
-  const errors: string[] = []
-  const warnings: string[] = []
-  const idle: string[] = []
+/** Whether a file or directory has this absolute path. */
+type Exists = (path: string) => boolean
+
+const error = (message: string): Finding => ({ isError: true, message })
+const warning = (message: string): Finding => ({ isError: false, message })
+
+/** `properties`: only what the user has set, without defaults, because a typo is tolerated beside the right key. */
+export function checkProperties(properties: Properties, exists: Exists = () => false): PropertiesReport {
+  const findings = [
+    ...keysAndValues(properties),
+    ...directories(properties, exists),
+    ...nodeId(properties),
+    ...[...combinations(properties), ...otherNodes(properties)].map(error),
+  ]
+  const lines = (isError: boolean) =>
+    findings.filter((one) => one.isError === isError).map(({ message }) => printable(message))
+  return { errors: lines(true).slice(0, MAX_ERRORS), warnings: lines(false) }
+}
+
+/** Shows control characters and invisible ones as \uXXXX, which also keeps a message on one line. */
+export function printable(text: string): string {
+  return text.replace(/(?! )[\p{C}\p{Z}]/gu, (one) => `\\u${one.codePointAt(0)!.toString(16).padStart(4, '0')}`)
+}
+
+function* keysAndValues(properties: Properties): Iterable<Finding> {
+  const withoutEffect: string[] = []
   for (const [name, value] of Object.entries(properties)) {
-    const row = brokerConfigRow(name)
-    if (row !== undefined) {
-      const fault = configFault(name, row, value)
-      if (fault !== null) errors.push(fault)
-      else if (row.doc === undefined && value.trim() !== (row.default ?? '')) idle.push(name)
+    if (isProviderKey(name)) continue
+    const base = baseOfListener(name)
+    const row = brokerConfigRow(base !== null && actsOfListener(name) ? base : name)
+    if (row === undefined) {
+      if (base === null) yield unknownKeyFinding(name, properties)
+      else withoutEffect.push(name)
       continue
     }
-    const inListener = baseOfListener(name)
-    if (inListener !== null) {
-      const bounded = actsOfListener(name) ? brokerConfigRow(inListener) : undefined
-      const fault = bounded === undefined ? null : configFault(inListener, bounded, value)
-      if (fault !== null) errors.push(fault)
-      else if (bounded === undefined) idle.push(name)
-      continue
-    }
-    const nearest = nearestName(name, Object.keys(brokerConfigs))
-    if (nearest !== undefined) errors.push(`Unknown configuration ${name}: did you mean ${nearest}?`)
-    else if (name.startsWith('milena.')) errors.push(`Unknown configuration ${name}`)
-    else warnings.push(`Unknown configuration ${name} is ignored`)
+    const fault = valueFault(name, row, value)
+    if (fault !== null) yield error(fault)
+    else if (row.doc === undefined && value.trim() !== (row.default ?? '')) withoutEffect.push(name)
   }
-  const directories = properties['log.dirs'] ?? properties['log.dir']
-  if (directories?.split(',').every((path) => path.trim() === '')) {
-    errors.push('log.dirs names no directory: write one, for example log.dirs=./data')
+  if (withoutEffect.length > 0) yield warning(`Not supported yet, without effect: ${withoutEffect.join(', ')}`)
+}
+
+function valueFault(name: string, row: ConfigRow, value: string): string | null {
+  if (name === AUTHORIZER && value.trim() !== '') {
+    return `${AUTHORIZER} is set, but Milena has no authorizer and would allow every request: remove it to accept that`
   }
-  const cordoned = cordonFault(
-    splitList(properties[CORDONED_LOG_DIRS] ?? ''),
-    splitList(directories ?? shippedProperties['log.dirs'] ?? ''),
-  )
-  if (cordoned !== null) errors.push(cordoned)
+  const fault = configFault(name, row, value)
+  if (DIRECTORY_PROPERTIES.includes(name) || (fault === null && row.doc === undefined)) return fault
+  const mistake = valueMistake(value)
+  return mistake === null ? fault : `Invalid value ${value.trim()} for configuration ${name}: ${mistake}`
+}
+
+/** A directory with an odd name is served if it exists: it may hold data, or have been created on purpose. */
+function* directories(properties: Properties, exists: Exists): Iterable<Finding> {
+  const dataKey = properties['log.dirs'] === undefined ? 'log.dir' : 'log.dirs'
+  const data = splitList(properties[dataKey] ?? '').filter((path) => path !== '')
+  if (properties[dataKey] !== undefined && data.length === 0) {
+    yield error('log.dirs names no directory: write one, for example log.dirs=./data')
+  }
+  const distinct = [...new Set(data)].map(logDirPath)
+  const repeated = distinct.find((path, index) => distinct.indexOf(path) < index)
+  if (repeated !== undefined) yield error(`${dataKey} names the directory ${repeated} twice`)
+  const metadata = properties['metadata.log.dir']?.trim() ?? ''
+  for (const [name, path] of [
+    ...data.map((path) => [dataKey, path] as const),
+    ['metadata.log.dir', metadata] as const,
+  ]) {
+    const mistake = pathMistake(path)
+    if (mistake === null) continue
+    yield !path.includes('\0') && exists(logDirPath(path))
+      ? warning(`${name}: the existing directory ${path} is used, but its name looks like a mistake: ${mistake}`)
+      : error(`Invalid value ${path} for configuration ${name}: ${mistake} (to use this name, create it first)`)
+  }
+}
+
+function* nodeId(properties: Properties): Iterable<Finding> {
+  const [node, broker] = [Number(properties['node.id']), Number(properties['broker.id'] ?? Number.NaN)]
+  if (properties['node.id'] === undefined && broker < 0) {
+    yield error(`Invalid value ${broker} for configuration broker.id: ids are not generated; set node.id to 0 or more`)
+  }
+  if (node >= 0 && broker >= 0 && node !== broker) yield warning(`broker.id=${broker} is ignored: node.id is ${node}`)
+}
+
+function* combinations(properties: Properties): Iterable<string> {
+  const logDirs = properties['log.dirs'] ?? properties['log.dir'] ?? shippedProperties['log.dirs'] ?? ''
+  const cordoned = cordonFault(splitList(properties[CORDONED_LOG_DIRS] ?? ''), splitList(logDirs))
+  if (cordoned !== null) yield cordoned
   const perIp = perIpFault((name) => properties[name])
-  if (perIp !== null) errors.push(perIp)
-  errors.push(...otherNodes(properties))
-  if (idle.includes(AUTHORIZER)) warnings.push(`${AUTHORIZER} has no effect yet: whoever can connect may do everything`)
-  if (idle.length > 0) warnings.push(`Not supported yet, without effect: ${idle.join(', ')}`)
-  return { errors, warnings }
+  if (perIp !== null) yield perIp
 }
 
 /**
- * What says that this node is one of several. To serve its directory alone would fork the cluster: the metadata log
- * would be led here and there.
+ * Settings that make this node one of several. Serving its directory alone would fork the cluster, because the
+ * metadata log would have two leaders.
  */
 function* otherNodes(properties: Properties): Iterable<string> {
   const entries = (name: string) => splitList(properties[name] ?? '').filter((entry) => entry !== '')

@@ -17,6 +17,7 @@ const REPLICATION_FACTORS = [
 export function unusableSettings(config: BrokerConfig, { brokers, topics }: MetadataImage): string[] {
   return REPLICATION_FACTORS.flatMap(({ name, topic, affected }) => {
     const factor = config.get(name)
+    if (factor < 1) return [`${name}=${factor} is below 1: ${affected} cannot work`]
     if (factor <= brokers.size || (topic !== null && topics.byName(topic) !== undefined)) return []
     return [`${name}=${factor} is above the number of brokers (${brokers.size}): ${affected} cannot work`]
   })

@@ -14,6 +14,7 @@ import {
 } from '../http.ts'
 import { type Address, NetworkError } from '../network.ts'
 import { descriptors } from './descriptors.ts'
+import { hostToBind } from './network.ts'
 import { realTimers } from './time.ts'
 
 export const realHttp: Http = {
@@ -56,15 +57,18 @@ class RealHttpListener implements HttpListener {
     })
   }
 
-  open(): Promise<void> {
+  async open(): Promise<void> {
     const server = this.#server
+    const { host, port } = this.address
+    // Kafka has no HTTP listener to match, so 0.0.0.0 keeps its usual meaning of IPv4 only.
+    const bindHost = host === '0.0.0.0' ? host : await hostToBind(host)
     return new Promise((resolve, reject) => {
       server.on('error', (error: NodeJS.ErrnoException) => {
         if (server.listening) this.#service.onDropped(null, error.message)
         else reject(new NetworkError(error.code ?? 'UNKNOWN', error.message))
       })
-      server.listen(this.address, () => {
-        this.address = { host: this.address.host, port: (server.address() as AddressInfo).port }
+      server.listen({ host: bindHost, port }, () => {
+        this.address = { host, port: (server.address() as AddressInfo).port }
         resolve()
       })
     })

@@ -7,7 +7,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
 import t from 'tap'
-import { propertiesOf } from '../../cli/serve.ts'
 import { milenaCommand } from '../clients/built.ts'
 
 const milena = milenaCommand(join(import.meta.dirname, '..', '..'))
@@ -117,16 +116,27 @@ t.test('--data is where all of it is, whatever a file says of the metadata log',
   t.equal(await command.ended, 0)
 })
 
-t.test('without a file the first member of a group does not wait for others, as Apache Kafka is distributed', (t) => {
-  const delay = 'group.initial.rebalance.delay.ms'
-  const configFile = join(directory, 'own.properties')
-  writeFileSync(configFile, 'num.partitions=3\nlog.dirs=donn\xc3\xa9es\n', 'latin1')
-  const given = (configFile: string | null, properties = {}) =>
-    propertiesOf({ name: 'serve', configFile, properties, outdated: [] })
-  t.same(given(null), { [delay]: '0' })
-  t.same(given(null, { [delay]: '5' }), { [delay]: '5' })
-  t.same(given(configFile), { 'num.partitions': '3', 'log.dirs': 'donn\xc3\xa9es' }, 'in Latin-1, as Java reads it')
-  t.end()
+t.test('the log names the variables that are used, and DescribeConfigs shows the address of --listen', async (t) => {
+  const variables = { KAFKA_NODE_ID: '5', KAFKA_LOG_DIRS: 'unused', CLUSTER_ID: '4L6g3nShT-eMCtK--X86sw' }
+  Object.assign(process.env, variables)
+  const command = new Command('serve', '--listen', '127.0.0.1:0', '--data', 'variables')
+  for (const name of Object.keys(variables)) delete process.env[name]
+  const line = await command.ready()
+  t.match(line, /data in \.\/variables, cluster 4L6g3nShT-eMCtK--X86sw,/)
+  const admin = new Kafka({ brokers: [`127.0.0.1:${portOf(line)}`], logLevel: logLevel.NOTHING }).admin()
+  await admin.connect()
+  const resource = { type: 4, name: '5', configNames: ['advertised.listeners'] }
+  const { resources } = await admin.describeConfigs({ resources: [resource], includeSynonyms: false })
+  await admin.disconnect()
+  const STATIC_BROKER_CONFIG = 4
+  t.match(resources[0]?.configEntries[0], {
+    configValue: `PLAINTEXT://127.0.0.1:${portOf(line)}`,
+    configSource: STATIC_BROKER_CONFIG,
+  })
+  command.process.kill('SIGTERM')
+  t.equal(await command.ended, 0)
+  t.match(command.errors, /environment variable used variable=KAFKA_NODE_ID property=node\.id\n/)
+  t.match(command.errors, /environment variable overridden variable=KAFKA_LOG_DIRS /)
 })
 
 t.test('mistakes are one line, and exit code 2', async (t) => {
@@ -181,5 +191,5 @@ t.test('a signal while a log is compacted ends it cleanly, too', async (t) => {
   t.ok(hasBegun)
   command.process.kill('SIGTERM')
   t.equal(await command.ended, 0)
-  t.match(command.errors, /^$/)
+  t.match(command.errors, /^(\S+ INFO .*\n)*$/)
 })

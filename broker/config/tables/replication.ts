@@ -7,7 +7,10 @@ export const replicationConfigs = {
   'alter.log.dirs.replication.quota.window.num': int(11, { min: 1 }),
   'alter.log.dirs.replication.quota.window.size.seconds': int(1, { min: 1 }),
   'client.quota.callback.class': className(null),
-  'config.providers': list('', { dynamic: 'cluster' }),
+  'config.providers': list('', {
+    dynamic: 'cluster',
+    doc: 'Providers (env, file, directory) of placeholders in values; milena serve resolves them at the start.',
+  }),
   'delete.records.purgatory.purge.interval.requests': int(1),
   'kafka.metrics.polling.interval.secs': int(10, { min: 1 }),
   'kafka.metrics.reporters': list(''),

@@ -4,7 +4,7 @@
 import { boolean, className, double, int, list, long, password, short, string } from '../config-row.ts'
 
 export const securityConfigs = {
-  'authorizer.class.name': string(''),
+  'authorizer.class.name': string('', { doc: 'Must be empty: there is no authorizer, so a value stops the start.' }),
   'connection.failed.authentication.delay.ms': int(100, { min: 0 }),
   'connections.max.reauth.ms': long(0),
   'delegation.token.expiry.check.interval.ms': long(3_600_000, { min: 1 }),

@@ -1,5 +1,6 @@
 import t from 'tap'
-import { shippedProperties } from '../../../broker/config/broker-configs.ts'
+import { BrokerConfig } from '../../../broker/config/broker-config.ts'
+import { brokerConfigs, shippedProperties } from '../../../broker/config/broker-configs.ts'
 import { nearestName } from '../../../broker/config/nearest-name.ts'
 import { checkProperties } from '../../../broker/config/properties.ts'
 
@@ -19,7 +20,8 @@ t.test('a misspelt key is an error with the nearest name, one without effect a w
   ])
   for (const former of ['log.message.timestamp.difference.max.ms', 'delegation.token.master.key'])
     t.same(checkProperties({ [former]: '5' }).errors, [], 'what Kafka once had, and ignores')
-  t.match(checkProperties({ 'authorizer.class.name': 'x.Authorizer' }).warnings[0], /may do everything/)
+  t.match(checkProperties({ 'authorizer.class.name': 'x.Authorizer' }).errors[0], /no authorizer/)
+  t.strictSame(checkProperties({ 'authorizer.class.name': ' ' }), { errors: [], warnings: [] })
   t.equal(checkProperties({ 'milena.nothing.of.the.kind': '1' }).errors.length, 1)
   t.same(checkProperties({ 'log.dirs': '/a,/b', 'cordoned.log.dirs': '/b' }).errors, [])
   t.same(checkProperties({ 'log.dirs': '/a,/b', 'cordoned.log.dirs': '/b,/c' }).errors, [
@@ -31,6 +33,53 @@ t.test('a misspelt key is an error with the nearest name, one without effect a w
   t.equal(checkProperties(shippedProperties as Record<string, string>).errors.length, 0)
   t.equal(nearestName('adn', ['and', 'or', 'android']), 'and')
   t.end()
+})
+
+t.test('a near miss is a warning only beside the key that it resembles', async (t) => {
+  const counts = (properties: Record<string, string>) => {
+    const { errors, warnings } = checkProperties(properties)
+    return [errors.length, warnings.length]
+  }
+  t.strictSame(counts({ 'logs.dir': 'a' }), [1, 0])
+  t.strictSame(counts({ 'logs.dir': 'a', 'log.dir': 'b' }), [0, 1])
+  t.strictSame(counts({ 'logs.dir': 'a', 'log.dirs': 'b' }), [0, 1])
+  t.strictSame(counts({ 'log.retension.ms': '1', 'log.retention.hours': '1' }), [1, 0])
+  t.strictSame(counts({ NUM_PARTITIONS: '3', 'num.partitions': '3' }), [0, 1])
+  t.strictSame(counts({ NUM_PARTITIONS: '3', 'num.partitions': '1' }), [1, 0], 'the same key with two values')
+})
+
+t.test('the properties of older Kafkas are ignored, unless the address or the id would change', async (t) => {
+  const older = [
+    ...['zookeeper.connect', 'zookeeper.connection.timeout.ms', 'inter.broker.protocol.version', 'port', 'host.name'],
+    ...['log.message.format.version', 'broker.id.generation.enable', 'reserved.broker.max.id', 'advertised.port'],
+    ...['log.message.downconversion.enable', 'offsets.commit.required.acks', 'control.plane.listener.name'],
+  ]
+  const properties = Object.fromEntries(older.map((name) => [name, '1']))
+  const { errors, warnings } = checkProperties({ ...properties, listeners: 'PLAINTEXT://:9093' })
+  t.strictSame([errors, warnings.length], [[], older.length])
+  t.match(checkProperties({ port: '9093' }).errors[0], /replaced it with listeners=/)
+  t.match(checkProperties({ 'broker.id': '-1' }).errors[0], /broker\.id: ids are not generated/)
+  t.strictSame(checkProperties({ 'broker.id': '-1', 'node.id': '0' }), { errors: [], warnings: [] })
+})
+
+t.test('a directory with an odd name is served only if it exists', async (t) => {
+  t.match(checkProperties({ 'log.dirs': '~/kafka' }).errors[0], /~ is not expanded/)
+  const { errors, warnings } = checkProperties({ 'log.dirs': '~/kafka' }, (path) => path.endsWith('/~/kafka'))
+  t.strictSame([errors, warnings.length], [[], 1])
+  const plain = '/mnt/My Data/kafka,../a~b,/tmp/run-2024-01-01T10:00:00,/srv/données,/srv/node.id=1'
+  t.strictSame(checkProperties({ 'log.dirs': plain }), { errors: [], warnings: [] })
+  t.strictSame(checkProperties({ 'log.dirs': '/a,/a/' }).errors, ['log.dirs names the directory /a twice'])
+})
+
+t.test('every default passes the checks', async (t) => {
+  const defaults = Object.entries(brokerConfigs).flatMap(([name, row]) => (row.default ? [[name, row.default]] : []))
+  t.strictSame(checkProperties({ ...Object.fromEntries(defaults), 'node.id': '1' }).errors, [])
+})
+
+t.test('the limit on responses has two names, of which the newer wins', async (t) => {
+  const [newer, older] = ['milena.queued.max.response.bytes', 'milena.queued.max.answer.bytes'] as const
+  t.equal(new BrokerConfig({ [older]: '2000000' }).get(newer), 2_000_000)
+  t.equal(new BrokerConfig({ [older]: '2000000', [newer]: '3000000' }).get(newer), 3_000_000)
 })
 
 t.test('what names other nodes keeps the broker from starting: alone it would fork their cluster', async (t) => {

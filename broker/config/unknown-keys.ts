@@ -1,0 +1,122 @@
+// Keys that are not broker properties. Kafka ignores them all. Milena ignores only those that cannot be a mistake in
+// writing a broker property, because a property that falls back to its default can delete records.
+
+import { brokerConfigRow, brokerConfigs, serverSynonymsOf } from './broker-configs.ts'
+import { baseOfListener } from './listener-configs.ts'
+import { topicConfigRow } from './log-configs.ts'
+import { nearestName } from './nearest-name.ts'
+
+export interface Finding {
+  /** An error stops the start; anything else is a warning. */
+  readonly isError: boolean
+  readonly message: string
+}
+
+/** Properties that older Kafkas had, and the one that took the place of each. */
+const REPLACED: ReadonlyMap<string, string> = new Map([
+  ['delegation.token.master.key', 'delegation.token.secret.key'],
+  ['log.message.timestamp.difference.max.ms', 'log.message.timestamp.before.max.ms and .after.max.ms'],
+  ['zookeeper.connect', 'the built-in KRaft controller'],
+])
+
+/** Addresses of older Kafkas, and the properties that override them. Ignoring one would serve at another address. */
+const OLD_ADDRESSES: ReadonlyMap<string, readonly string[]> = new Map([
+  ['port', ['listeners']],
+  ['host.name', ['listeners']],
+  ['advertised.port', ['advertised.listeners', 'listeners']],
+  ['advertised.host.name', ['advertised.listeners', 'listeners']],
+])
+
+/** Names for one setting, beside those that differ in their unit of time. */
+const ALIASES: readonly (readonly string[])[] = [
+  ['log.dirs', 'log.dir'],
+  ['node.id', 'broker.id'],
+  ['milena.queued.max.response.bytes', 'milena.queued.max.answer.bytes'],
+]
+
+/** `name` and the other properties that configure the same thing, such as log.retention.ms and .hours. */
+export function namesOfSetting(name: string): readonly string[] {
+  const units = Object.keys(brokerConfigs).map((first) => [first, ...serverSynonymsOf(first).map((one) => one.name)])
+  return [...ALIASES, ...units].find((names) => names.length > 1 && names.includes(name)) ?? [name]
+}
+
+/** Parameters of a config provider, such as config.providers.env.class. */
+export const isProviderKey = (name: string): boolean => /^config\.providers\.[^.]+\.(class|param\..+)$/.test(name)
+
+export const isBrokerProperty = (name: string): boolean =>
+  brokerConfigRow(name) !== undefined || baseOfListener(name) !== null || isProviderKey(name)
+
+/** The broker property that `name` resembles, by another way of writing it or by a typo. */
+export function intendedProperty(name: string): string | undefined {
+  return (
+    sameProperty(name) ??
+    nearestName(name, Object.keys(brokerConfigs)) ??
+    nearestName(dotted(name), Object.keys(brokerConfigs))
+  )
+}
+
+/** Lower case with dots, without the prefix of an environment variable, a Java system property or a Helm chart. */
+function dotted(name: string): string {
+  const words =
+    name
+      .replace(/^-D/, '')
+      .toLowerCase()
+      .match(/[a-z0-9]+/g) ?? []
+  return words.join('.').replace(/^kafka\.(cfg\.)?(?!metrics\.)/, '')
+}
+
+/** The property that differs from `name` only in letter case, punctuation or such a prefix. */
+function sameProperty(name: string): string | undefined {
+  const letters = dotted(name).replaceAll('.', '')
+  return Object.keys(brokerConfigs).find((known) => known.replaceAll('.', '') === letters)
+}
+
+/** The broker property that `text` assigns, as in `export KAFKA_NODE_ID=1` or in two settings on one line. */
+export function assignedProperty(text: string): string | undefined {
+  for (const [, name = ''] of text.matchAll(/(?<![\w./-])([\w.-]{1,100})["']?[ \t]*(?:=|: )/g)) {
+    const property = sameProperty(name)
+    if (property !== undefined) return property
+  }
+  return undefined
+}
+
+export function unknownKeyFinding(name: string, properties: Readonly<Record<string, string>>): Finding {
+  const unknown = `Unknown configuration ${name.length > 100 ? `${name.slice(0, 100)}…` : name}`
+  const error = (why: string): Finding => ({ isError: true, message: `${unknown}: ${why}` })
+  const warning = (why = ''): Finding => ({ isError: false, message: `${unknown} is ignored${why && `: ${why}`}` })
+  const isSet = (one: string): boolean => Object.hasOwn(properties, one)
+  const value = properties[name] ?? ''
+
+  const successors = OLD_ADDRESSES.get(name)
+  if (successors !== undefined) {
+    const why = `Kafka replaced it with ${successors[0]}=PLAINTEXT://HOST:PORT`
+    return successors.some(isSet) ? warning(why) : error(why)
+  }
+  const successor = REPLACED.get(name)
+  if (successor !== undefined) return warning(`Kafka replaced it with ${successor}`)
+
+  const same = sameProperty(name)
+  if (same !== undefined) {
+    return properties[same]?.trim() === value.trim() ? warning(`${same} is set`) : error(`did you mean ${same}?`)
+  }
+  const intended = intendedProperty(name)
+  if (intended !== undefined) {
+    const set = [intended, ...(ALIASES.find((names) => names.includes(intended)) ?? [])].find(isSet)
+    return set === undefined ? error(`did you mean ${intended}?`) : warning(`the similar ${set} is set`)
+  }
+  const misplaced = misplacedProperty(name, value)
+  if (misplaced !== undefined) return error(`did you mean ${misplaced}? Write ${misplaced}=VALUE on a line of its own`)
+  if (/[^ -~]/.test(name)) return error('property names are printable ASCII; check the encoding of the file')
+  if (name.toLowerCase().startsWith('milena.')) return error('Milena has no such property')
+  const ofBroker = topicConfigRow(name)?.server
+  return warning(ofBroker === undefined ? '' : `it is a topic config; the broker property is ${ofBroker}`)
+}
+
+/** A property behind another word (`export`, `-`, `--override`), or with a separator that is neither `=` nor `:`. */
+function misplacedProperty(name: string, value: string): string | undefined {
+  const leading = sameProperty(/[\w.-]+/.exec(name)?.[0] ?? '')
+  if (leading !== undefined) return leading
+  const isComment = /^(;|\/\/|--$|rem$)/i.test(name)
+  if (isComment || name.includes('.')) return undefined
+  return assignedProperty(value) ?? sameProperty(`${name} ${value.split('=', 1)[0]}`)
+}

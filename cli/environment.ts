@@ -1,0 +1,57 @@
+// Broker properties from environment variables, named as Kafka's container images name them:
+//
+//   KAFKA_NUM_PARTITIONS       num.partitions      Apache's and Confluent's images
+//   KAFKA_CFG_NUM_PARTITIONS   num.partitions      Bitnami's image; wins over the form without CFG_
+//   CLUSTER_ID                 milena.cluster.id
+//
+// Many other variables begin with KAFKA_ (KAFKA_HEAP_OPTS, or KAFKA_PORT from Kubernetes), so only the names of broker
+// properties are read. Source: KafkaDockerWrapper.
+
+import { printable } from '../broker/config/properties.ts'
+import { intendedProperty, isBrokerProperty } from '../broker/config/unknown-keys.ts'
+
+export type Environment = Readonly<Record<string, string | undefined>>
+
+export interface Variable {
+  readonly variable: string
+  readonly property: string
+  readonly value: string
+}
+
+const SEPARATORS: Readonly<Record<string, string>> = { _: '.', __: '_', ___: '-' }
+
+/** `variables` has those with the highest precedence first. */
+export function readEnvironment(environment: Environment): { variables: Variable[]; warnings: string[] } {
+  const variables: Variable[] = []
+  const warnings: string[] = []
+  const isBitnami = (name: string): boolean => name.startsWith('KAFKA_CFG_')
+  const names = Object.keys(environment)
+    .filter((name) => name.startsWith('KAFKA_'))
+    .sort()
+  for (const variable of [...names.filter(isBitnami), ...names.filter((name) => !isBitnami(name))]) {
+    const value = environment[variable]
+    if (value === undefined) continue
+    const property = propertyOf(variable)
+    if (isBrokerProperty(property)) {
+      variables.push({ variable, property, value })
+      continue
+    }
+    const advice = adviceFor(property) ?? (isBitnami(variable) ? `${property} is not a broker property` : null)
+    if (advice !== null) warnings.push(printable(`Environment variable ${variable} is ignored: ${advice}`))
+  }
+  const clusterId = environment['CLUSTER_ID']
+  if (clusterId) variables.push({ variable: 'CLUSTER_ID', property: 'milena.cluster.id', value: clusterId })
+  return { variables, warnings }
+}
+
+function propertyOf(variable: string): string {
+  const name = variable.replace(/^KAFKA_(CFG_)?/, '').toLowerCase()
+  return name.replace(/_{1,3}/g, (underscores) => SEPARATORS[underscores] ?? underscores)
+}
+
+function adviceFor(property: string): string | null {
+  if (/^(kraft\.)?cluster\.id$/.test(property)) return 'did you mean CLUSTER_ID?'
+  if (property === 'advertised.host.name') return 'set KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://HOST:PORT instead'
+  const intended = intendedProperty(property)
+  return intended === undefined ? null : `did you mean KAFKA_${intended.toUpperCase().replaceAll('.', '_')}?`
+}

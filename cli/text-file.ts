@@ -1,0 +1,52 @@
+// Reads the small files that configure the command, in the encodings that editors and shells save them in.
+
+import { closeSync, openSync, readSync } from 'node:fs'
+import { PropertiesSyntaxError, type PropertyEntry, parseEntries } from '../storage/java-properties.ts'
+import { UsageError } from './arguments.ts'
+
+/** Kafka's own server.properties has 6 KiB. */
+const MAX_FILE_SIZE = 1024 * 1024
+
+/** Also reads pipes, whose size is not known in advance. Throws UsageError. */
+export function readSmallFile(path: string): Buffer {
+  const bytes = Buffer.allocUnsafe(MAX_FILE_SIZE + 1)
+  let size = 0
+  try {
+    const descriptor = openSync(path, 'r')
+    try {
+      for (let count = -1; count !== 0 && size < bytes.length; size += count) {
+        count = readSync(descriptor, bytes, size, bytes.length - size, null)
+      }
+    } finally {
+      closeSync(descriptor)
+    }
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException
+    const reason = code === 'ENOENT' ? 'no such file' : code === 'EACCES' ? 'this user may not read it' : message
+    throw new UsageError(`${path}: ${reason}`)
+  }
+  if (size > MAX_FILE_SIZE) throw new UsageError(`${path}: the file is larger than the limit of ${MAX_FILE_SIZE} bytes`)
+  return bytes.subarray(0, size)
+}
+
+/** `encoding` applies unless the file begins with the byte order mark of UTF-16. Throws UsageError. */
+export function decodeProperties(path: string, bytes: Buffer, encoding: 'latin1' | 'utf8'): PropertyEntry[] {
+  const text = decode(bytes, encoding)
+  if (text === null || text.includes('\0')) {
+    const what = 'is binary, UTF-32, UTF-16 without a byte order mark, or a mix of encodings'
+    throw new UsageError(`${path}: the file ${what}; save it as UTF-8`)
+  }
+  try {
+    // Concatenated files have byte order marks at the start of later lines too. DOS tools end a file with Ctrl-Z.
+    return parseEntries(text.replace(/^(\ufeff|\u00ef\u00bb\u00bf)+/gm, '').replace(/\cZ$/, ''))
+  } catch (error) {
+    throw error instanceof PropertiesSyntaxError ? new UsageError(`${path}, ${error.message}`) : error
+  }
+}
+
+function decode(bytes: Buffer, encoding: 'latin1' | 'utf8'): string | null {
+  const mark = bytes.toString('hex', 0, 2)
+  if (mark !== 'fffe' && mark !== 'feff') return bytes.toString(encoding)
+  if (bytes.length % 2 !== 0) return null
+  return (mark === 'fffe' ? bytes : Buffer.from(bytes).swap16()).toString('utf16le')
+}
