@@ -18,6 +18,8 @@ export const TMP_SUFFIX = '.tmp'
 /** Larger is not a checkpoint: 200,000 partitions with names of 250 bytes. */
 const MAX_FILE_SIZE = 64 * 1024 * 1024
 
+const OFFSET_LINE = /^\S+ \d+ -?\d+\r?$/
+
 const decoder = new TextDecoder()
 const encoder = new TextEncoder()
 
@@ -78,7 +80,8 @@ export function readCheckpoint(disk: Disk, path: string): string[] | null {
   const text = readTextFile(disk, path)
   if (text === null) return null
   const lines = text.split('\n')
-  if (lines.at(-1) === '') lines.pop()
+  // A number that has lost its last digits would still parse.
+  if (lines.pop() !== '') throw new StorageFault(path, 'ends in the middle of a line')
   const version = Number(lines[0])
   const count = Number(lines[1])
   if (lines.length < 2 || version !== VERSION) throw new StorageFault(path, `is not a checkpoint of version ${VERSION}`)
@@ -99,7 +102,7 @@ export function readOffsetCheckpoint(disk: Disk, path: string): OffsetCheckpoint
     const fields = line.split(' ')
     const partition = Number(fields[1])
     const offset = Number(fields[2])
-    if (fields.length !== 3 || !Number.isSafeInteger(partition) || !Number.isSafeInteger(offset)) {
+    if (!OFFSET_LINE.test(line) || !Number.isSafeInteger(partition) || !Number.isSafeInteger(offset)) {
       throw new StorageFault(path, `has the line '${line}'`)
     }
     const topic = fields[0]!

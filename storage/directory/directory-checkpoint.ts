@@ -81,6 +81,12 @@ export class DirectoryCheckpoint {
     return this.#offsets.get(topic)?.has(partition) === true
   }
 
+  *entries(): Generator<[topic: string, partition: number, offset: number]> {
+    for (const [topic, partitions] of this.#offsets) {
+      for (const [partition, offset] of partitions) yield [topic, partition, offset]
+    }
+  }
+
   /** Lines of logs whose directory is not there (removed, or deleted just before a crash) are no lines. */
   retain(hasDirectory: (name: string) => boolean): void {
     for (const [topic, partitions] of [...this.#offsets]) {

@@ -3,7 +3,9 @@
 import type { Host } from '../../host/host.ts'
 import {
   CLEANER_OFFSET_CHECKPOINT,
+  join,
   LOG_START_OFFSET_CHECKPOINT,
+  partitionDirectoryName,
   RECOVERY_POINT_CHECKPOINT,
   REPLICATION_OFFSET_CHECKPOINT,
 } from '../file-names.ts'
@@ -13,7 +15,7 @@ import { DirectoryCheckpoint } from './directory-checkpoint.ts'
 
 type CheckpointedLog = Pick<
   LogOptions,
-  'recoveryPoint' | 'isRecoveryPointKnown' | 'logStartOffset' | 'highWatermark' | 'cleanedOffset'
+  'lostEndOffset' | 'recoveryPoint' | 'isRecoveryPointKnown' | 'logStartOffset' | 'highWatermark' | 'cleanedOffset'
 >
 
 export class LogCheckpoints {
@@ -23,7 +25,10 @@ export class LogCheckpoints {
   readonly cleanedOffsets: DirectoryCheckpoint
   readonly all: readonly DirectoryCheckpoint[]
 
-  constructor(host: Host, directory: string) {
+  /** Where logs ended whose directories are gone, by directory name; until the start is over. */
+  readonly #lostEndOffsets = new Map<string, number>()
+
+  constructor(host: Host, directory: string, wasCleanShutdown: boolean) {
     const checkpoint = (name: string, offsetOf: (log: Log) => number | null): DirectoryCheckpoint =>
       new DirectoryCheckpoint(host, directory, name, offsetOf)
     this.recoveryPoints = checkpoint(RECOVERY_POINT_CHECKPOINT, (log) => log.recoveryPoint)
@@ -32,11 +37,44 @@ export class LogCheckpoints {
     this.highWatermarks = checkpoint(REPLICATION_OFFSET_CHECKPOINT, (log) => log.highWatermark)
     this.cleanedOffsets = checkpoint(CLEANER_OFFSET_CHECKPOINT, (log) => log.cleanedOffset)
     this.all = [this.logStartOffsets, this.recoveryPoints, this.highWatermarks, this.cleanedOffsets]
+    if (wasCleanShutdown) this.#checkLogStartOffsets(host, directory)
+  }
+
+  /** After a clean stop no log starts behind its end. Obeying such a line would delete the whole log. */
+  #checkLogStartOffsets({ disk, logger }: Host, directory: string): void {
+    const path = join(directory, LOG_START_OFFSET_CHECKPOINT)
+    const { recoveryPoints, highWatermarks, logStartOffsets } = this
+    if (!disk.exists(path) && disk.exists(join(directory, RECOVERY_POINT_CHECKPOINT))) {
+      logger.warn('a checkpoint is missing: deleted records may be readable again', { path })
+    }
+    for (const [topic, partition, offset] of [...logStartOffsets.entries()]) {
+      const endOffset = this.#endOffset(topic, partition)
+      const isEndKnown = recoveryPoints.has(topic, partition) && highWatermarks.has(topic, partition)
+      if (!isEndKnown || offset <= endOffset) continue
+      logger.warn('a log start offset beyond the end of its log is ignored', { path, topic, partition, offset })
+      logStartOffsets.forget(topic, partition)
+    }
+  }
+
+  #endOffset(topic: string, partition: number): number {
+    return Math.max(this.recoveryPoints.offset(topic, partition), this.highWatermarks.offset(topic, partition))
+  }
+
+  /** The log's directory is gone. If the log is opened all the same, it reports what it has lost. */
+  #noteLost(topic: string, partition: number): void {
+    const endOffset = this.#endOffset(topic, partition)
+    if (endOffset > 0) this.#lostEndOffsets.set(partitionDirectoryName(topic, partition), endOffset)
+  }
+
+  /** All logs of the start are open: a later log of the same name belongs to a new topic. */
+  forgetLost(): void {
+    this.#lostEndOffsets.clear()
   }
 
   of(topic: string, partition: number): CheckpointedLog {
     const { recoveryPoints, cleanedOffsets } = this
     return {
+      lostEndOffset: this.#lostEndOffsets.get(partitionDirectoryName(topic, partition)) ?? 0,
       recoveryPoint: recoveryPoints.offset(topic, partition),
       isRecoveryPointKnown: recoveryPoints.isSound,
       logStartOffset: this.logStartOffsets.offset(topic, partition),
@@ -46,6 +84,9 @@ export class LogCheckpoints {
   }
 
   retain(hasDirectory: (name: string) => boolean): void {
+    for (const [topic, partition] of [...this.recoveryPoints.entries(), ...this.highWatermarks.entries()]) {
+      if (!hasDirectory(partitionDirectoryName(topic, partition))) this.#noteLost(topic, partition)
+    }
     for (const each of this.all) each.retain(hasDirectory)
   }
 

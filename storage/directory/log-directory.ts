@@ -30,7 +30,7 @@ import { Journal } from '../journal/journal.ts'
 import { Log } from '../log/log.ts'
 import { type LogConfig, UNLIMITED } from '../log/log-config.ts'
 import type { LogOptions } from '../log/log-options.ts'
-import { isOfTopic, removeUnreadableTopicId } from '../log/partition-metadata.ts'
+import { isOfTopic, readTopicId, removeUnreadableTopicId } from '../log/partition-metadata.ts'
 import { claimDirectory } from './claimed-directory.ts'
 import { cleanShutdownEpoch, markCleanShutdown, removeCleanShutdown } from './clean-shutdown.ts'
 import { closeLogs } from './close-logs.ts'
@@ -73,6 +73,8 @@ export class LogDirectory {
   #fault: DiskError | null = null
   #isLogStartCheckpointDue = false
   #isNameSyncDue = false
+  /** A log has lost its end: the next recovery must not take what is appended there for synced. */
+  #isRecoveryPointAhead = false
   /** The directory has become offline. */
   onOffline: ((directory: LogDirectory, error: Error) => void) | null = null
 
@@ -102,7 +104,7 @@ export class LogDirectory {
       const epoch = cleanShutdownEpoch(disk, path)
       this.wasCleanShutdown = epoch !== null
       this.previousBrokerEpoch = epoch ?? -1
-      this.#checkpoints = new LogCheckpoints(environment.host, path)
+      this.#checkpoints = new LogCheckpoints(environment.host, path, this.wasCleanShutdown)
       this.#journal = new Journal(environment, path, this.wasCleanShutdown, (error) => this.#goOffline(error))
       this.#findPartitions()
       this.#checkpoints.retain((name) => this.#names.has(name))
@@ -170,12 +172,17 @@ export class LogDirectory {
     const { recoveryPoints } = this.#checkpoints
     const isNever = recoveryPoints.isSound && recoveryPoints.offset(topic, partition) === 0
     const wasSynced = this.wasCleanShutdown || !isNever
-    if (open === null && !isOfTopic(disk, directory, topicId, wasSynced)) {
+    const isTopicIdSound = open === null && readTopicId(disk, directory) === topicId
+    if (open === null && !isTopicIdSound && !isOfTopic(disk, directory, topicId, wasSynced)) {
       logger.warn('a partition that is not of this topic is set aside', { directory, topicId })
       this.setAside(topic, partition)
+    } else if (open === null && !isTopicIdSound && this.wasCleanShutdown) {
+      logger.warn('partition.metadata is missing or damaged, and is written anew', { directory, topicId })
     }
     const isKnown = this.#names.has(name)
     if (!isKnown) this.#checkpoints.settle(name, () => this.logs())
+    // Not those of the one that was set aside.
+    const checkpointed = this.#checkpoints.of(topic, partition)
     const log = yield* Log.opening({
       environment: this.#environment,
       directory,
@@ -183,8 +190,8 @@ export class LogDirectory {
       partition,
       topicId,
       config,
-      // Not those of the one that was set aside.
-      ...this.#checkpoints.of(topic, partition),
+      ...checkpointed,
+      isTopicIdSound,
       cleanShutdown: isKnown && this.wasCleanShutdown,
       journal: this.#journal,
       removeOnceRecovered: (path) => this.#leftovers.set(path, name),
@@ -199,6 +206,7 @@ export class LogDirectory {
     log.onDiskFailed = this.#goOffline
     this.#names.set(name, log)
     this.#journal.opened(topicId, partition)
+    this.#isRecoveryPointAhead ||= log.logEndOffset < (checkpointed.recoveryPoint ?? 0)
     if (log.durableEndOffset < log.logEndOffset) this.#recovering.push(log)
     return log
   }
@@ -218,6 +226,8 @@ export class LogDirectory {
       if (this.#isClosed) return
       if (this.#recovering.length === 0) {
         if (hasRecovered) this.#removeLeftovers()
+        if (this.#isRecoveryPointAhead) this.checkpoint()
+        this.#checkpoints.forgetLost()
         // One that is offline has to be recovered once more.
         if (![...this.logs()].some((log) => log.isOffline)) this.#journal.recovered()
         return

@@ -16,6 +16,7 @@ import { DiskError } from '../../host/disk.ts'
 import { atOnce } from '../../host/slices.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { LOG_SUFFIX, parentOf } from '../file-names.ts'
+import type { ProducerSnapshots } from '../producers/producer-snapshots.ts'
 import { Segment } from '../segment/segment.ts'
 import { deleteSegment, newSegment, removeSegments, setLogFileAside, sideFiles } from '../segment/segment-files.ts'
 import { Tail } from '../shared/tail-cache.ts'
@@ -36,12 +37,16 @@ interface UnbornSegment {
 
 const NO_SEGMENTS: readonly UnbornSegment[] = []
 
-export type SyncOwner = Pick<SyncedLog, 'onSynced' | 'onSyncFailed'>
+export interface SyncOwner extends Pick<SyncedLog, 'onSynced' | 'onSyncFailed'> {
+  readonly config: LogConfig
+  readonly cleanedOffset: number | null
+}
 
 export class LocalLog implements SyncedLog {
   readonly directory: string
   readonly tail: Tail
   readonly sync: LogSync
+  readonly snapshots: ProducerSnapshots
   segments: Segment[]
   logEndOffset: number
   writtenEndOffset: number
@@ -69,6 +74,7 @@ export class LocalLog implements SyncedLog {
     this.#environment = environment
     this.#owner = owner
     this.#epochs = loaded.epochs
+    this.snapshots = loaded.snapshots
     this.spendsReserve = spendsReserve ?? false
     this.topicId = topicId ?? null
     this.partition = partition
@@ -120,6 +126,19 @@ export class LocalLog implements SyncedLog {
       this.sync.namesAdded(false)
     }
     this.#hasTopicId = true
+  }
+
+  get environment(): StorageEnvironment {
+    return this.#environment
+  }
+
+  get config(): LogConfig {
+    return this.#owner.config
+  }
+
+  /** Compaction may have left gaps between its offsets. */
+  get mayHaveGaps(): boolean {
+    return this.#owner.cleanedOffset !== null || this.config.cleanupPolicy.includes('compact')
   }
 
   get active(): Segment {

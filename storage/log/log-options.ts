@@ -18,6 +18,10 @@ export interface LogOptions {
   readonly recoveryPoint?: number
   /** False: the checkpoint could not be read. */
   readonly isRecoveryPointKnown?: boolean
+  /** What the checkpoints said of the end of a log whose directory is gone. */
+  readonly lostEndOffset?: number
+  /** partition.metadata has been read, and names this topic. */
+  readonly isTopicIdSound?: boolean
   readonly logStartOffset?: number
   readonly highWatermark?: number
   /** Up to here it has been compacted; null: never. */

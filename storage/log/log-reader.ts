@@ -6,22 +6,31 @@
 //   ──┼──┬────┬────┬┼───┬────     the first may be larger. A read ends with its segment.
 //     └──┴────┴────┘
 //
+// Batches read from a file are verified (batch-checks.ts). At the first sign of damage the segment is repaired
+// (segment-repair.ts) and read again; a read that still meets damage is answered with CORRUPT_MESSAGE.
+//
 // Slices are held for the one who gets them, who lets go of them (host/slab.ts): those of the tail are its own chunks,
 // a cold read is one slice of pooled memory. A truncation or an append changes none of them.
 
 import { DiskError } from '../../host/disk.ts'
 import type { Chunk } from '../../host/file-part.ts'
+import { News } from '../../host/news.ts'
 import { hold, letGo, type SlabPool } from '../../host/slab.ts'
-import type { StepQueue } from '../../host/slices.ts'
+import { atOnce, type StepQueue, type Steps } from '../../host/slices.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { viewOf } from '../../protocol/records/batch.ts'
+import { batchBaseOffset, isTransactional, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { LOG_SUFFIX } from '../file-names.ts'
+import { beginsInGap, gapFault, OFFSET_SIZE, orderFault } from '../segment/batch-checks.ts'
+import { INDEX_MISMATCH } from '../segment/index-checks.ts'
 import type { Segment } from '../segment/segment.ts'
 import { type PartFound, partFrom, type ReadWith } from '../segment/segment-part.ts'
 import { segmentIndexFor } from '../segment/segment-search.ts'
 import { visit } from '../segment/segment-visit.ts'
 import type { ReadPlace } from '../shared/read-place.ts'
 import type { Tail } from '../shared/tail-cache.ts'
+import { endOffsetOf, type RepairedLog, repairSegment } from './segment-repair.ts'
+import { TransactionCheck } from './transaction-check.ts'
 
 /** Instead of where the next read goes on: the log was cut or moved during this one, and must be read again. */
 export const OVERTAKEN = -1
@@ -35,17 +44,18 @@ export type ReadDone = (errorCode: number, slices: Uint8Array[], size: number, n
 /** As ReadDone, for those who send on what they get: what is not in memory may be parts of files. */
 export type SendDone = (errorCode: number, chunks: Chunk[], size: number, nextOffset: number) => void
 
-export interface ReadableLog {
-  readonly segments: readonly Segment[]
+export interface ReadableLog extends RepairedLog {
+  readonly directory: string
+  readonly mayHaveGaps: boolean
   readonly tail: Tail
   readonly logEndOffset: number
-  readonly writtenEndOffset: number
   /** Grows when offsets are taken back: a read under way then answers with nothing. */
   readonly truncationCount: number
 }
 
 interface ReadLogWith extends ReadWith {
   readonly indexLoads: StepQueue
+  readonly timeSearches: StepQueue
 }
 
 /** Read beyond what was asked for, so that the batch in which the read begins need not be looked for first. */
@@ -85,27 +95,57 @@ export function readLog(
     return
   }
   const writtenBound = Math.min(bound, log.writtenEndOffset)
-  const start = (): void => {
+  const start = (isRetry: boolean): void => {
     try {
-      startCold(new ColdRead(given.host.slabs, log, offset, maxSize, writtenBound, minOneBatch), given.reads, done)
+      const cold = new ColdRead(given.host.slabs, log, offset, maxSize, writtenBound, minOneBatch)
+      startCold(cold, given.reads, () => finish(cold, isRetry), failed)
     } catch (error) {
-      storageError(error, offset, done)
+      failed(error)
     }
+  }
+  const failed = (error: unknown): void => storageError(log, error, offset, done)
+  const { truncationCount } = log
+  /** Runs steps in the pool, and goes on unless the log has been truncated or has lost the segment meanwhile. */
+  const after = (queue: StepQueue, steps: Steps<unknown>, goOn: () => void, giveUp = (): void => {}): void => {
+    queue.run(steps).then(
+      () => {
+        if (log.truncationCount === truncationCount && !segment.isReleased) return goOn()
+        giveUp()
+        done(ErrorCode.NONE, NOTHING, 0, OVERTAKEN)
+      },
+      (error: unknown) => {
+        giveUp()
+        failed(error)
+      },
+    )
+  }
+  const finish = (cold: ColdRead, isRetry: boolean): void => {
+    const repair = isRetry ? null : cold.repair()
+    if (repair !== null) {
+      cold.letGo()
+      // A repair may read a gigabyte, as a search by time does, and must not hold up the loading of indexes.
+      after(given.timeSearches, repair, () => start(true))
+      return
+    }
+    let check: Steps | null
+    try {
+      check = cold.transactionCheck()
+    } catch (error) {
+      cold.letGo()
+      failed(error)
+      return
+    }
+    const answer = (): void => cold.answer(done)
+    if (check === null) answer()
+    else after(given.timeSearches, check, answer, () => cold.letGo())
   }
   const index = segment.indexes.offset
   if (index.isLoaded || segment.rememberedPosition(offset) >= 0) {
-    start()
+    start(false)
     return
   }
   // Up to 10 MB, and as cold as the segment.
-  const { truncationCount } = log
-  given.indexLoads.run(visit(segment, index.load('all'))).then(
-    () => {
-      if (log.truncationCount === truncationCount && !segment.isReleased) start()
-      else done(ErrorCode.NONE, NOTHING, 0, OVERTAKEN)
-    },
-    (error: unknown) => storageError(error, offset, done),
-  )
+  after(given.indexLoads, visit(segment, index.load('all')), () => start(false))
 }
 
 /** Answers with a part of a file, of which nothing is read yet (segment-part.ts). False: readLog has to read. */
@@ -152,49 +192,72 @@ export function readLogSync(
     readLog(given, log, logStartOffset, offset, maxSize, endOffset, minOneBatch, done)
     return
   }
-  const { slabs } = given.host
-  try {
-    const cold = new ColdRead(slabs, log, offset, maxSize, Math.min(endOffset, log.writtenEndOffset), minOneBatch)
+  const bound = Math.min(endOffset, log.writtenEndOffset)
+  const read = (): ColdRead => {
+    const cold = new ColdRead(given.host.slabs, log, offset, maxSize, bound, minOneBatch)
     // Where a read fails, the collector finds the memory.
     while (!cold.isAtEnd) {
       const target = cold.target()
       if (cold.absorb(cold.segment.file().readSync(target, cold.position))) break
     }
+    return cold
+  }
+  try {
+    let cold = read()
+    const repair = cold.repair()
+    if (repair !== null) {
+      cold.letGo()
+      atOnce(repair)
+      cold = read()
+    }
     cold.answer(done)
   } catch (error) {
-    storageError(error, offset, done)
+    storageError(log, error, offset, done)
   }
 }
 
-function storageError(error: unknown, offset: number, done: ReadDone): void {
+function storageError(log: ReadableLog, error: unknown, offset: number, done: ReadDone): void {
   if (!(error instanceof DiskError)) throw error
+  if (isNews(log))
+    log.environment.host.logger.error('a read failed', { log: log.directory, offset, error: error.message })
   done(ErrorCode.KAFKA_STORAGE_ERROR, NOTHING, 0, offset)
 }
 
-function startCold(cold: ColdRead, place: ReadPlace, done: ReadDone): void {
+/** Consumers retry a failed fetch without end, so each log or segment is named once a minute at most. */
+const news = new WeakMap<object, News>()
+
+function isNews(log: ReadableLog, subject: object = log): boolean {
+  const found = news.get(subject) ?? new News(log.environment.host.clock)
+  news.set(subject, found)
+  return found.take()
+}
+
+function startCold(cold: ColdRead, place: ReadPlace, onRead: () => void, onError: (error: unknown) => void): void {
   for (;;) {
     const { segment } = cold
     // Truncated, deleted or closed since the last piece was read: the next fetch finds out what became of the offset.
-    if (cold.isAtEnd || segment.isReleased) {
-      cold.answer(done)
-      return
-    }
+    if (cold.isAtEnd || segment.isReleased) break
     const target = cold.target()
     if (!place.isLoop(segment, target.length)) {
-      readInPool(cold, segment, target, place, done)
+      readInPool(cold, target, place, onRead, onError)
       return
     }
     const startMs = place.now()
     const readSize = segment.file().readSync(target, cold.position)
     place.readInLoop(segment, startMs)
-    if (cold.absorb(readSize)) {
-      cold.answer(done)
-      return
-    }
+    if (cold.absorb(readSize)) break
   }
+  onRead()
 }
 
-function readInPool(cold: ColdRead, segment: Segment, target: Uint8Array, place: ReadPlace, done: ReadDone): void {
+function readInPool(
+  cold: ColdRead,
+  target: Uint8Array,
+  place: ReadPlace,
+  onRead: () => void,
+  onError: (error: unknown) => void,
+): void {
+  const { segment } = cold
   const startMs = place.now()
   const file = segment.file()
   segment.pin()
@@ -202,16 +265,16 @@ function readInPool(cold: ColdRead, segment: Segment, target: Uint8Array, place:
     segment.unpin()
     if (error !== null) {
       cold.letGo()
-      storageError(error, cold.offset, done)
+      onError(error)
       return
     }
     place.readInPool(segment, readSize, startMs)
-    if (cold.absorb(readSize)) cold.answer(done)
+    if (cold.absorb(readSize)) onRead()
     else {
       try {
-        startCold(cold, place, done)
+        startCold(cold, place, onRead, onError)
       } catch (failure) {
-        storageError(failure, cold.offset, done)
+        onError(failure)
       }
     }
   })
@@ -296,7 +359,15 @@ class ColdRead {
   #target: Uint8Array | null = null
   #slice: Uint8Array | null = null
   #nextOffset: number
-  #errorCode: number = ErrorCode.NONE
+  /** The lowest offset that the batch at `position` may have. */
+  #expected: number
+  /** The offset of the index entry that led to `position`, until a batch has confirmed it; otherwise -1. */
+  #entryOffset = -1
+  /** Why the read cannot go on at `position`. */
+  #fault: string | null = null
+  #hasTransactions = false
+  /** Of `#slice`, in the file. */
+  #slicePosition = 0
 
   constructor(slabs: SlabPool, log: ReadableLog, offset: number, maxSize: number, bound: number, minOneBatch: boolean) {
     this.#slabs = slabs
@@ -309,10 +380,33 @@ class ColdRead {
     this.#nextOffset = offset
     this.segment = log.segments[segmentIndexFor(log.segments, offset)]!
     const remembered = this.segment.rememberedPosition(offset)
-    this.position = remembered < 0 ? this.segment.positionFor(offset) : remembered
+    this.position = remembered
+    this.#expected = offset
     this.#readSize = remembered < 0 ? maxSize + SLACK_SIZE : Math.max(maxSize, SLACK_SIZE)
-    if (this.position >= this.segment.writtenSize) this.#nextSegment()
+    if (remembered < 0) this.#seek()
+    if (this.#fault === null && this.position >= this.segment.writtenSize) this.#nextSegment()
     if (offset >= bound) this.isAtEnd = true
+  }
+
+  /** Finds a batch at or before `offset`: by the index, or behind known damage. */
+  #seek(): void {
+    const { segment, offset } = this
+    const index = segment.indexes.offset
+    const entry = index.floor(offset)
+    this.position = entry < 0 ? 0 : index.positionAt(entry)
+    this.#expected = segment.baseOffset
+    if (entry >= 0) this.#entryOffset = Math.max(0, index.offsetAt(entry))
+    for (const { position, endPosition, nextOffset } of segment.damage) {
+      if (offset < nextOffset || this.position > position) continue
+      this.position = endPosition
+      this.#expected = nextOffset
+      this.#entryOffset = -1
+    }
+    const isOutside = this.position < 0 || this.position >= segment.writtenSize
+    if (this.#entryOffset >= 0 && isOutside && offset < this.#bound) {
+      this.#fault = INDEX_MISMATCH
+      this.isAtEnd = true
+    }
   }
 
   /** What `absorb` will look at, to be filled from `position`. */
@@ -338,60 +432,110 @@ class ColdRead {
     cursor.reset(bytes, view, 0, readSize)
     let start = -1
     let end = 0
+    let isFull = false
     while (cursor.next()) {
-      const { lastOffset } = cursor
-      if (lastOffset < this.offset) continue
-      const batchEnd = cursor.position + cursor.size
-      if (lastOffset >= this.#bound) {
-        this.isAtEnd = start < 0
-        break
+      const { lastOffset, position } = cursor
+      const batchEnd = position + cursor.size
+      const from = start < 0 ? position : start
+      if (start >= 0 && batchEnd - from > this.#maxSize) break
+      if (!this.#isSound(view, readSize)) break
+      if (lastOffset >= this.offset) {
+        isFull = lastOffset >= this.#bound || (batchEnd - from > this.#maxSize && !this.#minOneBatch)
+        if (isFull) break
+        start = from
+        end = batchEnd
+        this.#nextOffset = lastOffset + 1
+        this.#hasTransactions ||= cursor.magic === 2 && isTransactional(view, position)
       }
-      const from = start < 0 ? cursor.position : start
-      if (batchEnd - from > this.#maxSize && !(start < 0 && this.#minOneBatch)) {
-        if (start < 0) return true
-        break
-      }
-      start = from
-      end = batchEnd
-      this.#nextOffset = lastOffset + 1
+      this.#expected = lastOffset + 1
     }
     if (start >= 0) {
+      // The sound batches are answered first. The next read begins at the fault, if there is one.
+      this.#fault = null
       this.#slice = bytes.subarray(start, end)
+      this.#slicePosition = this.position + start
       this.segment.rememberPosition(this.#nextOffset, this.position + end)
       return true
     }
-    if (this.isAtEnd) return true
-    return this.#goOn(view, readSize)
+    return isFull || this.#goOn(view, readSize)
+  }
+
+  /** Verifies the cursor's batch. False without a fault: the start of the next batch has to be read as well. */
+  #isSound(view: DataView, readSize: number): boolean {
+    const { lastOffset, position, size } = cursor
+    const offset = batchBaseOffset(view, position)
+    const expected = this.#expected
+    this.#fault = cursor.verifyCrc() ? orderFault(offset, lastOffset, expected) : 'a checksum does not match'
+    if (this.#entryOffset >= 0 && lastOffset > this.#entryOffset) this.#fault ??= INDEX_MISMATCH
+    if (this.#fault !== null) return false
+    if (lastOffset === this.#entryOffset) this.#entryOffset = -1
+    else if (offset > expected && cursor.magic === 2 && this.#entryOffset < 0) {
+      const isLast = this.position + position + size + OFFSET_SIZE > this.segment.writtenSize
+      if (!isLast && position + size + OFFSET_SIZE > readSize) return false
+      const isMisplaced = isLast
+        ? !this.segment.isReleased && lastOffset >= endOffsetOf(this.#log, this.segment)
+        : beginsInGap(batchBaseOffset(view, position + size), expected, lastOffset)
+      if (isMisplaced) this.#fault = gapFault(offset, expected)
+    }
+    return this.#fault === null
+  }
+
+  /** The steps that repair the segment; null when the read has met no damage, or only damage that is known. */
+  repair(): Steps | null {
+    const { segment } = this
+    if (this.#fault === null || segment.isReleased) return null
+    if (segment.damage.some(({ position }) => position === this.position)) return null
+    // A fault that a repair has not cured must not cost a scan for every fetch.
+    if (segment.repairCount > 0 && !isNews(this.#log, segment)) return null
+    return repairSegment(this.#log, segment, this.#fault)
+  }
+
+  /** The steps that verify the aborted transactions of what was read; null when none are needed. Throws DiskError. */
+  transactionCheck(): Steps | null {
+    const { segment } = this
+    const slice = this.#slice
+    if (slice === null || !this.#hasTransactions || segment.isReleased) return null
+    if (this.#slicePosition >= segment.inheritedSize) return null
+    const end = { position: this.#slicePosition + slice.length, offset: this.#nextOffset }
+    const check = new TransactionCheck(this.#log, segment, slice, this.offset, end)
+    return check.isSettled ? null : check.run()
   }
 
   answer(done: ReadDone): void {
-    if (this.#slice === null) {
-      this.letGo()
-      done(this.#errorCode, NOTHING, 0, this.#nextOffset)
-    } else done(ErrorCode.NONE, [this.#slice], this.#slice.length, this.#nextOffset)
+    if (this.#slice !== null) {
+      done(ErrorCode.NONE, [this.#slice], this.#slice.length, this.#nextOffset)
+      return
+    }
+    this.letGo()
+    if (this.#fault !== null && isNews(this.#log)) {
+      const { offset, position } = this
+      const fields = { path: this.segment.path(LOG_SUFFIX), offset, position, reason: this.#fault }
+      this.#log.environment.host.logger.error('a read has met damage', fields)
+    }
+    done(this.#fault === null ? ErrorCode.NONE : ErrorCode.CORRUPT_MESSAGE, NOTHING, 0, this.#nextOffset)
   }
 
   /** No whole batch of interest was in what was read: it was cut, or all were below `offset`. */
   #goOn(view: DataView, readSize: number): boolean {
     const rest = readSize - cursor.position
     this.position += cursor.position
-    if (cursor.fault !== null && cursor.fault !== 'truncated') {
-      this.#errorCode = ErrorCode.CORRUPT_MESSAGE
-      return true
-    }
-    if (this.position >= this.segment.writtenSize) {
-      this.#nextSegment()
-      return false
+    if (cursor.fault !== null && cursor.fault !== 'truncated') this.#fault = `a batch is damaged (${cursor.fault})`
+    if (this.#fault !== null) return true
+    const left = this.segment.writtenSize - this.position
+    if (left <= 0) {
+      if (this.#entryOffset >= 0) this.#fault = INDEX_MISMATCH
+      else this.#nextSegment()
+      return this.#fault !== null
     }
     const size = rest >= 12 ? view.getInt32(cursor.position + 8) + 12 : 12
     // It would end behind its segment: its length is damaged, or the segment was cut.
-    if (size > this.segment.writtenSize - this.position || readSize === 0) {
-      this.#errorCode = ErrorCode.CORRUPT_MESSAGE
+    if (size > left || readSize === 0 || (rest === left && cursor.fault !== null)) {
+      this.#fault = 'a batch is damaged (truncated)'
       return true
     }
     if (rest >= 12) {
       if (size > this.#maxSize && !this.#minOneBatch) return true
-      this.#readSize = Math.max(size, this.#maxSize)
+      this.#readSize = Math.max(size + OFFSET_SIZE, this.#maxSize, SLACK_SIZE)
     }
     return false
   }
@@ -407,7 +551,12 @@ class ColdRead {
       this.isAtEnd = true
       return
     }
+    if (next.baseOffset > this.offset && !this.#log.mayHaveGaps && isNews(this.#log, next)) {
+      const fields = { log: this.#log.directory, firstOffset: this.offset, lastOffset: next.baseOffset - 1 }
+      this.#log.environment.host.logger.error('records are missing between two segments, and are skipped', fields)
+    }
     this.segment = next
     this.position = 0
+    this.#expected = next.baseOffset
   }
 }

@@ -28,7 +28,7 @@ export function* expire(log: RetainedLog, local: LocalLog, now: number): Steps {
     log.config.cleanupPolicy.includes('delete')
       ? expiredSegmentCount(local.segments, log.config, now, log.highWatermark, local.logEndOffset)
       : 0
-  if (log.config.cleanupPolicy.includes('delete')) yield* loadTimes(local.segments, log.config, now)
+  if (log.config.cleanupPolicy.includes('delete')) yield* loadTimes(local, now)
   // All of them: the log goes on in a new, empty one.
   if (local.sync.needsNames && expiredCount() === local.segments.length) yield* local.sync.syncNames()
   const count = expiredCount()

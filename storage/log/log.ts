@@ -365,13 +365,14 @@ export class Log implements SyncOwner, WrittenLog, GatedLog {
   /** The first record with this timestamp or a later one that is written, or could be at once; null: there is none. */
   async offsetForTimestamp(timestamp: number): Promise<OffsetAndTimestamp | null> {
     if (!this.#local.isWriting) this.#write()
-    return await this.#environment.timeSearches.run(findByTimestamp(this, timestamp))
+    return await this.#environment.timeSearches.run(findByTimestamp(this, this.#local, timestamp))
   }
 
   /** The record with the highest timestamp of those that are written now, and below `end`; null: they have none. */
   async offsetOfMaxTimestamp(end = this.logEndOffset): Promise<OffsetAndTimestamp | null> {
     if (!this.#local.isWriting) this.#write()
-    return await this.#environment.timeSearches.run(findMaxTimestamp(this, Math.min(end, this.writtenEndOffset)))
+    const search = findMaxTimestamp(this, this.#local, Math.min(end, this.writtenEndOffset))
+    return await this.#environment.timeSearches.run(search)
   }
 
   endOffsetForEpoch(epoch: number): { epoch: number; endOffset: number } {

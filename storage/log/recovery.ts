@@ -1,4 +1,5 @@
-// Opening a partition's directory. After a clean stop only the end of the last segment is looked at. Otherwise every
+// Opening a partition's directory. After a clean stop only the tail of the last segment is verified, from its last index
+// entry on. If that is damaged, ends before the checkpoints say, or the stop was unclean, every
 // batch from the recovery point's segment on is read and its checksum verified; the log is cut at the first that is
 // not sound, its indexes, epochs and producer state are rebuilt, and what was done is reported. Source: LogLoader,
 // LogSegment.recover.
@@ -6,6 +7,9 @@
 //   segments   [ ………… ][ ………│………… ][ …… ✗ ………][ …………… ]
 //                       │   recovery point  │   └ removed: nothing after a cut can be trusted to follow it
 //                       └ scanned from here └ cut
+//
+// Damage below the recovery point is no torn write. Where synced batches follow it, it is reported and left in place:
+// a cut would delete acknowledged records, and give their offsets out again.
 //
 // Nothing is synced here but cuts: what was found past the recovery point may be in the page cache alone, is not called
 // durable, and goes with the log's first sync, which follows at once (LogSync.recovered). One by one, 5,000 logs took
@@ -27,25 +31,30 @@ import {
 } from '../../protocol/records/batch.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import {
+  join,
   LOG_SUFFIX,
   OFFSET_INDEX_SUFFIX,
   offsetOfFileName,
-  PARTITION_METADATA,
   segmentFileName,
+  TIME_INDEX_SUFFIX,
 } from '../file-names.ts'
 import type { JournalEntry } from '../journal/journal-contents.ts'
 import { batchesBehind, crcOf, firstOffset, holdsOffset, type LogEnd } from '../journal/journal-replay.ts'
 import { ProducerSnapshots } from '../producers/producer-snapshots.ts'
 import type { ProducerState } from '../producers/producer-state.ts'
+import { type Boundary, findSound, scanSound } from '../segment/batch-checks.ts'
+import { type CheckedScan, checkTail } from '../segment/index-checks.ts'
 import { Segment } from '../segment/segment.ts'
+import { reportDamage } from '../segment/segment-damage.ts'
 import { newSegment, removeSegments } from '../segment/segment-files.ts'
-import { SegmentScanner } from '../segment/segment-scanner.ts'
-import { offsetAt } from './append-assign.ts'
+import type { SegmentScanner } from '../segment/segment-scanner.ts'
 import { LeaderEpochCache } from './leader-epoch-cache.ts'
 import type { LogConfig } from './log-config.ts'
 import type { LogOptions } from './log-options.ts'
 import { readTopicId } from './partition-metadata.ts'
 import { completeSwaps } from './swap-files.ts'
+
+const INTERNAL_PREFIX = '__'
 
 export interface RecoveryReport {
   /** Scanned. */
@@ -73,6 +82,12 @@ interface LoadOptions {
   /** A gap below it was made by compaction. */
   readonly wholeBelow: number
   readonly cleanShutdown: boolean
+  readonly topic: string
+  readonly isTopicIdSound?: boolean
+  /** The checkpoints prove that the log once reached this offset. */
+  readonly knownEndOffset: number
+  /** Everything below was on disk before this start. */
+  readonly syncedOffset: number
   readonly removeOnceRecovered?: (path: string) => void
   /** What the journal has of it. */
   readonly journaled: readonly JournalEntry[]
@@ -111,8 +126,16 @@ export function* loadLog(given: LogOptions): Steps<LoadedLog> {
   const isInJournal = journal !== undefined && topicId !== undefined && !cleanShutdown
   const journaled = isInJournal ? journal.entriesOf(topicId, partition) : []
   const wholeBelow = cleanShutdown ? Number.POSITIVE_INFINITY : Math.max(recoveryPoint, given.cleanedOffset ?? 0)
-  const known = { recoveryPoint, logStartOffset, cleanShutdown, journaled, wholeBelow }
-  return { ...(yield* load({ ...given, ...known, epochs, snapshots })), epochs, snapshots }
+  const knownEndOffset = Math.max(recoveryPoint, given.highWatermark ?? 0, given.lostEndOffset ?? 0)
+  const syncedOffset = cleanShutdown ? Number.POSITIVE_INFINITY : recoveryPoint
+  const known = { recoveryPoint, logStartOffset, cleanShutdown, journaled, wholeBelow, knownEndOffset, syncedOffset }
+  const loaded = yield* load({ ...given, ...known, epochs, snapshots })
+  const { logEndOffset } = loaded
+  if (logEndOffset < knownEndOffset) {
+    const fields = { log: directory, firstOffset: logEndOffset, lastOffset: knownEndOffset - 1 }
+    environment.host.logger.error('records are missing from the end of a log: their offsets will be used again', fields)
+  }
+  return { ...loaded, epochs, snapshots }
 }
 
 function* load(options: LoadOptions): Steps<LoadedSegments> {
@@ -122,16 +145,20 @@ function* load(options: LoadOptions): Steps<LoadedSegments> {
   const removeLater = options.cleanShutdown ? undefined : options.removeOnceRecovered
   const { names, replaced } = yield* completeSwaps(environment, directory, removeLater)
   // After a crash it may have come without its content.
-  const hasTopicId =
-    names.includes(PARTITION_METADATA) && (options.cleanShutdown || readTopicId(disk, directory) !== null)
+  const hasTopicId = options.isTopicIdSound ?? readTopicId(disk, directory) !== null
   snapshots.found(names)
   const bases = names.map((name) => offsetOfFileName(name, LOG_SUFFIX)).filter((offset) => offset >= 0)
   bases.sort((a, b) => a - b)
+  removeOrphanIndexes(names, bases, options)
   const segments = bases.map((base) => new Segment(environment, directory, base))
   if (!options.cleanShutdown) yield* dropBelowLogStart(segments, options)
   if (segments.length === 0 && beginsInJournal(options)) return yield* beginAnew(options, hasTopicId)
   if (segments.length === 0) {
     const { logStartOffset } = options
+    if (hasTopicId)
+      environment.host.logger.warn('a log has no segment, and begins anew', { log: directory, logStartOffset })
+    snapshots.truncateTo(logStartOffset)
+    options.epochs.truncateFromEnd(logStartOffset)
     const empty = [newSegment(environment, directory, logStartOffset)]
     return {
       segments: empty,
@@ -153,14 +180,63 @@ function* load(options: LoadOptions): Steps<LoadedSegments> {
     (options.cleanShutdown || segment !== active) &&
     segment.size > 0
   const lacking = segments.find(hasNoIndex)
-  if (lacking !== undefined) {
-    const recoveryPoint = Math.min(options.recoveryPoint, lacking.baseOffset)
+  const recoverFrom = function* (offset: number): Steps<LoadedSegments> {
+    const recoveryPoint = Math.min(options.recoveryPoint, offset)
     return { ...(yield* recover(segments, { ...options, recoveryPoint }, replaced)), hasDirectory: true, hasTopicId }
   }
-  if (!options.cleanShutdown)
-    return { ...(yield* recover(segments, options, replaced)), hasDirectory: true, hasTopicId }
-  const logEndOffset = segments[segments.length - 1]!.nextOffset()
-  return { ...(yield* finish(segments, options, logEndOffset, null, null, [])), hasDirectory: true, hasTopicId }
+  if (lacking !== undefined) {
+    // A stop does not sync the index of an active segment that is too short to have entries.
+    const level = lacking === active && lacking.size <= options.config.indexIntervalBytes ? 'debug' : 'warn'
+    environment.host.logger[level]('an index is missing, and is rebuilt', { path: lacking.path(OFFSET_INDEX_SUFFIX) })
+    return yield* recoverFrom(lacking.baseOffset)
+  }
+  if (!options.cleanShutdown) return yield* recoverFrom(options.recoveryPoint)
+  const tail = yield* checkActive(active, options)
+  if (tail.reason !== null) {
+    const fields = { path: active.path(LOG_SUFFIX), reason: tail.reason }
+    environment.host.logger.warn('a log has changed since its clean stop, and is recovered', fields)
+    return yield* recoverFrom(active.baseOffset)
+  }
+  return { ...(yield* finish(segments, options, tail.offset, null, null, [])), hasDirectory: true, hasTopicId }
+}
+
+/** After a clean stop: nothing may be appended behind a damaged tail, or at offsets that were in use. */
+function* checkActive(active: Segment, options: LoadOptions): Steps<CheckedScan> {
+  let tail: CheckedScan | null = null
+  try {
+    // A file that cannot be written fails here, and not at the first append.
+    active.file(true)
+    tail = yield* checkTail(active, activeEndOffset(options))
+  } finally {
+    if (tail === null) active.abandon()
+  }
+  const endOffset = Math.max(options.knownEndOffset, options.snapshots.offsets.at(-1) ?? 0)
+  if (tail.reason !== null || tail.offset >= endOffset) return tail
+  return { offset: tail.offset, reason: `it ends at offset ${tail.offset}, and had reached ${endOffset}` }
+}
+
+/** ScanRange.endOffset of the last segment, where only the follower of a compacted log has gaps. */
+function activeEndOffset({ config, cleanedOffset, cleanShutdown, knownEndOffset }: LoadOptions): number {
+  if (cleanShutdown && knownEndOffset > 0) return knownEndOffset
+  const isCompacted = config.cleanupPolicy.includes('compact') || (cleanedOffset ?? null) !== null
+  return isCompacted ? Number.POSITIVE_INFINITY : 0
+}
+
+/** An index without its .log file is what remains of a deletion, or else the sign of a lost segment. */
+function removeOrphanIndexes(names: readonly string[], bases: readonly number[], options: LoadOptions): void {
+  const { environment, directory, config, cleanShutdown, logStartOffset } = options
+  const present = new Set(bases)
+  for (const name of names) {
+    const base = offsetOfFileName(name, OFFSET_INDEX_SUFFIX)
+    if (base < 0 || present.has(base)) continue
+    const pathOf = (suffix: string): string => join(directory, segmentFileName(base, suffix))
+    const isExpired = base < logStartOffset && (bases.find((other) => other > base) ?? base) <= logStartOffset
+    const mayBeCompacted = !cleanShutdown && config.cleanupPolicy.includes('compact')
+    if (!isExpired && !mayBeCompacted)
+      environment.host.logger.error('a segment is missing', { path: pathOf(LOG_SUFFIX) })
+    // The transaction index stays: it describes records in earlier segments, should the .log file be restored.
+    for (const suffix of [TIME_INDEX_SUFFIX, OFFSET_INDEX_SUFFIX]) environment.host.disk.remove(pathOf(suffix))
+  }
 }
 
 function notThere({ environment, directory, logStartOffset }: LoadOptions): LoadedSegments {
@@ -186,7 +262,12 @@ const beginsInJournal = ({ journaled }: LoadOptions): boolean => firstOffset(jou
 function* beginAnew(options: LoadOptions, hasTopicId: boolean): Steps<LoadedSegments> {
   const { environment, directory, journaled } = options
   environment.host.disk.makeDirectory(directory)
-  const segment = newSegment(environment, directory, firstOffset(journaled) ?? options.logStartOffset)
+  const baseOffset = firstOffset(journaled) ?? options.logStartOffset
+  if (baseOffset > options.logStartOffset) {
+    const fields = { log: directory, firstOffset: options.logStartOffset, lastOffset: baseOffset - 1 }
+    environment.host.logger.error('records are missing from the start of a log', fields)
+  }
+  const segment = newSegment(environment, directory, baseOffset)
   return { ...(yield* recover([segment], options)), hasDirectory: true, hasTopicId }
 }
 
@@ -248,7 +329,7 @@ function* recoverAll(segments: Segment[], options: LoadOptions, replaced: readon
     }
     if (count === first + 1 && atPoint !== null) producers = atPoint
     if (count > first) snapshots.write(producers, segment.baseOffset)
-    const result = yield* recoverSegment(segment, options, producers)
+    const result = yield* recoverSegment(segment, segments[count + 1], options, producers)
     next = result.nextOffset
     isSparse = result.isSparse
     // Compaction rewrites batches.
@@ -335,35 +416,50 @@ interface SegmentRecovery {
   readonly reason: string | null
 }
 
-function* recoverSegment(segment: Segment, options: LoadOptions, producers: ProducerState): Steps<SegmentRecovery> {
-  const { recoveryPoint } = options
+function* recoverSegment(
+  segment: Segment,
+  following: Segment | undefined,
+  options: LoadOptions,
+  producers: ProducerState,
+): Steps<SegmentRecovery> {
+  const { syncedOffset, knownEndOffset, environment } = options
   const { size } = segment
   segment.resetForRecovery()
-  const scanner = new SegmentScanner(segment.file(), 0, size, true)
-  let next = segment.baseOffset
+  const isFollowedBySynced = following !== undefined && following.baseOffset <= syncedOffset
+  const endOffset = following?.baseOffset ?? activeEndOffset(options)
+  let from: Boundary = { position: 0, offset: segment.baseOffset }
+  let next = from.offset
   let lastCrc: number | null = null
   let isSparse = false
-  let reason: string | null = null
-  segment.pin()
-  try {
-    while (scanner.nextInMemory() || (yield* scanner.nextFromFile())) {
-      reason = batchFaultAt(scanner, next, segment)
-      if (reason !== null) break
-      isSparse ||= scanner.magic === 2 && (scanner.baseOffset > next || lacksRecords(scanner))
-      noteRecovered(scanner, segment, options, producers)
-      if (scanner.magic === 2) lastCrc = crcOf(scanner)
-      next = scanner.lastOffset + 1
+  for (;;) {
+    const end = yield* scanSound(segment, { from, endPosition: size, endOffset }, (batch) => {
+      isSparse ||= batch.magic === 2 && (batch.baseOffset > next || lacksRecords(batch))
+      noteRecovered(batch, segment, options, producers)
+      if (batch.magic === 2) lastCrc = crcOf(batch)
+      next = batch.lastOffset + 1
+      return true
+    })
+    const { position, reason } = end
+    const result = { nextOffset: end.offset, lastCrc, isSparse, bytesCut: size - position, position, reason }
+    if (reason === null) return result
+    // A coordinator cannot load past damage, and nobody can move it on as one moves a consumer.
+    const mayStay = end.offset < syncedOffset && !options.topic.startsWith(INTERNAL_PREFIX)
+    const maxOffset = Math.min(syncedOffset, following?.baseOffset ?? Number.POSITIVE_INFINITY)
+    const sound = mayStay ? yield* findSound(segment, end, size, maxOffset) : null
+    const resume = sound ?? (mayStay && isFollowedBySynced ? { position: size, offset: following.baseOffset } : null)
+    if (resume === null) {
+      yield* segment.cutFile(position)
+      // Below the recovery point nothing may be missing: the disk has lost what it had promised to keep.
+      const point = Math.min(syncedOffset, knownEndOffset)
+      return end.offset < point ? { ...result, reason: `${reason}, below the recovery point ${point}` } : result
     }
-  } finally {
-    scanner.close()
-    segment.unpin()
+    const damage = { ...end, reason, endPosition: resume.position, nextOffset: resume.offset }
+    segment.damage = [...segment.damage, damage]
+    reportDamage(environment.host.logger, segment.path(LOG_SUFFIX), damage)
+    from = resume
+    next = resume.offset
+    lastCrc = null
   }
-  reason ??= scanner.fault === null ? null : `a batch is damaged (${scanner.fault})`
-  const { position } = scanner
-  if (reason !== null) yield* segment.cutFile(position)
-  // Below the recovery point nothing may be missing: the disk has lost what it had promised to keep.
-  if (reason !== null && next < recoveryPoint) reason += `, below the recovery point ${recoveryPoint}`
-  return { nextOffset: next, lastCrc, isSparse, bytesCut: size - position, position, reason }
 }
 
 /** Some of those that it was appended with. */
@@ -395,16 +491,6 @@ function noteRecovered(batch: RecoveredBatch, segment: Segment, options: LoadOpt
   if (epoch > epochs.latestEpoch) epochs.assign(epoch, batch.baseOffset)
   const aborted = producers.apply(batch.bytes, batch.view, batch.at)
   if (aborted !== null) segment.indexes.transactions.append(aborted)
-}
-
-function batchFaultAt(scanner: SegmentScanner, next: number, segment: Segment): string | null {
-  if (!scanner.verifyCrc()) return 'a checksum does not match'
-  const { lastOffset } = scanner
-  // Of a compressed message of an old format that its producer has spoilt only the last offset is known.
-  const baseOffset = offsetAt(scanner) ?? next
-  if (baseOffset < next || lastOffset < baseOffset) return `offsets ${baseOffset}–${lastOffset} come after ${next - 1}`
-  if (!segment.canHold(lastOffset)) return `offset ${lastOffset} is out of the segment's range`
-  return null
 }
 
 function* finish(

@@ -5,17 +5,21 @@ import { GIVEN_UP, type Steps } from '../../host/slices.ts'
 import type { Segment } from '../segment/segment.ts'
 import { visit } from '../segment/segment-visit.ts'
 import type { LogConfig } from './log-config.ts'
+import { loadCheckedMaxTimestamp, type RepairedLog } from './segment-repair.ts'
 
 /**
- * Of the segments whose age `expiredSegmentCount` will ask for: after a start only the disk knows it. Not of the active
- * one, whose end the start has just read. Throws DiskError.
+ * Loads the age of the segments that `expiredSegmentCount` will ask for: after a start only the disk knows it, and a
+ * damaged time index must not expire a segment. The active one is verified only once it seems expired. Throws
+ * DiskError.
  */
-export function* loadTimes(segments: readonly Segment[], { retentionMs }: LogConfig, now: number): Steps {
+export function* loadTimes(log: RepairedLog, now: number): Steps {
+  const { segments } = log
+  const { retentionMs } = log.config
   if (retentionMs < 0) return
-  for (let index = 0; index < segments.length - 1; index++) {
-    const segment = segments[index]!
-    if ((yield* visit(segment, segment.loadMaxTimestamp())) === GIVEN_UP) return
-    if (segment.size > 0 && now - lastTime(segment) <= retentionMs) return
+  const isRetained = (segment: Segment): boolean => segment.size > 0 && now - lastTime(segment) <= retentionMs
+  for (const segment of segments) {
+    if (segment === segments.at(-1) && (segment.isReleased || segment.size === 0 || isRetained(segment))) return
+    if ((yield* visit(segment, loadCheckedMaxTimestamp(log, segment))) === GIVEN_UP || isRetained(segment)) return
   }
 }
 

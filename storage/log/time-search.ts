@@ -7,10 +7,13 @@ import { DiskError } from '../../host/disk.ts'
 import { GIVEN_UP, type Steps } from '../../host/slices.ts'
 import { batchLeaderEpoch, batchRecordCount } from '../../protocol/records/batch.ts'
 import { findRecord } from '../../protocol/records/record.ts'
+import { LOG_SUFFIX } from '../file-names.ts'
+import { checkEntry } from '../segment/index-checks.ts'
 import type { Segment } from '../segment/segment.ts'
 import { latestBatch, SegmentScanner } from '../segment/segment-scanner.ts'
 import { visit } from '../segment/segment-visit.ts'
 import { NO_TIMESTAMP } from '../segment/time-index.ts'
+import { loadCheckedMaxTimestamp, type RepairedLog, repairSegment } from './segment-repair.ts'
 
 export interface OffsetAndTimestamp {
   readonly offset: number
@@ -45,13 +48,13 @@ export interface SearchedLog {
 }
 
 /** The first record with this timestamp or a later one. Throws DiskError, also when the log is closed meanwhile. */
-export function findByTimestamp(log: SearchedLog, timestamp: number): Steps<Found> {
+export function findByTimestamp(log: SearchedLog, local: RepairedLog, timestamp: number): Steps<Found> {
   return search(log, function* (segments, logStartOffset): Attempt {
     const isWanted: IsWanted = (offset, time) => time >= timestamp && offset >= logStartOffset
     for (const segment of segments) {
       const found = yield* visit(
         segment,
-        findInSegment(segment, { timestamp, entryTimestamp: timestamp, logStartOffset, isWanted }),
+        findInSegment(local, segment, { timestamp, entryTimestamp: timestamp, logStartOffset, isWanted }),
       )
       if (found !== null) return found
     }
@@ -60,12 +63,12 @@ export function findByTimestamp(log: SearchedLog, timestamp: number): Steps<Foun
 }
 
 /** The first record with the highest timestamp of those below `endOffset`, which are written. Throws the same. */
-export function findMaxTimestamp(log: SearchedLog, endOffset: number): Steps<Found> {
+export function findMaxTimestamp(log: SearchedLog, local: RepairedLog, endOffset: number): Steps<Found> {
   return search(log, function* (segments, logStartOffset): Attempt {
     let latest: Segment | null = null
     let timestamp = NO_TIMESTAMP
     for (const segment of segments) {
-      const maxTimestamp = yield* visit(segment, maxTimestampBetween(segment, logStartOffset, endOffset))
+      const maxTimestamp = yield* visit(segment, maxTimestampBetween(local, segment, logStartOffset, endOffset))
       if (maxTimestamp === GIVEN_UP) return GIVEN_UP
       if (maxTimestamp <= timestamp) continue
       latest = segment
@@ -75,7 +78,7 @@ export function findMaxTimestamp(log: SearchedLog, endOffset: number): Steps<Fou
     const isWanted: IsWanted = (offset, time) => time === timestamp && offset >= logStartOffset
     // Entries below that timestamp: the batch that has it comes after them.
     const sought = { timestamp, entryTimestamp: timestamp - 1, logStartOffset, isWanted }
-    return yield* visit(latest, findInSegment(latest, sought))
+    return yield* visit(latest, findInSegment(local, latest, sought))
   })
 }
 
@@ -88,10 +91,10 @@ function* search(log: SearchedLog, attempt: (segments: readonly Segment[], from:
 }
 
 /** Of the records in [from, to): the segment's own may be that of a deleted one, or of one that has just come. */
-function* maxTimestampBetween(segment: Segment, from: number, to: number): Steps<number> {
+function* maxTimestampBetween(local: RepairedLog, segment: Segment, from: number, to: number): Steps<number> {
   const { baseOffset, indexes } = segment
   if (segment.writtenSize === 0 || Math.max(baseOffset, from) >= to) return NO_TIMESTAMP
-  yield* segment.loadMaxTimestamp()
+  yield* loadCheckedMaxTimestamp(local, segment)
   const [timestamp, next] =
     baseOffset < from ? yield* maxTimestampOfFirst(segment, from) : [NO_TIMESTAMP, { offset: baseOffset, position: 0 }]
   if (segment.offsetOfMaxTimestamp >= next.offset && segment.offsetOfMaxTimestamp < to) return segment.maxTimestamp
@@ -125,14 +128,27 @@ function* maxTimestampOfFirst(segment: Segment, offset: number) {
   }
 }
 
+/** Verifies the index entries that a search for `timestamp` starts from, and has wrong indexes rebuilt. */
+function* checkStart(local: RepairedLog, segment: Segment, timestamp: number, logStartOffset: number): Steps {
+  if (segment.inheritedSize === 0) return
+  const { time } = segment.indexes
+  const entry = time.floor(timestamp)
+  let reason = entry < 0 ? null : yield* checkEntry(segment, time.offsetAt(entry), time.timestampAt(entry))
+  if (logStartOffset > segment.baseOffset) reason ??= yield* checkEntry(segment, logStartOffset, null)
+  if (reason !== null) yield* repairSegment(local, segment, reason)
+}
+
 function* findInSegment(
+  local: RepairedLog,
   segment: Segment,
   { timestamp, entryTimestamp, logStartOffset, isWanted }: Sought,
 ): Steps<Found> {
   // The file of one that waits for the pool is not there yet, and must not be before the one in front is whole.
   if (segment.writtenSize === 0) return null
-  yield* segment.loadMaxTimestamp()
+  yield* loadCheckedMaxTimestamp(local, segment)
   if (segment.maxTimestamp < timestamp) return null
+  yield* segment.indexes.time.load('all')
+  yield* checkStart(local, segment, entryTimestamp, logStartOffset)
   yield* segment.indexes.time.load('all')
   const from = Math.max(segment.indexes.time.lookup(entryTimestamp), logStartOffset)
   yield* segment.indexes.offset.load('all')
@@ -153,7 +169,11 @@ function* findInSegment(
       const leaderEpoch = scanner.magic === 2 ? batchLeaderEpoch(scanner.view, scanner.at) : -1
       return { ...record, leaderEpoch }
     }
-    return null
+    if (scanner.fault === null) return null
+    // The record may lie in the damage or behind it, so an offset from the next segment would skip records.
+    const reason = `a batch is damaged (${scanner.fault})`
+    if (segment.damage.length === 0) yield* repairSegment(local, segment, reason)
+    throw new DiskError('missing', segment.path(LOG_SUFFIX), `${reason} at position ${scanner.position}`)
   } finally {
     scanner.close()
   }

@@ -6,6 +6,8 @@ import { isControl } from '../../protocol/records/batch.ts'
 import { readFile } from '../checkpoint.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { join, offsetOfFileName, SNAPSHOT_SUFFIX, segmentFileName } from '../file-names.ts'
+import { type Boundary, findSound, type ScanEnd, scanSound } from '../segment/batch-checks.ts'
+import { checkEntry } from '../segment/index-checks.ts'
 import type { Segment } from '../segment/segment.ts'
 import { SegmentScanner } from '../segment/segment-scanner.ts'
 import { segmentIndexFor } from '../segment/segment-search.ts'
@@ -120,7 +122,7 @@ export class ProducerSnapshots {
     const { producers, offset } = this.#load(segments[0]?.baseOffset ?? endOffset, endOffset)
     for (let index = segmentIndexFor(segments, offset); index < segments.length; index++) {
       const segment = segments[index]!
-      if (segment.baseOffset >= endOffset) break
+      if (Math.max(segment.baseOffset, offset) >= endOffset) break
       yield* replay(segment, producers, offset, endOffset)
     }
     return producers
@@ -168,26 +170,27 @@ export class ProducerSnapshots {
   }
 }
 
+/** Damaged batches are passed over: the read that meets one reports it. */
 function* replay(segment: Segment, producers: ProducerState, from: number, to: number): Steps {
-  const size = segment.writtenSize
-  if (size === 0) return
-  const scanner = new SegmentScanner(segment.file(), Math.min(segment.positionFor(from), size), size, true)
-  segment.pin()
-  try {
-    while (scanner.nextInMemory() || (yield* scanner.nextFromFile())) {
-      if (scanner.lastOffset < from) continue
-      if (scanner.baseOffset >= to) break
-      if (scanner.magic === 2) producers.apply(scanner.bytes, scanner.view, scanner.at)
-    }
-  } finally {
-    scanner.close()
-    segment.unpin()
+  const endPosition = segment.writtenSize
+  if (endPosition === 0) return
+  const isIndexSound = from > segment.baseOffset && (yield* checkEntry(segment, from, null)) === null
+  let start: Boundary | null = { position: isIndexSound ? segment.positionFor(from) : 0, offset: segment.baseOffset }
+  while (start !== null) {
+    const range = { from: start, endPosition, endOffset: Number.POSITIVE_INFINITY }
+    const end: ScanEnd = yield* scanSound(segment, range, (batch) => {
+      if (batch.lastOffset < from || batch.magic !== 2) return true
+      if (batch.baseOffset >= to) return false
+      producers.apply(batch.bytes, batch.view, batch.at)
+      return true
+    })
+    start = end.reason === null ? null : yield* findSound(segment, end, endPosition, to - 1)
   }
 }
 
 function replayHeaders(segment: Segment, producers: ProducerState, from: number): void {
   const size = segment.writtenSize
-  if (from >= size) return
+  if (from < 0 || from >= size) return
   const scanner = new SegmentScanner(segment.file(), from, size)
   while (scanner.next()) {
     if (scanner.magic !== 2 || isControl(scanner.view, scanner.at)) continue

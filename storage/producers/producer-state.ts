@@ -437,7 +437,7 @@ interface Marker {
 }
 
 /** null: an empty control batch (its transaction has been compacted away), or one that does not end a transaction. */
-function readMarker(bytes: Uint8Array, view: DataView, position: number): Marker | null {
+export function readMarker(bytes: Uint8Array, view: DataView, position: number): Marker | null {
   const record = readBatch(bytes, view, position)[0]
   if (record === undefined) return null
   const type = controlTypeOf(record.key)

@@ -37,7 +37,7 @@ export class OffsetIndex extends SparseIndex {
 
   /** A position at or before the batch that holds `offset`; 0 when no entry is as low, or that one is nonsense. */
   lookup(offset: number): number {
-    const index = this.#floor(offset)
+    const index = this.floor(offset)
     return index < 0 ? 0 : Math.max(0, this.positionAt(index))
   }
 
@@ -80,7 +80,7 @@ export class OffsetIndex extends SparseIndex {
 
   /** Removes entries for `offset` and higher. */
   truncateTo(offset: number): void {
-    const index = this.#floor(offset)
+    const index = this.floor(offset)
     if (index < 0) this.cut(0)
     else this.cut(this.offsetAt(index) === offset ? index : index + 1)
   }
@@ -91,7 +91,8 @@ export class OffsetIndex extends SparseIndex {
     return this.lastOffset >= this.baseOffset && this.lastPosition >= 0 && this.lastPosition < size
   }
 
-  #floor(offset: number): number {
+  /** The last entry for `offset` or a lower one; -1 when there is none. */
+  floor(offset: number): number {
     let low = 0
     let high = this.count - 1
     while (low <= high) {

@@ -51,7 +51,8 @@ export function partFrom(
   if (maxSize < MIN_PART_SIZE || !reading.reads.isQuick(segment)) return null
   const position = segment.rememberedPosition(offset)
   const index = segment.indexes.offset
-  if (position < 0 || !index.isLoaded) return null
+  // A part is sent without being verified, so it covers only what this run has written or scanned.
+  if (position < segment.inheritedSize || segment.damage.length > 0 || !index.isLoaded) return null
   const end = index.positionAtOrBefore(Math.min(position + maxSize, index.lookup(bound)))
   if (end - position < MIN_PART_SIZE) return null
   // Of a damaged index nothing is believed.

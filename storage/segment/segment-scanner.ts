@@ -13,7 +13,7 @@
 //
 // `bytes`, `view` and `at` (where the current batch begins in them) are valid until the next call.
 
-import type { DiskFile } from '../../host/disk.ts'
+import { DiskError, type DiskFile } from '../../host/disk.ts'
 import { atOnce, type Steps } from '../../host/slices.ts'
 import { batchBaseOffset, batchMagic, batchMaxTimestamp, batchSize, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
@@ -109,6 +109,16 @@ export class SegmentScanner {
     return this.magic === 1 ? getInt64(this.view, this.at + layout.LEGACY_TIMESTAMP) : layout.NO_TIMESTAMP
   }
 
+  /** The offset field of the batch behind the current one; null at the end. Throws DiskError. */
+  *followingOffset(): Steps<number | null> {
+    const position = this.position + this.size
+    if (position + layout.BATCH_LENGTH > this.#end) return null
+    if (this.at + this.size + layout.BATCH_LENGTH <= this.#length) return getInt64(this.view, this.at + this.size)
+    const field = new Uint8Array(layout.BATCH_LENGTH)
+    yield* reading(this.#file, field, position)
+    return getInt64(viewOf(field), 0)
+  }
+
   /** Of scanners for whole batches alone. */
   verifyCrc(): boolean {
     return this.#current().verifyCrc()
@@ -145,7 +155,8 @@ export class SegmentScanner {
     this.#start = this.position
     this.#length = yield* reading(this.#file, this.bytes.subarray(0, size), this.position)
     if (this.#length < this.#neededSize) {
-      throw new Error(`assertion: ${this.#file.path} ends at ${this.position + this.#length}, before ${this.#end}`)
+      const text = `was truncated while in use: it ends at ${this.position + this.#length}, before ${this.#end}`
+      throw new DiskError('missing', this.#file.path, text)
     }
   }
 
@@ -156,7 +167,7 @@ export class SegmentScanner {
 }
 
 /** As DiskFile.readSync. */
-function* reading(file: DiskFile, target: Uint8Array, position: number): Steps<number> {
+export function* reading(file: DiskFile, target: Uint8Array, position: number): Steps<number> {
   let readSize = 0
   yield {
     inLoop() {

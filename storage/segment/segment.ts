@@ -14,15 +14,17 @@ import type { StorageEnvironment } from '../environment.ts'
 import { join, LOG_SUFFIX, segmentFileName } from '../file-names.ts'
 import { syncOfFile } from '../sync-files.ts'
 import { ReadPositions } from './read-positions.ts'
+import type { Damage } from './segment-damage.ts'
 import { SegmentIndexes } from './segment-indexes.ts'
 import { latestBatch, SegmentScanner } from './segment-scanner.ts'
-import { NO_TIMESTAMP } from './time-index.ts'
+import { NO_TIMESTAMP, type TimeEntry } from './time-index.ts'
 
 /** Relative offsets in indexes are int32, and so are positions. */
 const MAX_RELATIVE_OFFSET = 0x7fffffff
 const UNKNOWN = -2
 /** Of most segments. Never changed. */
 const NO_CHUNKS: Uint8Array[] = []
+const NO_DAMAGE: readonly Damage[] = []
 
 /** Somebody who reads it piece by piece: to send a part of it, or on a visit. */
 export interface Recipient {
@@ -35,6 +37,10 @@ export class Segment {
   readonly createdMs: number
   /** When a batch without times came last; before one has, as createdMs. */
   untimedMs: number
+  /** Found by recovery or by a repair, in file order. */
+  damage = NO_DAMAGE
+  repairCount = 0
+  isMaxTimestampChecked = false
   readonly #environment: StorageEnvironment
   readonly #directory: string
   /** Behind all its names while compaction has it under way; empty otherwise. */
@@ -46,6 +52,7 @@ export class Segment {
   #isNew = false
   #indexes: SegmentIndexes | null = null
   #size = UNKNOWN
+  #inheritedSize = 0
   #pending: Uint8Array[] = NO_CHUNKS
   #pendingSize = 0
   /** The chunks of the write under way in the pool. */
@@ -115,8 +122,16 @@ export class Segment {
 
   /** Bytes appended. */
   get size(): number {
-    if (this.#size === UNKNOWN) this.#size = this.file().size()
+    if (this.#size === UNKNOWN) {
+      this.#size = this.file().size()
+      this.#inheritedSize = this.#size
+    }
     return this.#size
+  }
+
+  /** Bytes at the start of the file that an earlier run wrote, and that this run has not scanned. */
+  get inheritedSize(): number {
+    return Math.min(this.size, this.#inheritedSize)
   }
 
   get writtenSize(): number {
@@ -425,6 +440,7 @@ export class Segment {
   /** What the indexes and the fields here say of batches from `offset` on, which are not in the file. */
   forgetFrom(offset: number): void {
     this.indexes.truncateTo(offset)
+    if (this.damage.length > 0) this.damage = this.damage.filter((damage) => damage.offset < offset)
     this.#bytesSinceIndexEntry = 0
     this.#maxTimestamp = UNKNOWN
     this.#firstTimestamp = UNKNOWN
@@ -434,6 +450,7 @@ export class Segment {
   /** Recovery begins to build the indexes from nothing. */
   resetForRecovery(): void {
     this.indexes.reset()
+    this.#inheritedSize = 0
     this.#bytesSinceIndexEntry = 0
     this.#maxTimestamp = NO_TIMESTAMP
     this.#offsetOfMaxTimestamp = this.baseOffset
@@ -446,13 +463,16 @@ export class Segment {
     yield* this.#cut()
   }
 
-  /** The offset after the last batch, found from the last index entry on. More is to be appended there. */
-  nextOffset(): number {
-    const scanner = new SegmentScanner(this.file(true), this.#lastIndexedPosition, this.size)
-    let next = this.baseOffset
-    while (scanner.next()) next = scanner.lastOffset + 1
-    scanner.close()
-    return next
+  /** A repair has scanned the whole file and rebuilt the indexes. `latest`: the batch with the highest timestamp. */
+  repaired(latest: TimeEntry, damage: readonly Damage[]): void {
+    if (this.unwrittenSize === 0 || latest.timestamp > this.#maxTimestamp) {
+      this.#maxTimestamp = latest.timestamp
+      this.#offsetOfMaxTimestamp = latest.offset
+    }
+    this.damage = damage
+    this.repairCount++
+    this.#inheritedSize = 0
+    this.#readPositions = null
   }
 
   get #lastIndexedPosition(): number {

@@ -56,6 +56,12 @@ export class TimeIndex extends SparseIndex {
 
   /** The offset of the last entry with a timestamp of at most `timestamp`: before it nothing is later. */
   lookup(timestamp: number): number {
+    const index = this.floor(timestamp)
+    return index < 0 ? this.baseOffset : this.offsetAt(index)
+  }
+
+  /** The number of that entry; -1 when there is none. */
+  floor(timestamp: number): number {
     let low = 0
     let high = this.count - 1
     while (low <= high) {
@@ -63,7 +69,7 @@ export class TimeIndex extends SparseIndex {
       if (this.timestampAt(middle) <= timestamp) low = middle + 1
       else high = middle - 1
     }
-    return high < 0 ? this.baseOffset : this.offsetAt(high)
+    return high
   }
 
   /** One entry is kept free for the segment's end. */
@@ -88,10 +94,5 @@ export class TimeIndex extends SparseIndex {
     let count = this.count
     while (count > 0 && this.offsetAt(count - 1) >= offset) count--
     return count
-  }
-
-  isSane(): boolean {
-    if (this.count === 0) return true
-    return this.lastOffset >= this.baseOffset && this.lastTimestamp >= this.timestampAt(0)
   }
 }

@@ -1,0 +1,126 @@
+// Decides which batches of a segment file can be trusted.
+//
+// The checksum covers neither the base offset nor the length of a batch. A wrong length fails the checksum. A base
+// offset that is too low overlaps the previous batch. One that is too high looks like a gap left by compaction, and
+// shows only by overlapping what follows:
+//
+//   expected 100     │ 100–109 │ 110–119 │       dense
+//                    │ 104–109 │ 110–119 │       compacted
+//                    │ 612–621 │ 110–119 │       damaged: the next batch begins in the gap
+
+import type { Steps } from '../../host/slices.ts'
+import { batchBaseOffset, batchSize, viewOf } from '../../protocol/records/batch.ts'
+import { MAGIC, RECORDS } from '../../protocol/records/layout.ts'
+import type { Segment } from './segment.ts'
+import { reading, SegmentScanner } from './segment-scanner.ts'
+
+/** Bytes read at a time in the search for a sound batch. */
+const SEARCH_SIZE = 1024 * 1024
+export const OFFSET_SIZE = 8
+
+/** A batch boundary. */
+export interface Boundary {
+  readonly position: number
+  /** The lowest offset that the batch at `position` may have. */
+  readonly offset: number
+}
+
+export interface ScanEnd extends Boundary {
+  /** What is wrong at `position`; null when the scan reached its end or was stopped by its visitor. */
+  readonly reason: string | null
+}
+
+export interface ScanRange {
+  readonly from: Boundary
+  readonly endPosition: number
+  /** If a gap precedes the last batch, that batch must end below this offset. */
+  readonly endOffset: number
+}
+
+/** `offset`: the batch's first field, which is its last offset in the old message formats. */
+export function orderFault(offset: number, lastOffset: number, expected: number): string | null {
+  if (offset >= expected && lastOffset >= offset) return null
+  return `offsets ${offset}–${lastOffset} come after ${expected - 1}`
+}
+
+/** Whether the batch that begins at offset `following` proves that the gap before its predecessor is damage. */
+export function beginsInGap(following: number, expected: number, lastOffset: number): boolean {
+  return following > expected && following <= lastOffset
+}
+
+export function gapFault(offset: number, expected: number): string {
+  return `a batch has offset ${offset} where ${expected} belongs`
+}
+
+/** Visits batches until one is not sound or `onBatch` returns false. Throws DiskError. */
+export function* scanSound(
+  segment: Segment,
+  { from, endPosition, endOffset }: ScanRange,
+  onBatch: (batch: SegmentScanner) => boolean,
+): Steps<ScanEnd> {
+  const scanner = new SegmentScanner(segment.file(), from.position, endPosition, true)
+  let expected = from.offset
+  const end = (reason: string | null): ScanEnd => ({ position: scanner.position, offset: expected, reason })
+  segment.pin()
+  try {
+    while (scanner.nextInMemory() || (yield* scanner.nextFromFile())) {
+      if (!scanner.verifyCrc()) return end('a checksum does not match')
+      const offset = batchBaseOffset(scanner.view, scanner.at)
+      const { lastOffset } = scanner
+      const fault = orderFault(offset, lastOffset, expected)
+      if (fault !== null) return end(fault)
+      if (!segment.canHold(lastOffset)) return end(`offset ${lastOffset} is out of the segment's range`)
+      if (offset > expected && scanner.magic === 2) {
+        const following = yield* scanner.followingOffset()
+        const isMisplaced = following === null ? lastOffset >= endOffset : beginsInGap(following, expected, lastOffset)
+        if (isMisplaced) return end(gapFault(offset, expected))
+      }
+      expected = lastOffset + 1
+      if (!onBatch(scanner)) return { position: scanner.position + scanner.size, offset: expected, reason: null }
+    }
+    return end(scanner.fault === null ? null : `a batch is damaged (${scanner.fault})`)
+  } finally {
+    scanner.close()
+    segment.unpin()
+  }
+}
+
+/** The first sound batch behind the damage at `from` that begins at `maxOffset` or below. Throws DiskError. */
+export function* findSound(
+  segment: Segment,
+  from: Boundary,
+  endPosition: number,
+  maxOffset: number,
+): Steps<Boundary | null> {
+  const bytes = new Uint8Array(Math.min(SEARCH_SIZE, endPosition - from.position))
+  const view = viewOf(bytes)
+  function* soundAt(position: number): Steps<Boundary | null> {
+    let offset = -1
+    const range = { from: { position, offset: from.offset }, endPosition, endOffset: Number.POSITIVE_INFINITY }
+    yield* scanSound(segment, range, (batch) => {
+      offset = batchBaseOffset(batch.view, batch.at)
+      return false
+    })
+    return offset >= 0 && offset <= maxOffset ? { position, offset } : null
+  }
+  segment.pin()
+  try {
+    for (let start = from.position; start + RECORDS <= endPosition; start += bytes.length - RECORDS + 1) {
+      const size = yield* reading(segment.file(), bytes.subarray(0, endPosition - start), start)
+      // The stated length is tried first, because a record's value may itself contain a batch.
+      const stated = start === from.position ? batchSize(view, 0) : 0
+      const next = stated >= RECORDS && start + stated < endPosition ? yield* soundAt(start + stated) : null
+      if (next !== null) return next
+      for (let at = start === from.position ? 1 : 0; at + RECORDS <= size; at++) {
+        if (bytes[at + MAGIC] !== 2) continue
+        const offset = batchBaseOffset(view, at)
+        if (offset < from.offset || offset > maxOffset || !segment.canHold(offset)) continue
+        const found = yield* soundAt(start + at)
+        if (found !== null) return found
+      }
+    }
+    return null
+  } finally {
+    segment.unpin()
+  }
+}
