@@ -157,7 +157,7 @@ function openStorage({ config, hostOf, budgets, endings }: Base) {
     journalBesideSize: config.get('milena.journal.beside.size'),
   }
   const environment = createStorageEnvironment(hostOf('storage'), options, budgets.requests)
-  endings.push(() => environment.reserve.stop())
+  endings.push(() => environment.space.stop())
   const { descriptors } = environment.host
   if (descriptors !== undefined) endings.push(descriptors.onShortage(() => environment.files.closeIdleFile()))
   /** Of this life, for the next one to tell; -1 while the broker is not registered. */

@@ -71,7 +71,7 @@ export function openLogDirs(
   if (first === undefined) throw new DiskError('failed', paths.join(','), 'no log directory can be opened')
   refuseWithoutMetadata(disk, online, metadataPath)
   const metadata = metadataDirectory(environment, config, first, metadataPath)
-  environment.reserve.protect(metadataPath)
+  for (const { path } of [...online, metadata]) environment.space.protect(path)
   return { online, offlinePaths, first, metadata }
 }
 

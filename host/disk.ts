@@ -24,13 +24,21 @@ export interface Disk {
   syncDirectory(path: string): void
   /** As syncDirectory, of the names there were at the call, in the pool. */
   syncDirectoryLater(path: string, done: DiskCallback): void
-  /** Bytes free for new data, and of the whole file system. */
-  space(path: string): { readonly freeSize: number; readonly totalSize: number }
+  /** Of the file system that holds `path`. */
+  space(path: string): Space
   /**
    * Takes the exclusive lock that keeps two brokers off one directory; throws DiskError 'locked' when another process
    * holds it.
    */
   lock(path: string): DiskLock
+}
+
+export interface Space {
+  /** Bytes free for new data. */
+  readonly freeSize: number
+  readonly totalSize: number
+  /** No file can be created, however many bytes are free. */
+  readonly isOutOfInodes: boolean
 }
 
 export interface DirectoryEntry {

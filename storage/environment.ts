@@ -5,7 +5,7 @@ import { StepQueue } from '../host/slices.ts'
 import { DirectorySyncs } from './commit/directory-syncs.ts'
 import { GroupCommit } from './commit/group-commit.ts'
 import { TurnWriter, UNBOUNDED, type UnwrittenMemory } from './commit/turn-writer.ts'
-import { DiskReserve } from './shared/disk-reserve.ts'
+import { DiskSpace } from './shared/disk-space.ts'
 import { FileRemovals } from './shared/file-removal.ts'
 import { IndexMemory } from './shared/index-memory.ts'
 import { OpenFiles } from './shared/open-files.ts'
@@ -64,7 +64,7 @@ export interface StorageEnvironment {
   readonly writer: TurnWriter
   readonly commits: GroupCommit
   readonly directorySyncs: DirectorySyncs
-  readonly reserve: DiskReserve
+  readonly space: DiskSpace
   readonly removals: FileRemovals
   /** Directories of logs that are open, or that could not be closed in order. */
   readonly unclosed: Set<string>
@@ -90,7 +90,7 @@ export function createStorageEnvironment(
     writer: new TurnWriter(commits, host.clock, options, unwritten),
     commits,
     directorySyncs: new DirectorySyncs(host.disk),
-    reserve: new DiskReserve(host),
+    space: new DiskSpace(host),
     removals: new FileRemovals(host),
     unclosed: new Set(),
   }

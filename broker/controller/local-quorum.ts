@@ -21,10 +21,11 @@ import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
 import { readTextFile, replaceFile } from '../../storage/checkpoint.ts'
 import type { StorageEnvironment } from '../../storage/environment.ts'
-import { LOG_SUFFIX, PARTITION_METADATA } from '../../storage/file-names.ts'
+import { LOG_SUFFIX, PARTITION_METADATA, parentOf } from '../../storage/file-names.ts'
 import { Log } from '../../storage/log/log.ts'
 import { defaultLogConfig, UNLIMITED } from '../../storage/log/log-config.ts'
 import { topicIdText } from '../../storage/log/partition-metadata.ts'
+import { isNoSpace } from '../../storage/shared/disk-space.ts'
 import { StorageFault } from '../../storage/storage-fault.ts'
 import { syncFile } from '../../storage/sync-files.ts'
 import { NotCommitted, TooManyRecords } from '../metadata/controller-channel.ts'
@@ -369,14 +370,21 @@ export class LocalQuorum implements Quorum {
 
   /** A new epoch, higher than any that was; durable before anything is written in it. */
   #beginEpoch(latestEpoch: number): number {
-    const { disk } = this.#environment.host
+    const { disk, logger } = this.#environment.host
     const epoch = Math.max(latestEpoch, this.#log.latestEpoch, 0) + 1
     const leader = { leaderId: this.nodeId, leaderEpoch: epoch, votedId: -1 }
     const state =
       this.#voters === null
         ? { clusterId: '', ...leader, appliedOffset: 0, currentVoters: [{ voterId: this.nodeId }], data_version: 0 }
         : { ...leader, votedDirectoryId: ZERO_UUID, data_version: 1 }
-    replaceFile(disk, this.#directory, QUORUM_STATE, JSON.stringify(state))
+    const write = () => replaceFile(disk, this.#directory, QUORUM_STATE, JSON.stringify(state))
+    try {
+      this.#environment.space.spendOn(parentOf(this.#directory), 'metadata', write)
+    } catch (error) {
+      if (!isNoSpace(error)) throw error
+      // The only voter has promised nothing to another one, and the next start finds the epoch in the log.
+      logger.warn(`the disk is full: ${QUORUM_STATE} is not updated`, { error: error.message })
+    }
     return epoch
   }
 

@@ -6,10 +6,13 @@ import type { MetricSources } from '../metrics/sources.ts'
 
 /** Empty when the broker can serve clients. Runs on every probe, so each check has to be cheap. */
 export function* reasonsNotReady(sources: MetricSources): Generator<string> {
-  const { host, metadata, nodeId, replicas } = sources
+  const { host, environment, metadata, nodeId, replicas } = sources
   const broker = metadata.image.brokers.get(nodeId)
   if (broker === undefined || broker.fenced) yield 'fenced'
   if (replicas.directories.every(({ isOffline }) => isOffline)) yield 'no log directory is online'
+  for (const directory of environment.space.fullDirectories()) yield `the disk is full: ${directory}`
+  const offlineCount = environment.space.offlineLogs.size
+  if (offlineCount > 0) yield `logs are offline until a restart, as an fsync found no space: ${offlineCount}`
   if (host.descriptors?.acceptsConnections === false) yield 'too many open files: new connections are refused'
   yield* sources.settingProblems()
 }

@@ -36,6 +36,7 @@ import {
   type DiskErrorReason,
   type DiskFile,
   type DiskLock,
+  type Space,
 } from '../disk.ts'
 import type { Logger } from '../host.ts'
 import { descriptors } from './descriptors.ts'
@@ -203,12 +204,13 @@ export class RealDisk implements Disk {
     start(true)
   }
 
-  space(path: string): { freeSize: number; totalSize: number } {
+  space(path: string): Space {
     return attempt(path, () => {
       // Blocks are counted in units of frsize, which older versions of Node do not report.
-      const { bavail, blocks, bsize, frsize } = statfsSync(path)
+      const { bavail, blocks, bsize, frsize, files, ffree } = statfsSync(path)
       const unit = frsize || bsize
-      return { freeSize: bavail * unit, totalSize: blocks * unit }
+      // A file system without a fixed number of inodes, such as Btrfs, reports 0 for both.
+      return { freeSize: bavail * unit, totalSize: blocks * unit, isOutOfInodes: files > 0 && ffree === 0 }
     })
   }
 

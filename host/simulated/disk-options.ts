@@ -9,6 +9,8 @@ export type Latency = readonly [number, number]
 export interface DiskOptions {
   /** Bytes that fit; no limit when not given. */
   capacity?: number
+  /** No file or directory can be created. */
+  isOutOfInodes?: boolean
   readLatencyMs?: Latency
   writeLatencyMs?: Latency
   syncLatencyMs?: Latency

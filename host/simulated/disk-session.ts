@@ -1,6 +1,6 @@
 // The disk as one simulated process has it.
 
-import type { DirectoryEntry, Disk, DiskCallback, DiskError, DiskFile, DiskLock } from '../disk.ts'
+import type { DirectoryEntry, Disk, DiskCallback, DiskError, DiskFile, DiskLock, Space } from '../disk.ts'
 import { Directory, type Node } from './directory.ts'
 import { attempted, type DiskOperation, diskError, type Latency, type Medium, type Schedule } from './disk-options.ts'
 import { FileContent } from './file.ts'
@@ -53,6 +53,7 @@ export class Session implements Disk, FileSession {
     if (node !== undefined) return this.#file(path, node)
     const { directory, name } = this.#parent(path)
     if (mode === 'read') throw diskError('missing', path)
+    if (this.#disk.options.isOutOfInodes) throw diskError('full', path)
     const content = new FileContent()
     directory.set(name, content)
     return this.#file(path, content)
@@ -70,6 +71,7 @@ export class Session implements Disk, FileSession {
       let child = directory.get(name)
       if (child instanceof FileContent) throw diskError('exists', path)
       if (child === undefined) {
+        if (this.#disk.options.isOutOfInodes) throw diskError('full', path)
         child = new Directory()
         directory.set(name, child)
       }
@@ -147,9 +149,10 @@ export class Session implements Disk, FileSession {
     })
   }
 
-  space(path: string): { freeSize: number; totalSize: number } {
+  space(path: string): Space {
     this.check(null, path)
-    return { freeSize: this.#disk.freeSize(), totalSize: this.#disk.options.capacity ?? Number.MAX_SAFE_INTEGER }
+    const { capacity = Number.MAX_SAFE_INTEGER, isOutOfInodes = false } = this.#disk.options
+    return { freeSize: this.#disk.freeSize(), totalSize: capacity, isOutOfInodes }
   }
 
   lock(path: string): DiskLock {

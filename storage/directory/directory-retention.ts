@@ -7,13 +7,17 @@
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
+import { News } from '../../host/news.ts'
 import { asLongAs, Slices, type Steps } from '../../host/slices.ts'
 import type { Log } from '../log/log.ts'
+import type { RetentionLimit } from '../log/retention.ts'
 
 /** Then others have a turn: retention is in no hurry. */
 const SLICE_MS = 2
 /** Logs that share one checkpoint, which has a line for each of all: a full disk does not wait for the last of them. */
 const LOGS_AT_ONCE = 200
+/** Urgent passes after a full disk has room again: logs that had none for a roll need one to roll and one to delete. */
+const PASSES_AFTER_FULL = 3
 
 export interface RetainingDirectory {
   readonly isOffline: boolean
@@ -25,13 +29,18 @@ export interface RetainingDirectory {
 export class DirectoryRetention {
   readonly #host: Host
   readonly #directory: RetainingDirectory
+  /** What has moved the start of a log whose segments have yet to be deleted. Without an entry DeleteRecords has. */
+  readonly #limits = new WeakMap<Log, RetentionLimit>()
   #isRunning = false
+  #urgentPassesLeft = 0
+  readonly #urgentFailures: News
   /** The last sync of names: each finds done what the one before it did. */
   #naming: Promise<DiskError | null> = Promise.resolve(null)
 
   constructor(host: Host, directory: RetainingDirectory) {
     this.#host = host
     this.#directory = directory
+    this.#urgentFailures = new News(host.clock)
   }
 
   /** All logs, beginning in this turn. Nothing while an earlier call is under way. */
@@ -48,6 +57,13 @@ export class DirectoryRetention {
     } finally {
       this.#isRunning = false
     }
+  }
+
+  /** Called every few seconds. Runs a pass while the disk is full, and some more afterwards. */
+  applyIfUrgent(isDiskFull: boolean): void {
+    if (this.#isRunning) return
+    this.#urgentPassesLeft = isDiskFull ? PASSES_AFTER_FULL + 1 : Math.max(0, this.#urgentPassesLeft - 1)
+    if (this.#urgentPassesLeft > 0) void this.apply()
   }
 
   /** The checkpoint knows logs by their names, which of new ones are not on disk. null: now they are. */
@@ -72,9 +88,8 @@ export class DirectoryRetention {
       if (!this.#isServed(log)) continue
       const now = this.#host.clock.now()
       log.producers.removeExpired(now)
-      this.#report(log, await this.#run(slices, log, log.expire(now)))
-      const second = log.segments[1]
-      if (second !== undefined && second.baseOffset <= log.logStartOffset) starts.set(log, log.logStartOffset)
+      this.#report(log, await this.#run(slices, log, this.#expiring(log, now)))
+      if (hasDeletableSegment(log)) starts.set(log, log.logStartOffset)
     }
     return starts
   }
@@ -84,8 +99,39 @@ export class DirectoryRetention {
     // Retention is what makes room on a full disk: there it does without.
     if (error !== null && error.reason !== 'full') return
     for (const [log, start] of starts) {
-      this.#report(log, await this.#run(slices, log, log.deleteExpired(error === null ? start : null)))
+      this.#report(log, await this.#run(slices, log, this.#deleting(log, error === null ? start : null)))
     }
+  }
+
+  *#expiring(log: Log, now: number): Steps {
+    const limit = yield* log.expire(now)
+    if (limit !== null) this.#limits.set(log, limit)
+  }
+
+  /** Writes one log line for all the segments that it deletes, even when it ends early. */
+  *#deleting(log: Log, keptStart: number | null): Steps {
+    const baseOffsets = log.segments.map(({ baseOffset }) => baseOffset)
+    try {
+      yield* log.deleteExpired(keptStart)
+    } finally {
+      const { baseOffset } = log.segments[0]!
+      const segments = baseOffsets.filter((offset) => offset < baseOffset).length
+      if (segments > 0) {
+        const fields = { log: log.directory, reason: this.#reason(log), segments }
+        this.#host.logger.info('segments deleted', {
+          ...fields,
+          firstOffset: baseOffsets[0],
+          lastOffset: baseOffset - 1,
+        })
+      }
+      if (!hasDeletableSegment(log)) this.#limits.delete(log)
+    }
+  }
+
+  #reason(log: Log): string {
+    const limit = this.#limits.get(log)
+    if (limit === undefined) return 'DeleteRecords'
+    return `${limit}=${limit === 'retention.ms' ? log.config.retentionMs : log.config.retentionBytes}`
   }
 
   /** As long as the log is served: the paths of one that is deleted meanwhile may be another's. */
@@ -106,6 +152,12 @@ export class DirectoryRetention {
 
   /** What fails on one log must not keep retention from the others. */
   #report(log: Log, error: DiskError | null): void {
-    if (error !== null) this.#host.logger.warn('retention failed', { log: log.directory, error: error.message })
+    if (error === null || (this.#urgentPassesLeft > 0 && !this.#urgentFailures.take())) return
+    this.#host.logger.warn('retention failed', { log: log.directory, error: error.message })
   }
+}
+
+function hasDeletableSegment({ segments, logStartOffset }: Log): boolean {
+  const second = segments[1]
+  return second !== undefined && second.baseOffset <= logStartOffset
 }

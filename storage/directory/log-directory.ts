@@ -47,6 +47,8 @@ type KnownLog = Partial<
 >
 
 const RECOVERED_CHECK_MS = 2
+/** Retention is what frees a full disk, so there it does not wait for log.retention.check.interval.ms. */
+const FULL_DISK_RETENTION_MS = 2000
 
 export class LogDirectory {
   readonly path: string
@@ -390,7 +392,10 @@ export class LogDirectory {
   async keepLogStartOffsets(): Promise<DiskError | null> {
     const unnamed = await this.#retention.syncNames()
     if (this.#fault !== null) return this.#fault
-    const error = unnamed ?? (await this.#checkpoints.logStartOffsets.keep(this.logs()))
+    const freeSpaceFor = this.#environment.space.spender(this.path, 'checkpoint')
+    const keep = () => this.#checkpoints.logStartOffsets.keep(this.logs())
+    let error = unnamed ?? (await keep())
+    while (unnamed === null && !this.#isClosed && freeSpaceFor(error)) error = await keep()
     if (error !== null) this.#failed('checkpoint', error)
     return error
   }
@@ -461,6 +466,9 @@ export class LogDirectory {
     const { highWatermarks } = this.#checkpoints
     repeat(intervals.highWatermarkCheckpointIntervalMs, () => this.#checkpointLater([highWatermarks]))
     repeat(intervals.retentionCheckIntervalMs, () => this.applyRetention(), intervals.firstRetentionCheckMs)
+    repeat(FULL_DISK_RETENTION_MS, () => {
+      this.#retention.applyIfUrgent(this.#environment.space.reserveOf(this.path)?.isDiskFull === true)
+    })
     repeat(intervals.flushCheckIntervalMs, () => {
       const now = this.#environment.host.clock.now()
       for (const log of this.logs()) if (log.config.flushMs < UNLIMITED) log.syncIfDue(now)

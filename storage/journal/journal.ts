@@ -234,6 +234,10 @@ export class Journal implements LaneOwner<JournaledLog> {
       if (this.#state === 'preparing') this.#syncNames()
       return
     }
+    if (this.#state === 'open' && this.#environment.space.reserveOf(this.#directory)?.hasAmpleSpace === false) {
+      this.#fillAfter(PAUSE_MS)
+      return
+    }
     const filled = (error: DiskError | null, isWritten: boolean) => {
       if (this.#state === 'off') return
       if (error !== null) {

@@ -31,7 +31,7 @@ export class AppendGate {
   isClosing = false
   readonly #clock: Clock
   readonly #log: GatedLog
-  /** null: the log may go on when it is out. */
+  /** null: the log takes appends even while the reserve of its directory is spent. */
   readonly #reserve: DiskReserve | null
   /** After a failed write: no further attempt before this time. 0: none has failed. */
   #refuseUntilMs = 0
@@ -51,7 +51,7 @@ export class AppendGate {
     const isTooEarly = this.#refuseUntilMs !== 0 && this.#clock.monotonic() < this.#refuseUntilMs
     if (!isTooEarly && this.#takeBackFailure !== null && this.fault === null) this.writeFailed()
     if (this.fault !== null) return refused(`the log is offline: ${this.fault.message}`)
-    if (this.#reserve?.isOut) return refused('the disk is full')
+    if (this.#reserve?.isSpent) return refused('the disk is full')
     if (this.isClosing) return refused('the log is closed')
     if (isTooEarly || this.#takeBackFailure !== null) return refused('the last write failed; the next is not tried yet')
     return null

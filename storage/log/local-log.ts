@@ -210,6 +210,11 @@ export class LocalLog implements SyncedLog {
    * `takeBackUnwritten` is due.
    */
   write(): void {
+    if (!this.spendsReserve) this.#writeAll()
+    else this.#environment.space.spendOn(parentOf(this.directory), 'metadata', () => this.#writeAll())
+  }
+
+  #writeAll(): void {
     if (this.hasUnwritten) this.#makeDirectory()
     while (this.#unborn.length > 0) {
       this.#writePending(this.writing)
@@ -221,20 +226,10 @@ export class LocalLog implements SyncedLog {
   #writePending(segment: Segment): void {
     if (segment.hasUnwritten) {
       const size = segment.unwrittenSize
-      this.#writeOrSpendReserve(segment)
+      segment.writePending()
       this.sync.written(segment, size)
     }
     this.writtenEndOffset = this.#unborn[0]?.segment.baseOffset ?? this.logEndOffset
-  }
-
-  #writeOrSpendReserve(segment: Segment): void {
-    try {
-      segment.writePending()
-    } catch (error) {
-      const isFull = error instanceof DiskError && error.reason === 'full'
-      if (!isFull || !this.spendsReserve || !this.#environment.reserve.release()) throw error
-      segment.writePending()
-    }
   }
 
   /**

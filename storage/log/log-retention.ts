@@ -5,11 +5,13 @@
 import { DiskError } from '../../host/disk.ts'
 import type { Steps } from '../../host/slices.ts'
 import type { StorageEnvironment } from '../environment.ts'
+import { parentOf } from '../file-names.ts'
+import { isNoSpace } from '../shared/disk-space.ts'
 import { syncOfDirectory } from '../sync-files.ts'
 import type { LocalLog } from './local-log.ts'
 import type { LogConfig } from './log-config.ts'
 import type { PartitionProducers } from './partition-producers.ts'
-import { expiredSegmentCount, loadTimes } from './retention.ts'
+import { type Expiry, expiredSegments, loadTimes, type RetentionLimit } from './retention.ts'
 
 export interface RetainedLog {
   readonly config: LogConfig
@@ -22,18 +24,31 @@ export interface RetainedLog {
   moveLogStart(offset: number): void
 }
 
-/** The log begins after what has expired. Throws DiskError. */
-export function* expire(log: RetainedLog, local: LocalLog, now: number): Steps {
-  const expiredCount = (): number =>
+/**
+ * Moves the log start offset past what has expired, and returns the limit that moved it, if one did. An active segment
+ * that has expired, or that DeleteRecords has emptied, is ended so that it can be deleted. Throws DiskError.
+ */
+export function* expire(
+  log: RetainedLog,
+  local: LocalLog,
+  environment: StorageEnvironment,
+  now: number,
+): Steps<RetentionLimit | null> {
+  const expiry = (): Expiry | null =>
     log.config.cleanupPolicy.includes('delete')
-      ? expiredSegmentCount(local.segments, log.config, now, log.highWatermark, local.logEndOffset)
-      : 0
+      ? expiredSegments(local.segments, log.config, now, log.highWatermark, local.logEndOffset)
+      : null
+  const isAllGone = (expired: Expiry | null): boolean =>
+    expired?.count === local.segments.length || (log.logStartOffset === local.logEndOffset && !local.isActiveEmpty)
   if (log.config.cleanupPolicy.includes('delete')) yield* loadTimes(local, now)
-  // All of them: the log goes on in a new, empty one.
-  if (local.sync.needsNames && expiredCount() === local.segments.length) yield* local.sync.syncNames()
-  const count = expiredCount()
-  const gone = count === local.segments.length && !rollIfPossible(log, local) ? count - 1 : count
-  if (gone > 0) log.moveLogStart(local.segments[gone]!.baseOffset)
+  if (local.sync.needsNames && isAllGone(expiry())) yield* local.sync.syncNames()
+  const expired = expiry()
+  if (isAllGone(expired)) rollIfPossible(log, local, environment)
+  if (expired === null) return null
+  const { baseOffset } = local.segments[Math.min(expired.count, local.segments.length - 1)]!
+  if (baseOffset <= log.logStartOffset) return null
+  log.moveLogStart(baseOffset)
+  return expired.limit
 }
 
 /**
@@ -59,16 +74,29 @@ export function* makeRoom(log: RetainedLog, local: LocalLog, { host }: StorageEn
   } while (local.isOldestDeletable(log.logStartOffset) && local.deleteOldestNow(log.config.fileDeleteDelayMs))
 }
 
-/** False: retention goes as far as it can without a new segment, for which a full disk has no room. */
-function rollIfPossible(log: RetainedLog, local: LocalLog): boolean {
+/** Where it fails, retention goes as far as it can without a new segment. */
+function rollIfPossible(log: RetainedLog, local: LocalLog, { space }: StorageEnvironment): void {
   // Its names are still on their way to the disk, for which a roll would wait in the loop: the next check rolls.
-  if (local.sync.needsNames) return false
+  if (local.sync.needsNames) return
   try {
-    log.roll()
-    return true
+    space.spendOn(parentOf(local.directory), 'segment', () => rollExpired(log, local))
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
     if (local.segments.some((segment) => segment.hasUnwritten)) log.writeFailed(error)
-    return false
+  }
+}
+
+/**
+ * The indexes of a segment of 1 GiB take 5 MiB, more than the reserve holds. Nobody will read this segment again, and
+ * an index without entries is valid, so on a full disk it ends without them. Throws DiskError.
+ */
+function rollExpired(log: RetainedLog, local: LocalLog): void {
+  try {
+    log.roll()
+  } catch (error) {
+    if (!isNoSpace(error) || local.hasUnwritten) throw error
+    local.active.indexes.offset.reset()
+    local.active.indexes.time.reset()
+    log.roll()
   }
 }

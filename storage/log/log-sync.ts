@@ -16,6 +16,7 @@
 // for the device. So where syncs are waited for, a log syncs its file unasked, a little at a time.
 
 import { DiskError } from '../../host/disk.ts'
+import { News } from '../../host/news.ts'
 import type { Steps } from '../../host/slices.ts'
 import type { Syncable } from '../commit/group-commit.ts'
 import type { StorageEnvironment } from '../environment.ts'
@@ -75,6 +76,7 @@ export class LogSync implements Syncable, JournaledLog {
   #isStopped = false
   #isAbandoned = false
   #isRetryDue = false
+  #retryNews: News | null = null
   readonly #journal: Journal | null
   /** Waits for the journal, or is in its record under way. */
   #isJournaling = false
@@ -341,17 +343,21 @@ export class LogSync implements Syncable, JournaledLog {
     const run = new SyncRun(writtenEndOffset, this.#environment, segments, sidePaths, directories, () => ended(this))
     this.#run = run
     // Recovery will not look at the batches of what has ended any more.
-    if (isFirst || segments.some((segment) => segment !== writing)) this.#addEpochs(run)
+    const hasEnded = segments.some((segment) => segment !== writing)
+    if (isFirst || hasEnded) this.#addEpochs(run, hasEnded)
     run.start()
   }
 
-  #addEpochs(run: SyncRun): void {
+  /** On a full disk only epochs that `areNeeded` are written: retention waits for the sync of a segment that ended. */
+  #addEpochs(run: SyncRun, areNeeded: boolean): void {
+    const { space } = this.#environment
+    const write = () => this.#log.writeEpochs(run.endOffset)
     try {
-      const epochs = this.#log.writeEpochs(run.endOffset)
+      const epochs = areNeeded ? space.spendOn(parentOf(this.#log.directory), 'checkpoint', write) : write()
       if (epochs !== null) run.addEpochs(epochs)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
-      run.postpone(error)
+      if (areNeeded || error.reason !== 'full') run.postpone(error)
     }
   }
 
@@ -367,9 +373,10 @@ export class LogSync implements Syncable, JournaledLog {
 
   /** Nothing is known to be lost, some of it is not synced: all of it is wanted again. */
   #again(run: SyncRun, error: DiskError): void {
-    const { logger, timers } = this.#environment.host
+    const { clock, logger, timers } = this.#environment.host
     const { segments, writing } = this.#log
-    logger.warn('a sync is tried again', { error: error.message })
+    this.#retryNews ??= new News(clock)
+    if (this.#retryNews.take()) logger.warn('a sync is tried again', { error: error.message })
     const unsynced = new Set([...run.segments, ...this.#segments])
     this.#segments = [...unsynced].filter((segment) => segments.includes(segment))
     this.#hasEndedSegment = this.#segments.some((segment) => segment !== writing)

@@ -16,9 +16,11 @@ import { atOnce, type Steps } from '../../host/slices.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as batch from '../../protocol/records/batch.ts'
 import type { StorageEnvironment } from '../environment.ts'
+import { parentOf } from '../file-names.ts'
 import type { Segment } from '../segment/segment.ts'
 import { abortedTransactions } from '../segment/segment-search.ts'
 import type { AbortedTransaction } from '../segment/transaction-index.ts'
+import { isNoSpace } from '../shared/disk-space.ts'
 import { assignOffsets, firstMaxTimestamp, followerOffsets, noteBatches } from './append-assign.ts'
 import { AppendGate, type GatedLog, isBroken } from './append-gate.ts'
 import { type AppendResult, appendError, appended } from './append-result.ts'
@@ -33,6 +35,7 @@ import { deleteExpired, expire, makeRoom } from './log-retention.ts'
 import { LogWrites, type WrittenLog } from './log-writes.ts'
 import { PartitionProducers } from './partition-producers.ts'
 import { type LoadedLog, loadLog, type RecoveryReport } from './recovery.ts'
+import type { RetentionLimit } from './retention.ts'
 import { findByTimestamp, findMaxTimestamp, type OffsetAndTimestamp } from './time-search.ts'
 
 export class Log implements SyncOwner, WrittenLog, GatedLog {
@@ -71,8 +74,16 @@ export class Log implements SyncOwner, WrittenLog, GatedLog {
 
   /** After an unclean stop it may take seconds. */
   static *opening(options: LogOptions): Steps<Log> {
-    options.environment.unclosed.add(options.directory)
-    return new Log(options, yield* loadLog(options))
+    const { environment, directory, spendsReserve } = options
+    environment.unclosed.add(directory)
+    const freeSpaceFor = environment.space.spender(parentOf(directory), spendsReserve ? 'metadata' : 'segment')
+    for (;;) {
+      try {
+        return new Log(options, yield* loadLog(options))
+      } catch (error) {
+        if (!freeSpaceFor(error)) throw error
+      }
+    }
   }
 
   private constructor(options: LogOptions, loaded: LoadedLog) {
@@ -89,8 +100,8 @@ export class Log implements SyncOwner, WrittenLog, GatedLog {
     this.#logStartOffset = logStartOffset
     this.#highWatermark = Math.max(logStartOffset, Math.min(options.highWatermark ?? 0, logEndOffset))
     this.#local = new LocalLog(options, loaded, this)
-    const isReserved = !options.spendsReserve && environment.reserve.covers(directory)
-    this.#gate = new AppendGate(environment.host.clock, this, isReserved ? environment.reserve : null)
+    const reserve = options.spendsReserve ? null : environment.space.reserveOf(parentOf(directory))
+    this.#gate = new AppendGate(environment.host.clock, this, reserve)
     this.#writes = new LogWrites(environment.writer, this.#local, this)
     this.#producers = new PartitionProducers(environment, this.#local, loaded, this.#highWatermark)
   }
@@ -275,6 +286,10 @@ export class Log implements SyncOwner, WrittenLog, GatedLog {
 
   #tellOfDisk(fault: Error): void {
     if (isBroken(fault) && this.hasDirectory) this.onDiskFailed?.(fault)
+    if (!isNoSpace(fault)) return
+    const { space } = this.#environment
+    space.reserveOf(parentOf(this.directory))?.noteFull()
+    if (this.isOffline && !this.#isClosed) space.offlineLogs.add(this.directory)
   }
 
   /** The directory that it lies in has failed: reads go on, appends do not. */
@@ -443,8 +458,8 @@ export class Log implements SyncOwner, WrittenLog, GatedLog {
   }
 
   /** Retention, first half: the log begins after what has expired. The caller stops either once the log `isEnding`. */
-  expire(now: number): Steps {
-    return expire(this, this.#local, now)
+  expire(now: number): Steps<RetentionLimit | null> {
+    return expire(this, this.#local, this.#environment, now)
   }
 
   /** Retention, second half, when log start offset `kept` is on disk. null: a full disk did not take it. */
@@ -496,6 +511,7 @@ export class Log implements SyncOwner, WrittenLog, GatedLog {
     this.#gate.isClosing = true
     this.#isClosed = true
     this.#environment.unclosed.delete(this.directory)
+    this.#environment.space.offlineLogs.delete(this.directory)
     this.#local.abandon()
   }
 }

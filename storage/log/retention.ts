@@ -8,7 +8,7 @@ import type { LogConfig } from './log-config.ts'
 import { loadCheckedMaxTimestamp, type RepairedLog } from './segment-repair.ts'
 
 /**
- * Loads the age of the segments that `expiredSegmentCount` will ask for: after a start only the disk knows it, and a
+ * Loads the age of the segments that `expiredSegments` will ask for: after a start only the disk knows it, and a
  * damaged time index must not expire a segment. The active one is verified only once it seems expired. Throws
  * DiskError.
  */
@@ -23,35 +23,56 @@ export function* loadTimes(log: RepairedLog, now: number): Steps {
   }
 }
 
-/** All of them may be: then the caller rolls first. An active segment goes by size where nothing is to be kept. */
-export function expiredSegmentCount(
+/** The topic setting by which segments have expired. */
+export type RetentionLimit = 'retention.ms' | 'retention.bytes'
+
+export interface Expiry {
+  /** Of the oldest segments. It may be all of them: then the caller rolls first. */
+  readonly count: number
+  readonly limit: RetentionLimit
+}
+
+export function expiredSegments(
   segments: readonly Segment[],
   config: LogConfig,
   now: number,
   highWatermark: number,
   logEndOffset: number,
-): number {
-  const { retentionMs, retentionBytes } = config
+): Expiry {
+  const isDeletable = (index: number): boolean =>
+    index < segments.length && isOver(segments, index, highWatermark, logEndOffset)
+  const byTime = countByTime(segments, config, now, isDeletable)
+  const bySize = countBySize(segments, config, isDeletable)
+  return bySize > byTime ? { count: bySize, limit: 'retention.bytes' } : { count: byTime, limit: 'retention.ms' }
+}
+
+type IsDeletable = (index: number) => boolean
+
+function countByTime(segments: readonly Segment[], config: LogConfig, now: number, isDeletable: IsDeletable): number {
+  if (config.retentionMs < 0) return 0
   let count = 0
-  if (retentionMs >= 0) {
-    for (let index = 0; index < segments.length && isOver(segments, index, highWatermark, logEndOffset); index++) {
-      const segment = segments[index]!
-      // What compaction has emptied has no time, and goes with what comes behind it.
-      if (segment.size === 0) continue
-      if (now - lastTime(segment) <= retentionMs) break
-      count = index + 1
-    }
+  for (let index = 0; isDeletable(index); index++) {
+    const segment = segments[index]!
+    // What compaction has emptied has no time, and goes with what comes behind it.
+    if (segment.size === 0) continue
+    if (now - lastTime(segment) <= config.retentionMs) break
+    count = index + 1
   }
-  if (retentionBytes < 0) return count
+  return count
+}
+
+/** The active segment is counted only where nothing is to be kept. */
+function countBySize(segments: readonly Segment[], { retentionBytes }: LogConfig, isDeletable: IsDeletable): number {
+  if (retentionBytes < 0) return 0
   let excess = -retentionBytes
   for (const segment of segments) excess += segment.size
-  let bySize = 0
-  while (bySize < segments.length && isOver(segments, bySize, highWatermark, logEndOffset)) {
-    excess -= segments[bySize]!.size
+  let count = 0
+  while (isDeletable(count)) {
+    excess -= segments[count]!.size
     if (excess < 0) break
-    bySize++
+    count++
   }
-  return Math.max(count, bySize)
+  return count
 }
 
 function isOver(segments: readonly Segment[], index: number, highWatermark: number, logEndOffset: number): boolean {

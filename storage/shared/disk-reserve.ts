@@ -1,120 +1,178 @@
-// A file that is there to be removed: on a full disk it makes room for what the metadata log has to write, so that
-// topics can be deleted and settings changed just then.
+// A file in each log directory that holds space for a full disk. It is given up piece by piece for the writes that a
+// start and the cures need: the metadata log, checkpoints, and the new segment that lets retention delete the last one.
 //
-//   kept ── the metadata log finds no room: the file goes, its bytes are free ──► out: the logs refuse appends
-//     ▲                                                                             │ deletions, the operator
-//     └──────────────── there is room again, the file is written anew ◀─────────────┘
+//   whole ── such a write finds no room: the file is shortened ──► spent: the directory's logs refuse appends
+//     ▲                                                              │ deletions, the operator
+//     └───────────── there is room again, the file is refilled ◀─────┘
 //
-// While it is out nobody but the metadata log may use its bytes. It is written, not only made longer: a hole would keep
-// nothing. None is kept on a disk in memory, which is never full.
+// Piece by piece, because any other writer on the file system may take what has been freed. The file is written, not
+// only extended: a hole would hold nothing. None is kept on a disk in memory, which is never full.
 
-import { DiskError, type DiskFile } from '../../host/disk.ts'
+import { DiskError, type DiskFile, type Space } from '../../host/disk.ts'
 import type { Host, Timer } from '../../host/host.ts'
-import { join, parentOf } from '../file-names.ts'
+import { join } from '../file-names.ts'
 
 const NAME = '.milena-reserve'
 /** A metadata record takes some hundred bytes, a checkpoint of 10,000 partitions 300 KB. */
 const SIZE = 1024 * 1024
-/** Free besides, before it is written: else it would be what fills the disk. */
-const MIN_FREE_SIZE = 4 * SIZE
+/** The first piece that a write gets. Each further attempt of the same write gets twice as much. */
+const PIECE_SIZE = 16 * 1024
+/** Room for a batch of the default maximum size. A full disk counts as full until this much is free. */
+const USABLE_SIZE = 1024 * 1024
+/** With less free space the disk counts as full even before a write has failed. */
+const NEARLY_NO_SIZE = 64 * 1024
+/** What can wait, such as growing the journal, leaves this much free: else it would take what a deletion frees. */
+const AMPLE_SIZE = 32 * 1024 * 1024
 const LARGEST_DISK = 2 ** 50
+/** Assumed where a file system reports no sizes: there only failed writes show that it is full. */
+const UNKNOWN_SPACE: Space = { freeSize: LARGEST_DISK, totalSize: LARGEST_DISK, isOutOfInodes: false }
 const CHECK_MS = 1000
+/** A failed write marks the disk as full for at least this long: an exceeded quota does not show in the free space. */
+const FULL_AFTER_FAILURE_MS = 3000
+
+/** How much of the reserve each use has to leave for the more important ones. */
+const KEPT_SIZES = { metadata: 0, checkpoint: SIZE / 4, segment: SIZE / 2 } as const
+
+export type ReserveUse = keyof typeof KEPT_SIZES
 
 export class DiskReserve {
+  readonly directory: string
+  /** Some of the reserve has been given up: the logs of the directory refuse appends until it is refilled. */
+  isSpent = false
   readonly #host: Host
-  #directory: string | null = null
-  #isKept = false
-  #isBeingWritten = false
+  readonly #path: string
+  #size = 0
+  #isRefilling = false
+  #isStopped = false
   #timer: Timer | null = null
-  /** Given away: nothing but metadata is written until it is back. */
-  isOut = false
+  #lastFailureMs: number | null = null
 
-  constructor(host: Host) {
+  constructor(host: Host, directory: string) {
     this.#host = host
+    this.directory = directory
+    this.#path = join(directory, NAME)
+    const { freeSize } = this.#space()
+    if (freeSize > LARGEST_DISK) return
+    this.#attempt(() => {
+      if (host.disk.exists(this.#path)) this.#size = this.#withFile((file) => file.size())
+    })
+    if (this.#size >= SIZE) return
+    if (freeSize < SIZE + USABLE_SIZE) this.#markSpent()
+    this.#refill()
   }
 
-  /** From now on, in this log directory. */
-  protect(directory: string): void {
-    const { disk } = this.#host
-    this.#directory = directory
-    this.#isKept = disk.exists(this.#path)
-    const { freeSize } = disk.space(directory)
-    if (this.#isKept || freeSize > LARGEST_DISK) return
-    this.isOut = freeSize < MIN_FREE_SIZE
-    if (this.isOut) this.#host.logger.error('the disk is full: nothing is appended', { directory, freeSize })
-    this.#restore()
+  /** Appends are refused or would fail for lack of space. */
+  get isDiskFull(): boolean {
+    const { freeSize, isOutOfInodes } = this.#space()
+    if (this.isSpent || isOutOfInodes) return true
+    if (this.#lastFailureMs === null) return freeSize < NEARLY_NO_SIZE
+    if (freeSize < USABLE_SIZE || this.#host.clock.monotonic() < this.#lastFailureMs + FULL_AFTER_FAILURE_MS)
+      return true
+    this.#lastFailureMs = null
+    return false
   }
 
-  covers(logDirectory: string): boolean {
-    return parentOf(logDirectory) === this.#directory
+  get hasAmpleSpace(): boolean {
+    return !this.isDiskFull && this.#space().freeSize >= AMPLE_SIZE
   }
 
-  /** False: there was nothing to give. */
-  release(): boolean {
-    if (!this.#isKept) return false
-    this.#isKept = false
-    this.isOut = true
-    this.#host.logger.error(
-      'the disk is full: the reserve is given away, and nothing is appended until there is room',
-      {
-        directory: this.#directory,
-      },
-    )
-    this.#later()
+  /** A write or a sync in the directory has failed for lack of space. */
+  noteFull(): void {
+    this.#lastFailureMs = this.#host.clock.monotonic()
+  }
+
+  /** Frees space for a write that has failed `failureCount` times. False: the reserve has nothing left for this use. */
+  release(use: ReserveUse, failureCount: number): boolean {
+    const size = Math.max(KEPT_SIZES[use], this.#size - PIECE_SIZE * 2 ** (failureCount - 1))
+    if (size >= this.#size || this.#isRefilling || this.#isStopped) return false
+    // Only the metadata log may remove the file, and a shorter one frees no inode.
+    if (use !== 'metadata' && this.#space().isOutOfInodes) return false
+    this.#markSpent()
+    this.#refillLater()
+    return this.#attempt(() => {
+      // Removing the file frees its inode too.
+      if (size === 0) this.#host.disk.remove(this.#path)
+      else this.#withFile((file) => file.truncate(size))
+      this.#size = size
+    })
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#timer?.cancel()
+  }
+
+  #markSpent(): void {
+    if (this.isSpent) return
+    this.isSpent = true
+    const fields = { directory: this.directory, freeSize: this.#space().freeSize }
+    this.#host.logger.error('the disk is full: nothing is appended until there is room', fields)
+  }
+
+  #space(): Space {
     try {
-      this.#host.disk.remove(this.#path)
+      const space = this.#host.disk.space(this.directory)
+      return space.totalSize > 0 ? space : UNKNOWN_SPACE
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      return UNKNOWN_SPACE
+    }
+  }
+
+  #withFile<Result>(use: (file: DiskFile) => Result): Result {
+    const file = this.#host.disk.open(this.#path, 'write')
+    try {
+      return use(file)
+    } finally {
+      file.close()
+    }
+  }
+
+  #attempt(run: () => void): boolean {
+    try {
+      run()
       return true
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
+      this.#host.logger.warn('the reserve for a full disk cannot be used', { error: error.message })
       return false
     }
   }
 
-  stop(): void {
+  #refillLater(): void {
     this.#timer?.cancel()
-    this.#directory = null
+    this.#timer = this.#host.timers.after(CHECK_MS, () => this.#refill())
   }
 
-  get #path(): string {
-    return join(this.#directory ?? '', NAME)
-  }
-
-  #later(): void {
-    this.#timer?.cancel()
-    this.#timer = this.#host.timers.after(CHECK_MS, () => this.#restore())
-  }
-
-  #restore(): void {
-    if (this.#directory === null || this.#isKept || this.#isBeingWritten) return
-    const { disk } = this.#host
+  #refill(): void {
+    if (this.#space().freeSize < SIZE + USABLE_SIZE) {
+      this.#refillLater()
+      return
+    }
     try {
-      if (disk.space(this.#directory).freeSize < MIN_FREE_SIZE) {
-        this.#later()
-        return
-      }
-      const file = disk.open(this.#path, 'write')
-      this.#isBeingWritten = true
+      const file = this.#host.disk.open(this.#path, 'write')
+      this.#isRefilling = true
       // In the pool: a start does not wait for it.
-      file.write([new Uint8Array(SIZE)], 0, (error) => {
-        if (error === null) file.sync((failure) => this.#written(file, failure))
-        else this.#written(file, error)
+      file.write([new Uint8Array(SIZE - this.#size)], this.#size, (error) => {
+        if (error === null) file.sync((failure) => this.#refilled(file, failure))
+        else this.#refilled(file, error)
       })
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
-      this.#later()
+      this.#refillLater()
     }
   }
 
-  #written(file: DiskFile, error: DiskError | null): void {
+  #refilled(file: DiskFile, error: DiskError | null): void {
+    this.#size = Math.min(file.size(), SIZE)
     file.close()
-    this.#isBeingWritten = false
-    if (this.#directory === null) return
+    this.#isRefilling = false
+    if (this.#isStopped) return
     if (error !== null) {
-      this.#later()
+      this.#refillLater()
       return
     }
-    this.#isKept = true
-    if (this.isOut) this.#host.logger.info('there is room on the disk again', { directory: this.#directory })
-    this.isOut = false
+    if (this.isSpent) this.#host.logger.info('there is room on the disk again', { directory: this.directory })
+    this.isSpent = false
   }
 }

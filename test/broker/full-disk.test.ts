@@ -77,7 +77,7 @@ t.test('topics can be deleted on a full disk, and then there is room', async (t)
 
   // Into what is left of its last block the metadata log can write still.
   for (const name of empty) t.equal(await deleteTopic(client, name), ErrorCode.NONE)
-  t.notOk(node.host.disk.exists('/data/.milena-reserve'), 'what was kept for this is used')
+  t.ok(node.disk.file('/data/.milena-reserve').size < MIB, 'what was kept for this is used')
   t.equal(
     (await client.produce('kept', batch(1000))).errorCode,
     ErrorCode.KAFKA_STORAGE_ERROR,
@@ -85,7 +85,7 @@ t.test('topics can be deleted on a full disk, and then there is room', async (t)
   )
   t.equal(await deleteTopic(client, 'large'), ErrorCode.NONE)
   await simulation.run(70_000)
-  t.ok(node.host.disk.exists('/data/.milena-reserve'), 'there is room, and some of it is kept again')
+  t.equal(node.disk.file('/data/.milena-reserve').size, MIB, 'there is room, and some of it is kept again')
   t.equal((await client.produce('kept', batch(1000))).errorCode, ErrorCode.NONE)
   t.equal((await client.fetch('kept', 0)).read.length, 2)
 })

@@ -1,0 +1,58 @@
+// The reserves of all log directories (disk-reserve.ts), and which of them are out of space.
+
+import { DiskError } from '../../host/disk.ts'
+import type { Host } from '../../host/host.ts'
+import { DiskReserve, type ReserveUse } from './disk-reserve.ts'
+
+export function isNoSpace(error: unknown): error is DiskError {
+  return error instanceof DiskError && error.reason === 'full'
+}
+
+export class DiskSpace {
+  /** Directories of the logs that are offline because an fsync found no space: they need a restart. */
+  readonly offlineLogs = new Set<string>()
+  readonly #host: Host
+  readonly #reserves = new Map<string, DiskReserve>()
+
+  constructor(host: Host) {
+    this.#host = host
+  }
+
+  /** Keeps a reserve in this log directory. Call it before any log there is opened. */
+  protect(directory: string): void {
+    if (!this.#reserves.has(directory)) this.#reserves.set(directory, new DiskReserve(this.#host, directory))
+  }
+
+  reserveOf(directory: string): DiskReserve | null {
+    return this.#reserves.get(directory) ?? null
+  }
+
+  fullDirectories(): string[] {
+    return [...this.#reserves.values()].filter(({ isDiskFull }) => isDiskFull).map(({ directory }) => directory)
+  }
+
+  /**
+   * For one write in a log directory that may use its reserve. The function takes each error of that write, and returns
+   * true when it has freed space for another attempt.
+   */
+  spender(directory: string, use: ReserveUse): (error: unknown) => boolean {
+    let failureCount = 0
+    return (error) => isNoSpace(error) && this.reserveOf(directory)?.release(use, ++failureCount) === true
+  }
+
+  /** Repeats `write` while it fails for lack of space and the reserve has some to give. */
+  spendOn<Result>(directory: string, use: ReserveUse, write: () => Result): Result {
+    const freeSpaceFor = this.spender(directory, use)
+    for (;;) {
+      try {
+        return write()
+      } catch (error) {
+        if (!freeSpaceFor(error)) throw error
+      }
+    }
+  }
+
+  stop(): void {
+    for (const reserve of this.#reserves.values()) reserve.stop()
+  }
+}
