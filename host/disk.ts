@@ -8,6 +8,7 @@
 export interface Disk {
   /** `read`: must exist. `write`: read and write, created when missing. */
   open(path: string, mode: 'read' | 'write'): DiskFile
+  /** Also true when an I/O or permission error leaves it unknown: using the path then fails with that error. */
   exists(path: string): boolean
   /** Creates missing parents too; no error when it exists. */
   makeDirectory(path: string): void
@@ -58,6 +59,8 @@ export interface DiskFile {
   readonly isLinked: boolean
   /** Bytes, as last written or truncated through this handle (or as found at open). */
   size(): number
+  /** Asks the file system, and so sees what other processes have done. null: the file has been removed. */
+  currentSize(): number | null
   /** Fills `target` from `position`; returns the bytes read, fewer than asked only at the file's end. */
   readSync(target: Uint8Array, position: number): number
   read(target: Uint8Array, position: number, done: (error: DiskError | null, readSize: number) => void): void

@@ -130,7 +130,13 @@ export class RealDisk implements Disk {
   }
 
   exists(path: string): boolean {
-    return existsSync(path)
+    if (existsSync(path)) return true
+    // existsSync is false on EIO and EACCES too.
+    try {
+      return statSync(path, { throwIfNoEntry: false }) !== undefined
+    } catch (error) {
+      return diskError(path, error).reason !== 'missing'
+    }
   }
 
   makeDirectory(path: string): void {
@@ -242,6 +248,8 @@ function makeWithParents(path: string): void {
 class RealFile implements DiskFile {
   readonly path: string
   readonly isLinked: boolean
+  /** Some network and user-space file systems report no links for any file. */
+  readonly #hasLinkCount: boolean
   #descriptor: number
   #size: number
   /** Calls in the pool. The descriptor is closed after the last: its number may name another file by the next open. */
@@ -262,10 +270,17 @@ class RealFile implements DiskFile {
     this.#fileId = `${ino}@${birthtimeMs}`
     this.#size = size
     this.isLinked = nlink > 1
+    this.#hasLinkCount = nlink > 0
   }
 
   size(): number {
     return this.#size
+  }
+
+  currentSize(): number | null {
+    this.#checkOpen()
+    const { size, nlink } = attempt(this.path, () => fstatSync(this.#descriptor))
+    return nlink === 0 && this.#hasLinkCount ? null : size
   }
 
   readSync(target: Uint8Array, position: number): number {

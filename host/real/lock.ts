@@ -6,14 +6,31 @@
 // bytes, never written, is exactly Kafka's lock file. Its byte range lies within Kafka's, so that each sees the other's
 // lock.
 
-import { closeSync, openSync, readFileSync, statSync } from 'node:fs'
+import {
+  accessSync,
+  closeSync,
+  constants,
+  existsSync,
+  lstatSync,
+  openSync,
+  readFileSync,
+  realpathSync,
+  statSync,
+  truncateSync,
+} from 'node:fs'
 import { types } from 'node:util'
 import { DiskError, type DiskLock } from '../disk.ts'
 
 const sqliteBusy = 5
 const sqliteCannotOpen = 14
+const sqliteCorrupt = 11
+const sqliteNotADatabase = 26
+/** SQLite's limit of 512 bytes, less the 8 that it keeps for the name of a journal. */
+const maxPathSize = 504
 
 export function lockFile(path: string): DiskLock {
+  // SQLite opens a file that it may not write read-only, and then takes no lock that keeps anybody out.
+  if (existsSync(path)) accessSync(path, constants.R_OK | constants.W_OK)
   const { DatabaseSync } = loadSqlite()
   let database: InstanceType<typeof DatabaseSync> | null = null
   try {
@@ -28,7 +45,18 @@ export function lockFile(path: string): DiskLock {
       throw new DiskError('locked', path, `locked by ${lockHolder(path)}; stop it or choose another directory`)
     }
     // SQLite does not say why. (Never where the lock may be held: a close of the file would drop it.)
-    if (code === sqliteCannotOpen) closeSync(openSync(path, 'a'))
+    if (code === sqliteCannotOpen) {
+      closeSync(openSync(path, 'a'))
+      const size = Buffer.byteLength(realpathSync(path))
+      const text = `the path has ${size} bytes, and that of a lock file may have ${maxPathSize}: choose a shorter one`
+      if (size > maxPathSize) throw new DiskError('failed', path, text)
+    }
+    // Nobody holds the lock, or the error would be SQLITE_BUSY. The file's content means nothing, to Kafka either.
+    const found = code === sqliteNotADatabase || code === sqliteCorrupt ? lstatSync(path) : null
+    if (found?.isFile() && found.size > 0) {
+      truncateSync(path)
+      return lockFile(path)
+    }
     throw new DiskError('failed', path, `cannot be locked: ${error instanceof Error ? error.message : String(error)}`)
   }
   let held: typeof database | null = database

@@ -38,6 +38,10 @@ export class OpenFile implements DiskFile {
     return this.#content.size
   }
 
+  currentSize(): number {
+    return this.#content.size
+  }
+
   readSync(target: Uint8Array, position: number): number {
     this.#checkOpen()
     this.#session.check('read', this.path)

@@ -31,7 +31,7 @@ import { Log } from '../log/log.ts'
 import { type LogConfig, UNLIMITED } from '../log/log-config.ts'
 import type { LogOptions } from '../log/log-options.ts'
 import { isOfTopic, readTopicId, removeUnreadableTopicId } from '../log/partition-metadata.ts'
-import { claimDirectory } from './claimed-directory.ts'
+import { claimDirectory, isForeign } from './claimed-directory.ts'
 import { cleanShutdownEpoch, markCleanShutdown, removeCleanShutdown } from './clean-shutdown.ts'
 import { closeLogs } from './close-logs.ts'
 import type { DirectoryCheckpoint } from './directory-checkpoint.ts'
@@ -293,14 +293,24 @@ export class LogDirectory {
     if (!this.#names.has(name) && this.futures.giveLeft(name)) this.#names.set(name, null)
   }
 
-  /** Directories that were here at the start and that nobody has opened since. */
+  /** Partitions that were here at the start and that nobody has opened since. Other people's folders are none. */
   unopened(): PartitionDirectoryName[] {
     const found: PartitionDirectoryName[] = []
     for (const [name, log] of this.#names) {
       const parsed = log === null ? parsePartitionDirectory(name) : null
-      if (parsed !== null) found.push(parsed)
+      if (parsed !== null && !this.#isForeign(name)) found.push(parsed)
     }
     return found
+  }
+
+  #isForeign(name: string): boolean {
+    try {
+      return isForeign(this.#environment.host.disk, join(this.path, name))
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      // One that cannot be listed may be a partition, which then still has to be recovered.
+      return false
+    }
   }
 
   /** Renames an unopened partition to …-stray, for the operator to look at. */
@@ -358,6 +368,7 @@ export class LogDirectory {
     const isWanted = (): boolean => !this.#isClosed
     const removal = { path, isDirectory: true, what: 'a deleted partition', isWanted }
     host.timers.after(delayMs, () => removals.add(removal))
+    this.#journal.eraseLater(delayMs)
   }
 
   #findPartitions(): void {

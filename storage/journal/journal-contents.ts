@@ -30,8 +30,9 @@ const decoder = new TextDecoder('latin1')
 export class JournalContents {
   readonly #entries = new Map<string, JournalEntry[]>()
 
-  /** Files in the order of their laps. Returns where the last record ends. */
-  addFile(bytes: Uint8Array, head: JournalHead): number {
+  /** Files in the order of their laps. Returns where the last record ends, and the positions of unsound ones. */
+  addFile(bytes: Uint8Array, head: JournalHead): { end: number; unsound: number[] } {
+    const unsound: number[] = []
     const view = viewOf(bytes)
     let position = SECTOR_SIZE
     let end = position
@@ -41,9 +42,16 @@ export class JournalContents {
         this.#addRecord(bytes.subarray(position + RECORD_HEADER_SIZE, position + size))
         end = position + toSectors(size)
         position = end
-      } else position += SECTOR_SIZE
+      } else {
+        if (resemblesRecord(view, position, head)) unsound.push(position)
+        position += SECTOR_SIZE
+      }
     }
-    return end
+    return { end, unsound }
+  }
+
+  get logCount(): number {
+    return this.#entries.size
   }
 
   get isEmpty(): boolean {
@@ -83,6 +91,26 @@ export class JournalContents {
 
 function keyOf(topicId: string, partition: number): string {
   return `${topicId}-${partition}`
+}
+
+/**
+ * The head that the file's first record implies; null when that is not sound. A lap starts at the front, so this is
+ * the latest one. Later sectors are not searched: they may hold a client's bytes.
+ */
+export function headOfRecords(bytes: Uint8Array): JournalHead | null {
+  if (bytes.length < SECTOR_SIZE + RECORD_HEADER_SIZE) return null
+  const view = viewOf(bytes)
+  const lap = view.getUint32(SECTOR_SIZE + at.RECORD_LAP)
+  const head = { lap, salt: view.getUint32(SECTOR_SIZE + at.RECORD_SALT), isInUse: true }
+  return recordSize(bytes, view, SECTOR_SIZE, head) > 0 ? head : null
+}
+
+/** Two of the three fields that mark a record of this lap are there. */
+function resemblesRecord(view: DataView, position: number, { lap, salt }: JournalHead): boolean {
+  const hasMagic = view.getUint32(position + at.MAGIC) === RECORD_MAGIC
+  const hasLap = view.getUint32(position + at.RECORD_LAP) === lap
+  const hasSalt = view.getUint32(position + at.RECORD_SALT) === salt
+  return hasSalt ? hasMagic || hasLap : hasMagic && hasLap
 }
 
 /** 0: there is none of this lap. */

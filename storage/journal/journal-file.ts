@@ -69,7 +69,14 @@ export class JournalFile<Log> {
   readHead(): void {
     const bytes = new Uint8Array(SECTOR_SIZE)
     const head = decodeHead(bytes.subarray(0, this.#open().readSync(bytes, 0)))
-    if (head === null) return
+    if (head !== null) this.adoptHead(head)
+  }
+
+  get hasHead(): boolean {
+    return this.lap > 0
+  }
+
+  adoptHead(head: JournalHead): void {
     this.lap = head.lap
     this.salt = head.salt
     this.#isInUse = head.isInUse
@@ -140,6 +147,10 @@ export class JournalFile<Log> {
     }
   }
 
+  get isQuiet(): boolean {
+    return this.#underWay === 0
+  }
+
   /** The pool is done with it. After `close` it stays so. */
   async quiet(): Promise<void> {
     if (this.#underWay > 0) await new Promise<void>((resolve) => this.#onQuiet.push(resolve))
@@ -153,6 +164,14 @@ export class JournalFile<Log> {
   empty(): void {
     this.#open().truncate(0)
     this.#size = 0
+  }
+
+  /** Durable at return. It must be void. Throws DiskError. */
+  erase(): void {
+    if (this.size === 0) return
+    this.#closeFiller()
+    this.empty()
+    this.syncSync()
   }
 
   /**

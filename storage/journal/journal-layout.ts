@@ -66,7 +66,7 @@ export function encodeHead({ lap, salt, isInUse }: JournalHead): Uint8Array {
   return bytes
 }
 
-/** null: never used, or torn, and then nothing that was written behind it has been promised to anyone. */
+/** null: never used, or damaged. */
 export function decodeHead(bytes: Uint8Array): JournalHead | null {
   if (bytes.length < HEAD_SIZE) return null
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)

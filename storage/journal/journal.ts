@@ -18,9 +18,12 @@
 // Layout: journal-layout.ts; recovery: journal-replay.ts. docs/decisions/group-commit.md has the numbers.
 
 import { DiskError } from '../../host/disk.ts'
+import type { Timer } from '../../host/host.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { join } from '../file-names.ts'
 import { JournalContents, type JournalEntry } from './journal-contents.ts'
+import { readJournal } from './journal-damage.ts'
+import { JournalErasure } from './journal-erasure.ts'
 import { JournalFile } from './journal-file.ts'
 import { JournalLane, type LaneOwner } from './journal-lane.ts'
 import { ENTRY_HEADER_SIZE, JOURNAL_FILES, RECORD_HEADER_SIZE, SECTOR_SIZE, toSectors } from './journal-layout.ts'
@@ -58,8 +61,10 @@ export interface JournaledLog {
 /**
  * starting ── all logs are recovered ──▶ idle ── many syncs missed ──▶ preparing ── the first part is there ──▶ open
  *    └── not all of them, or no room for it ──▶ off ◀── its files cannot be made, a sync fails, a stop ──┘
+ *
+ * open ── an erasure is due ──▶ draining ── no log relies on it ──▶ idle
  */
-type State = 'starting' | 'idle' | 'preparing' | 'open' | 'off'
+type State = 'starting' | 'idle' | 'preparing' | 'open' | 'draining' | 'off'
 
 export class Journal implements LaneOwner<JournaledLog> {
   /** More would rather be synced in the log's own file. */
@@ -83,7 +88,11 @@ export class Journal implements LaneOwner<JournaledLog> {
   #isFillPaused = false
   /** Syncs that it could have spared: it is made when they are many, and used at once when it is there. */
   #missedCount = 0
-  readonly #beginAfter: number
+  #beginAfter: number
+  #fillTimer: Timer | null = null
+  readonly #erasure: JournalErasure
+  /** Logs with entries that have been opened. The other entries are of deleted partitions. */
+  #openedCount = 0
   /** Logs that could not be opened, whose entries must outlive this start. */
   readonly #unopened = new Set<string>()
   /** Records since the process began. */
@@ -107,9 +116,10 @@ export class Journal implements LaneOwner<JournaledLog> {
     this.maxEntrySize = Math.min(MAX_ENTRY_SIZE, this.#recordSize - RECORD_HEADER_SIZE - ENTRY_HEADER_SIZE)
     for (const file of this.#files) if (file.exists) file.readHead()
     this.#beginAfter = this.#files.every((file) => file.size === this.#fileSize) ? 0 : options.journalAfterSyncs
-    this.#current = this.#byAge[1]!
+    this.#erasure = new JournalErasure(host.timers, () => this.#tryErase())
     if (wasCleanShutdown) this.#makeVoid()
-    else this.#read()
+    else readJournal(this.#files, this.#contents, host.logger)
+    this.#current = this.#byAge[1]!
   }
 
   /** The one written last is the second. */
@@ -127,12 +137,6 @@ export class Journal implements LaneOwner<JournaledLog> {
 
   // Starting and stopping
 
-  #read(): void {
-    for (const file of this.#byAge) {
-      if (file.isInUse) file.position = this.#contents.addFile(file.readAll(), file)
-    }
-  }
-
   /** Of a log that is opened after an unclean stop; by offset. */
   entriesOf(topicId: string, partition: number): readonly JournalEntry[] {
     return this.#contents.entriesOf(topicId, partition)
@@ -148,7 +152,7 @@ export class Journal implements LaneOwner<JournaledLog> {
   }
 
   opened(topicId: string, partition: number): void {
-    if (this.#unopened.size > 0) this.#unopened.delete(`${topicId}-${partition}`)
+    if (this.#unopened.size > 0 && this.#unopened.delete(`${topicId}-${partition}`)) this.#openedCount++
   }
 
   /** By logs that could not be opened: what is durable of one may be here alone, without a directory to tell of it. */
@@ -168,6 +172,7 @@ export class Journal implements LaneOwner<JournaledLog> {
       this.#state = 'off'
       return
     }
+    if (this.#erasure.isDue || this.#contents.logCount > this.#openedCount) this.eraseLater(0)
     this.#contents.clear()
     this.#state = this.#fileSize > 0 ? 'idle' : 'off'
     this.#attempt(() => (this.#fileSize > 0 ? this.#makeVoid() : this.#remove()))
@@ -188,7 +193,9 @@ export class Journal implements LaneOwner<JournaledLog> {
   close(isClean: boolean): void {
     try {
       if (isClean) this.#makeVoid()
+      if (isClean && this.#erasure.isDue) this.#erase()
     } finally {
+      this.#erasure.cancel()
       this.#state = 'off'
       for (const file of this.#files) file.close()
     }
@@ -197,6 +204,38 @@ export class Journal implements LaneOwner<JournaledLog> {
   /** After `close`: nothing that it had begun comes to its files any more. */
   async quiet(): Promise<void> {
     for (const file of this.#files) await file.quiet()
+  }
+
+  /** A partition has been deleted: its records leave the files after `delayMs`, or at a clean stop. */
+  eraseLater(delayMs: number): void {
+    if (this.#state === 'idle' && !this.#files.some((file) => file.exists)) return
+    this.#erasure.schedule(this.#environment.host.clock.monotonic(), delayMs)
+  }
+
+  /** False: it has to be tried again, because logs still rely on the files, or the pool is using them. */
+  #tryErase(): boolean {
+    // What a journal that is off holds may be needed by the next start. `recovered` schedules it again.
+    if (this.#state === 'off' || this.#state === 'starting') return true
+    if (this.#state === 'preparing') return false
+    if (this.#state === 'open') {
+      this.#state = 'draining'
+      for (const { ends } of this.#files) for (const log of [...ends.keys()]) log.syncOwnFile()
+    }
+    const isBusy = this.#lanes.some(({ state }) => state !== 'free')
+    if (isBusy || this.#files.some((file) => file.ends.size > 0 || !file.isQuiet)) return false
+    this.#fillTimer?.cancel()
+    this.#isFillPaused = false
+    this.#state = 'idle'
+    this.#missedCount = 0
+    this.#beginAfter = this.#environment.options.journalAfterSyncs
+    this.#attempt(() => this.#erase())
+    return true
+  }
+
+  #erase(): void {
+    this.#makeVoid()
+    for (const file of this.#byAge) if (!file.isClosed) file.erase()
+    this.#erasure.isDue = false
   }
 
   #attempt(run: () => void): void {
@@ -257,7 +296,7 @@ export class Journal implements LaneOwner<JournaledLog> {
   }
 
   #fillAfter(ms: number): void {
-    this.#environment.host.timers.after(ms, () => {
+    this.#fillTimer = this.#environment.host.timers.after(ms, () => {
       this.#isFillPaused = this.#state === 'open'
       this.#fillOn()
     })

@@ -22,6 +22,8 @@ import { NO_TIMESTAMP, type TimeEntry } from './time-index.ts'
 /** Relative offsets in indexes are int32, and so are positions. */
 const MAX_RELATIVE_OFFSET = 0x7fffffff
 const UNKNOWN = -2
+/** A busy log checks its file this often, and not at every write: the check is a system call. */
+const FILE_CHECK_MS = 2
 /** Of most segments. Never changed. */
 const NO_CHUNKS: Uint8Array[] = []
 const NO_DAMAGE: readonly Damage[] = []
@@ -53,6 +55,7 @@ export class Segment {
   #indexes: SegmentIndexes | null = null
   #size = UNKNOWN
   #inheritedSize = 0
+  #nextFileCheckMs = 0
   #pending: Uint8Array[] = NO_CHUNKS
   #pendingSize = 0
   /** The chunks of the write under way in the pool. */
@@ -218,7 +221,7 @@ export class Segment {
   writePending(): void {
     const overtaken = this.#inPool !== null && this.#inPoolSize > 0 ? this.#inPool : []
     if (this.#pendingSize === 0 && overtaken.length === 0) return
-    const file = this.file(true)
+    const file = this.#intactFile()
     this.#isTorn = true
     file.writeSync(overtaken.length === 0 ? this.#pending : [...overtaken, ...this.#pending], this.writtenSize)
     this.#isTorn = false
@@ -231,7 +234,7 @@ export class Segment {
    * been overtaken: keepWritten() or discardPending() follows.
    */
   startWriting(done: (error: DiskError | null, isOvertaken: boolean) => void): void {
-    const file = this.file(true)
+    const file = this.#intactFile()
     const chunks = this.#pending
     const position = this.writtenSize
     this.#inPool = chunks
@@ -247,6 +250,22 @@ export class Segment {
       this.unpin()
       done(error, isOvertaken)
     })
+  }
+
+  /**
+   * The file, for a write. Throws DiskError if somebody has removed or truncated it: records written then would be
+   * acknowledged and lost, or would lie behind a hole.
+   */
+  #intactFile(): DiskFile {
+    const file = this.file(true)
+    const nowMs = this.#environment.host.clock.monotonic()
+    const isDue = nowMs >= this.#nextFileCheckMs
+    // A handle that was opened after the removal has created an empty file.
+    if (((isDue ? file.currentSize() : file.size()) ?? -1) < this.writtenSize) {
+      throw new DiskError('missing', file.path, 'was removed or truncated while in use; restart the broker')
+    }
+    if (isDue) this.#nextFileCheckMs = Math.floor(nowMs) + FILE_CHECK_MS
+    return file
   }
 
   /** What is not on its way to the file yet never will be. */
