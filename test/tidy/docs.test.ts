@@ -2,6 +2,7 @@ import { existsSync, globSync, readFileSync } from 'node:fs'
 import t from 'tap'
 import { LOGGERS } from '../../broker/config/loggers.ts'
 import { generatedPages } from '../../docs/generate.ts'
+import { files } from './source-files.ts'
 
 const repository = new URL('../../', import.meta.url)
 const read = (name: string): string => readFileSync(new URL(name, repository), 'utf8')
@@ -66,6 +67,25 @@ t.test('docs/LOGGING.md names every logger', async (t) => {
   const page = read('docs/LOGGING.md')
   t.strictSame(
     Object.values(LOGGERS).filter((name) => !page.includes(`\`${name}\``)),
+    [],
+  )
+})
+
+t.test('every log message in docs/TROUBLESHOOTING.md is in the source', async (t) => {
+  const source = files(['ts'])
+    .filter(({ path }) => !/^(test|bench|docs)\//.test(path))
+    .map(({ text }) => text)
+    .join('\n')
+  const [, section = ''] = read('docs/TROUBLESHOOTING.md').split('## Log messages to act on')
+  const firstCells = [...section.matchAll(/^\| (`.*?) \|/gm)].map(([, cell = '']) => cell)
+  // An ellipsis stands for a variable part, and key=value for a field of the line.
+  const phrases = firstCells
+    .flatMap((cell) => [...cell.matchAll(/`([^`]+)`/g)].flatMap(([, message = '']) => message.split('…')))
+    .map((phrase) => phrase.trim())
+    .filter((phrase) => phrase !== '' && !phrase.includes('='))
+  t.ok(phrases.length > 10)
+  t.strictSame(
+    phrases.filter((phrase) => !source.includes(phrase)),
     [],
   )
 })
