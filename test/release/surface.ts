@@ -1,0 +1,205 @@
+// Programs written against the last release keep working: its flags, exit codes, exports, ready line, log format,
+// routes, metrics and property names. The release itself must pass too, which shows that the checks describe it.
+//
+//   node --conditions=milena-source test/release/surface.ts
+
+import assert from 'node:assert/strict'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { RESOURCE } from '../../broker/metadata/image.ts'
+import { expect, Report, run, until } from '../clients/harness.ts'
+import { build, buildRelease, CURRENT, commandOf, type Running, serve, stop } from './builds.ts'
+import { Client } from './client.ts'
+import * as released from './released-surface.ts'
+import { read, write } from './workload.ts'
+
+const READY_LINE =
+  /^milena \d+\.\d+\.\d+\S* serves 127\.0\.0\.1:\d+ \(PLAINTEXT\), data in (.+), cluster [\w-]{22}, ready in \d+ ms$/
+const ANY_PORT = ['--listen', '127.0.0.1:0']
+/** Also makes the broker write a log line at its start, with the address. */
+const WITH_HTTP = 'milena.http.listeners=http://127.0.0.1:0'
+
+const report = new Report('surface')
+const folder = mkdtempSync(join(tmpdir(), 'milena-surface-'))
+try {
+  const [release] = await Promise.all([buildRelease(folder), build(CURRENT)])
+  for (const [name, checkout] of Object.entries({ release, current: CURRENT })) {
+    await report.check(`${name}: help, version and exit codes`, () => checkCommand(checkout))
+    await report.check(`${name}: flags and their precedence, ready line, text log`, () => checkFlags(checkout))
+    await report.check(`${name}: properties, loggers, JSON log`, () => checkProperties(checkout))
+    await report.check(`${name}: routes and metrics`, () => checkHttp(checkout))
+    await report.check(`${name}: package and library`, () => checkLibrary(checkout))
+  }
+  await report.check('every config name and API version of the release is still served', async () => {
+    assertNoneMissing(await listedNames(release), await listedNames(CURRENT))
+  })
+} finally {
+  rmSync(folder, { recursive: true, force: true })
+}
+process.stdout.write(`surface: ${report.passed} passed, ${report.failed} failed\n`)
+process.exitCode = report.failed === 0 ? 0 : 1
+
+function emptyFolder(): string {
+  return mkdtempSync(join(folder, 'run-'))
+}
+
+function assertNoneMissing(promised: readonly string[], found: readonly string[]): void {
+  assert.notDeepEqual(promised, [])
+  const missing = promised.filter((one) => !found.includes(one))
+  assert.deepEqual(missing, [])
+}
+
+async function withBroker<T>(
+  checkout: string,
+  args: readonly string[],
+  use: (broker: Running, client: Client) => Promise<T>,
+  cwd = emptyFolder(),
+): Promise<T> {
+  const broker = await serve(checkout, args, cwd)
+  try {
+    return await use(broker, await Client.connect(broker.port))
+  } finally {
+    await stop(broker, 'SIGKILL')
+  }
+}
+
+async function checkCommand(checkout: string): Promise<void> {
+  const milena = (args: readonly string[], exitCode = 0) =>
+    run(process.execPath, [commandOf(checkout), ...args], { cwd: emptyFolder(), exitCode })
+  for (const args of [[], ['help'], ['-h'], ['--help']]) {
+    assertNoneMissing(released.FLAGS, (await milena(args)).match(/--[a-z]+/g) ?? [])
+  }
+  for (const flag of ['-v', '--version']) assert.match(await milena([flag]), /^\d+\.\d+\.\d+\S*$/)
+  for (const mistake of ['--no-such-flag', 'num.partitons=1', 'milena.no.such.key=1', 'num.partitions=many']) {
+    assert.match(await milena(['serve', ...ANY_PORT, mistake], 2), /^milena: /)
+  }
+}
+
+async function checkFlags(checkout: string): Promise<void> {
+  const file = ['log.dirs=from-file', 'num.partitions=2', 'log.retention.hours=2', 'message.max.bytes=2000']
+  const words = ['--override', 'num.partitions=4', 'num.partitions=3', 'log.retention.hours=3']
+  const forms = [
+    { args: ['--listen', '0', '--config', 'server.properties', '--data', 'a,b'], data: './a, ./b', signal: 'SIGTERM' },
+    { args: ['--listen', ':0', 'server.properties'], data: './from-file', signal: 'SIGINT' },
+    { args: [...ANY_PORT, 'message.max.bytes=2000'], data: './data', signal: 'SIGHUP' },
+  ] as const
+  for (const { args, data, signal } of forms) {
+    const cwd = emptyFolder()
+    writeFileSync(join(cwd, 'server.properties'), file.join('\n'))
+    const check = async (broker: Running, client: Client) => {
+      assert.equal(READY_LINE.exec(broker.readyLine)?.[1], data, broker.readyLine)
+      const values = []
+      for (const name of ['num.partitions', 'log.retention.hours', 'message.max.bytes']) {
+        values.push(await client.config(RESOURCE.broker, '1', name))
+      }
+      assert.deepEqual(values, ['4', '3', '2000'])
+      assert.equal(await stop(broker, signal), 0)
+      const logLine = /^\d{4}-\d\d-\d\dT[\d:.]+Z INFO +\S.* logger=[\w.]+$/m
+      expect(broker.child.lines.join('\n'), logLine, /^milena has stopped$/m)
+    }
+    await withBroker(checkout, [...args, ...words, WITH_HTTP], check, cwd)
+  }
+}
+
+async function checkProperties(checkout: string): Promise<void> {
+  const properties = Object.entries(released.PROPERTIES)
+  await withBroker(checkout, ANY_PORT, async (_broker, client) => {
+    for (const [name, [initial]] of properties)
+      assert.equal(await client.config(RESOURCE.broker, '1', name), initial, name)
+    for (const name of released.LOGGERS) assert.ok(await client.config(RESOURCE.brokerLogger, '1', name), name)
+  })
+  const settings = [
+    ...properties.map(([name, [, other]]) => `${name}=${other}`),
+    ...Object.entries(released.INTERNAL_PROPERTIES).map(([name, value]) => `${name}=${value}`),
+  ]
+  await withBroker(checkout, [...ANY_PORT, ...settings], async ({ child }, client) => {
+    for (const [name, [, other]] of properties)
+      assert.equal(await client.config(RESOURCE.broker, '1', name), other, name)
+    const findEvent = () => child.lines.find((line) => line.startsWith('{') && line.includes('"milena.http"'))
+    await until('a JSON log line', () => findEvent() !== undefined)
+    const { time, level, message, logger } = JSON.parse(findEvent()!)
+    assert.deepEqual(
+      [new Date(time).toISOString(), level, typeof message, logger],
+      [time, 'info', 'string', 'milena.http'],
+    )
+  })
+}
+
+async function checkHttp(checkout: string): Promise<void> {
+  const settings = [WITH_HTTP, 'group.share.assignment.interval.ms=0']
+  await withBroker(checkout, [...ANY_PORT, ...settings], async ({ child }, client) => {
+    await write(client)
+    await read(client)
+    const origin = / at=(http:\S+)/.exec(child.lines.join('\n'))?.[1]
+    for (const [route, [status, body]] of Object.entries(released.ROUTES)) {
+      const [method = '', path] = route.split(' ')
+      const response = await fetch(`${origin}${path}`, { method })
+      const text = await response.text()
+      assert.deepEqual([route, response.status, text], [route, status, body ?? text])
+    }
+    const response = await fetch(`${origin}/metrics`)
+    assert.equal(response.headers.get('content-type'), 'text/plain; version=0.0.4; charset=utf-8')
+    const scrape = await response.text()
+    assertNoneMissing(released.METRICS, familiesOf(scrape))
+    assertNoneMissing(released.SERIES, scrape.match(/^\w.*(?= \S+$)/gm) ?? [])
+  })
+}
+
+/** In the form of released.METRICS. */
+function familiesOf(scrape: string): string[] {
+  return scrape
+    .split('# TYPE ')
+    .slice(1)
+    .map((family) => {
+      const labels = new Set(family.match(/(?<=[{,])\w+(?==")/g))
+      return [family.slice(0, family.indexOf('\n')), ...[...labels].sort()].join(' ')
+    })
+}
+
+async function checkLibrary(checkout: string): Promise<void> {
+  const { name, bin, exports } = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8'))
+  assert.deepEqual([name, bin.milena], ['milena', './dist/cli/milena.js'])
+  const imported = await import(pathToFileURL(join(checkout, exports['.'].default)).href)
+  const required = createRequire(join(checkout, 'package.json'))(name)
+  for (const library of [imported, required]) {
+    assertNoneMissing(released.EXPORTS, Object.keys(library))
+    const { Broker, ConfigError } = library
+    await assert.rejects(Broker.start({ properties: { 'num.partitions': 'many' } }), ConfigError)
+    const data = emptyFolder()
+    const broker = await Broker.start({ properties: { 'log.dirs': data, 'node.id': 7, 'broker.rack': undefined } })
+    try {
+      const address = { name: 'PLAINTEXT', host: '127.0.0.1', port: Number(broker.bootstrap.split(':')[1]) }
+      assert.equal(broker.bootstrap, `127.0.0.1:${address.port}`)
+      assert.deepEqual(broker.listeners, [{ address, advertised: address }])
+      assert.deepEqual([broker.nodeId, broker.logDirs, broker.clusterId.length], [7, [data], 22])
+      assert.ok(existsSync(join(data, 'meta.properties')))
+      const samePort = { listeners: `PLAINTEXT://${broker.bootstrap}` }
+      await assert.rejects(Broker.start({ properties: samePort }), { name: 'NetworkError', code: 'EADDRINUSE' })
+      await assert.rejects(Broker.start({ properties: { 'log.dirs': data } }), { name: 'DiskError', reason: 'locked' })
+    } finally {
+      await Promise.all([broker.stop(), broker.stop()])
+    }
+  }
+}
+
+/** Kafka's own names are too many for a list, so the release is asked for them. */
+function listedNames(checkout: string): Promise<string[]> {
+  return withBroker(checkout, [...ANY_PORT, WITH_HTTP], async (_broker, client) => {
+    await client.createTopic('any')
+    const resources = [RESOURCE.broker, RESOURCE.topic, RESOURCE.group, RESOURCE.clientMetrics].map((resourceType) => {
+      return { resourceType, resourceName: resourceType === RESOURCE.broker ? '1' : 'any', configurationKeys: null }
+    })
+    const request = { resources, includeSynonyms: false, includeDocumentation: false }
+    const { results } = await client.ask('DescribeConfigs', 4, request)
+    const { apiKeys } = await client.ask('ApiVersions', 0, {})
+    return [
+      ...results.flatMap(({ resourceType, configs }) => configs.map(({ name }) => `resource ${resourceType}: ${name}`)),
+      ...apiKeys.flatMap(({ apiKey, minVersion, maxVersion }) =>
+        Array.from({ length: maxVersion - minVersion + 1 }, (_, index) => `API ${apiKey} v${minVersion + index}`),
+      ),
+    ]
+  })
+}

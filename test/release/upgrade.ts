@@ -1,0 +1,108 @@
+// A data directory of the last release opens with the current code, however the release's process ended.
+//
+//   node --conditions=milena-source test/release/upgrade.ts
+
+import assert from 'node:assert/strict'
+import { globSync, mkdtempSync, readFileSync, rmSync, truncateSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { Report, refuse } from '../clients/harness.ts'
+import { assertServed } from '../clients/served.ts'
+import { build, buildRelease, CURRENT, serve, stop } from './builds.ts'
+import { Client } from './client.ts'
+import { assertWritten, read, resume, write } from './workload.ts'
+
+const SETTINGS = [
+  ...['offsets.topic', 'transaction.state.log', 'share.coordinator.state.topic'].map((of) => `${of}.num.partitions=1`),
+  // No member is timed out on a slow machine, and none waits for its assignment.
+  'group.consumer.session.timeout.ms=900000',
+  'group.consumer.max.session.timeout.ms=900000',
+  'group.share.assignment.interval.ms=0',
+  // The journal is used from the first fsync on.
+  'milena.journal.after.syncs=0',
+]
+
+interface Ending {
+  readonly name: string
+  readonly signal: NodeJS.Signals
+  readonly afterwards?: (data: string) => void
+}
+
+const ENDINGS: readonly Ending[] = [
+  { name: 'a clean stop', signal: 'SIGTERM' },
+  { name: 'kill -9', signal: 'SIGKILL' },
+  { name: 'a power failure that leaves records in the journal alone', signal: 'SIGKILL', afterwards: loseUnsynced },
+]
+
+const report = new Report('upgrade')
+const folder = mkdtempSync(join(tmpdir(), 'milena-upgrade-'))
+try {
+  const [release] = await Promise.all([buildRelease(folder), build(CURRENT)])
+  for (const ending of ENDINGS) await report.check(`after ${ending.name}`, () => upgrade(release, ending))
+} finally {
+  rmSync(folder, { recursive: true, force: true })
+}
+process.stdout.write(`upgrade: ${report.passed} passed, ${report.failed} failed\n`)
+process.exitCode = report.failed === 0 ? 0 : 1
+
+async function upgrade(release: string, { signal, afterwards }: Ending): Promise<void> {
+  const data = mkdtempSync(join(folder, 'data-'))
+  const { sessions, written } = await withBroker(release, data, signal, async (client) => {
+    return { sessions: await write(client), written: await read(client) }
+  })
+  assertWritten(written)
+  afterwards?.(data)
+  const resumed = await withBroker(CURRENT, data, 'SIGTERM', async (client) => {
+    assertServed(await read(client), written)
+    await resume(client, sessions)
+    return read(client)
+  })
+  // The logs now hold the records of both versions.
+  await withBroker(CURRENT, data, 'SIGTERM', async (client) => assertServed(await read(client), resumed))
+}
+
+async function withBroker<T>(
+  checkout: string,
+  data: string,
+  signal: NodeJS.Signals,
+  use: (client: Client) => Promise<T>,
+): Promise<T> {
+  const broker = await serve(checkout, ['--listen', '127.0.0.1:0', '--data', data, ...SETTINGS], folder)
+  try {
+    const result = await use(await Client.connect(broker.port))
+    const exitCode = await stop(broker, signal)
+    if (signal === 'SIGTERM') assert.equal(exitCode, 0)
+    refuse(broker.child.lines.join('\n'), /^\S+ ERROR /)
+    return result
+  } finally {
+    await stop(broker, 'SIGKILL')
+  }
+}
+
+/**
+ * kill -9 spares the page cache, and a power failure does not. This cuts from each segment the trailing batches that
+ * are in the journal: the release had not fsynced them in the segment.
+ */
+function loseUnsynced(data: string): void {
+  const journal = Buffer.concat([0, 1].map((index) => readFileSync(join(data, `.milena-journal-${index}`))))
+  const cut = new Set<string>()
+  for (const path of globSync('*/*.log', { cwd: data })) {
+    const batches = batchesOf(readFileSync(join(data, path)))
+    const kept = batches.slice(0, batches.findLastIndex((batch) => !journal.includes(batch)) + 1)
+    if (kept.length === batches.length) continue
+    truncateSync(join(data, path), Buffer.concat(kept).length)
+    cut.add(dirname(path))
+  }
+  for (const topic of ['orders', 'payments', '__consumer_offsets', '__transaction_state', '__share_group_state']) {
+    assert.ok(cut.has(`${topic}-0`), `the journal holds no batch of ${topic}, so its replay would not be tested`)
+  }
+}
+
+/** A batch begins with its base offset (8 bytes) and the length of the rest (4 bytes). */
+function batchesOf(segment: Buffer): Buffer[] {
+  const batches: Buffer[] = []
+  for (let start = 0; start < segment.length; start += batches.at(-1)!.length) {
+    batches.push(segment.subarray(start, start + 12 + segment.readInt32BE(start + 8)))
+  }
+  return batches
+}
