@@ -15,10 +15,12 @@ const REPLICATION_FACTORS = [
 
 /** One line for each such setting. Fenced brokers count, because replicas can be placed on them. */
 export function unusableSettings(config: BrokerConfig, { brokers, topics }: MetadataImage): string[] {
+  // This broker counts while it is unregistered too: it registers again, and no setting is at fault.
+  const brokerCount = Math.max(1, brokers.size)
   return REPLICATION_FACTORS.flatMap(({ name, topic, affected }) => {
     const factor = config.get(name)
     if (factor < 1) return [`${name}=${factor} is below 1: ${affected} cannot work`]
-    if (factor <= brokers.size || (topic !== null && topics.byName(topic) !== undefined)) return []
-    return [`${name}=${factor} is above the number of brokers (${brokers.size}): ${affected} cannot work`]
+    if (factor <= brokerCount || (topic !== null && topics.byName(topic) !== undefined)) return []
+    return [`${name}=${factor} is above the number of brokers (${brokerCount}): ${affected} cannot work`]
   })
 }
