@@ -1,4 +1,4 @@
-// The composition root: a broker and its controller in one process, put together in the order of docs/ARCHITECTURE.md.
+// The composition root: a broker, put together in the order of docs/ARCHITECTURE.md.
 // `assemble` names the steps; below it they follow, each with why it stands where it does. A step gets what those
 // before it have made, and nothing reaches forward.
 //
@@ -9,16 +9,14 @@ import type { Host } from '../host/host.ts'
 import type { Address } from '../host/network.ts'
 import { LogCleaner } from '../storage/cleaner/log-cleaner.ts'
 import { createStorageEnvironment } from '../storage/environment.ts'
-import { METADATA_LOG } from '../storage/file-names.ts'
-import { StorageFault } from '../storage/storage-fault.ts'
 import { BrokerConfig } from './config/broker-config.ts'
 import { cleanerSettings } from './config/cleaner-settings.ts'
 import { createLoggers, LOGGERS } from './config/loggers.ts'
 import type { Properties } from './config/properties.ts'
 import { unusableSettings } from './config/unusable-settings.ts'
-import { LocalChannel } from './controller/channel.ts'
-import { Controller } from './controller/controller.ts'
-import { LocalQuorum } from './controller/local-quorum.ts'
+import { ControlPlane, chooseHome } from './control-plane/control-plane.ts'
+import type { MetadataHome } from './control-plane/home.ts'
+import { Startup } from './control-plane/startup.ts'
 import { createCoordinators } from './coordinator/coordinators.ts'
 import type { CreateTopics } from './coordinator/runtime/internal-topic.ts'
 import { Dispatch } from './dispatch.ts'
@@ -26,10 +24,6 @@ import { servedApis } from './handlers/handler.ts'
 import { controllerHandlers, handlers } from './handlers/table.ts'
 import { OperatorHttp } from './http/operator-http.ts'
 import { openLogDirs } from './log-dirs.ts'
-import { BrokerLifecycle } from './metadata/broker-lifecycle.ts'
-import { NotCommitted } from './metadata/controller-channel.ts'
-import { MetadataLoader } from './metadata/loader.ts'
-import { unserved } from './metadata/unserved.ts'
 import { RequestMetrics } from './metrics/request-metrics.ts'
 import type { MetricSources } from './metrics/sources.ts'
 import {
@@ -47,12 +41,9 @@ import { FetchSessions } from './replication/fetch-sessions.ts'
 import { LaterAppends } from './replication/later-appends.ts'
 import { ReplicaManager } from './replication/replica-manager.ts'
 import { requestMemory, serverLimits } from './server-limits.ts'
-import type { Services } from './services.ts'
+import type { ControlServices, Services } from './services.ts'
 import { createSharePartitions } from './share/share-services.ts'
 import { ClientTelemetry } from './telemetry/client-telemetry.ts'
-
-/** SecurityProtocol.PLAINTEXT. */
-const PLAINTEXT = 0
 
 /** What must be ended, latest first. */
 export type Ending = () => void | Promise<void>
@@ -71,45 +62,58 @@ export interface BrokerFacts {
   readonly listeners: readonly OpenListener[]
   readonly httpListeners: readonly Address[]
   readonly logDirs: readonly string[]
+  /** Resolves if the broker has to be stopped, with the reason. */
+  readonly failure: Promise<Error>
 }
 
 /** Resolves when the broker serves. Where it throws, `endings` are the caller's to run, as at a stop. */
-export async function assemble(host: Host, properties: Properties, endings: Ending[]): Promise<BrokerFacts> {
-  const base = createBase(host, properties, endings)
+export async function assemble(
+  host: Host,
+  properties: Properties,
+  endings: Ending[],
+  signal?: AbortSignal,
+): Promise<BrokerFacts> {
+  const base = createBase(host, properties, endings, signal)
   const { http, httpListeners } = await openHttp(base)
   const plan = readListeners(base)
   await checkHosts(host.network, plan)
-  const storage = openStorage(base)
+  const home = chooseHome(base)
+  const storage = openStorage(base, home, await home.clusterIdForNewDirectories())
   const ports = await takePorts(base, plan)
-  const control = openController(base, storage, ports)
+  const control = await openControlPlane(base, home, storage, ports)
+  const controlServices = createControlServices(base, storage, ports, control)
   const data = createReplicas(base, storage, control)
-  await control.metadata.start().catch((error: unknown) => {
-    if (!(error instanceof NotCommitted)) throw error
-    throw new StorageFault(`${storage.metadata.path}/${METADATA_LOG}`, `cannot be written: ${error.message}`)
-  })
-  const reason = unserved(control.metadata.image)
-  if (reason !== null) throw new StorageFault(storage.metadata.path, reason)
-  await register(base, storage, control, data)
+  await control.loadMetadata()
+  ports.controller?.serve(new Dispatch(controlServices, controllerHandlers))
+  await register(storage, control, data)
   await startReplicas(storage, control, data)
   const cleaner = startCleaner(base, storage)
-  const services = createServices(base, storage, ports, control, data)
+  const services = createServices(base, controlServices, data)
   serve(base, ports, services)
+  await control.unfence()
   const servers = ports.controller === null ? [ports.clients] : [ports.clients, ports.controller]
   const settingProblems = () => unusableSettings(base.config, control.metadata.image)
   for (const problem of settingProblems()) host.logger.warn(problem)
   serveHttp(base, http, { ...services, servers, environment: storage.environment, cleaner, settingProblems })
   const logDirs = storage.directories.map(({ path }) => path)
-  return { clusterId: storage.clusterId, nodeId: base.nodeId, listeners: ports.listeners, httpListeners, logDirs }
+  return {
+    clusterId: storage.clusterId,
+    nodeId: base.nodeId,
+    listeners: ports.listeners,
+    httpListeners,
+    logDirs,
+    failure: control.failure,
+  }
 }
 
 type Base = ReturnType<typeof createBase>
 type Storage = ReturnType<typeof openStorage>
 type Ports = Awaited<ReturnType<typeof takePorts>>
-type Control = ReturnType<typeof openController>
+type Control = ControlPlane
 type Data = ReturnType<typeof createReplicas>
 
 /** What every step is given. */
-function createBase(host: Host, properties: Properties, endings: Ending[]) {
+function createBase(host: Host, properties: Properties, endings: Ending[], signal: AbortSignal | undefined) {
   const config = new BrokerConfig(properties)
   const loggers = createLoggers(host.logger, config.get('milena.log.levels'))
   endings.push(() => loggers.close())
@@ -127,12 +131,14 @@ function createBase(host: Host, properties: Properties, endings: Ending[]) {
       answers: new MemoryBudget(config.get('milena.queued.max.response.bytes')),
     },
     endings,
+    startup: new Startup(host, signal),
   }
 }
 
 /** Opened first and closed last: who asks is told that the broker starts, or stops, for as long as that takes. */
-async function openHttp({ config, hostOf, endings }: Base) {
+async function openHttp({ config, hostOf, endings, startup }: Base) {
   const http = new OperatorHttp(hostOf('http'))
+  http.waitingFor = () => startup.waitingFor
   endings.push(() => http.close())
   const httpListeners = await http.listen(config.get('milena.http.listeners') ?? [])
   return { http, httpListeners }
@@ -149,7 +155,11 @@ function readListeners({ config }: Base): ListenerPlan {
 }
 
 /** The log directories, locked: from here on no other process has them. */
-function openStorage({ config, hostOf, budgets, endings }: Base) {
+function openStorage(
+  { config, hostOf, budgets, endings }: Base,
+  { isLocal }: MetadataHome,
+  newClusterId: string | null,
+) {
   const options = {
     producerIdExpirationMs: config.get('producer.id.expiration.ms'),
     journalSize: config.get('milena.journal.size'),
@@ -162,10 +172,17 @@ function openStorage({ config, hostOf, budgets, endings }: Base) {
   if (descriptors !== undefined) endings.push(descriptors.onShortage(() => environment.files.closeIdleFile()))
   /** Of this life, for the next one to tell; -1 while the broker is not registered. */
   const life = { brokerEpoch: () => -1 }
-  const { online, offlinePaths, first, metadata } = openLogDirs(environment, config, (directory) => {
-    endings.push(() => directory.close(life.brokerEpoch()))
-  })
-  endings.push(() => metadata.lock?.release())
+  const { online, offlinePaths, first, metadata } = openLogDirs(
+    environment,
+    config,
+    { isLocal, newClusterId },
+    (directory) => {
+      // A start that ends while it waits for a controller has lost nothing, and leaves the previous epoch in place.
+      const unregistered = isLocal ? -1 : directory.previousBrokerEpoch
+      endings.push(() => directory.close(life.brokerEpoch() < 0 ? unregistered : life.brokerEpoch()))
+    },
+  )
+  endings.push(() => metadata?.lock?.release())
   return { environment, directories: online, offlinePaths, first, metadata, clusterId: first.clusterId, life }
 }
 
@@ -209,28 +226,19 @@ async function takePorts({ host, config, hostOf, budgets, endings }: Base, plan:
   return { quotas, clients, listeners, controller, controllerListener }
 }
 
-/** The metadata log, who writes it, and who reads it for this broker; and this broker as the controller sees it. */
-function openController({ host, properties, config, nodeId, hostOf, endings }: Base, storage: Storage, ports: Ports) {
-  const { environment, directories, first, clusterId } = storage
-  const { quotas, listeners, controllerListener } = ports
-  const advertised = listeners.flatMap((listener) => listener.advertised ?? [])
-  const quorum = LocalQuorum.open({
-    environment,
-    directory: `${storage.metadata.path}/${METADATA_LOG}`,
-    nodeId,
-    directoryId: storage.metadata.directoryId,
-    controllerEndpoint: controllerListener ?? { ...advertised[0]!, name: 'CONTROLLER' },
-    cleanShutdown: storage.metadata.wasCleanShutdown,
-    segmentBytes: config.get('metadata.log.segment.bytes'),
-  })
-  endings.push(() => quorum.close())
-  // With settings of its own: its image is ahead of the broker's.
-  const controllerConfig = new BrokerConfig(properties)
-  const controller = new Controller({ host: hostOf('controller'), quorum, clusterId, config: controllerConfig })
-  endings.push(() => controller.close())
-  const channel = new LocalChannel(host, controller)
-  const metadata = new MetadataLoader({ host: hostOf('metadata'), channel, nodeId })
-  endings.push(() => metadata.stop())
+/** The way to the controller, which may run in this process, and the image that it feeds. */
+async function openControlPlane(base: Base, home: MetadataHome, storage: Storage, ports: Ports): Promise<ControlPlane> {
+  const advertised = ports.listeners.flatMap((listener) => listener.advertised ?? [])
+  const endpoints = { advertised, controllerListener: ports.controllerListener }
+  return new ControlPlane(base, await home.open(storage, endpoints), storage, endpoints)
+}
+
+/** What the controller's listener needs, and the settings that follow the image. */
+function createControlServices(base: Base, storage: Storage, ports: Ports, control: Control): ControlServices {
+  const { config, nodeId, loggers, hostOf } = base
+  const { environment, clusterId } = storage
+  const { quotas, controllerListener } = ports
+  const { metadata, lifecycle } = control
   const telemetry = new ClientTelemetry(hostOf('handlers'), {
     maxSize: () => config.get('telemetry.max.bytes'),
     areMetricsServed: (config.get('milena.http.listeners') ?? []).length > 0,
@@ -245,25 +253,22 @@ function openController({ host, properties, config, nodeId, hostOf, endings }: B
     if (delta.quotasChanged) quotas.apply(image)
     telemetry.apply(image, delta.changedConfigs)
   })
-  const epochs = new Set(directories.map(({ previousBrokerEpoch }) => previousBrokerEpoch))
-  const lifecycle = new BrokerLifecycle({
-    host: hostOf('lifecycle'),
-    channel,
-    metadata,
-    nodeId,
+  return {
+    host: hostOf('handlers'),
+    loggers,
+    requestLogger: loggers.named(LOGGERS.requests),
+    config,
     clusterId,
-    endPoints: advertised.map((address) => ({ ...address, securityProtocol: PLAINTEXT })),
-    rack: config.get('broker.rack'),
-    logDirs: directories.map(({ directoryId }) => directoryId),
-    offlineLogDirs: () => directories.filter(({ isOffline }) => isOffline).map(({ directoryId }) => directoryId),
-    cordonedLogDirs: () =>
-      directories.filter(({ path }) => config.isCordoned(path)).map(({ directoryId }) => directoryId),
-    previousBrokerEpoch: BigInt(epochs.size === 1 ? first.previousBrokerEpoch : -1),
-    heartbeatIntervalMs: () => config.get('broker.heartbeat.interval.ms'),
-  })
-  /** In what this broker sends to the controller. */
-  const sender = () => ({ brokerId: nodeId, brokerEpoch: lifecycle.brokerEpoch })
-  return { channel, metadata, telemetry, lifecycle, sender }
+    nodeId,
+    controller: control.channel,
+    activeController: control.activeController,
+    metadata,
+    quotas,
+    telemetry,
+    requestMetrics: new RequestMetrics(),
+    controllerListener,
+    servedApis: servedApis(controllerHandlers),
+  }
 }
 
 /** Replicas follow the image, and coordinators the replicas: all of them are there before the first image is. */
@@ -294,10 +299,10 @@ function createReplicas({ config, nodeId, hostOf, endings }: Base, storage: Stor
 }
 
 /** Until the controller has taken it in, the broker is nobody. At a stop it says so while all behind it still works. */
-async function register({ endings }: Base, storage: Storage, { lifecycle }: Control, { replicas }: Data) {
-  endings.push(() => lifecycle.stop())
+async function register(storage: Storage, control: Control, { replicas }: Data) {
+  const { lifecycle } = control
   replicas.onDirectoryOffline = () => lifecycle.report()
-  await lifecycle.start()
+  await control.register()
   // Asked for at the stop: the controller may have it register anew.
   storage.life.brokerEpoch = () => Number(lifecycle.brokerEpoch)
 }
@@ -322,23 +327,15 @@ function startCleaner({ config, hostOf, endings }: Base, { environment, director
 }
 
 /** What handlers reach. */
-function createServices(base: Base, storage: Storage, ports: Ports, control: Control, data: Data): Services {
-  const { host, config, nodeId, loggers, hostOf, endings } = base
-  const { clusterId } = storage
-  const { metadata, telemetry } = control
+function createServices(base: Base, controlServices: ControlServices, data: Data): Services {
+  const { host, config, hostOf, endings } = base
+  const { metadata } = controlServices
   const { replicas, coordinators, createTopics } = data
   const { shareState } = coordinators
   const shares = createSharePartitions({ host: hostOf('shares'), config, metadata, replicas, shareState, createTopics })
   endings.push(() => shares.close())
   return {
-    host: hostOf('handlers'),
-    loggers,
-    requestLogger: loggers.named(LOGGERS.requests),
-    config,
-    clusterId,
-    nodeId,
-    controller: control.channel,
-    metadata,
+    ...controlServices,
     replicas,
     laterAppends: new LaterAppends(host, base.budgets.requests),
     answerMemory: base.budgets.answers,
@@ -346,19 +343,13 @@ function createServices(base: Base, storage: Storage, ports: Ports, control: Con
     fetchSessions: new FetchSessions(config.get('max.incremental.fetch.session.cache.slots'), host.clock, host.random),
     ...coordinators,
     shares,
-    quotas: ports.quotas,
-    telemetry,
-    requestMetrics: new RequestMetrics(),
-    controllerListener: ports.controllerListener,
     servedApis: servedApis(handlers),
   }
 }
 
 /** The doors open, and close first: nobody is answered while the parts behind the answers go. */
-function serve({ endings }: Base, { clients, controller }: Ports, services: Services): void {
+function serve({ endings }: Base, { clients }: Ports, services: Services): void {
   clients.serve(new Dispatch(services, handlers))
-  const controllerServices = { ...services, servedApis: servedApis(controllerHandlers) }
-  controller?.serve(new Dispatch(controllerServices, controllerHandlers))
   endings.push(() => clients.close())
 }
 

@@ -7,6 +7,7 @@ import type { Address } from '../host/network.ts'
 import { assemble, type BrokerFacts, type Ending, type OpenListener } from './assembly.ts'
 import { checkProperties } from './config/properties.ts'
 import { embedded } from './embedded.ts'
+import { RegistrationError } from './metadata/broker-lifecycle.ts'
 import { ListenerError } from './network/listeners.ts'
 import { checkNodeVersion } from './node-version.ts'
 import { type BrokerOptions, ConfigError, readOptions } from './options.ts'
@@ -20,6 +21,8 @@ export class Broker implements AsyncDisposable {
   readonly httpListeners: readonly Address[]
   /** Absolute paths of the data directories; empty when the data is in memory. */
   readonly logDirs: readonly string[]
+  /** Resolves if the broker stops by itself, which it does when another process has taken over its node.id. */
+  readonly failure: Promise<Error>
   readonly #host: Host
   readonly #endings: Ending[]
   #stopping: Promise<void> | null = null
@@ -38,11 +41,13 @@ export class Broker implements AsyncDisposable {
     for (const warning of warnings) host.logger.warn(warning)
     const endings: Ending[] = []
     try {
-      const facts = await assemble(host, properties, endings)
+      const facts = await assemble(host, properties, endings, options.signal)
       return new Broker(isInMemory ? { ...facts, logDirs: [] } : facts, host, endings)
     } catch (error) {
       await end(host, endings)
-      throw error instanceof ListenerError ? new ConfigError(error.message) : error
+      throw error instanceof ListenerError || error instanceof RegistrationError
+        ? new ConfigError(error.message)
+        : error
     }
   }
 
@@ -54,6 +59,10 @@ export class Broker implements AsyncDisposable {
     this.logDirs = facts.logDirs
     this.#host = host
     this.#endings = endings
+    this.failure = facts.failure.then(async (error) => {
+      await this.stop().catch((cause: unknown) => host.logger.error('the shutdown failed', { error: String(cause) }))
+      return new ConfigError(error.message)
+    })
   }
 
   /** HOST:PORT of the first advertised listener, for a client's bootstrap servers. */

@@ -22,28 +22,28 @@ import { Writer } from '../protocol/writer.ts'
 import { type HandlerRow, servedVersions } from './handlers/handler.ts'
 import type { AnswerSlot, Dispatcher, Peer } from './network/dispatcher.ts'
 import { type CountedApi, encodeAnswer, ServedCall, type Session } from './served-call.ts'
-import type { Services } from './services.ts'
+import type { ControlServices, Services } from './services.ts'
 
 const ANONYMOUS = 'User:ANONYMOUS'
 /** Answers are written one behind the other into memory of this size, which goes when the last of them is sent. */
 const ANSWER_MEMORY_SIZE = 16 * 1024
 
-interface Route extends CountedApi {
-  readonly row: HandlerRow
+interface Route<Parts> extends CountedApi {
+  readonly row: HandlerRow<Parts>
   readonly minVersion: number
   readonly maxVersion: number
 }
 
-export class Dispatch implements Dispatcher {
-  readonly #services: Services
+export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'shares'>>> implements Dispatcher {
+  readonly #services: Parts
   readonly #logger: Logger
-  readonly #routes: (Route | undefined)[] = []
+  readonly #routes: (Route<Parts> | undefined)[] = []
   readonly #sessions = new Map<number, Session>()
   /** Of all requests and answers: they are decoded and encoded one at a time. */
   readonly #reader = new Reader(new Uint8Array(0))
   readonly #writer = new Writer<FilePart>(ANSWER_MEMORY_SIZE)
 
-  constructor(services: Services, rows: readonly HandlerRow[]) {
+  constructor(services: Parts, rows: readonly HandlerRow<Parts>[]) {
     this.#services = services
     this.#logger = services.host.logger
     for (const row of rows) {
@@ -68,7 +68,7 @@ export class Dispatch implements Dispatcher {
     }
     session?.onDisconnect?.()
     this.#services.telemetry.onDisconnect(peer.connectionId)
-    this.#services.shares.onConnectionLost(peer.connectionId)
+    this.#services.shares?.onConnectionLost(peer.connectionId)
   }
 
   dispatch(frame: Uint8Array, peer: Peer, slot: AnswerSlot): void {
@@ -107,7 +107,7 @@ export class Dispatch implements Dispatcher {
     call.endTurn()
   }
 
-  #handle(row: HandlerRow, request: unknown, call: ServedCall): void {
+  #handle(row: HandlerRow<Parts>, request: unknown, call: ServedCall): void {
     // The rows' types tie request and response to the API's name; behind the table that tie is `never`.
     try {
       if (row.handleDeferred !== undefined) {
@@ -152,7 +152,11 @@ export class Dispatch implements Dispatcher {
     return session
   }
 
-  #refuseApiVersions(frame: Uint8Array, { api, minVersion, maxVersion, metrics }: Route, slot: AnswerSlot): void {
+  #refuseApiVersions(
+    frame: Uint8Array,
+    { api, minVersion, maxVersion, metrics }: Route<Parts>,
+    slot: AnswerSlot,
+  ): void {
     metrics.errors.add(ErrorCode.UNSUPPORTED_VERSION)
     const correlationId = new Reader(frame.subarray(4)).int32()
     const apiKeys = [{ apiKey: api.key, minVersion, maxVersion }]

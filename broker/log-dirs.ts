@@ -12,7 +12,7 @@ import type { StorageEnvironment } from '../storage/environment.ts'
 import { METADATA_LOG } from '../storage/file-names.ts'
 import { StorageFault } from '../storage/storage-fault.ts'
 import type { BrokerConfig } from './config/broker-config.ts'
-import { logDirPath } from './config/log-dir-path.ts'
+import { logDirPath, logDirPaths } from './config/log-dir-path.ts'
 import { hasMetadataLog } from './controller/log-check.ts'
 
 /** How late flush.ms may be noticed. */
@@ -23,7 +23,8 @@ export interface LogDirs {
   readonly offlinePaths: readonly string[]
   /** The one with the metadata log, or the first where that has a directory of its own. */
   readonly first: LogDirectory
-  readonly metadata: MetadataDirectory
+  /** null on a node that keeps no metadata log. */
+  readonly metadata: MetadataDirectory | null
 }
 
 /** Where the metadata log is: one of log.dirs, or a directory of its own, which is then locked here. */
@@ -39,14 +40,15 @@ export interface MetadataDirectory {
 export function openLogDirs(
   environment: StorageEnvironment,
   config: BrokerConfig,
+  home: { readonly isLocal: boolean; readonly newClusterId: string | null },
   onOpen: (directory: LogDirectory) => void,
 ): LogDirs {
-  const paths = (config.get('log.dirs') ?? []).filter((path) => path !== '').map(logDirPath)
-  const metadataPath = logDirPath(config.get('metadata.log.dir') || paths[0] || '')
+  const paths = logDirPaths(config.get('log.dirs'))
+  const metadataPath = home.isLocal ? logDirPath(config.get('metadata.log.dir') || paths[0] || '') : null
   const { disk } = environment.host
   const online: LogDirectory[] = []
   const offlinePaths: string[] = []
-  const clusterId = [...paths, metadataPath].reduce(
+  const clusterId = (metadataPath === null ? paths : [...paths, metadataPath]).reduce(
     (found: string | null, path) => found ?? clusterIdOf(disk, path),
     null,
   )
@@ -57,7 +59,12 @@ export function openLogDirs(
   }
   for (const path of paths) {
     try {
-      const directory = open(environment, path, config, online[0]?.clusterId ?? clusterId ?? wantedId)
+      const directory = open(
+        environment,
+        path,
+        config,
+        online[0]?.clusterId ?? clusterId ?? wantedId ?? home.newClusterId,
+      )
       online.push(directory)
       onOpen(directory)
     } catch (error) {
@@ -69,9 +76,9 @@ export function openLogDirs(
   }
   const first = online.find(({ path }) => path === metadataPath) ?? online[0]
   if (first === undefined) throw new DiskError('failed', paths.join(','), 'no log directory can be opened')
-  refuseWithoutMetadata(disk, online, metadataPath)
-  const metadata = metadataDirectory(environment, config, first, metadataPath)
-  for (const { path } of [...online, metadata]) environment.space.protect(path)
+  if (metadataPath !== null) refuseWithoutMetadata(disk, online, metadataPath)
+  const metadata = metadataPath === null ? null : metadataDirectory(environment, config, first, metadataPath)
+  for (const { path } of metadata === null ? online : [...online, metadata]) environment.space.protect(path)
   return { online, offlinePaths, first, metadata }
 }
 
@@ -85,6 +92,11 @@ function metadataDirectory(
   if (path === firstPath) return { path, directoryId, wasCleanShutdown, lock: null }
   const { properties, lock } = claimDirectory(host, path, { clusterId, nodeId })
   return { path, directoryId: properties.directoryId, wasCleanShutdown: false, lock }
+}
+
+/** Whether one of log.dirs has been formatted. */
+export function hasClusterId(disk: Disk, config: BrokerConfig): boolean {
+  return logDirPaths(config.get('log.dirs')).some((path) => clusterIdOf(disk, path) !== null)
 }
 
 /** So that an empty directory in front of the others becomes one of theirs. null also where none can be read. */

@@ -10,6 +10,8 @@ export type PropertyValue = string | number | bigint | boolean | readonly string
 export interface BrokerOptions {
   /** Kafka's broker properties, such as `{ 'num.partitions': 3 }`. */
   readonly properties?: Readonly<Record<string, PropertyValue>> | undefined
+  /** Aborts a start that is waiting for the cluster's controller; `start` then rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined
   /** Milena's internal I/O layer, for its own tests. This is not a host name: set the `listeners` property for that. */
   readonly host?: Host | undefined
 }
@@ -29,12 +31,15 @@ const SET_LISTENERS = "set the address with properties: { listeners: 'PLAINTEXT:
 /** Throws ConfigError. */
 export function readOptions(options: BrokerOptions): CheckedOptions {
   if (!isRecord(options)) throw new ConfigError('Broker.start takes an object, such as { properties: { … } }')
-  const { host, properties, ...others } = options
+  const { host, properties, signal, ...others } = options
   for (const [name, value] of Object.entries(others)) {
     if (value !== undefined) throw new ConfigError(`Unknown option ${name}: ${adviceFor(name)}`)
   }
   if (host !== undefined && (!isRecord(host) || host.logger === undefined)) {
     throw new ConfigError(`The option host is not a host name: ${SET_LISTENERS}`)
+  }
+  if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
+    throw new ConfigError('The option signal must be an AbortSignal')
   }
   if (!isRecord(properties ?? {})) {
     throw new ConfigError("The option properties must be a plain object, such as { 'num.partitions': 3 }")

@@ -20,7 +20,7 @@ import type { ApiMetrics } from './metrics/request-metrics.ts'
 import type { AnswerSlot, Peer } from './network/dispatcher.ts'
 import { LARGE_REQUEST_SIZE } from './network/large-requests.ts'
 import { type QuotaClient, quotaClient } from './quotas/client-quota.ts'
-import type { Services } from './services.ts'
+import type { ControlServices } from './services.ts'
 
 const SIZE_LENGTH = 4
 const NOTHING: readonly Uint8Array[] = []
@@ -47,7 +47,7 @@ export interface Session {
 export class ServedCall implements RequestContext {
   readonly api: Api
   readonly requestSize: number
-  readonly #services: Services
+  readonly #services: ControlServices
   readonly #writer: Writer<FilePart>
   readonly #header: RequestHeader
   readonly #peer: Peer
@@ -61,7 +61,7 @@ export class ServedCall implements RequestContext {
   #requestThrottleMs = -1
 
   constructor(
-    services: Services,
+    services: ControlServices,
     writer: Writer<FilePart>,
     { api, metrics }: CountedApi,
     header: RequestHeader,

@@ -5,6 +5,7 @@ import type { Loggers, NamedLogger } from '../host/loggers.ts'
 import type { ApiName } from '../protocol/apis.ts'
 import type { UnwrittenMemory } from '../storage/commit/turn-writer.ts'
 import type { BrokerConfig } from './config/broker-config.ts'
+import type { Controller } from './controller/controller.ts'
 import type { GroupCoordinator } from './coordinator/group/group-coordinator.ts'
 import type { CoordinatorFinder } from './coordinator/runtime/find-coordinator.ts'
 import type { ShareCoordinator } from './coordinator/share/share-coordinator.ts'
@@ -39,6 +40,8 @@ export interface Services {
   readonly clusterId: string
   readonly nodeId: number
   readonly controller: ControllerChannel
+  /** The controller in this process; null while this node does not have that role. */
+  readonly activeController: () => Controller | null
   readonly metadata: MetadataLoader
   readonly replicas: ReplicaManager
   readonly laterAppends: LaterAppends
@@ -66,3 +69,22 @@ export interface Services {
   /** What ApiVersions lists. */
   readonly servedApis: readonly ServedApi[]
 }
+
+/** The parts that exist before the replicas are started. The controller's listener needs no others. */
+export type ControlServices = Pick<
+  Services,
+  | 'host'
+  | 'loggers'
+  | 'requestLogger'
+  | 'config'
+  | 'clusterId'
+  | 'nodeId'
+  | 'controller'
+  | 'activeController'
+  | 'metadata'
+  | 'quotas'
+  | 'telemetry'
+  | 'requestMetrics'
+  | 'controllerListener'
+  | 'servedApis'
+>

@@ -27,22 +27,28 @@ export async function serve(command: ServeCommand, whenUp: () => void): Promise<
   for (const warning of warnings) host.logger.warn(warning)
 
   let isUp = false
+  const start = new AbortController()
   const stopAsked = new Promise<void>((resolve) => {
     const stop = (exitCode: number): void => {
       resolve()
+      start.abort()
       // Log recovery can take long, and is safe to interrupt: the next start repeats it.
       setTimeout(() => isUp || process.exit(exitCode), START_GRACE_MS).unref()
     }
     onStopSignals(process, host.clock.monotonic, stop, (exitCode) => process.exit(exitCode))
   })
-  const broker = await Broker.start({ host, properties }).catch((error: unknown) => {
+  const broker = await Broker.start({ host, properties, signal: start.signal }).catch((error: unknown) => {
+    if (start.signal.aborted && error === start.signal.reason) return null
     throw operatorMistake(error) ?? error
   })
-  isUp = true
-  process.stdout.write(`${readyLine(broker, performance.now())}\n`)
-  whenUp()
-  await stopAsked
-  await broker.stop()
+  if (broker !== null) {
+    isUp = true
+    process.stdout.write(`${readyLine(broker, performance.now())}\n`)
+    whenUp()
+    const failure = await Promise.race([stopAsked, broker.failure])
+    if (failure !== undefined) throw operatorMistake(failure) ?? failure
+    await broker.stop()
+  }
   process.stdout.write('milena has stopped\n')
   return 0
 }

@@ -4,3 +4,8 @@
 import { resolve } from 'node:path'
 
 export const logDirPath = (path: string): string => resolve(path)
+
+/** The entries of log.dirs. */
+export function logDirPaths(entries: readonly string[] | null): string[] {
+  return (entries ?? []).filter((path) => path !== '').map(logDirPath)
+}

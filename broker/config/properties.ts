@@ -3,6 +3,7 @@
 import { brokerConfigRow, shippedProperties } from './broker-configs.ts'
 import { type ConfigRow, configFault, splitList } from './config-row.ts'
 import { perIpFault } from './connections-per-ip.ts'
+import { roleErrors } from './controllers.ts'
 import { CORDONED_LOG_DIRS, cordonFault } from './cordoned-log-dirs.ts'
 import { actsOfListener, baseOfListener } from './listener-configs.ts'
 import { logDirPath } from './log-dir-path.ts'
@@ -33,7 +34,7 @@ export function checkProperties(properties: Properties, exists: Exists = () => f
     ...keysAndValues(properties),
     ...directories(properties, exists),
     ...nodeId(properties),
-    ...[...combinations(properties), ...otherNodes(properties)].map(error),
+    ...[...combinations(properties), ...roleErrors(properties, nodeIdOf(properties))].map(error),
   ]
   const lines = (isError: boolean) =>
     findings.filter((one) => one.isError === isError).map(({ message }) => printable(message))
@@ -112,21 +113,6 @@ function* combinations(properties: Properties): Iterable<string> {
   if (perIp !== null) yield perIp
 }
 
-/**
- * Settings that make this node one of several. Serving its directory alone would fork the cluster, because the
- * metadata log would have two leaders.
- */
-function* otherNodes(properties: Properties): Iterable<string> {
-  const entries = (name: string) => splitList(properties[name] ?? '').filter((entry) => entry !== '')
-  const name = 'process.roles'
-  const roles = entries(name)
-  if (roles.length === 1) {
-    yield `Invalid value ${roles[0]} for configuration ${name}: only broker,controller is supported, both at once`
-  }
-  const nodeId = Number(properties['node.id'] ?? properties['broker.id'] ?? shippedProperties['node.id'])
-  const others = entries('controller.quorum.voters').filter((voter) => Number(voter.split('@')[0]) !== nodeId)
-  const alone = 'Milena serves a cluster of one node'
-  if (others.length > 0) yield `controller.quorum.voters names ${others.join(',')} beside node ${nodeId}: ${alone}`
-  const servers = entries('controller.quorum.bootstrap.servers')
-  if (servers.length > 1) yield `controller.quorum.bootstrap.servers names ${servers.length} controllers: ${alone}`
+function nodeIdOf(properties: Properties): number {
+  return Number(properties['node.id'] ?? properties['broker.id'] ?? shippedProperties['node.id'])
 }

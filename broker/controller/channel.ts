@@ -1,10 +1,18 @@
 // The channel of a broker whose controller is in its own process: calls instead of a socket.
 
 import type { Host } from '../../host/host.ts'
-import type { RequestInputOf, RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
-import type { ControllerApi, ControllerChannel, Mutations } from '../metadata/controller-channel.ts'
+import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
+import type {
+  ControllerApi,
+  ControllerChannel,
+  ControllerSendOptions,
+  FetchedMetadata,
+  LogPosition,
+  SnapshotPart,
+} from '../metadata/controller-channel.ts'
+import { fetchedOf, fetchSnapshotRequest, snapshotPartOf } from '../metadata/fetch-messages.ts'
 import type { Controller } from './controller.ts'
-import { fetchMetadataLog, fetchSnapshot } from './log-fetch.ts'
+import { fetchMetadataLog, fetchSnapshot, MAX_FETCH_BYTES, MAX_FETCH_WAIT_MS } from './log-fetch.ts'
 
 export class LocalChannel implements ControllerChannel {
   readonly #host: Host
@@ -30,16 +38,19 @@ export class LocalChannel implements ControllerChannel {
   send<Name extends ControllerApi>(
     name: Name,
     request: RequestOf<Name>,
-    mutations?: Mutations,
+    options: ControllerSendOptions = {},
   ): Promise<ResponseInputOf<Name>> {
-    return this.#controller.send(name, request, mutations)
+    return this.#controller.send(name, request, options.mutations)
   }
 
-  fetch(request: RequestInputOf<'Fetch'>): Promise<ResponseInputOf<'Fetch'>> {
-    return fetchMetadataLog(this.#host, this.#controller, request)
+  async fetch(position: LogPosition, _highWatermark: number, wait: boolean): Promise<FetchedMetadata> {
+    const limits = { maxWaitMs: wait ? MAX_FETCH_WAIT_MS : 0, maxBytes: MAX_FETCH_BYTES }
+    return fetchedOf(await fetchMetadataLog(this.#host, this.#controller, position.endOffset, limits))
   }
 
-  async fetchSnapshot(request: RequestInputOf<'FetchSnapshot'>): Promise<ResponseInputOf<'FetchSnapshot'>> {
-    return fetchSnapshot(this.#controller, request)
+  async fetchSnapshot(id: LogPosition, position: number): Promise<SnapshotPart> {
+    const { nodeId, leaderEpoch } = this.#controller.quorum
+    const fetcher = { nodeId, clusterId: null, leaderEpoch, maxBytes: MAX_FETCH_BYTES }
+    return snapshotPartOf(fetchSnapshot(this.#controller, fetchSnapshotRequest(fetcher, id, position)))
   }
 }

@@ -5,20 +5,11 @@
 //   request ──▶ decide(state, request) ──▶ records ──▶ quorum.append ──▶ replay ──▶ … committed ──▶ answer
 //                  ▲                                                        │
 //                  └────────────────────── image ◀──────────────────────────┘
-//
-// A broker is composed of it like this:
-//
-//   const quorum = LocalQuorum.open({ environment, directory, nodeId, directoryId, … })
-//   const controller = new Controller({ host, quorum, clusterId, config: new BrokerConfig(properties) })
-//   const channel = new LocalChannel(controller)                      services.controller
-//   const metadata = new MetadataLoader({ host, channel, nodeId, … })  services.metadata
-//   await metadata.start()                                            the image of all that was committed
-//   const lifecycle = new BrokerLifecycle({ host, channel, metadata, … })
-//   await lifecycle.start()                                           registered and unfenced
 
 import type { Host, Timer } from '../../host/host.ts'
 import { randomUuid } from '../../host/random-uuid.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { type ControllerApi, type Mutations, NotCommitted } from '../metadata/controller-channel.ts'
 import { MetadataImage } from '../metadata/image.ts'
@@ -59,6 +50,11 @@ const deciders: { readonly [Name in ControllerApi]: Decide<Name> } = {
   BrokerHeartbeat: brokerHeartbeat,
   AllocateProducerIds: allocateProducerIds,
   AssignReplicasToDirs: assignReplicasToDirs,
+  // Not implemented, and therefore not advertised on the controller's listener.
+  AlterPartition: () => ({
+    records: [],
+    answer: { throttleTimeMs: 0, errorCode: ErrorCode.UNSUPPORTED_VERSION, topics: [] },
+  }),
   UpdateFeatures: updateFeatures,
   ElectLeaders: electLeaders,
   AlterPartitionReassignments: alterReassignments,

@@ -220,6 +220,10 @@ export class LocalQuorum implements Quorum {
     this.listener.onCommit()
   }
 
+  endOffsetForEpoch(epoch: number): SnapshotId {
+    return this.#log.endOffsetForEpoch(epoch)
+  }
+
   read(offset: number, maxSize: number, done: ReadMetadata): void {
     this.#log.read(offset, maxSize, this.#log.highWatermark, true, done)
   }

@@ -1,70 +1,115 @@
-// Fetch and FetchSnapshot on the controller: how brokers follow the metadata log (KIP-595, KIP-630). Only what is
-// committed is given out. A fetch at the end waits for more; one below the log's start is told the snapshot to begin
-// from.
+// Fetch and FetchSnapshot on the controller: how brokers follow the metadata log (KIP-595, KIP-630). Only committed
+// records are served. A fetch at the end of the log waits for more; one below its start is told a snapshot to load.
+// Source: KafkaRaftClient.
 
-import type { Host, Timer } from '../../host/host.ts'
-import type { RequestInputOf, ResponseInputOf } from '../../protocol/apis.ts'
+import type { Host } from '../../host/host.ts'
+import type { RequestInputOf, RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../metadata/internal-topics.ts'
 import type { Controller } from './controller.ts'
+import type { Quorum, SnapshotId } from './quorum.ts'
 
-type PartitionData = ResponseInputOf<'Fetch'>['responses'][number]['partitions'][number]
+export const MAX_FETCH_WAIT_MS = 60_000
+/** Of one response, which holds at least one whole batch all the same. */
+export const MAX_FETCH_BYTES = 8 * 1024 * 1024
 
-export function fetchMetadataLog(
+type FetchResponse = ResponseInputOf<'Fetch'>
+type PartitionData = FetchResponse['responses'][number]['partitions'][number]
+
+/** A fetch of another node. */
+export async function serveFetch(
   host: Host,
   controller: Controller,
-  request: RequestInputOf<'Fetch'>,
-): Promise<ResponseInputOf<'Fetch'>> {
-  const partition = request.topics[0]?.partitions[0]
-  const topicId = request.topics[0]?.topicId
-  if (request.topics.length !== 1 || partition === undefined || topicId !== METADATA_TOPIC_ID) {
-    return Promise.resolve({ throttleTimeMs: 0, errorCode: ErrorCode.INVALID_REQUEST, responses: [] })
+  request: RequestOf<'Fetch'>,
+): Promise<FetchResponse> {
+  const [topic] = request.topics
+  const partition = topic?.partitions[0]
+  const isOnePartition = request.topics.length === 1 && topic?.partitions.length === 1 && partition?.partition === 0
+  if (!isOnePartition || topic.topicId !== METADATA_TOPIC_ID) {
+    return { throttleTimeMs: 0, errorCode: ErrorCode.INVALID_REQUEST, responses: [] }
   }
   const { quorum } = controller
-  const offset = Number(partition.fetchOffset)
-  const answer = (errorCode: number, records: readonly Uint8Array[], fields: Partial<PartitionData> = {}) => ({
-    throttleTimeMs: 0,
-    errorCode: ErrorCode.NONE,
-    responses: [
-      {
-        topicId,
-        partitions: [
-          {
-            partitionIndex: 0,
-            errorCode,
-            highWatermark: BigInt(quorum.highWatermark),
-            lastStableOffset: BigInt(quorum.highWatermark),
-            logStartOffset: BigInt(quorum.logStartOffset),
-            abortedTransactions: null,
-            records,
-            currentLeader: { leaderId: quorum.nodeId, leaderEpoch: quorum.leaderEpoch },
-            ...fields,
-          },
-        ],
-      },
-    ],
-  })
+  const position = { endOffset: Number(partition.fetchOffset), epoch: partition.lastFetchedEpoch }
+  const leaderEpoch = partition.currentLeaderEpoch
+  if (position.endOffset < 0 || position.epoch < 0 || position.epoch > leaderEpoch) {
+    return responseOf(quorum, { errorCode: ErrorCode.INVALID_REQUEST })
+  }
+  const errorCode = leadershipError(controller, leaderEpoch)
+  if (errorCode !== ErrorCode.NONE) return responseOf(quorum, { errorCode })
+  const divergingEpoch = divergence(quorum, position)
+  if (divergingEpoch !== null) return responseOf(quorum, { divergingEpoch })
+  return fetchMetadataLog(host, controller, position.endOffset, request)
+}
+
+/** Without checks of the position: the broker of the controller's own process cannot have read another log. */
+export async function fetchMetadataLog(
+  host: Host,
+  controller: Controller,
+  offset: number,
+  { maxWaitMs, maxBytes }: { readonly maxWaitMs: number; readonly maxBytes: number },
+): Promise<FetchResponse> {
+  await whenReadable(host, controller, offset, Math.min(maxWaitMs, MAX_FETCH_WAIT_MS))
+  if (controller.isStopped) return responseOf(controller.quorum, { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER })
+  return read(controller.quorum, offset, Math.min(maxBytes, MAX_FETCH_BYTES))
+}
+
+function leadershipError({ quorum, isStopped }: Controller, leaderEpoch: number): ErrorCode {
+  if (leaderEpoch < quorum.leaderEpoch) return ErrorCode.FENCED_LEADER_EPOCH
+  if (leaderEpoch > quorum.leaderEpoch) return ErrorCode.UNKNOWN_LEADER_EPOCH
+  return isStopped ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.NONE
+}
+
+/** Where the log last agrees with a fetcher whose last record it does not have; null if it has, or cannot tell. */
+function divergence(quorum: Quorum, position: SnapshotId): SnapshotId | null {
+  if (position.endOffset <= quorum.logStartOffset) return null
+  const end = quorum.endOffsetForEpoch(position.epoch)
+  if (end.epoch === position.epoch && end.endOffset >= position.endOffset) return null
+  return { epoch: Math.max(end.epoch, 0), endOffset: Math.max(end.endOffset, 0) }
+}
+
+function whenReadable(host: Host, controller: Controller, offset: number, maxWaitMs: number): Promise<void> {
+  const isDue = () => offset < controller.quorum.highWatermark || controller.isStopped
+  if (isDue() || maxWaitMs <= 0) return Promise.resolve()
   return new Promise((resolve) => {
-    let timer: Timer | null = null
-    let stopListening = () => {}
-    const isDue = () => offset < quorum.highWatermark || controller.isStopped
     const finish = () => {
-      timer?.cancel()
+      timer.cancel()
       stopListening()
-      const snapshot = quorum.latestSnapshot
-      // From nothing, a snapshot is the shorter way even where the log still has it all.
-      if (snapshot !== null && (offset < quorum.logStartOffset || offset === 0)) {
-        const snapshotId = { endOffset: BigInt(snapshot.endOffset), epoch: snapshot.epoch }
-        resolve(answer(ErrorCode.NONE, [], { snapshotId }))
-      } else if (controller.isStopped) resolve(answer(ErrorCode.NOT_LEADER_OR_FOLLOWER, []))
-      else quorum.read(offset, request.maxBytes ?? 0, (errorCode, slices) => resolve(answer(errorCode, slices)))
+      resolve()
     }
-    if (isDue() || request.maxWaitMs <= 0) return finish()
-    timer = host.timers.after(request.maxWaitMs, finish)
-    stopListening = controller.onCommit(() => {
+    const timer = host.timers.after(maxWaitMs, finish)
+    const stopListening = controller.onCommit(() => {
       if (isDue()) finish()
     })
   })
+}
+
+function read(quorum: Quorum, offset: number, maxBytes: number): FetchResponse | Promise<FetchResponse> {
+  const snapshotId = quorum.latestSnapshot
+  // For a fetcher that has nothing, a snapshot is less to read even where the log is complete.
+  if (snapshotId !== null && (offset < quorum.logStartOffset || offset === 0)) return responseOf(quorum, { snapshotId })
+  if (offset >= quorum.highWatermark) return responseOf(quorum, {})
+  return new Promise((resolve) => {
+    quorum.read(offset, Math.max(maxBytes, 1), (errorCode, slices) => {
+      // Copied, because the slices may lie in pooled memory that is reused before the response is sent.
+      resolve(responseOf(quorum, { errorCode, records: Buffer.concat(slices) }))
+    })
+  })
+}
+
+function responseOf(quorum: Quorum, fields: Partial<PartitionData>): FetchResponse {
+  const partition = {
+    partitionIndex: 0,
+    errorCode: ErrorCode.NONE,
+    highWatermark: quorum.highWatermark,
+    lastStableOffset: quorum.highWatermark,
+    logStartOffset: quorum.logStartOffset,
+    abortedTransactions: null,
+    records: [],
+    currentLeader: { leaderId: quorum.nodeId, leaderEpoch: quorum.leaderEpoch },
+    ...fields,
+  }
+  const responses = [{ topicId: METADATA_TOPIC_ID, partitions: [partition] }]
+  return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, responses }
 }
 
 export function fetchSnapshot(
@@ -72,24 +117,22 @@ export function fetchSnapshot(
   request: RequestInputOf<'FetchSnapshot'>,
 ): ResponseInputOf<'FetchSnapshot'> {
   const partition = request.topics[0]?.partitions[0]
-  if (partition === undefined || request.topics[0]?.name !== METADATA_TOPIC) {
+  if (partition?.partition !== 0 || request.topics[0]?.name !== METADATA_TOPIC) {
     return { throttleTimeMs: 0, errorCode: ErrorCode.INVALID_REQUEST, topics: [] }
   }
-  const { snapshotId } = partition
-  const id = { endOffset: Number(snapshotId.endOffset), epoch: snapshotId.epoch }
-  const bytes = controller.quorum.readSnapshot(id)
-  const position = Number(partition.position)
-  const found = bytes !== null && position <= bytes.length
-  const errorCode = bytes === null ? ErrorCode.SNAPSHOT_NOT_FOUND : ErrorCode.POSITION_OUT_OF_RANGE
-  const part = {
-    index: 0,
-    errorCode: found ? ErrorCode.NONE : errorCode,
-    snapshotId,
-    size: BigInt(bytes?.length ?? 0),
-    position: partition.position,
-    unalignedRecords: found
-      ? bytes.subarray(position, position + (request.maxBytes ?? bytes.length))
-      : new Uint8Array(0),
+  const { quorum } = controller
+  const { snapshotId, position } = partition
+  const respond = (errorCode: ErrorCode, size = 0, unalignedRecords: Uint8Array = new Uint8Array(0)) => {
+    const currentLeader = { leaderId: quorum.nodeId, leaderEpoch: quorum.leaderEpoch }
+    const part = { index: 0, errorCode, snapshotId, size: BigInt(size), position, unalignedRecords, currentLeader }
+    return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, topics: [{ name: METADATA_TOPIC, partitions: [part] }] }
   }
-  return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, topics: [{ name: METADATA_TOPIC, partitions: [part] }] }
+  const errorCode = leadershipError(controller, partition.currentLeaderEpoch)
+  if (errorCode !== ErrorCode.NONE) return respond(errorCode)
+  const bytes = quorum.readSnapshot({ endOffset: Number(snapshotId.endOffset), epoch: snapshotId.epoch })
+  if (bytes === null) return respond(ErrorCode.SNAPSHOT_NOT_FOUND)
+  const start = Number(position)
+  if (start < 0 || start > bytes.length) return respond(ErrorCode.POSITION_OUT_OF_RANGE, bytes.length)
+  const length = Math.max(1, Math.min(request.maxBytes ?? MAX_FETCH_BYTES, MAX_FETCH_BYTES))
+  return respond(ErrorCode.NONE, bytes.length, bytes.subarray(start, start + length))
 }

@@ -56,6 +56,8 @@ export interface Quorum {
    * @throws {NotCommitted} as `append`.
    */
   stateVoters(): void
+  /** The highest leader epoch in the log that is not above `epoch`, and the offset at which it ends. */
+  endOffsetForEpoch(epoch: number): SnapshotId
   /** Batches of committed records from `offset` on. */
   read(offset: number, maxSize: number, done: ReadMetadata): void
   /**

@@ -3,10 +3,12 @@
 
 import { type Api, type ApiName, apis, type RequestOf, type ResponseInputOf } from '../../protocol/apis.ts'
 import type { QuotaClient } from '../quotas/client-quota.ts'
-import type { ServedApi, Services } from '../services.ts'
+import type { ControlServices, ServedApi, Services } from '../services.ts'
 
 /** Who asks, and in which words. */
 export interface RequestContext {
+  /** The request came in an Envelope, from a broker that has made its own checks. */
+  readonly isForwarded?: true
   readonly apiVersion: number
   readonly clientId: string | null
   /** As the client named itself in ApiVersions; empty before. */
@@ -37,8 +39,8 @@ export type Unthrottled<Response> = Omit<Response, 'throttleTimeMs'> & { readonl
 export type AnswerOf<Name extends ApiName> = Unthrottled<ResponseInputOf<Name>>
 
 /** A handler that answers at once or by promise. */
-export type Handle<Name extends ApiName> = (
-  services: Services,
+export type Handle<Name extends ApiName, Parts = Services> = (
+  services: Parts,
   request: RequestOf<Name>,
   context: RequestContext,
 ) => AnswerOf<Name> | Promise<AnswerOf<Name>>
@@ -64,15 +66,23 @@ export type HandleDeferred<Name extends ApiName> = (
   call: Call<Name>,
 ) => void
 
-export interface HandlerRow {
+export interface HandlerRow<Parts = Services> {
   readonly name: ApiName
   /** Versions served, when fewer than the protocol has. */
   readonly maxVersion?: number
-  readonly handle?: (services: Services, request: never, context: RequestContext) => unknown
-  readonly handleDeferred?: (services: Services, request: never, call: never) => void
+  readonly handle?: (services: Parts, request: never, context: RequestContext) => unknown
+  readonly handleDeferred?: (services: Parts, request: never, call: never) => void
 }
 
 export function handler<Name extends ApiName>(name: Name, handle: Handle<Name>): HandlerRow {
+  return { name, handle }
+}
+
+/** A handler that can also run on the controller's listener, before the broker of that node is ready. */
+export function controlHandler<Name extends ApiName>(
+  name: Name,
+  handle: Handle<Name, ControlServices>,
+): HandlerRow<ControlServices> {
   return { name, handle }
 }
 
@@ -81,7 +91,7 @@ export function deferredHandler<Name extends ApiName>(name: Name, handleDeferred
 }
 
 /** The versions that a row serves: the protocol's, less an unstable latest one. */
-export function servedVersions(row: HandlerRow): ServedApi {
+export function servedVersions(row: HandlerRow<never>): ServedApi {
   const api: Api = apis[row.name]
   const latest = api.latestVersionUnstable ? api.maxVersion - 1 : api.maxVersion
   const maxVersion = Math.min(latest, row.maxVersion ?? latest)

@@ -1,7 +1,7 @@
 // Every API that this broker serves, by family. ApiVersions, the dispatch and the documentation are derived from it: an
 // API without a row is not advertised, and a request for it closes its connection.
 
-import type { ApiName } from '../../protocol/apis.ts'
+import type { ControlServices } from '../services.ts'
 import { apiVersions } from './cluster/api-versions.ts'
 import { describeCluster } from './cluster/describe-cluster.ts'
 import { addRaftVoter, describeQuorum, removeRaftVoter, unregisterController } from './cluster/quorum.ts'
@@ -11,6 +11,8 @@ import { alterConfigs } from './configs/alter-configs.ts'
 import { describeConfigs } from './configs/describe-configs.ts'
 import { incrementalAlterConfigs } from './configs/incremental-alter-configs.ts'
 import { listConfigResources } from './configs/list-config-resources.ts'
+import * as ofBrokers from './controller/broker-requests.ts'
+import { envelope } from './controller/envelope.ts'
 import { deleteRecords } from './data/delete-records.ts'
 import { fetch } from './data/fetch.ts'
 import { listOffsets } from './data/list-offsets.ts'
@@ -158,15 +160,46 @@ export const handlers: readonly HandlerRow[] = [
   listTransactions,
 ]
 
-/** What the controller answers where it is asked past the broker (KIP-919). */
-const CONTROLLER_APIS: ReadonlySet<ApiName> = new Set<ApiName>([
-  ...(['ApiVersions', 'DescribeCluster', 'DescribeQuorum', 'AddRaftVoter', 'RemoveRaftVoter'] as const),
-  ...(['UnregisterController', 'UnregisterBroker', 'UpdateFeatures', 'ElectLeaders'] as const),
-  ...(['AlterPartitionReassignments', 'ListPartitionReassignments', 'AlterClientQuotas'] as const),
-  ...(['CreateTopics', 'DeleteTopics', 'CreatePartitions'] as const),
-  ...(['DescribeConfigs', 'AlterConfigs', 'IncrementalAlterConfigs'] as const),
-  ...(['DescribeAcls', 'CreateAcls', 'DeleteAcls'] as const),
-  ...(['DescribeUserScramCredentials', 'AlterUserScramCredentials'] as const),
-])
+/** Admin requests that the controller serves: from tools that ask it directly (KIP-919), and in an Envelope. */
+const controllerAdminHandlers: readonly HandlerRow<ControlServices>[] = [
+  describeQuorum,
+  addRaftVoter,
+  removeRaftVoter,
+  unregisterController,
+  unregisterBroker,
+  updateFeatures,
+  electLeaders,
+  alterPartitionReassignments,
+  listPartitionReassignments,
+  alterClientQuotas,
+  createTopics,
+  deleteTopics,
+  createPartitions,
+  describeConfigs,
+  alterConfigs,
+  incrementalAlterConfigs,
+  describeAcls,
+  createAcls,
+  deleteAcls,
+  describeUserScramCredentials,
+  alterUserScramCredentials,
+]
 
-export const controllerHandlers: readonly HandlerRow[] = handlers.filter(({ name }) => CONTROLLER_APIS.has(name))
+/** What other brokers need of the controller. */
+const brokerToControllerHandlers: readonly HandlerRow<ControlServices>[] = [
+  ofBrokers.fetchMetadataLog,
+  ofBrokers.fetchSnapshot,
+  ofBrokers.brokerRegistration,
+  ofBrokers.brokerHeartbeat,
+  ofBrokers.allocateProducerIds,
+  ofBrokers.assignReplicasToDirs,
+  envelope(controllerAdminHandlers),
+]
+
+/** The controller's listener. */
+export const controllerHandlers: readonly HandlerRow<ControlServices>[] = [
+  apiVersions,
+  describeCluster,
+  ...controllerAdminHandlers,
+  ...brokerToControllerHandlers,
+]

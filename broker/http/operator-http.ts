@@ -34,6 +34,8 @@ type Route = (request: HttpRequest) => HttpResponse | Promise<HttpResponse>
 
 export class OperatorHttp implements HttpService {
   readonly limits = LIMITS
+  /** What a start is waiting for, if that is another node. */
+  waitingFor: () => string | null = () => null
   readonly #host: Host
   readonly #log: RateLimitedLog
   readonly #listeners: HttpListener[] = []
@@ -100,6 +102,8 @@ export class OperatorHttp implements HttpService {
   #readiness(): HttpResponse {
     const state = this.#state
     const reasons = typeof state === 'string' ? [state] : [...reasonsNotReady(state.sources)]
+    const waitingFor = this.waitingFor()
+    if (waitingFor !== null) reasons.push(waitingFor)
     return reasons.length === 0 ? textResponse(200, 'ready\n') : textResponse(503, `${reasons.join('\n')}\n`)
   }
 

@@ -1,16 +1,24 @@
-// This broker's life as the controller sees it: registered at the start, fenced until it has replayed its own
-// registration, then kept alive by heartbeats until it says that it wants to stop. Source: BrokerLifecycleManager.
+// This broker's membership in the cluster. Source: BrokerLifecycleManager.
+//
+//   register() ──▶ fenced, heartbeating ── unfence() ──▶ serving ── stop() ──▶ leaders moved, fenced
+//
+// A broker whose node id is taken over by another process, after a long pause say, must not act on that one's
+// partitions: it stops following the metadata, and `onReplaced` is called.
 
 import type { Host, Timer } from '../../host/host.ts'
 import { randomUuid } from '../../host/random-uuid.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
-import { type ControllerChannel, NotCommitted } from './controller-channel.ts'
+import { type ControllerChannel, ControllerUnavailable, NotCommitted } from './controller-channel.ts'
 import { CORDONED_METADATA_VERSION, DIRECTORIES_METADATA_VERSION, FEATURES } from './features.ts'
-import type { EndPoint } from './image.ts'
+import type { EndPoint, MetadataImage } from './image.ts'
 import type { MetadataLoader } from './loader.ts'
+import { OutageLog } from './outage-log.ts'
+import { pause } from './pause.ts'
 
 const RETRY_MS = 100
+/** For one registration or heartbeat, the search for the controller included. */
+const REQUEST_TIMEOUT_MS = 3_000
 /** What a stop may cost: a controller that cannot write, leaders that do not move must not keep a broker running. */
 const STOP_LIMIT_MS = 5_000
 
@@ -32,21 +40,32 @@ export interface BrokerLifecycleOptions {
   /** Of the life before, when all log directories say that it ended cleanly; else -1 (KIP-966). */
   readonly previousBrokerEpoch: bigint
   readonly heartbeatIntervalMs: () => number
+  /** How long a start waits for the session of another process with this node id to end. */
+  readonly duplicateTimeoutMs: number
+  readonly onReplaced: (error: RegistrationError) => void
 }
+
+/** The cluster does not accept this broker. The message is one line for the operator. */
+export class RegistrationError extends Error {}
 
 export class BrokerLifecycle {
   readonly #options: BrokerLifecycleOptions
   /** New with every process. */
   readonly incarnationId: string
+  readonly #registrations: OutageLog
+  readonly #heartbeats: OutageLog
   #epoch = -1n
+  #wantFence = true
   #timer: Timer | null = null
-  #isStopping = false
-  /** Of the last heartbeat. */
-  #problem: string | null = null
+  #stopping: Promise<void> | null = null
 
   constructor(options: BrokerLifecycleOptions) {
+    const { host, metadata } = options
     this.#options = options
-    this.incarnationId = randomUuid(options.host.random)
+    this.incarnationId = randomUuid(host.random)
+    this.#registrations = new OutageLog(host, { failing: 'registration failed; retrying', recovered: 'registered' })
+    this.#heartbeats = new OutageLog(host, { failing: 'heartbeat failed', recovered: 'heartbeats succeed again' })
+    metadata.veto = (image) => this.#checkNotReplaced(image)
   }
 
   /** The registration's; -1 before. What the broker sends to the controller carries it. */
@@ -54,60 +73,121 @@ export class BrokerLifecycle {
     return this.#epoch
   }
 
-  /** Resolves when the broker is registered, unfenced, and sees itself so. Throws when the cluster does not take it. */
-  async start(): Promise<void> {
-    const { metadata, nodeId } = this.#options
+  /** Why the last registration or heartbeat failed; null if it succeeded. */
+  get problem(): string | null {
+    return this.#registrations.problem ?? this.#heartbeats.problem
+  }
+
+  /**
+   * Resolves when the image shows this broker's registration. The broker is fenced until `unfence`.
+   * @throws {RegistrationError}, {NotCommitted}
+   */
+  async register(): Promise<void> {
     await this.#register()
-    await metadata.whenApplied(Number(this.#epoch))
-    let answer = await this.#heartbeat(false)
-    while (answer.isFenced ?? true) {
-      await this.#pause(RETRY_MS)
-      answer = await this.#heartbeat(false)
-    }
-    while (metadata.image.brokers.get(nodeId)?.fenced ?? true) await metadata.whenApplied(metadata.image.offset + 1)
     this.#schedule()
+    await this.#until(({ offset }) => offset >= this.#epoch)
   }
 
-  /** Gives up leadership where another can take over; then the broker may stop serving. Takes some seconds at most. */
+  /** Resolves when the image shows this broker unfenced, and so it can be given partitions. @throws {NotCommitted} */
+  async unfence(): Promise<void> {
+    const { host, nodeId } = this.#options
+    this.#wantFence = false
+    while (await this.#isFencedAfterHeartbeat()) {
+      this.#checkRunning()
+      await pause(host.timers, RETRY_MS)
+    }
+    await this.#until(({ brokers }) => brokers.get(nodeId)?.fenced === false)
+  }
+
+  /** The controlled shutdown: hands leadership to other replicas. Takes some seconds at most. Idempotent. */
   stop(): Promise<void> {
-    this.#isStopping = true
     this.#timer?.cancel()
-    if (this.#epoch < 0n) return Promise.resolve()
-    const { host } = this.#options
-    return new Promise((resolve, reject) => {
-      let isOver = false
-      const end = (problem: string | null): void => {
-        if (isOver) return
-        isOver = true
-        limit.cancel()
-        if (problem !== null) {
-          host.logger.warn('the controller does not know that this broker stops', { error: problem })
-        }
-        resolve()
-      }
-      const limit = host.timers.after(STOP_LIMIT_MS, () => end(`it has not let go within ${STOP_LIMIT_MS} ms`))
-      this.#leave(() => isOver).then(
-        () => end(null),
-        (error: unknown) => {
-          if (error instanceof NotCommitted) return end(error.message)
-          limit.cancel()
-          reject(error)
-        },
-      )
-    })
+    const isMember = this.#epoch >= 0n && this.#options.metadata.haltReason === null
+    this.#stopping ??= isMember ? this.#leaveInTime() : Promise.resolve()
+    return this.#stopping
   }
 
-  async #leave(isOver: () => boolean): Promise<void> {
-    while (!isOver()) {
-      const answer = await this.#heartbeat(true)
-      if (answer.shouldShutDown || answer.errorCode !== ErrorCode.NONE) return
-      await this.#pause(RETRY_MS)
+  /** A heartbeat out of turn: a log directory has failed, or takes no new replicas any more. */
+  report(): void {
+    if (this.#timer === null || this.#stopping !== null) return
+    void this.#beat()
+  }
+
+  async #until(holds: (image: MetadataImage) => boolean): Promise<void> {
+    const { metadata } = this.#options
+    while (!holds(metadata.image)) {
+      this.#checkRunning()
+      await metadata.whenApplied(metadata.image.offset + 1, REQUEST_TIMEOUT_MS)
+    }
+  }
+
+  #checkRunning(): void {
+    const { metadata, channel } = this.#options
+    if (metadata.haltReason !== null) throw new RegistrationError(metadata.haltReason)
+    const reason = this.#stopping === null ? channel.fault : 'the broker is stopping'
+    if (reason !== null) throw new NotCommitted(reason)
+  }
+
+  async #leaveInTime(): Promise<void> {
+    const { timers, logger } = this.#options.host
+    const late = Promise.withResolvers<string>()
+    let isLate = false
+    const limit = timers.after(STOP_LIMIT_MS, () => {
+      isLate = true
+      late.resolve(`it has not confirmed the shutdown within ${STOP_LIMIT_MS} ms`)
+    })
+    const problem = await Promise.race([this.#leave(() => isLate), late.promise]).finally(() => limit.cancel())
+    if (problem !== null) logger.warn('the controller does not know that this broker stops', { error: problem })
+  }
+
+  /** Resolves to the reason why the controller could not be told, or to null. */
+  async #leave(isLate: () => boolean): Promise<string | null> {
+    try {
+      while (!isLate()) {
+        const { shouldShutDown, errorCode } = await this.#heartbeat(true)
+        if (shouldShutDown || errorCode !== ErrorCode.NONE) break
+        await pause(this.#options.host.timers, RETRY_MS)
+      }
+      return null
+    } catch (error) {
+      if (error instanceof NotCommitted) return error.message
+      throw error
     }
   }
 
   async #register(): Promise<void> {
-    const { channel, nodeId, clusterId, endPoints, rack, logDirs, previousBrokerEpoch, host } = this.#options
-    const request: RequestOf<'BrokerRegistration'> = {
+    const { host, channel, duplicateTimeoutMs } = this.#options
+    let duplicateSinceMs: number | undefined
+    for (;;) {
+      this.#checkRunning()
+      const response = await channel
+        .send('BrokerRegistration', this.#registration(), { timeoutMs: REQUEST_TIMEOUT_MS })
+        .catch((error: unknown) => {
+          if (!(error instanceof ControllerUnavailable)) throw error
+          this.#registrations.failed(error.message)
+        })
+      if (response?.errorCode === ErrorCode.NONE) {
+        this.#epoch = response.brokerEpoch ?? -1n
+        this.#registrations.succeeded()
+        return
+      }
+      if (response !== undefined) {
+        const problem = this.#refusal(response.errorCode)
+        duplicateSinceMs ??= host.clock.monotonic()
+        // The other process may be this node's previous one, whose session has not timed out yet.
+        const mayPass = response.errorCode === ErrorCode.DUPLICATE_BROKER_REGISTRATION
+        if (!mayPass || host.clock.monotonic() - duplicateSinceMs >= duplicateTimeoutMs) {
+          throw new RegistrationError(problem)
+        }
+        this.#registrations.failed(problem)
+      }
+      await pause(host.timers, RETRY_MS)
+    }
+  }
+
+  #registration(): RequestOf<'BrokerRegistration'> {
+    const { nodeId, clusterId, endPoints, rack, logDirs, offlineLogDirs, previousBrokerEpoch } = this.#options
+    return {
       brokerId: nodeId,
       clusterId,
       incarnationId: this.incarnationId,
@@ -115,74 +195,80 @@ export class BrokerLifecycle {
       features: FEATURES.map(({ name, min, max }) => ({ name, minSupportedVersion: min, maxSupportedVersion: max })),
       rack,
       isMigratingZkBroker: false,
-      logDirs: logDirs.filter((id) => !this.#options.offlineLogDirs().includes(id)),
-      // Of a process that registers again, its own: it has lost nothing.
+      logDirs: logDirs.filter((id) => !offlineLogDirs().includes(id)),
+      // A process that registers again has lost nothing.
       previousBrokerEpoch: this.#epoch < 0n ? previousBrokerEpoch : this.#epoch,
     }
-    for (;;) {
-      const { errorCode, brokerEpoch } = await channel.send('BrokerRegistration', request)
-      if (errorCode === ErrorCode.NONE) {
-        this.#epoch = brokerEpoch ?? -1n
-        return
-      }
-      // The process that had this id before may not be gone for long enough.
-      if (errorCode !== ErrorCode.DUPLICATE_BROKER_REGISTRATION) {
-        throw new Error(`broker ${nodeId} is not taken into the cluster: ${errorName(errorCode)}`)
-      }
-      host.logger.warn('another broker with this id is still alive', { nodeId })
-      await this.#pause(RETRY_MS * 10)
-    }
+  }
+
+  #refusal(errorCode: number): string {
+    const { nodeId, metadata } = this.#options
+    if (errorCode === ErrorCode.DUPLICATE_BROKER_REGISTRATION) return this.#idInUse(metadata.image)
+    const refused = `the controller refuses to register broker ${nodeId}: ${errorName(errorCode)}`
+    if (errorCode !== ErrorCode.INVALID_REGISTRATION) return refused
+    return `${refused}; is one of its log directories a copy of another broker's?`
+  }
+
+  #idInUse({ brokers }: MetadataImage): string {
+    const { nodeId } = this.#options
+    const endPoint = brokers.get(nodeId)?.endPoints[0]
+    const other = endPoint === undefined ? 'another broker' : `the broker at ${endPoint.host}:${endPoint.port}`
+    return `node.id ${nodeId} is in use by ${other}: if that one is running, give each node its own node.id`
+  }
+
+  #checkNotReplaced(image: MetadataImage): string | null {
+    const broker = image.brokers.get(this.#options.nodeId)
+    if (this.#epoch < 0n || broker === undefined) return null
+    if (broker.epoch <= this.#epoch || broker.incarnationId === this.incarnationId) return null
+    const reason = this.#idInUse(image)
+    this.#options.onReplaced(new RegistrationError(reason))
+    return reason
   }
 
   #heartbeat(wantShutDown: boolean): Promise<ResponseInputOf<'BrokerHeartbeat'>> {
-    const { channel, metadata, nodeId } = this.#options
-    return channel.send('BrokerHeartbeat', {
+    const { channel, metadata, nodeId, offlineLogDirs, cordonedLogDirs } = this.#options
+    const request = {
       brokerId: nodeId,
       brokerEpoch: this.#epoch,
       currentMetadataOffset: BigInt(metadata.image.offset),
-      wantFence: false,
+      wantFence: this.#wantFence,
       wantShutDown,
-      offlineLogDirs: [...this.#options.offlineLogDirs()],
-      cordonedLogDirs:
-        metadata.image.metadataVersion < CORDONED_METADATA_VERSION ? null : [...this.#options.cordonedLogDirs()],
-    })
+      offlineLogDirs: [...offlineLogDirs()],
+      cordonedLogDirs: metadata.image.metadataVersion < CORDONED_METADATA_VERSION ? null : [...cordonedLogDirs()],
+    }
+    return channel.send('BrokerHeartbeat', request, { timeoutMs: REQUEST_TIMEOUT_MS })
   }
 
-  /** A heartbeat out of turn: a log directory has failed, or takes no new replicas any more. */
-  report(): void {
-    if (this.#timer === null || this.#isStopping) return
-    void this.#beat()
+  async #isFencedAfterHeartbeat(): Promise<boolean> {
+    try {
+      return (await this.#heartbeat(false)).isFenced ?? true
+    } catch (error) {
+      if (!(error instanceof ControllerUnavailable)) throw error
+      this.#heartbeats.failed(error.message)
+      return true
+    }
   }
 
+  /** After a failure the next heartbeat follows at once, so that a new controller hears of this broker in time. */
   #schedule(): void {
-    this.#timer = this.#options.host.timers.after(this.#options.heartbeatIntervalMs(), () => {
-      this.#beat().then(() => {
-        if (!this.#isStopping) this.#schedule()
-      })
-    })
+    const { host, metadata, heartbeatIntervalMs } = this.#options
+    // A broker whose image stands still is to be fenced.
+    if (this.#stopping !== null || metadata.haltReason !== null) return
+    const delayMs = this.#heartbeats.problem === null ? heartbeatIntervalMs() : RETRY_MS
+    this.#timer = host.timers.after(delayMs, () => void this.#beat().then(() => this.#schedule()))
   }
 
-  /** A controller that is gone for good is told of once. */
   async #beat(): Promise<void> {
     try {
-      await this.#beatOnce()
-      this.#problem = null
+      const { errorCode } = await this.#heartbeat(false)
+      if (this.#stopping !== null) return
+      if (errorCode === ErrorCode.NONE) this.#heartbeats.succeeded()
+      else this.#heartbeats.failed(errorName(errorCode))
+      const isGone = errorCode === ErrorCode.STALE_BROKER_EPOCH || errorCode === ErrorCode.BROKER_ID_NOT_REGISTERED
+      if (isGone || (errorCode === ErrorCode.NONE && this.#isWithoutDirectories)) await this.#register()
     } catch (error) {
-      if (String(error) !== this.#problem) this.#options.host.logger.warn('heartbeat failed', { error: String(error) })
-      this.#problem = String(error)
+      if (this.#stopping === null) this.#heartbeats.failed(String(error))
     }
-  }
-
-  async #beatOnce(): Promise<void> {
-    const { errorCode } = await this.#heartbeat(false)
-    if (this.#isStopping) return
-    if (errorCode === ErrorCode.NONE) {
-      if (this.#isWithoutDirectories) await this.#register()
-      return
-    }
-    this.#options.host.logger.warn('heartbeat refused', { error: errorName(errorCode) })
-    const isGone = errorCode === ErrorCode.STALE_BROKER_EPOCH || errorCode === ErrorCode.BROKER_ID_NOT_REGISTERED
-    if (isGone) await this.#register()
   }
 
   /** Registered at a metadata.version without directories, which has been raised since (BrokerRegistrationTracker). */
@@ -190,11 +276,5 @@ export class BrokerLifecycle {
     const { image } = this.#options.metadata
     const isKnown = image.brokers.get(this.#options.nodeId)?.logDirs.length !== 0
     return !isKnown && image.metadataVersion >= DIRECTORIES_METADATA_VERSION
-  }
-
-  #pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      this.#options.host.timers.after(delayMs, resolve)
-    })
   }
 }

@@ -1,7 +1,8 @@
-// The way from a broker to the active controller: Kafka's own broker-to-controller requests, as objects. In one process
-// the calls skip the socket (controller/channel.ts); over a network the same interface will encode them.
+// How a broker reaches the active controller: Kafka's broker-to-controller requests, as objects. A controller in the
+// same process is called directly (controller/channel.ts), any other over the network (peers/remote-channel.ts).
 
-import type { RequestInputOf, RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
+import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
+import { errorName } from '../../protocol/error-codes.ts'
 
 /** How much of what a request asks for its client may have (KIP-599). */
 export interface Mutations {
@@ -22,6 +23,7 @@ export type ControllerApi =
   | 'BrokerHeartbeat'
   | 'AllocateProducerIds'
   | 'AssignReplicasToDirs'
+  | 'AlterPartition'
   | 'UpdateFeatures'
   | 'ElectLeaders'
   | 'AlterPartitionReassignments'
@@ -34,25 +36,78 @@ export type ControllerApi =
   | 'AlterClientQuotas'
   | 'AlterUserScramCredentials'
 
+/** The client on whose behalf a request is sent. */
+export interface ForwardedClient {
+  readonly apiVersion: number
+  readonly clientId: string | null
+  readonly clientHost: string
+  readonly principal: string
+}
+
+export interface ControllerSendOptions {
+  /** Absent for the broker's own requests. A remote controller gets the client's request in an Envelope. */
+  readonly client?: ForwardedClient | undefined
+  /** The client's quota, for a controller in this process. A remote controller applies its own. */
+  readonly mutations?: Mutations | undefined
+  /** How long a remote controller may take to be found and to respond. */
+  readonly timeoutMs?: number
+}
+
+/** A place in the metadata log: the offset of the next record, and the leader epoch of the one before it. */
+export interface LogPosition {
+  readonly endOffset: number
+  readonly epoch: number
+}
+
 export interface ControllerChannel {
-  /** Why there is no controller any more: its log has failed, say. null: there is one. */
+  /** Why there will never be a controller again, such as a failed metadata log; otherwise null. */
   readonly fault: string | null
-  /** Node of the controller that requests go to; -1: unknown. */
+  /** The node id of the active controller; -1 while it is unknown. */
   readonly controllerId: number
-  /** Last committed offset of the metadata log: a broker whose image is there has seen the effect of every answer. */
-  readonly committedOffset: number
   /**
-   * `mutations`: what the quota of the client that asks lets it create and delete; without: all.
-   * @throws {NotCommitted} when the effect has not become durable, or it is not known whether it has.
+   * The last committed offset of the metadata log: an image at this offset shows the effect of every response so far.
+   * null when only a fetch can tell.
+   */
+  readonly committedOffset: number | null
+  /**
+   * @throws {NotCommitted} when the request has not taken effect, or it is unknown whether it has.
    * @throws {TooManyRecords}
    */
   send<Name extends ControllerApi>(
     name: Name,
     request: RequestOf<Name>,
-    mutations?: Mutations,
+    options?: ControllerSendOptions,
   ): Promise<ResponseInputOf<Name>>
-  fetch(request: RequestInputOf<'Fetch'>): Promise<ResponseInputOf<'Fetch'>>
-  fetchSnapshot(request: RequestInputOf<'FetchSnapshot'>): Promise<ResponseInputOf<'FetchSnapshot'>>
+  /**
+   * Reads the metadata log. With `wait`, the response is delayed until there are records, the high watermark differs
+   * from `highWatermark`, or some time has passed.
+   * @throws {NotCommitted} when no controller serves the fetch.
+   */
+  fetch(position: LogPosition, highWatermark: number, wait: boolean): Promise<FetchedMetadata>
+  /**
+   * Reads a part of a snapshot, from a byte position on.
+   * @throws {NotCommitted}
+   */
+  fetchSnapshot(id: LogPosition, position: number): Promise<SnapshotPart>
+}
+
+export interface FetchedMetadata {
+  /** Of the controller that responded. */
+  readonly leaderEpoch: number
+  /** -1 while a new controller does not know it. */
+  readonly highWatermark: number
+  /** They may reach above the high watermark, and the last one may be cut off. */
+  readonly batches: readonly Uint8Array[]
+  /** The fetch position is not in the controller's log. */
+  readonly isDiverged: boolean
+  /** The snapshot to load, because the log does not go back to the fetch position. */
+  readonly snapshot: LogPosition | null
+}
+
+export interface SnapshotPart {
+  readonly bytes: Uint8Array
+  /** Of the whole snapshot. */
+  readonly size: number
 }
 
 /** What a request comes to does not fit into one batch of the metadata log: nothing has changed. */
@@ -76,5 +131,25 @@ export class NotCommitted extends Error {
   constructor(reason: string) {
     super(`metadata records were not committed: ${reason}`)
     this.name = 'NotCommitted'
+  }
+}
+
+/** No controller was reached, or it did not serve the request. The request may have taken effect all the same. */
+export class ControllerUnavailable extends NotCommitted {
+  constructor(reason: string) {
+    super(reason)
+    this.message = reason
+    this.name = 'ControllerUnavailable'
+  }
+}
+
+/** The controller refused the Envelope around a client's request, which has therefore not taken effect. */
+export class EnvelopeRefused extends ControllerUnavailable {
+  readonly errorCode: number
+
+  constructor(errorCode: number) {
+    super(`the controller refused the forwarded request: ${errorName(errorCode)}`)
+    this.name = 'EnvelopeRefused'
+    this.errorCode = errorCode
   }
 }

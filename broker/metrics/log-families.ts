@@ -77,7 +77,7 @@ function traffic({ replicas }: MetricSources, name: string, help: string, value:
   })
 }
 
-function counts({ replicas, metadata, controller }: MetricSources): Family[] {
+function counts({ replicas, metadata, controller, nodeId }: MetricSources): Family[] {
   const gauge = (name: string, help: string, value: () => number) => single(name, 'gauge', help, value)
   const partitions = (isCounted: (partition: Partition) => boolean) => () => {
     let count = 0
@@ -138,7 +138,7 @@ function counts({ replicas, metadata, controller }: MetricSources): Family[] {
     gauge(
       'kafka_controller_kafkacontroller_activecontrollercount',
       '1 if this node is the active controller, else 0.',
-      () => (controller.fault === null ? 1 : 0),
+      () => (controller.fault === null && controller.controllerId === nodeId ? 1 : 0),
     ),
     gauge('kafka_controller_kafkacontroller_activebrokercount', 'Number of unfenced brokers.', brokers(false)),
     gauge('kafka_controller_kafkacontroller_fencedbrokercount', 'Number of fenced brokers.', brokers(true)),

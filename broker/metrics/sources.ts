@@ -24,7 +24,7 @@ export interface MetricSources {
   readonly budgets: ReadonlyMap<string, MemoryBudget>
   readonly environment: StorageEnvironment
   readonly cleaner: LogCleaner
-  readonly controller: Pick<ControllerChannel, 'fault'>
+  readonly controller: Pick<ControllerChannel, 'fault' | 'controllerId'>
   readonly metadata: MetadataLoader
   readonly replicas: ReplicaManager
   readonly groups: GroupCoordinator

@@ -123,7 +123,7 @@ export async function checkHosts(network: Network, { clients, controller }: List
   }
 }
 
-function checkProtocol(name: string, securityProtocols: ReadonlyMap<string, string>): void {
+export function checkProtocol(name: string, securityProtocols: ReadonlyMap<string, string>): void {
   const protocol = securityProtocols.get(name) ?? name
   if (protocol === PLAINTEXT) return
   if (securityProtocols.has(name) || SECURITY_PROTOCOLS.has(protocol)) {

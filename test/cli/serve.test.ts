@@ -152,7 +152,7 @@ t.test('mistakes are one line, and exit code 2', async (t) => {
     [/num\.partitions/, ['num.partitions=many']],
     [/no such file; name a server\.properties, or write key=value/, ['absent.properties']],
     [/taken: EISDIR: .*; name a server\.properties/, ['--config', 'taken']],
-    [/process\.roles: only broker,controller is supported/, ['process.roles=broker']],
+    [/process\.roles=broker needs the address of a controller/, ['process.roles=broker']],
   ]
   await Promise.all(
     commands.map(async ([message, words]) => {

@@ -113,6 +113,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     'broker/handlers',
     'broker/metrics',
     'broker/http',
+    'broker/peers',
     'broker/dispatch.ts',
   ],
   cli: ['host', 'storage', 'broker', 'broker/config', 'broker/network'],

@@ -10,13 +10,13 @@
 import { apis } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { FEATURES } from '../../metadata/features.ts'
-import { handler } from '../handler.ts'
+import { controlHandler } from '../handler.ts'
 
 const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
 const ZERO_FEATURES_SINCE = 4
 const TELEMETRY: ReadonlySet<string> = new Set(['GetTelemetrySubscriptions', 'PushTelemetry'])
 
-export const apiVersions = handler('ApiVersions', (services, request, context) => {
+export const apiVersions = controlHandler('ApiVersions', (services, request, context) => {
   const { apiVersion } = context
   if (apiVersion >= 3 && !(SOFTWARE.test(request.clientSoftwareName) && SOFTWARE.test(request.clientSoftwareVersion))) {
     return { errorCode: ErrorCode.INVALID_REQUEST, apiKeys: [] }

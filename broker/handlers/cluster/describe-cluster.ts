@@ -2,15 +2,16 @@
 // its own kind: the brokers', or the controllers'. Version 0 can only ask for brokers, and knows no error for it.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import type { Services } from '../../services.ts'
+import type { ControlServices } from '../../services.ts'
 import { CLUSTER_OPERATIONS, OPERATIONS_NOT_ASKED } from '../authorized-operations.ts'
-import { handler } from '../handler.ts'
+import { controlHandler } from '../handler.ts'
+import { shownControllerId } from './shown-controller.ts'
 
 const BROKERS = 1
 const CONTROLLERS = 2
 const NAMES: Readonly<Record<number, string>> = { [BROKERS]: 'BROKER', [CONTROLLERS]: 'CONTROLLER' }
 
-export const describeCluster = handler('DescribeCluster', (services, request, { listener, apiVersion }) => {
+export const describeCluster = controlHandler('DescribeCluster', (services, request, { listener, apiVersion }) => {
   const { endpointType } = request
   const { controllerListener } = services
   const own = listener === controllerListener?.name ? CONTROLLERS : BROKERS
@@ -21,7 +22,7 @@ export const describeCluster = handler('DescribeCluster', (services, request, { 
     errorMessage: null,
     endpointType,
     clusterId: services.clusterId,
-    controllerId: services.controller.controllerId,
+    controllerId: own === CONTROLLERS ? services.controller.controllerId : shownControllerId(services, listener),
     brokers:
       controllerListener !== null && own === CONTROLLERS
         ? [{ ...controllerListener, brokerId: services.nodeId, rack: null, isFenced: false }]
@@ -30,7 +31,7 @@ export const describeCluster = handler('DescribeCluster', (services, request, { 
   }
 })
 
-function brokersOf({ metadata }: Services, listener: string, includeFenced: boolean) {
+function brokersOf({ metadata }: ControlServices, listener: string, includeFenced: boolean) {
   const shown = Array.from(metadata.image.brokers.values()).filter(({ fenced }) => !fenced || includeFenced)
   return shown.flatMap(({ id, endPoints, rack, fenced }) => {
     const endPoint = endPoints.find(({ name }) => name === listener)

@@ -17,8 +17,8 @@ import {
 import { type Fault, fault } from '../../controller/decision.ts'
 import { topicNameFault } from '../../controller/topic-names.ts'
 import { RESOURCE } from '../../metadata/image.ts'
-import type { Services } from '../../services.ts'
-import { handler } from '../handler.ts'
+import type { ControlServices } from '../../services.ts'
+import { controlHandler } from '../handler.ts'
 import { invalidRequest } from './resources.ts'
 
 type Result = ResponseInputOf<'DescribeConfigs'>['results'][number]
@@ -26,7 +26,7 @@ type Result = ResponseInputOf<'DescribeConfigs'>['results'][number]
 /** Settings looked at for one answer, those of 30,000 topics: five bytes of a request may ask for 35 KB. */
 const MAX_DESCRIBED = 1_000_000
 
-export const describeConfigs = handler('DescribeConfigs', (services, request) => {
+export const describeConfigs = controlHandler('DescribeConfigs', (services, request) => {
   let described = 0
   const results = request.resources.map(({ resourceType, resourceName, configurationKeys }): Result => {
     const found =
@@ -49,7 +49,7 @@ export const describeConfigs = handler('DescribeConfigs', (services, request) =>
   return { throttleTimeMs: 0, results }
 })
 
-function describe(services: Services, type: number, name: string): DescribedConfig[] | Fault | NoSuchTopic {
+function describe(services: ControlServices, type: number, name: string): DescribedConfig[] | Fault | NoSuchTopic {
   const { config, metadata, nodeId } = services
   const own = metadata.image.configs.of(type, name)
   switch (type) {

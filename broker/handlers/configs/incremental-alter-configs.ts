@@ -4,19 +4,19 @@
 // loggers live in the broker alone.
 
 import { RESOURCE } from '../../metadata/image.ts'
-import { handler } from '../handler.ts'
+import { controlHandler } from '../handler.ts'
 import { askController } from '../topics/controller-request.ts'
 import { alterLoggers } from './loggers.ts'
 import { answerEach, kindFault, preliminaryFaults } from './resources.ts'
 
-export const incrementalAlterConfigs = handler('IncrementalAlterConfigs', (services, request) => {
+export const incrementalAlterConfigs = controlHandler('IncrementalAlterConfigs', (services, request, client) => {
   const { nodeId, loggers } = services
   const faults = preliminaryFaults(request.resources, (resource) =>
-    resource.resourceType === RESOURCE.brokerLogger
+    resource.resourceType === RESOURCE.brokerLogger && !client.isForwarded
       ? alterLoggers(resource, nodeId, loggers, request.validateOnly)
-      : kindFault(resource, services),
+      : kindFault(resource, services, client),
   )
   return answerEach(request.resources, faults, (resources, unanswered) =>
-    askController(services, 'IncrementalAlterConfigs', { ...request, resources }, unanswered),
+    askController(services, 'IncrementalAlterConfigs', { ...request, resources }, unanswered, { client }),
   )
 })

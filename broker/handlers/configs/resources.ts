@@ -8,11 +8,13 @@ import { changedList, configFault, splitList } from '../../config/config-row.ts'
 import { perIpFault } from '../../config/connections-per-ip.ts'
 import { CORDONED_LOG_DIRS, cordonFault } from '../../config/cordoned-log-dirs.ts'
 import { baseOfListener, dynamicConfigRow, isListenerBound } from '../../config/listener-configs.ts'
+import { logDirPaths } from '../../config/log-dir-path.ts'
 import { threadCountFault } from '../../config/thread-counts.ts'
 import { ALTER } from '../../controller/configs.ts'
 import { type Fault, fault } from '../../controller/decision.ts'
 import { RESOURCE } from '../../metadata/image.ts'
-import type { Services } from '../../services.ts'
+import type { ControlServices } from '../../services.ts'
+import type { RequestContext } from '../handler.ts'
 import { TIMED_OUT } from '../topics/controller-request.ts'
 
 export const invalidRequest = (message: string): Fault => fault(ErrorCode.INVALID_REQUEST, message)
@@ -87,7 +89,11 @@ function valuesFault({ configs }: AlteredResource): Fault | null {
   return invalidRequest(`Null value not supported for : ${nulls.map(({ name }) => name).join(', ')}`)
 }
 
-export function kindFault(resource: AlteredResource, { config, nodeId, replicas }: Services): Fault | null {
+export function kindFault(
+  resource: AlteredResource,
+  { config, nodeId }: ControlServices,
+  { isForwarded }: RequestContext,
+): Fault | null {
   const { resourceType, resourceName } = resource
   switch (resourceType) {
     case RESOURCE.topic:
@@ -95,12 +101,14 @@ export function kindFault(resource: AlteredResource, { config, nodeId, replicas 
     case RESOURCE.clientMetrics:
       return null
     case RESOURCE.broker:
+      // These checks depend on the broker that the client asked.
+      if (isForwarded) return null
       return (
         (resourceName === '' ? null : nodeFault(resourceName, nodeId)) ??
         brokerValuesFault(resource, config) ??
         lockoutFault(resource, config) ??
         threadsFault(resource, config) ??
-        cordonedFault(resource, replicas)
+        cordonedFault(resource, config)
       )
     default:
       return invalidRequest(`Unknown resource type ${resourceType}`)
@@ -108,7 +116,7 @@ export function kindFault(resource: AlteredResource, { config, nodeId, replicas 
 }
 
 /** Without any connections nobody could take it back, not even after a restart. */
-function lockoutFault(resource: AlteredResource, config: Services['config']): Fault | null {
+function lockoutFault(resource: AlteredResource, config: ControlServices['config']): Fault | null {
   for (const { name, value, configOperation } of resource.configs) {
     if (configOperation !== ALTER.delete && isListenerBound(name) && Number(value) === 0)
       return invalidRequest(`Invalid ${name} ${value}`)
@@ -117,7 +125,7 @@ function lockoutFault(resource: AlteredResource, config: Services['config']): Fa
   return wrong === null ? null : invalidRequest(wrong)
 }
 
-function threadsFault(resource: AlteredResource, config: Services['config']): Fault | null {
+function threadsFault(resource: AlteredResource, config: ControlServices['config']): Fault | null {
   const later = textsAfter(resource, config)
   for (const { name } of resource.configs) {
     const wrong = threadCountFault(name, Number(config.text(name)), Number(later(name)))
@@ -127,7 +135,7 @@ function threadsFault(resource: AlteredResource, config: Services['config']): Fa
 }
 
 /** What will count for a key that holds one value once the resource is changed. */
-function textsAfter({ resourceName, configs }: AlteredResource, config: Services['config']) {
+function textsAfter({ resourceName, configs }: AlteredResource, config: ControlServices['config']) {
   const levels = [new Map(config.dynamicValues()), new Map(config.dynamicDefaults())] as const
   const changed = resourceName === '' ? levels[1] : levels[0]
   for (const { name, value, configOperation } of configs) {
@@ -142,10 +150,10 @@ function textsAfter({ resourceName, configs }: AlteredResource, config: Services
     null
 }
 
-function cordonedFault({ configs }: AlteredResource, replicas: Services['replicas']): Fault | null {
+function cordonedFault({ configs }: AlteredResource, config: ControlServices['config']): Fault | null {
   const one = configs.find(({ name }) => name === CORDONED_LOG_DIRS)
   if (one?.value === null || one === undefined || one.configOperation === ALTER.subtract) return null
-  const logDirs = [...replicas.directories.map(({ path }) => path), ...replicas.offlinePaths]
+  const logDirs = logDirPaths(config.get('log.dirs'))
   const wrong = cordonFault(splitList(one.value), logDirs)
   return wrong === null ? null : invalidRequest(wrong)
 }
@@ -159,7 +167,10 @@ export function nodeFault(name: string, nodeId: number): Fault | null {
 /** Keys of TLS stores belong to a listener, so that a broker can have several. */
 const LISTENER_ONLY = /^ssl\.(key(store\.(type|location|password|key|certificate\.chain)|\.password)|truststore\..+)$/
 
-function brokerValuesFault({ resourceName, configs }: AlteredResource, config: Services['config']): Fault | null {
+function brokerValuesFault(
+  { resourceName, configs }: AlteredResource,
+  config: ControlServices['config'],
+): Fault | null {
   const own = resourceName === '' ? config.dynamicDefaults() : config.dynamicValues()
   const values = new Map<string, string>()
   for (const { name, value, configOperation } of configs) {

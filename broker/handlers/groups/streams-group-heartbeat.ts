@@ -27,7 +27,7 @@ export const streamsGroupHeartbeat = handler('StreamsGroupHeartbeat', async (ser
   const { response, missingTopics } = await heartbeat(groups, context, request)
   if (missingTopics.length === 0 || response.status === null) return response
   const retryMs = 2 * streamsConfig(groups.config, request.groupId).heartbeatIntervalMs
-  const failures = createInternalTopics(services, missingTopics, retryMs)
+  const failures = createInternalTopics(services, missingTopics, retryMs, context)
   if (failures.size === 0) return response
   const shown = [...failures].slice(0, MAX_SHOWN).map(([name, message]) => `${name} (${message})`)
   const rest = failures.size > MAX_SHOWN ? ` and ${failures.size - MAX_SHOWN} more` : ''

@@ -6,7 +6,8 @@ import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import type { Fault } from '../../controller/decision.ts'
 import type { TopicInfo } from '../../coordinator/group/streams/topology.ts'
 import type { Services } from '../../services.ts'
-import { askController, TIMED_OUT } from '../topics/controller-request.ts'
+import type { RequestContext } from '../handler.ts'
+import { askController, creatingClient, TIMED_OUT } from '../topics/controller-request.ts'
 
 interface Failure {
   readonly message: string
@@ -33,6 +34,7 @@ export function createInternalTopics(
   services: Services,
   topics: readonly TopicInfo[],
   retryMs: number,
+  context: RequestContext,
 ): ReadonlyMap<string, string> {
   const creations = creationsOf.get(services) ?? { inFlight: new Set(), failures: new Map() }
   creationsOf.set(services, creations)
@@ -44,11 +46,17 @@ export function createInternalTopics(
     return failure === undefined ? [] : [[name, failure.message] as const]
   })
   const wanted = topics.filter(({ name }) => !inFlight.has(name) && !failures.has(name))
-  if (wanted.length > 0) create(services, creations, wanted, retryMs)
+  if (wanted.length > 0) create(services, creations, wanted, retryMs, context)
   return new Map(known)
 }
 
-function create(services: Services, creations: Creations, topics: readonly TopicInfo[], retryMs: number): void {
+function create(
+  services: Services,
+  creations: Creations,
+  topics: readonly TopicInfo[],
+  retryMs: number,
+  context: RequestContext,
+): void {
   const { inFlight, failures } = creations
   const { logger, clock } = services.host
   const fail = (name: string, message: string): void => {
@@ -69,7 +77,7 @@ function create(services: Services, creations: Creations, topics: readonly Topic
     if (fault !== TIMED_OUT) for (const { name } of topics) fail(name, fault.errorMessage ?? errorName(fault.errorCode))
     return { throttleTimeMs: 0, topics: [] }
   }
-  askController(services, 'CreateTopics', request, unanswered)
+  askController(services, 'CreateTopics', request, unanswered, { client: creatingClient(context) })
     .then((response) => {
       for (const { name, errorCode, errorMessage } of response.topics) {
         if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) continue

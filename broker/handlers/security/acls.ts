@@ -4,16 +4,16 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { fault } from '../../controller/decision.ts'
-import { handler } from '../handler.ts'
+import { controlHandler } from '../handler.ts'
 
 const DISABLED = fault(ErrorCode.SECURITY_DISABLED, 'No Authorizer is configured.')
 
-export const describeAcls = handler('DescribeAcls', () => ({ ...DISABLED, resources: [] }))
+export const describeAcls = controlHandler('DescribeAcls', () => ({ ...DISABLED, resources: [] }))
 
-export const createAcls = handler('CreateAcls', (_services, { creations }) => ({
+export const createAcls = controlHandler('CreateAcls', (_services, { creations }) => ({
   results: creations.map(() => DISABLED),
 }))
 
-export const deleteAcls = handler('DeleteAcls', (_services, { filters }) => ({
+export const deleteAcls = controlHandler('DeleteAcls', (_services, { filters }) => ({
   filterResults: filters.map(() => ({ ...DISABLED, matchingAcls: [] })),
 }))

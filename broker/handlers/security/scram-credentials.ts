@@ -5,11 +5,11 @@ import { textKey } from '../../../host/text-key.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { fault } from '../../controller/decision.ts'
 import { credentialsOf } from '../../metadata/kept.ts'
-import { handler } from '../handler.ts'
+import { controlHandler } from '../handler.ts'
 import { forwarded } from '../topics/controller-request.ts'
 
 /** No names are all, and so is null. */
-export const describeUserScramCredentials = handler('DescribeUserScramCredentials', (services, { users }) => {
+export const describeUserScramCredentials = controlHandler('DescribeUserScramCredentials', (services, { users }) => {
   const byName = Map.groupBy(credentialsOf(services.metadata.image), ({ name }) => textKey(name))
   const asked = Map.groupBy(users ?? [], ({ name }) => textKey(name))
   const results = Array.from((asked.size === 0 ? byName : asked).entries(), ([key, [first]]) => {

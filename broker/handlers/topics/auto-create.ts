@@ -2,9 +2,9 @@
 
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { isInternalTopic } from '../../metadata/internal-topics.ts'
-import type { QuotaClient } from '../../quotas/client-quota.ts'
 import type { Services } from '../../services.ts'
-import { askController } from './controller-request.ts'
+import type { RequestContext } from '../handler.ts'
+import { askController, creatingClient } from './controller-request.ts'
 
 const TIMEOUT_MS = 30_000
 const DEFAULT = -1
@@ -18,7 +18,7 @@ const inFlight = new WeakMap<Services, Set<string>>()
  * Starts the creation in the background; its result shows in the metadata image. Internal topics are created by their
  * coordinators, which know their settings: Burrow reads `__consumer_offsets` before any group exists.
  */
-export function autoCreateTopics(services: Services, names: readonly string[], client: QuotaClient): void {
+export function autoCreateTopics(services: Services, names: readonly string[], context: RequestContext): void {
   if (names.length === 0) return
   const creating = inFlight.get(services) ?? new Set<string>()
   inFlight.set(services, creating)
@@ -26,7 +26,7 @@ export function autoCreateTopics(services: Services, names: readonly string[], c
   for (const name of wanted) creating.add(name)
   const creations = wanted.filter(isInternalTopic).map((name) => services.coordinators.createTopic(name))
   const userTopics = wanted.filter((name) => !isInternalTopic(name))
-  if (userTopics.length > 0) creations.push(create(services, userTopics, client))
+  if (userTopics.length > 0) creations.push(create(services, userTopics, context))
   Promise.all(creations)
     .catch((error: unknown) => services.host.logger.error('topics were not created', { error: String(error) }))
     .finally(() => {
@@ -34,7 +34,7 @@ export function autoCreateTopics(services: Services, names: readonly string[], c
     })
 }
 
-async function create(services: Services, names: readonly string[], client: QuotaClient): Promise<void> {
+async function create(services: Services, names: readonly string[], context: RequestContext): Promise<void> {
   const { logger } = services.host
   const topics = names.map((name) => ({
     name,
@@ -44,10 +44,13 @@ async function create(services: Services, names: readonly string[], client: Quot
     configs: [],
   }))
   // Its partitions count against the client that has named it, who is not told: it will ask again.
-  const mutations = services.quotas.mutations?.forRequest(client, true)
+  const mutations = services.quotas.mutations?.forRequest(context.quotaClient, true)
   const request = { topics, timeoutMs: TIMEOUT_MS, validateOnly: false }
   const unanswered = () => ({ throttleTimeMs: 0, topics: [] })
-  const response = await askController(services, 'CreateTopics', request, unanswered, mutations)
+  const response = await askController(services, 'CreateTopics', request, unanswered, {
+    client: creatingClient(context),
+    mutations,
+  })
   const refused = response.topics.filter(
     ({ errorCode }) => errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS,
   )

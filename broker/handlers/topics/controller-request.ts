@@ -1,32 +1,57 @@
 // Requests that this broker hands on to the controller. The answer is given when this broker's own image has what
 // changed, so that a client finds the topic that it has just created.
 
-import type { ApiName, RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
+import { type ApiName, apis, type RequestOf, type ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { type Fault, fault } from '../../controller/decision.ts'
-import { type ControllerApi, type Mutations, NotCommitted, TooManyRecords } from '../../metadata/controller-channel.ts'
-import type { Services } from '../../services.ts'
-import type { HandlerRow } from '../handler.ts'
+import {
+  type ControllerApi,
+  type ControllerSendOptions,
+  EnvelopeRefused,
+  type ForwardedClient,
+  NotCommitted,
+  TooManyRecords,
+} from '../../metadata/controller-channel.ts'
+import type { ControlServices } from '../../services.ts'
+import type { HandlerRow, RequestContext } from '../handler.ts'
+
+/** The bounds on a request's own timeoutMs, for finding a remote controller and for its response. */
+const MIN_TIMEOUT_MS = 2_000
+const MAX_TIMEOUT_MS = 25_000
+/** After this the client gets its response although this broker's image lags: the change has been made. */
+const CATCH_UP_MS = 5_000
 
 /** `unanswered`: what the client is told when the controller does not take the request, or does not answer. */
 export async function askController<Name extends ControllerApi>(
-  services: Services,
+  services: ControlServices,
   name: Name,
   request: RequestOf<Name>,
   unanswered: (fault: Fault) => ResponseInputOf<Name>,
-  mutations?: Mutations,
+  options: Omit<ControllerSendOptions, 'timeoutMs'>,
 ): Promise<ResponseInputOf<Name>> {
   if (isLate(name, request)) return unanswered(TIMED_OUT)
   try {
-    const response = await services.controller.send(name, request, mutations)
-    await services.metadata.whenApplied(services.controller.committedOffset)
+    const response = await services.controller.send(name, request, { ...options, timeoutMs: timeoutOf(request) })
+    await services.metadata.catchUp(CATCH_UP_MS)
     return response
   } catch (error) {
     if (error instanceof TooManyRecords) return unanswered(fault(ErrorCode.UNKNOWN_SERVER_ERROR, error.message))
+    if (error instanceof EnvelopeRefused) return unanswered(refusalOf(error))
     if (!(error instanceof NotCommitted)) throw error
     services.host.logger.warn('the controller did not answer', { api: name, error: error.message })
     return unanswered(TIMED_OUT)
   }
+}
+
+function timeoutOf(request: object): number {
+  const wanted = 'timeoutMs' in request ? Number(request.timeoutMs) : MAX_TIMEOUT_MS
+  return Math.min(MAX_TIMEOUT_MS, Math.max(MIN_TIMEOUT_MS, wanted))
+}
+
+/** Other errors concern the forwarding broker, and would mislead its client. */
+function refusalOf({ errorCode, message }: EnvelopeRefused): Fault {
+  const isClients = errorCode === ErrorCode.UNSUPPORTED_VERSION
+  return fault(isClients ? ErrorCode.UNSUPPORTED_VERSION : ErrorCode.UNKNOWN_SERVER_ERROR, message)
 }
 
 /** Kafka's controller looks at the time before it decides on these. */
@@ -49,8 +74,13 @@ export const TIMED_OUT = fault(ErrorCode.REQUEST_TIMED_OUT, null)
 export function forwarded<Name extends ControllerApi & ApiName>(
   name: Name,
   unanswered: (request: RequestOf<Name>, fault: Fault) => ResponseInputOf<Name>,
-): HandlerRow {
-  const handle = (services: Services, request: RequestOf<Name>): Promise<ResponseInputOf<Name>> =>
-    askController(services, name, request, (one) => unanswered(request, one))
+): HandlerRow<ControlServices> {
+  const handle = (services: ControlServices, request: RequestOf<Name>, client: RequestContext) =>
+    askController(services, name, request, (one) => unanswered(request, one), { client })
   return { name, handle }
+}
+
+/** For topics that the broker creates on behalf of a client that sent another request. */
+export function creatingClient({ clientId, clientHost, principal }: RequestContext): ForwardedClient {
+  return { apiVersion: apis.CreateTopics.maxVersion, clientId, clientHost, principal }
 }

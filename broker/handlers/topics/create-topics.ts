@@ -5,7 +5,7 @@
 import type { ResponseInputOf } from '../../../protocol/apis.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
 import type { Fault } from '../../controller/decision.ts'
-import { handler } from '../handler.ts'
+import { controlHandler } from '../handler.ts'
 import { askController } from './controller-request.ts'
 
 type Result = ResponseInputOf<'CreateTopics'>['topics'][number]
@@ -17,10 +17,11 @@ function refused(name: string, { errorCode, errorMessage }: Fault): Result {
   return { name, topicId: ZERO_UUID, errorCode, errorMessage, numPartitions: -1, replicationFactor: -1, configs: [] }
 }
 
-export const createTopics = handler('CreateTopics', (services, request, { apiVersion, quotaClient }) => {
+export const createTopics = controlHandler('CreateTopics', (services, request, client) => {
+  const { apiVersion, quotaClient } = client
   const mutations = services.quotas.mutations?.forRequest(quotaClient, apiVersion >= STRICT_SINCE)
   const unanswered = (fault: Fault) => {
     return { throttleTimeMs: 0, topics: request.topics.map(({ name }) => refused(name, fault)) }
   }
-  return askController(services, 'CreateTopics', request, unanswered, mutations)
+  return askController(services, 'CreateTopics', request, unanswered, { client, mutations })
 })

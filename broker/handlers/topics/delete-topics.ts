@@ -3,7 +3,7 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
 import type { Fault } from '../../controller/decision.ts'
-import { handler } from '../handler.ts'
+import { controlHandler } from '../handler.ts'
 import { askController } from './controller-request.ts'
 
 /** Before it a client does not know TOPIC_DELETION_DISABLED. */
@@ -12,13 +12,14 @@ const DISABLED_SINCE = 3
 /** Before it a client does not know THROTTLING_QUOTA_EXCEEDED (KIP-599). */
 const STRICT_SINCE = 5
 
-export const deleteTopics = handler('DeleteTopics', async (services, request, { apiVersion, quotaClient }) => {
+export const deleteTopics = controlHandler('DeleteTopics', async (services, request, client) => {
+  const { apiVersion, quotaClient } = client
   const mutations = services.quotas.mutations?.forRequest(quotaClient, apiVersion >= STRICT_SINCE)
   const unanswered = (fault: Fault) => {
     const asked = [...request.topics, ...request.topicNames.map((name) => ({ name, topicId: ZERO_UUID }))]
     return { throttleTimeMs: 0, responses: asked.map((topic) => ({ ...topic, ...fault })) }
   }
-  const response = await askController(services, 'DeleteTopics', request, unanswered, mutations)
+  const response = await askController(services, 'DeleteTopics', request, unanswered, { client, mutations })
   if (apiVersion >= DISABLED_SINCE) return response
   const { throttleTimeMs, responses } = response
   return {

@@ -13,6 +13,7 @@ import type { TopicImage } from '../../metadata/image.ts'
 import { isInternalTopic } from '../../metadata/internal-topics.ts'
 import type { Services } from '../../services.ts'
 import { CLUSTER_OPERATIONS, OPERATIONS_NOT_ASKED, TOPIC_OPERATIONS } from '../authorized-operations.ts'
+import { shownControllerId } from '../cluster/shown-controller.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { autoCreateTopics } from './auto-create.ts'
 import { partitionView, topicHead } from './describe-topic.ts'
@@ -29,7 +30,7 @@ export const metadata = handler('Metadata', (services, request, context) => {
     return { throttleTimeMs: 0, brokers: [], topics, errorCode: wrong }
   }
   const response = responseTo(services, request, context)
-  autoCreateTopics(services, namesToCreate(services, request), context.quotaClient)
+  autoCreateTopics(services, namesToCreate(services, request), context)
   return response
 })
 
@@ -38,7 +39,7 @@ function responseTo(services: Services, request: RequestOf<'Metadata'>, context:
     throttleTimeMs: 0,
     brokers: services.metadata.image.brokers.endpoints(context.listener),
     clusterId: services.clusterId,
-    controllerId: services.controller.controllerId,
+    controllerId: shownControllerId(services, context.listener),
     topics: topicRows(services, request, context),
     clusterAuthorizedOperations: request.includeClusterAuthorizedOperations ? CLUSTER_OPERATIONS : OPERATIONS_NOT_ASKED,
     errorCode: ErrorCode.NONE,

@@ -84,9 +84,7 @@ t.test('the limit on responses has two names, of which the newer wins', async (t
 
 t.test('what names other nodes keeps the broker from starting: alone it would fork their cluster', async (t) => {
   const errors = (properties: Record<string, string>) => checkProperties(properties).errors
-  t.match(errors({ 'process.roles': 'broker' }), [
-    /value broker for configuration process\.roles: only broker,controller/,
-  ])
+  t.match(errors({ 'process.roles': 'broker' }), [/process\.roles=broker needs the address of a controller/])
   t.match(errors({ 'process.roles': 'controller' }), [/value controller /])
   t.match(errors({ 'node.id': '2', 'controller.quorum.voters': '1@a:9093,2@b:9093' }), [/names 1@a:9093 beside node 2/])
   t.match(errors({ 'controller.quorum.bootstrap.servers': 'a:9093,b:9093' }), [/names 2 controllers/])

@@ -32,7 +32,7 @@ async function started(seed: number, properties: Record<string, string> = {}) {
   const machine = new MetadataMachine(seed, properties)
   const running = await machine.start()
   const complete = <T>(promise: Promise<T>) => machine.simulation.complete(promise)
-  const seen = () => complete(running.metadata.whenApplied(running.controller.image.offset))
+  const seen = () => complete(running.metadata.whenApplied(running.controller.image.offset, 60_000))
   return { machine, complete, seen, running, send: running.channel.send.bind(running.channel) }
 }
 
@@ -396,7 +396,8 @@ t.test('the registration tells the epoch of the life before, when that ended cle
     return send(name, request)
   }) as never
   await machine.simulation.complete(metadata.start())
-  await machine.simulation.complete(lifecycle.start())
+  await machine.simulation.complete(lifecycle.register())
+  await machine.simulation.complete(lifecycle.unfence())
   t.same(sent, [42n])
 })
 

@@ -45,7 +45,8 @@ export class MetadataMachine {
   async start(cleanShutdown = false): Promise<Running> {
     const started = this.open(cleanShutdown)
     await this.simulation.complete(started.metadata.start())
-    await this.simulation.complete(started.lifecycle.start())
+    await this.simulation.complete(started.lifecycle.register())
+    await this.simulation.complete(started.lifecycle.unfence())
     return started
   }
 
@@ -65,7 +66,7 @@ export class MetadataMachine {
     const controllerConfig = new BrokerConfig(this.properties)
     const controller = new Controller({ host, quorum, clusterId: CLUSTER_ID, config: controllerConfig })
     const channel = new LocalChannel(host, controller)
-    const metadata = new MetadataLoader({ host, channel, nodeId: config.nodeId })
+    const metadata = new MetadataLoader({ host, channel })
     metadata.subscribe((image, delta) => config.apply(image.configs, delta.changedConfigs))
     const lifecycle = new BrokerLifecycle({
       host,
@@ -80,6 +81,8 @@ export class MetadataMachine {
       offlineLogDirs: () => [],
       cordonedLogDirs: () => [],
       heartbeatIntervalMs: () => config.get('broker.heartbeat.interval.ms'),
+      duplicateTimeoutMs: config.get('initial.broker.registration.timeout.ms'),
+      onReplaced: () => {},
     })
     return { host, quorum, controller, channel, metadata, config, lifecycle }
   }

@@ -54,7 +54,7 @@ t.test(
           await machine.simulation.complete(running.channel.send('CreateTopics', createTopicsRequest(topic)))
         }
       }
-      await machine.simulation.complete(running.metadata.whenApplied(running.controller.image.offset))
+      await machine.simulation.complete(running.metadata.whenApplied(running.controller.image.offset, 60_000))
       const live = contentsOf(running.controller.image)
       const published = contentsOf(running.metadata.image)
       await machine.stop(running)
@@ -173,7 +173,8 @@ t.test("Apache Kafka's metadata log loads with all that is in it", async (t) => 
   t.same(contentsOf(imageOf([...recordsOf(image)])), contentsOf(image), 'a snapshot of it loses nothing')
   t.ok(image.nextProducerId > 0n)
   // The broker's id and cluster are its own: it can go on from there.
-  await machine.simulation.complete(running.lifecycle.start())
+  await machine.simulation.complete(running.lifecycle.register())
+  await machine.simulation.complete(running.lifecycle.unfence())
   const leaderless = Array.from(running.metadata.image.topics.values()).filter(({ partitions }) =>
     partitions.some(({ leader }) => leader !== 1),
   )

@@ -1,0 +1,111 @@
+// The broker's side of the control plane, whatever the home of the metadata: the image that it follows, and its
+// membership in the cluster. The assembly calls `loadMetadata`, `register` and `unfence` in this order.
+//
+// A broker among others stays fenced until its logs are recovered and its listeners serve, and at a stop it hands over
+// its partitions while it still serves. A single node has nobody to wait for: it is unfenced first and closes its
+// listeners first, so that its clients never see it fenced.
+
+import { isBrokerOnly } from '../config/controllers.ts'
+import type { Controller } from '../controller/controller.ts'
+import { BrokerLifecycle } from '../metadata/broker-lifecycle.ts'
+import { type ControllerChannel, NotCommitted } from '../metadata/controller-channel.ts'
+import { MetadataLoader } from '../metadata/loader.ts'
+import { unserved } from '../metadata/unserved.ts'
+import type { MetadataHome, NodeContext, NodeEndpoints, NodeStorage, OpenHome } from './home.ts'
+import { localHome } from './local-home.ts'
+import { remoteHome } from './remote-home.ts'
+
+/** SecurityProtocol.PLAINTEXT. */
+const PLAINTEXT = 0
+/** For the image to show the new leaders after a controlled shutdown, so that error responses can name them. */
+const HAND_OVER_MS = 500
+
+export function chooseHome(node: NodeContext): MetadataHome {
+  return isBrokerOnly(node.properties) ? remoteHome(node) : localHome(node)
+}
+
+export class ControlPlane {
+  readonly channel: ControllerChannel
+  readonly activeController: () => Controller | null
+  readonly metadata: MetadataLoader
+  readonly lifecycle: BrokerLifecycle
+  /** Resolves when this broker has to stop, because another process has taken its node id. */
+  readonly failure: Promise<Error>
+  readonly #node: NodeContext
+  readonly #home: OpenHome
+
+  constructor(node: NodeContext, home: OpenHome, storage: NodeStorage, { advertised }: NodeEndpoints) {
+    const { config, nodeId, hostOf, endings } = node
+    const { directories, first, clusterId } = storage
+    const { channel } = home
+    this.#node = node
+    this.#home = home
+    this.channel = channel
+    this.activeController = home.activeController
+    this.metadata = new MetadataLoader({ host: hostOf('metadata'), channel })
+    endings.push(() => this.metadata.stop())
+    const failure = Promise.withResolvers<Error>()
+    this.failure = failure.promise
+    const epochs = new Set(directories.map(({ previousBrokerEpoch }) => previousBrokerEpoch))
+    this.lifecycle = new BrokerLifecycle({
+      host: hostOf('lifecycle'),
+      channel,
+      metadata: this.metadata,
+      nodeId,
+      clusterId,
+      endPoints: advertised.map((address) => ({ ...address, securityProtocol: PLAINTEXT })),
+      rack: config.get('broker.rack'),
+      logDirs: directories.map(({ directoryId }) => directoryId),
+      offlineLogDirs: () => directories.filter(({ isOffline }) => isOffline).map(({ directoryId }) => directoryId),
+      cordonedLogDirs: () =>
+        directories.filter(({ path }) => config.isCordoned(path)).map(({ directoryId }) => directoryId),
+      previousBrokerEpoch: BigInt(epochs.size === 1 ? first.previousBrokerEpoch : -1),
+      heartbeatIntervalMs: () => config.get('broker.heartbeat.interval.ms'),
+      duplicateTimeoutMs: config.get('initial.broker.registration.timeout.ms'),
+      onReplaced: failure.resolve,
+    })
+  }
+
+  /** The fields by which this broker names itself in requests to the controller. */
+  readonly sender = () => ({ brokerId: this.#node.nodeId, brokerEpoch: this.lifecycle.brokerEpoch })
+
+  /** Whether this node is the controller and the only registered broker. */
+  get isAlone(): boolean {
+    const { nodeId } = this.#node
+    return (
+      this.activeController() !== null && [...this.metadata.image.brokers.values()].every(({ id }) => id === nodeId)
+    )
+  }
+
+  async loadMetadata(): Promise<void> {
+    await this.#wait('the metadata', this.metadata.start()).catch((error: unknown) => {
+      throw error instanceof NotCommitted ? this.#home.errorOf('unwritable', error.message) : error
+    })
+    const reason = unserved(this.metadata.image)
+    if (reason !== null) throw this.#home.errorOf('unserved', reason)
+  }
+
+  async register(): Promise<void> {
+    this.#node.endings.push(() => this.lifecycle.stop())
+    await this.#wait('the registration', this.lifecycle.register())
+    if (this.isAlone) await this.lifecycle.unfence()
+  }
+
+  /** To be called once the listeners serve: the shutdown hook that it adds has to run before they close. */
+  async unfence(): Promise<void> {
+    const { nodeId, endings } = this.#node
+    endings.push(async () => {
+      if (this.isAlone) return
+      await this.lifecycle.stop()
+      if (this.channel.controllerId >= 0) await this.metadata.catchUp(HAND_OVER_MS)
+    })
+    if (this.metadata.image.brokers.get(nodeId)?.fenced === false) return
+    await this.#wait('the controller to unfence this broker', this.lifecycle.unfence())
+  }
+
+  /** A controller in this process is not another node: a start that waits for it is not aborted. */
+  #wait(what: string, work: Promise<void>): Promise<void> {
+    if (this.activeController() !== null) return work
+    return this.#node.startup.wait(what, () => this.metadata.problem ?? this.lifecycle.problem, work)
+  }
+}

@@ -1,0 +1,53 @@
+// Where the cluster's metadata lives, as the assembly sees it: in this node's own log (local-home.ts), or with remote
+// controllers (remote-home.ts). Everything else in a broker is the same for all homes.
+
+import type { Host } from '../../host/host.ts'
+import type { StorageEnvironment } from '../../storage/environment.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import type { LOGGERS } from '../config/loggers.ts'
+import type { Properties } from '../config/properties.ts'
+import type { Controller } from '../controller/controller.ts'
+import type { LogDirs } from '../log-dirs.ts'
+import type { ControllerChannel } from '../metadata/controller-channel.ts'
+import type { ListenerAddress } from '../network/listeners.ts'
+import type { Startup } from './startup.ts'
+
+export interface NodeContext {
+  readonly host: Host
+  readonly properties: Properties
+  readonly config: BrokerConfig
+  readonly nodeId: number
+  readonly hostOf: (part: keyof typeof LOGGERS) => Host
+  /** Shutdown hooks; they run in reverse order. */
+  readonly endings: (() => void | Promise<void>)[]
+  readonly startup: Startup
+}
+
+export interface NodeStorage extends Pick<LogDirs, 'first' | 'metadata'> {
+  readonly environment: StorageEnvironment
+  readonly directories: LogDirs['online']
+  readonly clusterId: string
+}
+
+export interface NodeEndpoints {
+  /** The listeners for clients, as advertised; at least one. */
+  readonly advertised: readonly ListenerAddress[]
+  readonly controllerListener: ListenerAddress | null
+}
+
+export interface MetadataHome {
+  /** Whether the metadata log is on this node's disks. */
+  readonly isLocal: boolean
+  /** The id that new log directories take; null for a new random one. Called before any directory is opened. */
+  clusterIdForNewDirectories(): Promise<string | null>
+  /** Called once the log directories are locked and the ports bound. Throws if they belong to another cluster. */
+  open(storage: NodeStorage, endpoints: NodeEndpoints): Promise<OpenHome>
+}
+
+export interface OpenHome {
+  readonly channel: ControllerChannel
+  /** The controller in this process, while this node has that role. Looked up for each request of another broker. */
+  readonly activeController: () => Controller | null
+  /** The error for the operator when the metadata cannot be read, written or served. */
+  readonly errorOf: (kind: 'unwritable' | 'unserved', reason: string) => Error
+}

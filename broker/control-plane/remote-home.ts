@@ -1,0 +1,88 @@
+// The metadata is kept by other nodes: Apache Kafka's KRaft controllers, or a Milena with a controller listener. This
+// node has process.roles=broker, stores no metadata, and fetches all of it at each start.
+
+import { StorageFault } from '../../storage/storage-fault.ts'
+import { controllersOf } from '../config/controllers.ts'
+import { hasClusterId } from '../log-dirs.ts'
+import { RegistrationError } from '../metadata/broker-lifecycle.ts'
+import { ControllerUnavailable } from '../metadata/controller-channel.ts'
+import { OutageLog } from '../metadata/outage-log.ts'
+import { pause } from '../metadata/pause.ts'
+import { checkProtocol, ListenerError, parseListeners, parsePairs } from '../network/listeners.ts'
+import { RemoteChannel } from '../peers/remote-channel.ts'
+import type { MetadataHome, NodeContext } from './home.ts'
+import { markBrokerOnly } from './marker.ts'
+
+const RETRY_MS = 100
+
+export function remoteHome(node: NodeContext): MetadataHome {
+  const { host, properties, config, nodeId, endings } = node
+  checkControllerListeners(node)
+  const controllers = controllersOf(properties)
+  const requestTimeoutMs = config.get('controller.quorum.request.timeout.ms')
+  const channel = new RemoteChannel({ host, nodeId, controllers, requestTimeoutMs })
+  endings.push(() => channel.close())
+  let asked: Promise<string> | undefined
+  const clusterId = () => {
+    asked ??= waitForClusterId(node, channel)
+    return asked
+  }
+  return {
+    isLocal: false,
+    // Directories that have an id are opened without the controllers, so that their errors are reported at once.
+    clusterIdForNewDirectories: async () => (hasClusterId(host.disk, config) ? null : clusterId()),
+    async open(storage) {
+      const theirs = await clusterId()
+      if (theirs !== storage.clusterId) {
+        const found = `belongs to cluster ${storage.clusterId}, but the controllers are those of cluster ${theirs}`
+        throw new StorageFault(storage.first.path, `${found}: name its own controllers, or use an empty directory`)
+      }
+      for (const { path } of storage.directories) markBrokerOnly(host.disk, path)
+      return {
+        channel,
+        activeController: () => null,
+        errorOf: (kind, reason) => new RegistrationError(kind === 'unserved' ? `the cluster ${reason}` : reason),
+      }
+    },
+  }
+}
+
+/** Controllers that expect TLS or SASL are not spoken to in plain text. */
+function checkControllerListeners({ config }: NodeContext): void {
+  const names = (config.get('controller.listener.names') ?? []).map((name) => name.toUpperCase())
+  const own = parseListeners('listeners', config.get('listeners')).find(({ name }) => names.includes(name))
+  if (own !== undefined) {
+    throw new ListenerError(
+      `listeners has the controller listener ${own.name}, but this node is only a broker: remove it`,
+    )
+  }
+  const protocols = parsePairs(config.get('listener.security.protocol.map').toUpperCase())
+  const [used] = names
+  if (used !== undefined && protocols.has(used)) checkProtocol(used, protocols)
+}
+
+async function waitForClusterId({ config, hostOf, startup, endings }: NodeContext, channel: RemoteChannel) {
+  const host = hostOf('metadata')
+  const outage = new OutageLog(host, { failing: 'waiting for a controller', recovered: 'a controller was reached' })
+  let isStopped = false
+  endings.push(() => {
+    isStopped = true
+  })
+  const ask = async (): Promise<string> => {
+    for (;;) {
+      try {
+        return await channel.askClusterId()
+      } catch (error) {
+        if (isStopped || !(error instanceof ControllerUnavailable)) throw error
+        outage.failed(error.message)
+      }
+      await pause(host.timers, RETRY_MS)
+    }
+  }
+  const clusterId = await startup.wait('a controller', () => outage.problem, ask())
+  outage.succeeded()
+  const wanted = config.get('milena.cluster.id') ?? clusterId
+  if (wanted === clusterId) return clusterId
+  const found = `the controllers are those of cluster ${clusterId}, but CLUSTER_ID or milena.cluster.id is ${wanted}`
+  throw new RegistrationError(`${found}: correct or unset it`)
+}

@@ -1,0 +1,98 @@
+// The contents of an Envelope (KIP-590), in which a broker forwards a client's request to the controller.
+//
+//   requestData        the client's header and body, without the size prefix
+//   requestPrincipal   int16 version, DefaultPrincipal
+//   clientHostAddress  4 or 16 bytes
+//   responseData       the response header and body, at the client's version
+
+import { canonicalAddress } from '../../host/network.ts'
+import { type Api, apiByKey, type RequestOf } from '../../protocol/apis.ts'
+import { MalformedRequest } from '../../protocol/errors.ts'
+import { RequestHeader, ResponseHeader } from '../../protocol/messages/headers.ts'
+import { DefaultPrincipal } from '../../protocol/messages/security/default-principal.ts'
+import { Reader } from '../../protocol/reader.ts'
+import { Writer } from '../../protocol/writer.ts'
+import type { ForwardedClient } from './controller-channel.ts'
+
+const PRINCIPAL_VERSION = 0
+const IPV4 = /^\d+\.\d+\.\d+\.\d+$/
+const IPV6_GROUPS = 8
+
+export function encodeEnvelope(api: Api, request: unknown, client: ForwardedClient): RequestOf<'Envelope'> {
+  const { apiVersion, clientId } = client
+  const writer = new Writer()
+  const header = { requestApiKey: api.key, requestApiVersion: apiVersion, correlationId: 0, clientId }
+  RequestHeader.encodeTo(writer, header, api.requestHeaderVersion(apiVersion))
+  api.request.encodeTo(writer, request as never, apiVersion)
+  return {
+    requestData: writer.toBytes(),
+    requestPrincipal: encodePrincipal(client.principal),
+    clientHostAddress: encodeAddress(client.clientHost),
+  }
+}
+
+/** The body follows in `reader`; it is left to the caller, who first checks the version. @throws {MalformedRequest} */
+export function decodeEnvelopedHeader(requestData: Uint8Array) {
+  const start = new Reader(requestData)
+  const [key, version] = [start.int16(), start.int16()]
+  const api = apiByKey(key)
+  if (api === undefined) throw new MalformedRequest(`the Envelope holds a request with API key ${key}`)
+  const reader = new Reader(requestData)
+  return { api, header: RequestHeader.decode(reader, api.requestHeaderVersion(version)), reader }
+}
+
+export function encodeEnvelopedResponse(api: Api, header: RequestHeader, response: unknown): Uint8Array {
+  const { correlationId, requestApiVersion } = header
+  const writer = new Writer()
+  ResponseHeader.encodeTo(writer, { correlationId }, api.responseHeaderVersion(requestApiVersion))
+  api.response.encodeTo(writer, response as never, requestApiVersion)
+  return writer.toBytes()
+}
+
+/** @throws {MalformedRequest} */
+export function decodeEnvelopedResponse(api: Api, version: number, responseData: Uint8Array): unknown {
+  const reader = new Reader(responseData)
+  ResponseHeader.decode(reader, api.responseHeaderVersion(version))
+  return api.response.decode(reader, version)
+}
+
+function encodePrincipal(principal: string): Uint8Array {
+  const colon = principal.indexOf(':')
+  const value = { type: principal.slice(0, colon), name: principal.slice(colon + 1), tokenAuthenticated: false }
+  const writer = new Writer()
+  writer.int16(PRINCIPAL_VERSION)
+  DefaultPrincipal.encodeTo(writer, value, PRINCIPAL_VERSION)
+  return writer.toBytes()
+}
+
+/** As `Type:name`; null if the bytes are no principal. */
+export function decodePrincipal(bytes: Uint8Array | null): string | null {
+  if (bytes === null) return null
+  try {
+    const reader = new Reader(bytes)
+    if (reader.int16() !== PRINCIPAL_VERSION) return null
+    const { type, name } = DefaultPrincipal.decode(reader, PRINCIPAL_VERSION)
+    return `${type}:${name}`
+  } catch (error) {
+    if (error instanceof MalformedRequest) return null
+    throw error
+  }
+}
+
+/** A host that is no IP address, as on the simulated network, becomes 0.0.0.0. */
+export function encodeAddress(host: string): Uint8Array {
+  if (IPV4.test(host)) return Uint8Array.from(host.split('.'), Number)
+  if (!host.includes(':')) return new Uint8Array(4)
+  const halves = canonicalAddress(host.replace(/%.*/, '')).split('::')
+  const [head = [], tail = []] = halves.map((half) => (half === '' ? [] : half.split(':')))
+  const groups = [...head, ...Array.from({ length: IPV6_GROUPS - head.length - tail.length }, () => '0'), ...tail]
+  return Buffer.from(groups.map((group) => group.padStart(4, '0')).join(''), 'hex')
+}
+
+/** @throws {MalformedRequest} */
+export function decodeAddress(bytes: Uint8Array): string {
+  if (bytes.length === 4) return bytes.join('.')
+  if (bytes.length !== 2 * IPV6_GROUPS) throw new MalformedRequest(`a client address of ${bytes.length} bytes`)
+  const hex = Buffer.from(bytes).toString('hex')
+  return canonicalAddress(hex.replaceAll(/(.{4})(?=.)/g, '$1:'))
+}

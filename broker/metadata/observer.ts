@@ -1,0 +1,158 @@
+// Follows the metadata log as a KRaft observer that keeps no log of its own (KIP-595). Kafka's controllers also serve
+// records that are not committed; those are held back until the high watermark passes them.
+//
+//   ───────── replayed ─────────┤──── held back ────┤
+//                          #committed           position of the next fetch
+
+import { batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
+import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { type ControllerChannel, ControllerUnavailable, type LogPosition } from './controller-channel.ts'
+import { deltaBetween } from './delta-between.ts'
+import { MetadataImage } from './image.ts'
+import { MetadataReplay, type Replayed } from './replay.ts'
+
+/** Far more than a quorum has in flight. */
+const MAX_HELD_BYTES = 64 * 1024 * 1024
+/** About ten million partitions. */
+const MAX_SNAPSHOT_BYTES = 1024 * 1024 * 1024
+
+/** The controller's log lacks records that this broker has seen committed. */
+export class MetadataLost extends Error {
+  constructor({ endOffset, epoch }: LogPosition) {
+    const lost = `the controller's metadata log lacks committed offset ${endOffset - 1} of epoch ${epoch}`
+    super(`${lost}: it was restored from a backup or wiped; restore the newer log, or restart this broker to accept it`)
+    this.name = 'MetadataLost'
+  }
+}
+
+interface Batch extends LogPosition {
+  readonly bytes: Uint8Array
+}
+
+export class MetadataObserver {
+  readonly #channel: ControllerChannel
+  #replay = new MetadataReplay(MetadataImage.empty)
+  /** The last published image, if a snapshot has replaced it since. */
+  #replaced: MetadataImage | null = null
+  /** An empty log ends in epoch 0: Kafka refuses -1. */
+  #committed: LogPosition = { endOffset: 0, epoch: 0 }
+  #held: Batch[] = []
+  #highWatermark = -1
+
+  constructor(channel: ControllerChannel) {
+    this.#channel = channel
+  }
+
+  /** Of the last committed record that was replayed; -1 before the first. */
+  get offset(): number {
+    return this.#committed.endOffset - 1
+  }
+
+  /** Whether everything is replayed that the last response called committed. */
+  get isCaughtUp(): boolean {
+    return this.#highWatermark > 0 && this.#committed.endOffset >= this.#highWatermark
+  }
+
+  /** One fetch, or one whole snapshot. @throws {NotCommitted}, {MetadataLost} */
+  async fetch(): Promise<void> {
+    const fetched = await this.#channel.fetch(this.#position, this.#highWatermark, true)
+    if (fetched.snapshot !== null) return this.#loadSnapshot(fetched.snapshot)
+    if (fetched.isDiverged) {
+      if (this.#held.length === 0) throw new MetadataLost(this.#committed)
+      // Those of them that the new controller has are fetched again.
+      this.#held = []
+      return
+    }
+    for (const bytes of fetched.batches) this.#hold(bytes, fetched.leaderEpoch)
+    this.#highWatermark = fetched.highWatermark
+    this.#replayCommitted()
+  }
+
+  /** The last offset that the controller has committed at this moment. @throws {NotCommitted} */
+  async askCommittedOffset(): Promise<number> {
+    const { highWatermark } = await this.#channel.fetch(this.#position, -1, false)
+    if (highWatermark <= 0) throw new ControllerUnavailable('the new controller has not committed anything yet')
+    return highWatermark - 1
+  }
+
+  /** The image of everything replayed, and what has changed since the last call. */
+  publish(): Replayed {
+    const replayed = this.#replay.publish()
+    const replaced = this.#replaced
+    this.#replaced = null
+    return replaced === null ? replayed : { image: replayed.image, delta: deltaBetween(replaced, replayed.image) }
+  }
+
+  get #position(): LogPosition {
+    return this.#held.at(-1) ?? this.#committed
+  }
+
+  #hold(bytes: Uint8Array, leaderEpoch: number): void {
+    const cursor = cursorOver(bytes)
+    while (cursor.next()) {
+      const { view, position, size } = cursor
+      const epoch = batchLeaderEpoch(view, position)
+      // A deposed controller may already have batches of its successor in its log (KAFKA-18723).
+      if (epoch > leaderEpoch) return
+      const { endOffset } = this.#position
+      if (!cursor.verifyCrc() || cursor.baseOffset > endOffset) {
+        throw new ControllerUnavailable(`the metadata batch at offset ${endOffset} is corrupt or missing`)
+      }
+      if (cursor.lastOffset < endOffset) continue
+      this.#held.push({ bytes: bytes.subarray(position, position + size), endOffset: cursor.lastOffset + 1, epoch })
+    }
+    if (cursor.fault !== null && cursor.fault !== 'truncated') {
+      throw new ControllerUnavailable(`the metadata batch at offset ${this.#position.endOffset} is corrupt`)
+    }
+  }
+
+  #replayCommitted(): void {
+    for (const { bytes, endOffset, epoch } of this.#held) {
+      if (endOffset > this.#highWatermark) break
+      this.#replay.addBatches(bytes)
+      this.#committed = { endOffset, epoch }
+    }
+    this.#held = this.#held.filter(({ endOffset }) => endOffset > this.#highWatermark)
+    if (this.#held.reduce((size, { bytes }) => size + bytes.length, 0) <= MAX_HELD_BYTES) return
+    this.#held = []
+    throw new ControllerUnavailable(`the controller has more than ${MAX_HELD_BYTES} bytes of uncommitted metadata`)
+  }
+
+  async #loadSnapshot(id: LogPosition): Promise<void> {
+    if (id.endOffset < this.#committed.endOffset) throw new MetadataLost(this.#committed)
+    const replay = new MetadataReplay(MetadataImage.empty)
+    replay.addSnapshot(await this.#download(id), id)
+    if (this.#replay.image.offset >= 0) this.#replaced ??= this.#replay.image
+    this.#replay = replay
+    this.#committed = id
+    this.#held = []
+    // The log may go on behind the snapshot.
+    this.#highWatermark = -1
+  }
+
+  async #download(id: LogPosition): Promise<Uint8Array> {
+    const name = `metadata snapshot ${id.endOffset}-${id.epoch}`
+    const parts: Uint8Array[] = []
+    for (let position = 0, size = 1; position < size; ) {
+      const part = await this.#channel.fetchSnapshot(id, position)
+      if (part.size > MAX_SNAPSHOT_BYTES) {
+        throw new ControllerUnavailable(`${name} has ${part.size} bytes; the limit is ${MAX_SNAPSHOT_BYTES}`)
+      }
+      if (part.bytes.length === 0) throw new ControllerUnavailable(`${name} ends at byte ${position} of ${part.size}`)
+      parts.push(part.bytes)
+      position += part.bytes.length
+      size = part.size
+    }
+    const bytes = Buffer.concat(parts)
+    const cursor = cursorOver(bytes)
+    while (cursor.next()) if (!cursor.verifyCrc()) break
+    if (cursor.position < bytes.length) throw new ControllerUnavailable(`${name} is corrupt at byte ${cursor.position}`)
+    return bytes
+  }
+}
+
+function cursorOver(bytes: Uint8Array): BatchCursor {
+  const cursor = new BatchCursor()
+  cursor.reset(bytes, viewOf(bytes), 0, bytes.length)
+  return cursor
+}
