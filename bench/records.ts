@@ -6,7 +6,8 @@
 import * as batch from '../protocol/records/batch.ts'
 import { buildBatch } from '../protocol/records/builder.ts'
 import { CODECS, type Codec } from '../protocol/records/layout.ts'
-import { readBatch, recordFaults } from '../protocol/records/record.ts'
+import { plainRecords, readBatch } from '../protocol/records/record.ts'
+import { NO_RULES, RecordValidator } from '../protocol/records/record-validator.ts'
 import type { Table } from './table.ts'
 
 const ROUNDS = 5
@@ -54,7 +55,10 @@ function lookedInto(codec: Codec): [string, number, number, number, number] {
   const bytes = make(DECODED_COUNT, codec)
   const view = batch.viewOf(bytes)
   const walk = nsPerCall(() => {
-    if (recordFaults(bytes, view, 0, { keysRequired: true }) !== null) throw new Error('fault')
+    const plain = plainRecords(bytes, view, 0, Number.MAX_SAFE_INTEGER)
+    const validator = new RecordValidator(view, NO_RULES)
+    validator.write(plain.bytes.subarray(plain.position, plain.end))
+    validator.end()
   })
   const decode = nsPerCall(() => {
     if (readBatch(bytes, view, 0).length !== DECODED_COUNT) throw new Error('count')

@@ -132,12 +132,12 @@ export class BrokerConfig {
   logConfigFor(topic: string): LogConfig {
     const own = this.#configs.of(RESOURCE.topic, topic)
     if (own.size === 0) {
-      this.#defaultLogConfig ??= toLogConfig(topicConfigValues(this, own))
+      this.#defaultLogConfig ??= toLogConfig(topicConfigValues(this, own), this.get('milena.validate.records'))
       return this.#defaultLogConfig
     }
     let config = this.#logConfigs.get(topic)
     if (config === undefined) {
-      config = toLogConfig(topicConfigValues(this, own))
+      config = toLogConfig(topicConfigValues(this, own), this.get('milena.validate.records'))
       this.#logConfigs.set(topic, config)
     }
     return config

@@ -48,7 +48,7 @@ function isCodec(name: string): name is Codec {
   return CODECS.some((codec) => codec === name)
 }
 
-export function toLogConfig(values: TopicConfigValues): LogConfig {
+export function toLogConfig(values: TopicConfigValues, validatesRecords: boolean): LogConfig {
   const compression = values['compression.type']
   const policies = values['cleanup.policy']
   const maxDecompressed = values['max.decompressed.message.bytes']
@@ -82,5 +82,6 @@ export function toLogConfig(values: TopicConfigValues): LogConfig {
     segmentJitterMs: values['segment.jitter.ms'],
     segmentMs: values['segment.ms'],
     uncleanLeaderElectionEnable: values['unclean.leader.election.enable'],
+    validatesRecords,
   }
 }

@@ -1,40 +1,37 @@
-// Produced batches that are not appended at once, but still in the order in which they came to their partition:
+// Validates produced batches that are compressed, or have to be, without blocking the event loop. Their results are
+// delivered in the order in which the batches came to their partition:
 //
-//   batch 1   in the pool ──────────┐ append      their topic has a compression.type of its own: they are compressed
-//   batch 2   in the pool ────┐       append      anew, some at a time
-//   batch 3   stays as it is          append
+//   batch 1   large: in the thread pool ──────────┐ append
+//   batch 2   large: in the thread pool ────┐       append
+//   batch 3   small: validated at once              append
 //
-//   batch 1   of a request that has kept all others waiting while its batches were looked into: in slices from there on
-//   batch 2
-//
-// What takes a moment only is left to the log itself, at once. So are batches of transactions: none may come behind the
-// marker that ends its own.
+// Small batches are validated at once, unless their request has already used up its turn: then in slices.
 
 import type { Host } from '../../host/host.ts'
 import { hold, letGo } from '../../host/slab.ts'
 import { Slices } from '../../host/slices.ts'
-import { batchSize, isTransactional, viewOf } from '../../protocol/records/batch.ts'
-import { CorruptBatch } from '../../protocol/records/errors.ts'
-import { RECORDS } from '../../protocol/records/layout.ts'
-import { recompressBatch, recompressInPool } from '../../protocol/records/recompress.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { viewOf } from '../../protocol/records/batch.ts'
 import type { UnwrittenMemory } from '../../storage/commit/turn-writer.ts'
-import { type Recompression, recompressionOf } from '../../storage/log/append-validator.ts'
+import { appendError } from '../../storage/log/append-result.ts'
+import { type Acceptance, acceptIfSmall, acceptInPool, acceptProduced } from '../../storage/log/append-validator.ts'
+import type { LogConfig } from '../../storage/log/log-config.ts'
 import type { Partition } from './partition.ts'
 
-type Append = (batch: Uint8Array) => void
+type Append = (acceptance: Acceptance) => void
 
-/** A batch of some KB may come to 128 MiB while it is decompressed. */
-const MAX_AT_ONCE = 4
+/** A batch of some KB may take 128 MiB while it is recompressed. */
+const MAX_IN_POOL = 4
 
 export class LaterAppends {
   readonly #host: Host
   readonly #memory: UnwrittenMemory
-  /** Of each partition that has some under way, the last. It never rejects. */
+  /** The last pending append of each partition that has any. It never rejects. */
   readonly #last = new Map<Partition, Promise<void>>()
-  #runningCount = 0
-  readonly #waiting: (() => void)[] = []
-  /** Of overdue requests; null: none waits. */
-  #overdue: (() => void)[] | null = null
+  #inPoolCount = 0
+  readonly #waitingForPool: (() => void)[] = []
+  /** The last validation that waits for a slice. It never rejects. */
+  #lastInSlices: Promise<unknown> = Promise.resolve()
   readonly #slices: Slices
 
   constructor(host: Host, memory: UnwrittenMemory) {
@@ -43,98 +40,80 @@ export class LaterAppends {
     this.#slices = new Slices(host)
   }
 
-  /** False, as a rule: what is produced there stays as it is, and nothing is under way. */
+  /** False if an uncompressed batch can go straight to the log: it stays as it is, and nothing is ahead of it. */
   mayConcern(partition: Partition): boolean {
     return partition.log.config.compressionType !== 'producer' || (this.#last.size > 0 && this.#last.has(partition))
   }
 
-  /** True: `append` is called later. False: there is nothing to wait for, unless its request is `overdue`. */
-  takes(partition: Partition, batch: Uint8Array, isOverdue: boolean, append: Append): boolean {
-    const view = viewOf(batch)
-    if (isTransactional(view, 0)) return false
-    const before = this.#last.get(partition)
+  /** Returns the result of the validation if the batch need not wait. Otherwise null, and `append` is called later. */
+  accept(partition: Partition, batch: Uint8Array, isOverdue: boolean, append: Append): Acceptance | null {
     const { config } = partition.log
-    const wanted = recompressionOf(batch, view, config)
-    if (before === undefined && wanted === null && !isOverdue) return false
-    const changed = wanted === null ? batch : this.#recompressed(batch, wanted, config.maxMessageBytes)
-    const turn = this.#inTurn(before, batch, changed, isOverdue, append).then(() => {
-      if (this.#last.get(partition) === turn) this.#last.delete(partition)
+    const now = this.#host.clock.now()
+    const before = this.#last.get(partition)
+    const known = isOverdue ? null : acceptIfSmall(batch, viewOf(batch), config, now)
+    if (known !== null && before === undefined) return known
+    const validate = async (): Promise<Acceptance> => {
+      const small = isOverdue ? await this.#inSlice(() => acceptIfSmall(batch, viewOf(batch), config, now)) : known
+      return small ?? (await this.#inPool(batch, config, now))
+    }
+    const pending = this.#inOrder(before, batch, validate, append).then(() => {
+      if (this.#last.get(partition) === pending) this.#last.delete(partition)
     })
-    this.#last.set(partition, turn)
-    return true
+    this.#last.set(partition, pending)
+    return null
   }
 
-  async #inTurn(
+  async #inOrder(
     before: Promise<void> | undefined,
     batch: Uint8Array,
-    changed: Uint8Array | Promise<Uint8Array>,
-    isOverdue: boolean,
+    validate: () => Promise<Acceptance>,
     append: Append,
   ): Promise<void> {
     hold(batch)
     this.#memory.chargeUnwritten(batch.length)
     try {
-      const result = await changed
+      const acceptance = await validate().catch((error: unknown) => {
+        this.#logBug(error)
+        return appendError(ErrorCode.UNKNOWN_SERVER_ERROR, 'the batch could not be validated')
+      })
       await before
-      if (isOverdue) await this.#inSlices(() => append(result))
-      else append(result)
+      append(acceptance)
     } catch (error) {
-      const stack = error instanceof Error ? error.stack : String(error)
-      this.#host.logger.error('a produced batch was not appended', { error: stack })
+      this.#logBug(error)
     } finally {
       letGo(batch)
       this.#memory.releaseUnwritten(batch.length)
     }
   }
 
-  #inSlices(run: () => void): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const wasIdle = this.#overdue === null
-      this.#overdue ??= []
-      this.#overdue.push(() => {
-        try {
-          run()
-          resolve()
-        } catch (error) {
-          reject(error)
-        }
-      })
-      if (wasIdle) void this.#runOverdue(this.#overdue)
+  #logBug(error: unknown): void {
+    const stack = error instanceof Error ? error.stack : String(error)
+    this.#host.logger.error('a produced batch was not appended', { error: stack })
+  }
+
+  #inSlice<Result>(run: () => Result): Promise<Result> {
+    const result = this.#lastInSlices.then(async () => {
+      if (this.#slices.isOver) await this.#slices.next()
+      return run()
     })
+    this.#lastInSlices = Promise.allSettled([result])
+    return result
   }
 
-  /** The next batch of a partition comes when the one before is appended: the slice goes on with it. */
-  async #runOverdue(queue: (() => void)[]): Promise<void> {
-    for (let index = 0; index < queue.length; index++) {
-      if (this.#slices.isOver) {
-        await this.#slices.next()
-        // What has run holds its batch, and the end may be long in coming.
-        queue.splice(0, index)
-        index = 0
-      }
-      queue[index]!()
-    }
-    this.#overdue = null
-  }
-
-  async #recompressed(batch: Uint8Array, wanted: Recompression, maxSize: number): Promise<Uint8Array> {
-    const { codec, level } = wanted
-    const view = viewOf(batch)
-    while (this.#runningCount >= MAX_AT_ONCE) await new Promise<void>((resolve) => this.#waiting.push(resolve))
-    this.#runningCount++
+  async #inPool(batch: Uint8Array, config: LogConfig, now: number): Promise<Acceptance> {
+    // A validation that ends hands its place to the first that waits.
+    if (this.#inPoolCount < MAX_IN_POOL) this.#inPoolCount++
+    else await new Promise<void>((resolve) => this.#waitingForPool.push(resolve))
     try {
-      const changed = await this.#host.offload(
-        () => recompressInPool(batch, view, 0, codec, level),
-        () => recompressBatch(batch, view, 0, codec, level),
+      const view = viewOf(batch)
+      return await this.#host.offload(
+        () => acceptInPool(batch, view, config, now),
+        () => acceptProduced(batch, view, config, now),
       )
-      // The log refuses it for what its header says.
-      return batchSize(viewOf(changed), 0) > maxSize ? changed.slice(0, RECORDS) : changed
-    } catch (error) {
-      // The log finds the same, or without its records that it is cut short, and tells the client.
-      return error instanceof CorruptBatch ? batch.subarray(0, RECORDS) : batch
     } finally {
-      this.#runningCount--
-      this.#waiting.shift()?.()
+      const next = this.#waitingForPool.shift()
+      if (next === undefined) this.#inPoolCount--
+      else next()
     }
   }
 }

@@ -48,12 +48,17 @@ export class SourceRecords {
     const { log } = this.#partition
     const from = Math.max(offset, log.logStartOffset)
     let isOvertaken = false
-    const end = await new Promise<number>((resolve) => {
+    const end = await new Promise<number>((resolve, reject) => {
       log.read(from, READ_SIZE, log.highWatermark, true, (errorCode, slices, _size, nextOffset) => {
         isOvertaken = nextOffset === OVERTAKEN
-        const end = errorCode === ErrorCode.NONE ? this.#collect(slices, from) : from
-        letGoOfAll(slices)
-        resolve(end)
+        try {
+          resolve(errorCode === ErrorCode.NONE ? this.#collect(slices, from) : from)
+        } catch (error) {
+          // A codec's package may fail to load, and nothing catches what this callback throws.
+          reject(error)
+        } finally {
+          letGoOfAll(slices)
+        }
       })
     })
     // It was cut or has moved meanwhile, and the old log has given nothing.

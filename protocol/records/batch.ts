@@ -13,6 +13,8 @@ import { getInt64, setInt64 } from './int64.ts'
 import * as at from './layout.ts'
 import { CODECS, type Codec } from './layout.ts'
 
+const MAX_INT64 = 2n ** 63n - 1n
+
 export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }
@@ -142,6 +144,23 @@ export function clearLogAppendTime(bytes: Uint8Array, view: DataView, position: 
 /** Recomputes the checksum. */
 export function setMaxTimestamp(bytes: Uint8Array, view: DataView, position: number, timestamp: number): void {
   setInt64(view, position + at.MAX_TIMESTAMP, timestamp)
+  view.setUint32(position + at.CRC, computeCrc(bytes, view, position))
+}
+
+/**
+ * Sets the max timestamp to the base timestamp plus `maxDelta`, and not below -1, as Kafka does. The checksum is
+ * recomputed only if that is a change.
+ */
+export function correctMaxTimestamp(bytes: Uint8Array, view: DataView, position: number, maxDelta: number): void {
+  const base = batchBaseTimestamp(view, position)
+  if (Number.isSafeInteger(base) && Number.isSafeInteger(base + maxDelta)) {
+    const max = Math.max(at.NO_TIMESTAMP, base + maxDelta)
+    if (max !== batchMaxTimestamp(view, position)) setMaxTimestamp(bytes, view, position, max)
+    return
+  }
+  // Timestamps in nanoseconds, which some producers send, are beyond the integers that a number holds exactly.
+  const sum = view.getBigInt64(position + at.BASE_TIMESTAMP) + BigInt(maxDelta)
+  view.setBigInt64(position + at.MAX_TIMESTAMP, sum > MAX_INT64 ? MAX_INT64 : sum < -1n ? -1n : sum)
   view.setUint32(position + at.CRC, computeCrc(bytes, view, position))
 }
 

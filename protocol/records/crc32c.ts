@@ -19,37 +19,39 @@ const NATIVE_FROM_SIZE = 256
  * a broker that only starts and waits does without.
  */
 const NATIVE_AFTER_SIZE = 64 * 1024
+/** A load can fail for lack of file descriptors, so it is tried again after this much (50 ms of work). */
+const RETRY_AFTER_SIZE = 64 * 1024 * 1024
 
 const require = createRequire(import.meta.url)
 const portable: PortableCrc = require('crc-32/crc32c.js')
-/** Undefined until it is loaded; null where it cannot be. */
-let native: NativeCrc | null | undefined
-let summedSize = 0
+let native: NativeCrc | null = null
+let sizeUntilLoad = NATIVE_AFTER_SIZE
 
 function loadNative(): NativeCrc | null {
   try {
     const loaded: { crc32c: NativeCrc } = require('@node-rs/crc32')
     return loaded.crc32c
   } catch {
-    // No build for this platform: slower, and correct.
+    // The portable checksum is slower, and as correct.
+    sizeUntilLoad = RETRY_AFTER_SIZE
     return null
   }
 }
 
 /** True where checksums run at hardware speed. */
 export function hasNativeCrc32c(): boolean {
-  if (native === undefined) native = loadNative()
+  native ??= loadNative()
   return native !== null
 }
 
 export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length): number {
   const slice = start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end)
   if (slice.length >= NATIVE_FROM_SIZE) {
-    if (native === undefined) {
-      summedSize += slice.length
-      if (summedSize >= NATIVE_AFTER_SIZE) native = loadNative()
+    if (native === null) {
+      sizeUntilLoad -= slice.length
+      if (sizeUntilLoad <= 0) native = loadNative()
     }
-    if (native !== undefined && native !== null) return native(slice) >>> 0
+    if (native !== null) return native(slice) >>> 0
   }
   return portable.buf(slice) >>> 0
 }

@@ -16,3 +16,15 @@ export class CorruptBatch extends Error {
 
 /** Decompressed it is, or would be, larger than the limit. */
 export class OversizeBatch extends CorruptBatch {}
+
+/** The library of a codec could not be loaded, so nothing is known about the batch. The next use tries again. */
+export class CodecUnavailable extends Error {
+  override readonly name = 'CodecUnavailable'
+  /** The process was out of file descriptors or memory, as opposed to the library being absent. */
+  readonly isTemporary: boolean
+
+  constructor(message: string, isTemporary: boolean, options?: ErrorOptions) {
+    super(message, options)
+    this.isTemporary = isTemporary
+  }
+}

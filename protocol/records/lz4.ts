@@ -1,71 +1,126 @@
 /**
- * LZ4 frames as Kafka writes and reads them, around the package which does the blocks.
+ * LZ4 frames as Kafka's Lz4BlockInputStream reads them, around the package that decodes the blocks.
  *
- *   magic u32 LE | FLG | BD | content size u64? | dict id u32? | HC | blocks | 0 u32 | checksum u32?
+ *   magic u32 LE | FLG | BD | content size u64? | HC | blocks | 0 u32 | content checksum u32?
  *   block: size u32 LE | data | checksum u32?
  *
- * The package has no limit on its output, so the frame's size is worked out from its blocks before anything is
- * allocated. For message sets of magic 0 Kafka computed HC over the magic as well (KAFKA-3160); HC is put right before
- * decoding those.
+ * Kafka verifies neither the content size nor the content checksum, and ignores what follows the first frame. The
+ * package verifies both and has no limit on its output. So it is given the blocks in new frames ("parts") that have
+ * neither field and whose output is bounded.
  */
 
-import { CorruptBatch, OversizeBatch } from './errors.ts'
+import { lz4Package } from './codec-packages.ts'
+import { CorruptBatch } from './errors.ts'
+import type { OutputLimit } from './output-limit.ts'
 
 const FRAME_MAGIC = 0x184d2204
+const FLAGS = 4
+const BLOCK_DESCRIPTOR = 5
+const SHORT_HEADER_SIZE = 7
+const INDEPENDENT_BLOCKS_FLAG = 0x20
 const BLOCK_CHECKSUM_FLAG = 0x10
 const CONTENT_SIZE_FLAG = 0x08
-const DICTIONARY_FLAG = 0x01
-const RAW_BLOCK_FLAG = 0x80000000
+const CONTENT_CHECKSUM_FLAG = 0x04
+/** One of them announces a dictionary, which Kafka does not support. */
+const RESERVED_FLAGS = 0x03
+const RESERVED_DESCRIPTOR_BITS = 0x8f
+const BLOCK_SIZE_MASK = 0x7fffffff
 /** No byte of a block can stand for more than this many. */
 const MAX_RATIO = 255
+/** A part ends with the block that may bring its output to this size. */
+const PART_SIZE = 1024 * 1024
 
-type FrameHeader = { headerSize: number; blockMaxSize: number; blockChecksums: boolean }
-
-function readHeader(frame: Uint8Array, view: DataView): FrameHeader {
-  if (frame.length < 7 || view.getUint32(0, true) !== FRAME_MAGIC) throw new CorruptBatch('not an lz4 frame')
-  const flags = frame[4]!
-  const blockSizeCode = (frame[5]! >> 4) & 7
-  if (flags >> 6 !== 1 || blockSizeCode < 4) throw new CorruptBatch('an lz4 frame of an unknown version')
-  if ((flags & DICTIONARY_FLAG) !== 0) throw new CorruptBatch('an lz4 frame with a dictionary')
-  const headerSize = (flags & CONTENT_SIZE_FLAG) === 0 ? 7 : 15
-  if (frame.length < headerSize) throw new CorruptBatch('an lz4 frame that ends inside its header')
-  const blockMaxSize = 1 << (8 + 2 * blockSizeCode)
-  return { headerSize, blockMaxSize, blockChecksums: (flags & BLOCK_CHECKSUM_FLAG) !== 0 }
-}
-
-/** Throws CorruptBatch where the frame is cut, or would come to more than `maxSize` bytes. */
-export function checkLz4Frame(frame: Uint8Array, maxSize: number): void {
-  const view = new DataView(frame.buffer, frame.byteOffset, frame.byteLength)
-  const { headerSize, blockMaxSize, blockChecksums } = readHeader(frame, view)
-  let position = headerSize
-  let total = 0
-  for (;;) {
-    if (position + 4 > frame.length) throw new CorruptBatch('an lz4 frame without its end')
-    const word = view.getUint32(position, true)
-    position += 4
-    if (word === 0) return
-    const raw = word >= RAW_BLOCK_FLAG
-    const size = raw ? word - RAW_BLOCK_FLAG : word
-    if (size > frame.length - position) throw new CorruptBatch('an lz4 block that ends beyond its frame')
-    if (size > blockMaxSize) throw new CorruptBatch('an lz4 block larger than its frame allows')
-    total += blockOutputSize(frame, position, size, raw, blockMaxSize, maxSize - total)
-    if (total > maxSize) throw new OversizeBatch(`compressed records of more than ${maxSize} bytes`)
-    position += size + (blockChecksums ? 4 : 0)
+export function* lz4Chunks(frame: Uint8Array, limit: OutputLimit): Generator<Uint8Array> {
+  const lz4 = lz4Package()
+  for (const part of partsOf(frame, limit)) {
+    const plain = lz4.decompressFrameSync(part)
+    limit.addOutput(plain.length)
+    yield plain
   }
 }
 
-/** An upper bound where that suffices, else exact. */
-function blockOutputSize(
-  frame: Uint8Array,
-  position: number,
-  size: number,
-  raw: boolean,
-  blockMaxSize: number,
-  left: number,
-): number {
-  if (raw) return size
-  const bound = Math.min(blockMaxSize, size * MAX_RATIO)
-  return bound <= left ? bound : exactBlockSize(frame, position, position + size)
+export async function* lz4ChunksInPool(frame: Uint8Array, limit: OutputLimit): AsyncGenerator<Uint8Array> {
+  const lz4 = lz4Package()
+  for (const part of partsOf(frame, limit)) {
+    const plain = await lz4.decompressFrame(part)
+    limit.addOutput(plain.length)
+    yield plain
+  }
+}
+
+/** Whether blocks may refer to earlier blocks. That is valid LZ4, but Kafka's Java client cannot read it. */
+export function hasLinkedBlocks(frame: Uint8Array): boolean {
+  return frame.length > FLAGS && (frame[FLAGS]! & INDEPENDENT_BLOCKS_FLAG) === 0
+}
+
+function* partsOf(frame: Uint8Array, limit: OutputLimit): Generator<Uint8Array> {
+  const view = new DataView(frame.buffer, frame.byteOffset, frame.byteLength)
+  let position = headerSizeOf(frame)
+  if (frame[position - 1] !== headerChecksum(frame, position)) throw new CorruptBatch('a wrong lz4 header checksum')
+  const flags = frame[FLAGS]!
+  const descriptor = frame[BLOCK_DESCRIPTOR]!
+  if ((flags & RESERVED_FLAGS) !== 0 || (descriptor & RESERVED_DESCRIPTOR_BITS) !== 0) {
+    throw new CorruptBatch('an lz4 frame with a dictionary or reserved bits')
+  }
+  const blockMaxSize = 1 << (8 + 2 * (descriptor >> 4))
+  const isLinked = hasLinkedBlocks(frame)
+  let partStart = position
+  let partOutputSize = 0
+  for (;;) {
+    if (position + 4 > frame.length) throw new CorruptBatch('an lz4 frame without its end mark')
+    const size = view.getUint32(position, true) & BLOCK_SIZE_MASK
+    if (size === 0) break
+    const isRaw = view.getInt32(position, true) < 0
+    const start = position + 4
+    position = start + size + ((flags & BLOCK_CHECKSUM_FLAG) !== 0 ? 4 : 0)
+    if (position > frame.length) throw new CorruptBatch('an lz4 block that ends beyond its frame')
+    if (size > blockMaxSize) throw new CorruptBatch('an lz4 block larger than its frame allows')
+    // The package takes a block without output for the end of the frame, and would not look at the rest.
+    if (size === 1 && !isRaw) throw new CorruptBatch('an lz4 block without data')
+    if (isRaw) partOutputSize += size
+    else if (isLinked) partOutputSize += exactBlockSize(frame, start, start + size)
+    else partOutputSize += Math.min(blockMaxSize, size * MAX_RATIO)
+    // Linked blocks cannot be decoded apart.
+    if (isLinked && partOutputSize > limit.left) throw limit.exceeded()
+    if (isLinked || partOutputSize < PART_SIZE) continue
+    yield part(frame, partStart, position)
+    partStart = position
+    partOutputSize = 0
+  }
+  const end = position + 4 + ((flags & CONTENT_CHECKSUM_FLAG) !== 0 ? 4 : 0)
+  if (end > frame.length) throw new CorruptBatch('an lz4 frame without its content checksum')
+  if (position > partStart) yield part(frame, partStart, position)
+}
+
+/** A frame of the blocks between `start` and `end`. */
+function part(frame: Uint8Array, start: number, end: number): Uint8Array {
+  const bytes = Buffer.allocUnsafe(SHORT_HEADER_SIZE + end - start + 4)
+  bytes.writeUInt32LE(FRAME_MAGIC)
+  bytes[FLAGS] = frame[FLAGS]! & ~(CONTENT_SIZE_FLAG | CONTENT_CHECKSUM_FLAG)
+  bytes[BLOCK_DESCRIPTOR] = frame[BLOCK_DESCRIPTOR]!
+  bytes[SHORT_HEADER_SIZE - 1] = headerChecksum(bytes, SHORT_HEADER_SIZE)
+  bytes.set(frame.subarray(start, end), SHORT_HEADER_SIZE)
+  bytes.writeUInt32LE(0, bytes.length - 4)
+  return bytes
+}
+
+/** Throws CorruptBatch unless the frame begins with a whole header of a known version. */
+function headerSizeOf(frame: Uint8Array): number {
+  if (frame.length < SHORT_HEADER_SIZE || uint32(frame, 0) !== FRAME_MAGIC) throw new CorruptBatch('not an lz4 frame')
+  const flags = frame[FLAGS]!
+  const descriptor = frame[BLOCK_DESCRIPTOR]!
+  if (flags >> 6 !== 1 || descriptor >> 4 < 4) throw new CorruptBatch('an lz4 frame of an unknown version')
+  const headerSize = SHORT_HEADER_SIZE + ((flags & CONTENT_SIZE_FLAG) !== 0 ? 8 : 0)
+  if (frame.length < headerSize) throw new CorruptBatch('an lz4 frame that ends inside its header')
+  return headerSize
+}
+
+function headerChecksum(frame: Uint8Array, headerSize: number): number {
+  return (xxHash32(frame, FLAGS, headerSize - 1) >>> 8) & 0xff
+}
+
+function uint32(bytes: Uint8Array, position: number): number {
+  return bytes[position]! | (bytes[position + 1]! << 8) | (bytes[position + 2]! << 16) | (bytes[position + 3]! << 24)
 }
 
 /** Adds up the sequences of a block (literals, then a match) without copying any. */
@@ -93,11 +148,11 @@ function exactBlockSize(bytes: Uint8Array, position: number, end: number): numbe
   return total
 }
 
-/** The same frame with the header checksum that the format asks for. */
+/** The same frame with a correct header checksum. For magic 0, Kafka computed it over the magic too (KAFKA-3160). */
 export function repairLz4Header(frame: Uint8Array): Uint8Array {
-  const { headerSize } = readHeader(frame, new DataView(frame.buffer, frame.byteOffset, frame.byteLength))
+  const headerSize = headerSizeOf(frame)
   const repaired = Uint8Array.from(frame)
-  repaired[headerSize - 1] = (xxHash32(repaired, 4, headerSize - 1) >>> 8) & 0xff
+  repaired[headerSize - 1] = headerChecksum(frame, headerSize)
   return repaired
 }
 
@@ -112,9 +167,7 @@ function xxHash32(bytes: Uint8Array, start: number, end: number): number {
   let hash = (PRIME_5 + (end - start)) | 0
   let position = start
   for (; position + 4 <= end; position += 4) {
-    const word =
-      bytes[position]! | (bytes[position + 1]! << 8) | (bytes[position + 2]! << 16) | (bytes[position + 3]! << 24)
-    hash = Math.imul(rotate(hash + Math.imul(word, PRIME_3), 17), PRIME_4)
+    hash = Math.imul(rotate(hash + Math.imul(uint32(bytes, position), PRIME_3), 17), PRIME_4)
   }
   for (; position < end; position++) {
     hash = Math.imul(rotate(hash + Math.imul(bytes[position]!, PRIME_5), 11), PRIME_1)

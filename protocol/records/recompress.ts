@@ -39,7 +39,8 @@ export async function recompressInPool(
   return withRecords(bytes, position, codec, await compressInPool(codec, plain, level))
 }
 
-function withRecords(bytes: Uint8Array, position: number, codec: Codec, records: Uint8Array): Uint8Array {
+/** The header of the batch at `position` around `records`, which are compressed with `codec`. */
+export function withRecords(bytes: Uint8Array, position: number, codec: Codec, records: Uint8Array): Uint8Array {
   const changed = new Uint8Array(at.RECORDS + records.length)
   changed.set(bytes.subarray(position, position + at.RECORDS))
   changed.set(records, at.RECORDS)

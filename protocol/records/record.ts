@@ -1,7 +1,6 @@
 /**
- * The records inside batches: as objects for coordinators, the metadata log and tools, and as a check without objects
- * for produced batches which must be looked into. Keys and values are views of the batch's memory (or of its
- * decompressed records): copy what outlives it. Source: DefaultRecord, DefaultRecordBatch, LogValidator.
+ * The records inside batches, as objects for coordinators, the metadata log and tools. Keys and values are views of the
+ * batch's memory (or of its decompressed records): copy what outlives it. Source: DefaultRecord, DefaultRecordBatch.
  */
 
 import * as batch from './batch.ts'
@@ -173,7 +172,7 @@ function headerCount(reader: RecordReader): number {
   return count
 }
 
-function skipHeaders(reader: RecordReader): void {
+export function skipHeaders(reader: RecordReader): void {
   for (let left = headerCount(reader); left > 0; left--) {
     if (reader.skipBytes()) throw new CorruptBatch('a header without a key')
     reader.skipBytes()
@@ -198,88 +197,4 @@ function recordEnd(reader: RecordReader): number {
     throw new CorruptBatch(`a record of stated length ${length} with ${reader.left} bytes left`)
   }
   return reader.position + length
-}
-
-export type RecordRules = {
-  /** A topic that is compacted needs keys. */
-  keysRequired?: boolean
-  /**
-   * ms; records outside are refused (message.timestamp.before.max.ms, …after.max.ms), except those without a timestamp.
-   */
-  oldestTimestamp?: number
-  newestTimestamp?: number
-  /** Of one record, decompressed. */
-  maxRecordSize?: number
-  maxSize?: number
-}
-
-/** `index` of the record in its batch, or -1 when the batch as a whole cannot be read. */
-export type RecordFault = { index: number; fault: 'corrupt' | 'offset' | 'key' | 'timestamp' | 'size'; text: string }
-
-/** Faults reported for one batch; a client that got one record wrong may have got all wrong. */
-export const MAX_FAULTS = 100
-
-/**
- * Walks all records of a produced batch of magic 2 whose header is sound: sizes, offset deltas 0, 1, 2, …, and the
- * rules of the topic. null: nothing is wrong.
- */
-export function recordFaults(
-  bytes: Uint8Array,
-  view: DataView,
-  position: number,
-  rules: RecordRules,
-): RecordFault[] | null {
-  const faults: RecordFault[] = []
-  let index = -1
-  try {
-    const reader = plainRecords(bytes, view, position, rules.maxSize ?? MAX_DECOMPRESSED_SIZE)
-    const count = batch.batchRecordCount(view, position)
-    const baseTimestamp = batch.batchBaseTimestamp(view, position)
-    checkCount(count, reader)
-    for (index = 0; index < count && faults.length < MAX_FAULTS; index++) {
-      checkRecord(reader, index, baseTimestamp, rules, faults)
-    }
-    index = -1
-    if (reader.left !== 0 && faults.length === 0) throw new CorruptBatch(`${reader.left} bytes after the last record`)
-  } catch (error) {
-    if (!(error instanceof CorruptBatch)) throw error
-    faults.push({ index, fault: 'corrupt', text: error.reason })
-  }
-  return faults.length === 0 ? null : faults
-}
-
-function checkRecord(
-  reader: RecordReader,
-  index: number,
-  baseTimestamp: number,
-  rules: RecordRules,
-  faults: RecordFault[],
-): void {
-  const end = recordEnd(reader)
-  const size = end - reader.position
-  if (size > (rules.maxRecordSize ?? Infinity)) {
-    faults.push({
-      index,
-      fault: 'size',
-      text: `a record of ${size} bytes, more than the ${rules.maxRecordSize} allowed`,
-    })
-  }
-  reader.position++
-  const timestamp = baseTimestamp + reader.varlong()
-  const offsetDelta = reader.varint()
-  const keyIsNull = reader.skipBytes()
-  reader.skipBytes()
-  skipHeaders(reader)
-  checkEnd(reader, end)
-  if (offsetDelta !== index) {
-    faults.push({ index, fault: 'offset', text: `offset delta ${offsetDelta} of the record with index ${index}` })
-  }
-  if (keyIsNull && rules.keysRequired === true) {
-    faults.push({ index, fault: 'key', text: 'a record without a key in a compacted topic' })
-    return // one fault a record, as Kafka tells them
-  }
-  if (timestamp === at.NO_TIMESTAMP) return
-  if (timestamp < (rules.oldestTimestamp ?? -Infinity) || timestamp > (rules.newestTimestamp ?? Infinity)) {
-    faults.push({ index, fault: 'timestamp', text: `timestamp ${timestamp} is out of the range that the topic allows` })
-  }
 }

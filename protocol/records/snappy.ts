@@ -3,15 +3,13 @@
  *
  *   0x82 'SNAPPY' 0x00 | version i32 = 1 | compatible i32 = 1 | { size i32 | block }*
  *
+ * As in the Java library, streams may follow each other, and up to three bytes after the last block are ignored.
  * A block opens with its plain size as a varint, which is checked before the package allocates it.
  */
 
-import { CorruptBatch, OversizeBatch } from './errors.ts'
-
-export type SnappyPackage = {
-  compressSync(bytes: Uint8Array, options: { copyOutputData: boolean }): Uint8Array
-  uncompressSync(bytes: Uint8Array, options: { copyOutputData: boolean; asBuffer: true }): Uint8Array
-}
+import { snappyPackage } from './codec-packages.ts'
+import { CorruptBatch } from './errors.ts'
+import type { OutputLimit } from './output-limit.ts'
 
 const XERIAL_MAGIC = Uint8Array.of(0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0)
 const XERIAL_HEADER_SIZE = 16
@@ -19,11 +17,14 @@ const XERIAL_HEADER_SIZE = 16
 const BLOCK_SIZE = 32 * 1024
 /** A copy of 64 bytes takes 3; no block can grow by more than this. */
 const MAX_RATIO = 32
+/** A block takes less time to decode than a round trip to the thread pool, so several are sent there together. */
+const BLOCKS_IN_FLIGHT = 16
 /** Without this option the output is external memory, whose fresh pages made compression three times slower. */
 const COPY = { copyOutputData: true } as const
 const COPY_BUFFER = { copyOutputData: true, asBuffer: true } as const
 
-export function compressXerial(snappy: SnappyPackage, bytes: Uint8Array): Uint8Array {
+export function compressXerial(bytes: Uint8Array): Uint8Array {
+  const snappy = snappyPackage()
   const blocks: Uint8Array[] = []
   let size = XERIAL_HEADER_SIZE
   for (let start = 0; start < bytes.length; start += BLOCK_SIZE) {
@@ -45,38 +46,51 @@ export function compressXerial(snappy: SnappyPackage, bytes: Uint8Array): Uint8A
   return framed
 }
 
-export function decompressSnappy(snappy: SnappyPackage, bytes: Uint8Array, maxSize: number): Uint8Array {
-  if (!isXerial(bytes)) return block(snappy, bytes, maxSize)
+export function* snappyChunks(bytes: Uint8Array, limit: OutputLimit): Generator<Uint8Array> {
+  const snappy = snappyPackage()
+  for (const block of blocksOf(bytes, limit)) yield snappy.uncompressSync(block, COPY_BUFFER)
+}
+
+export async function* snappyChunksInPool(bytes: Uint8Array, limit: OutputLimit): AsyncGenerator<Uint8Array> {
+  const snappy = snappyPackage()
+  const blocks = blocksOf(bytes, limit)
+  for (let start = 0; start < blocks.length; start += BLOCKS_IN_FLIGHT) {
+    const group = blocks.slice(start, start + BLOCKS_IN_FLIGHT)
+    yield* await Promise.all(group.map((block) => snappy.uncompress(block, COPY_BUFFER)))
+  }
+}
+
+/** The compressed blocks. Their stated sizes are counted against the limit. */
+function blocksOf(bytes: Uint8Array, limit: OutputLimit): Uint8Array[] {
+  if (!isXerialHeader(bytes, 0)) return [counted(bytes, limit)]
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const blocks: Uint8Array[] = []
-  let left = maxSize
-  let position = XERIAL_HEADER_SIZE
-  while (position < bytes.length) {
-    if (bytes.length - position < 4) throw new CorruptBatch('a snappy stream that ends inside a block size')
+  let position = 0
+  while (bytes.length - position >= 4) {
+    if (isXerialHeader(bytes, position)) {
+      position += XERIAL_HEADER_SIZE
+      continue
+    }
     const size = view.getInt32(position)
     position += 4
     if (size < 0 || size > bytes.length - position) throw new CorruptBatch(`a snappy block of stated size ${size}`)
-    const plain = block(snappy, bytes.subarray(position, position + size), left)
-    blocks.push(plain)
-    left -= plain.length
+    blocks.push(counted(bytes.subarray(position, position + size), limit))
     position += size
   }
-  return blocks.length === 1 ? blocks[0]! : Buffer.concat(blocks)
+  return blocks
 }
 
-function isXerial(bytes: Uint8Array): boolean {
-  return bytes.length >= XERIAL_HEADER_SIZE && XERIAL_MAGIC.every((byte, index) => bytes[index] === byte)
+function isXerialHeader(bytes: Uint8Array, position: number): boolean {
+  if (bytes.length - position < XERIAL_HEADER_SIZE) return false
+  return XERIAL_MAGIC.every((byte, index) => bytes[position + index] === byte)
 }
 
-function block(snappy: SnappyPackage, bytes: Uint8Array, maxSize: number): Uint8Array {
-  const size = statedSize(bytes)
-  if (size > maxSize) throw new OversizeBatch(`compressed records of more than ${maxSize} bytes`)
-  if (size > bytes.length * MAX_RATIO) throw new CorruptBatch('a snappy block that states more than it can hold')
-  try {
-    return snappy.uncompressSync(bytes, COPY_BUFFER)
-  } catch (cause) {
-    throw new CorruptBatch('a damaged snappy block', { cause })
-  }
+function counted(block: Uint8Array, limit: OutputLimit): Uint8Array {
+  const size = statedSize(block)
+  if (size > block.length * MAX_RATIO) throw new CorruptBatch('a snappy block that states more than it can hold')
+  limit.addFrame()
+  limit.addOutput(size)
+  return block
 }
 
 function statedSize(bytes: Uint8Array): number {

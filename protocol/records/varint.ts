@@ -23,6 +23,24 @@ export class RecordReader {
   }
 
   varint(): number {
+    const { bytes, position } = this
+    // Nearly all numbers in a record take one or two bytes.
+    if (position + 1 < this.end) {
+      const first = bytes[position]!
+      if (first < 0x80) {
+        this.position = position + 1
+        return (first >> 1) ^ -(first & 1)
+      }
+      const second = bytes[position + 1]!
+      if (second < 0x80) {
+        this.position = position + 2
+        return (((first & 0x7f) >> 1) | (second << 6)) ^ -(first & 1)
+      }
+    }
+    return this.#anyVarint()
+  }
+
+  #anyVarint(): number {
     const { bytes, end } = this
     let raw = 0
     for (let shift = 0; shift < 35; shift += 7) {
@@ -35,24 +53,33 @@ export class RecordReader {
   }
 
   varlong(): number {
+    const { bytes, position } = this
+    const isShort = position + 1 < this.end && (bytes[position]! & bytes[position + 1]!) < 0x80
+    return isShort ? this.varint() : this.#anyVarlong()
+  }
+
+  /** The sign is kept apart from the magnitude, which loses its lowest bits beyond 2^53. */
+  #anyVarlong(): number {
     const { bytes, end } = this
-    let raw = 0
-    let unit = 1
+    let isNegative = false
+    let magnitude = 0
+    let unit = 0.5
     for (let count = 0; count < 10; count++) {
       if (this.position >= end) throw new CorruptBatch('a record ends inside a number')
       const byte = bytes[this.position++]!
-      raw += (byte & 0x7f) * unit
-      if (byte < 0x80) return raw % 2 === 0 ? raw / 2 : -(raw + 1) / 2
+      if (count === 0) isNegative = (byte & 1) !== 0
+      magnitude += (byte & (count === 0 ? 0x7e : count === 9 ? 0x01 : 0x7f)) * unit
+      if (byte < 0x80) return isNegative ? -magnitude - 1 : magnitude
       unit *= 128
     }
     throw new CorruptBatch('a 64-bit number of more than ten bytes')
   }
 
-  /** A length of -1 is null; the result is a view of the same memory. */
+  /** Any negative length is null, as in Kafka; the result is a view of the same memory. */
   nullableBytes(): Uint8Array | null {
     const length = this.varint()
-    if (length === -1) return null
-    if (length < 0 || length > this.left) throw new CorruptBatch(`a length of ${length} with ${this.left} bytes left`)
+    if (length < 0) return null
+    if (length > this.left) throw new CorruptBatch(`a length of ${length} with ${this.left} bytes left`)
     const start = this.position
     this.position += length
     return this.bytes.subarray(start, this.position)
@@ -61,8 +88,8 @@ export class RecordReader {
   /** Steps over bytes; returns whether they were null. */
   skipBytes(): boolean {
     const length = this.varint()
-    if (length === -1) return true
-    if (length < 0 || length > this.left) throw new CorruptBatch(`a length of ${length} with ${this.left} bytes left`)
+    if (length < 0) return true
+    if (length > this.left) throw new CorruptBatch(`a length of ${length} with ${this.left} bytes left`)
     this.position += length
     return false
   }

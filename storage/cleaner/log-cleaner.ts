@@ -11,6 +11,7 @@
 
 import { DiskError } from '../../host/disk.ts'
 import type { Timer } from '../../host/host.ts'
+import { CodecUnavailable } from '../../protocol/records/errors.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import type { Log } from '../log/log.ts'
 import { StorageFault } from '../storage-fault.ts'
@@ -158,15 +159,16 @@ export class LogCleaner {
     }
   }
 
-  /** What is neither a disk's fault nor the log's is a bug, and thrown. */
+  /** What is no fault of a disk, a log or a codec's package is a bug, and thrown. */
   #failed(log: Log, error: unknown): void {
     // Of a log that was deleted meanwhile the files are not where they were.
     if (error instanceof CleaningAborted || log.isEnding) return
-    if (!(error instanceof DiskError) && !(error instanceof StorageFault)) throw error
+    const lacksCodec = error instanceof CodecUnavailable
+    if (!(error instanceof DiskError) && !(error instanceof StorageFault) && !lacksCodec) throw error
     const { logger } = this.#environment.host
     const passes = error instanceof DiskError && (error.reason === 'full' || error.reason === 'exhausted')
     const isSwapping = log.segments.some(({ isTemporary }) => isTemporary)
-    if (passes && !isSwapping) {
+    if ((passes || lacksCodec) && !isSwapping) {
       this.#postponed.add(log)
       logger.warn('compaction is tried again later', { log: log.directory, error: error.message })
       return

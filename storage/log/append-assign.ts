@@ -8,7 +8,7 @@ import { CorruptBatch } from '../../protocol/records/errors.ts'
 import type { ProducerState } from '../producers/producer-state.ts'
 import type { Segment } from '../segment/segment.ts'
 import { type AppendResult, appendError, appended } from './append-result.ts'
-import type { AppendOrigin } from './append-validator.ts'
+import { type AppendOrigin, isClient } from './append-validator.ts'
 import type { LeaderEpochCache } from './leader-epoch-cache.ts'
 
 /** One for all logs: no call that uses it begins inside another. */
@@ -23,7 +23,7 @@ export function producerAnswer(
 ): AppendResult | null {
   const verdict = batch.isControl(view, 0)
     ? producers.checkMarker(bytes, view, 0)
-    : producers.check(view, 0, origin === 'client')
+    : producers.check(view, 0, isClient(origin))
   if (verdict.errorCode !== ErrorCode.NONE) return appendError(verdict.errorCode, verdict.errorMessage ?? '')
   if (!verdict.isDuplicate) return null
   // The time of the first copy, whoever has set it: Kafka tells it so.

@@ -1,165 +1,183 @@
-// What Kafka checks of produced batches before they get their offsets, in the header wherever the header can tell.
-// Source: LogValidator, UnifiedLog.analyzeAndValidateRecords, ProduceRequest.validateRecords.
+// What is checked of a produced batch before it gets its offsets: first the header, then every record, decompressed
+// if need be. The header's max timestamp is replaced by that of the records, since retention and searches by time rely
+// on it. Source: LogValidator, UnifiedLog.analyzeAndValidateRecords, ProduceRequest.validateRecords.
 //
-// Kafka decodes every record, also compressed ones, to check offset deltas, keys and timestamps, and sets the
-// header's max timestamp from them. Here records are decoded only where a rule needs it and the header cannot answer:
-// keys on compacted topics, timestamps with message.timestamp.before.max.ms set or a max timestamp too far ahead, sizes
-// of compressed records with max.decompressed.message.bytes set, and recompression. A producer whose header contradicts
-// its records harms its own consumers alone; the checksum says that nothing was damaged on the way.
+// With milena.validate.records=false the header is trusted, and records are decoded only where a topic's setting needs
+// them or the header's max timestamp is implausible.
+//
+// Each accept function returns the batch to append (under another codec, where the topic wants that), or an error.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as batch from '../../protocol/records/batch.ts'
-import { isForPool } from '../../protocol/records/compression.ts'
-import { CorruptBatch } from '../../protocol/records/errors.ts'
-import type { Codec } from '../../protocol/records/layout.ts'
-import * as layout from '../../protocol/records/layout.ts'
-import { recompressBatch } from '../../protocol/records/recompress.ts'
-import { findRecord, MAX_FAULTS, type RecordFault, recordFaults } from '../../protocol/records/record.ts'
-import { type AppendResult, appendError, type RecordError } from './append-result.ts'
+import {
+  compress,
+  compressInPool,
+  decompress,
+  decompressedChunks,
+  isForPool,
+  joinChunks,
+} from '../../protocol/records/compression.ts'
+import { CorruptBatch, OversizeBatch } from '../../protocol/records/errors.ts'
+import { type Codec, MAX_DECOMPRESSED_SIZE, RECORDS } from '../../protocol/records/layout.ts'
+import { hasLinkedBlocks } from '../../protocol/records/lz4.ts'
+import { withRecords } from '../../protocol/records/recompress.ts'
+import { type RecordRules, RecordValidator } from '../../protocol/records/record-validator.ts'
+import * as errors from './append-errors.ts'
+import { type AppendResult, appendError } from './append-result.ts'
 import { type LogConfig, UNLIMITED } from './log-config.ts'
 
 /**
  * Who appends. `client`: exactly one batch, everything is checked. `coordinator`: group, share and transaction
  * coordinators, trusted, may write control batches. `controller`: records of the metadata log, kept as they are.
+ * `validated-client`: a batch that an accept function has returned; the log checks only its producer's state.
  */
-export type AppendOrigin = 'client' | 'coordinator' | 'controller'
+export type AppendOrigin = 'client' | 'validated-client' | 'coordinator' | 'controller'
 
-/** What a client has produced as it may be appended (under another codec, where the topic wants that), or an error. */
-export function acceptProduced(
-  records: Uint8Array,
+export const isClient = (origin: AppendOrigin): boolean => origin === 'client' || origin === 'validated-client'
+
+export type Acceptance = Uint8Array | AppendResult
+
+/** A compressed batch from this size on is decompressed in the thread pool. */
+const LARGE_COMPRESSED_SIZE = 64 * 1024
+/** So is a smaller one whose records turn out to exceed this size, which gzip inflates in about 3 ms. */
+const LARGE_DECOMPRESSED_SIZE = 1024 * 1024
+/** The same for a batch that is compressed again, which takes gzip about 2 ms for this size. */
+const LARGE_RECOMPRESSED_SIZE = 64 * 1024
+
+/** On the calling thread, however long it takes. */
+export function acceptProduced(bytes: Uint8Array, view: DataView, config: LogConfig, now: number): Acceptance {
+  try {
+    return acceptWithin(bytes, view, config, now, MAX_DECOMPRESSED_SIZE)
+  } catch (error) {
+    return errors.decodingError(error)
+  }
+}
+
+/** As acceptProduced; null if the batch is large enough for acceptInPool. */
+export function acceptIfSmall(bytes: Uint8Array, view: DataView, config: LogConfig, now: number): Acceptance | null {
+  if (bytes.length < RECORDS) return acceptProduced(bytes, view, config, now)
+  const target = targetCodec(view, config)
+  if (target !== null && isForPool(target, bytes.length)) return null
+  const isLarge = bytes.length >= LARGE_COMPRESSED_SIZE && codecOf(view) !== 'none'
+  if (isLarge && needsRecords(view, config, now)) return null
+  try {
+    return acceptWithin(bytes, view, config, now, target === null ? LARGE_DECOMPRESSED_SIZE : LARGE_RECOMPRESSED_SIZE)
+  } catch (error) {
+    return error instanceof OversizeBatch ? null : errors.decodingError(error)
+  }
+}
+
+/** As acceptProduced. The thread pool decompresses, and the event loop validates one chunk at a time. */
+export async function acceptInPool(
+  bytes: Uint8Array,
   view: DataView,
   config: LogConfig,
   now: number,
-): Uint8Array | AppendResult {
-  const error = produceError(records, view, config, now)
+): Promise<Acceptance> {
+  const error = headerError(bytes, view, config)
   if (error !== null) return error
-  const codec = wantedCodec(view, config)
-  if (codec === null) return records
-  const changed = recompress(records, view, codec, config)
-  if (changed instanceof Uint8Array && changed.length > config.maxMessageBytes) return sizeError(changed.length, config)
-  return changed
+  const target = targetCodec(view, config)
+  const validator = new RecordValidator(view, rulesOf(view, config, now))
+  const chunks: Uint8Array[] = []
+  try {
+    for await (const chunk of decompressedChunks(codecOf(view), recordsOf(bytes, view), MAX_DECOMPRESSED_SIZE)) {
+      validator.write(chunk)
+      if (target !== null) chunks.push(chunk)
+    }
+    const faults = finishRecords(bytes, view, validator)
+    if (faults !== null || target === null) return faults ?? bytes
+    const records = await compressInPool(target, joinChunks(chunks), compressionLevel(target, config))
+    return recompressed(bytes, target, records, config)
+  } catch (cause) {
+    return errors.decodingError(cause)
+  }
 }
 
-/** null: the batch may be appended. A timestamp type that only the log may set is then gone from its header. */
-function produceError(bytes: Uint8Array, view: DataView, config: LogConfig, now: number): AppendResult | null {
+function acceptWithin(bytes: Uint8Array, view: DataView, config: LogConfig, now: number, maxSize: number): Acceptance {
+  const error = headerError(bytes, view, config)
+  if (error !== null) return error
+  if (!needsRecords(view, config, now)) return bytes
+  const plain = decompress(codecOf(view), recordsOf(bytes, view), maxSize)
+  const validator = new RecordValidator(view, rulesOf(view, config, now))
+  validator.write(plain)
+  const faults = finishRecords(bytes, view, validator)
+  const target = targetCodec(view, config)
+  if (faults !== null || target === null) return faults ?? bytes
+  return recompressed(bytes, target, compress(target, plain, compressionLevel(target, config)), config)
+}
+
+function headerError(bytes: Uint8Array, view: DataView, config: LogConfig): AppendResult | null {
   if (bytes.length === 0) {
     return appendError(ErrorCode.INVALID_RECORD, 'there must be exactly one record batch per partition')
   }
-  if (bytes.length >= layout.RECORDS && batch.batchSize(view, 0) > config.maxMessageBytes) {
-    return sizeError(batch.batchSize(view, 0), config)
+  if (bytes.length >= RECORDS && batch.batchSize(view, 0) > config.maxMessageBytes) {
+    return errors.messageSizeError(batch.batchSize(view, 0), config)
   }
   const fault = batch.producedBatchFault(bytes, view, 0, bytes.length)
-  if (fault !== null) return faultError(fault)
-  if (bytes.length > config.segmentBytes) {
-    const text = `a batch of ${bytes.length} bytes exceeds segment.bytes ${config.segmentBytes}`
-    return appendError(ErrorCode.RECORD_LIST_TOO_LARGE, text)
+  if (fault !== null) return errors.batchFaultError(fault)
+  if (bytes.length > config.segmentBytes) return errors.segmentSizeError(bytes.length, config)
+  if (config.messageTimestampType === 'LogAppendTime' && batch.isLogAppendTime(view, 0)) {
+    return errors.timestampTypeError(batch.batchRecordCount(view, 0))
   }
-  if (config.messageTimestampType === 'CreateTime') mendMaxTimestamp(bytes, view)
-  const error = recordsError(bytes, view, config, now)
-  if (error === null && batch.isLogAppendTime(view, 0)) batch.clearLogAppendTime(bytes, view, 0)
-  return error
+  return null
 }
 
-function sizeError(size: number, config: LogConfig): AppendResult {
-  const text = `a batch of ${size} bytes exceeds max.message.bytes ${config.maxMessageBytes}`
-  return appendError(ErrorCode.MESSAGE_TOO_LARGE, text)
+function needsRecords(view: DataView, config: LogConfig, now: number): boolean {
+  if (config.validatesRecords || targetCodec(view, config) !== null) return true
+  const { keysRequired, maxRecordSize, oldestTimestamp, newestTimestamp } = rulesOf(view, config, now)
+  if (keysRequired || maxRecordSize < UNLIMITED || oldestTimestamp > 0) return true
+  if (config.messageTimestampType === 'LogAppendTime') return false
+  // Sarama before 2025 leaves the max timestamp at -1, whatever its records say.
+  const maxTimestamp = batch.batchMaxTimestamp(view, 0)
+  const isImplausible = maxTimestamp < batch.batchBaseTimestamp(view, 0) || maxTimestamp > newestTimestamp
+  return isImplausible || batch.isLogAppendTime(view, 0)
 }
 
-function faultError(fault: batch.BatchFault): AppendResult {
-  const { kind, text } = batch.BATCH_FAULTS[fault]
-  if (kind === 'corrupt') return appendError(ErrorCode.CORRUPT_MESSAGE, text)
-  if (kind === 'codec') return appendError(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, text)
-  if (kind === 'epoch') return appendError(ErrorCode.INVALID_PRODUCER_EPOCH, text)
-  // Kafka answers so for magic 0 and 1 too: no version of Produce that is left allows them.
-  return appendError(ErrorCode.INVALID_RECORD, text)
-}
-
-/**
- * Sarama before 2025 leaves the batch's largest time at -1, whatever its records say: retention would take them for as
- * old as their segment, and nobody would find them by time.
- */
-function mendMaxTimestamp(bytes: Uint8Array, view: DataView): void {
-  if (batch.batchMaxTimestamp(view, 0) >= batch.batchBaseTimestamp(view, 0)) return
-  let max = layout.NO_TIMESTAMP
-  findRecord(bytes, view, 0, (_offset, timestamp) => {
-    max = Math.max(max, timestamp)
-    return false
-  })
-  batch.setMaxTimestamp(bytes, view, 0, max)
-}
-
-function recordsError(bytes: Uint8Array, view: DataView, config: LogConfig, now: number): AppendResult | null {
-  const isCompacted = config.cleanupPolicy.includes('compact')
+function rulesOf(view: DataView, config: LogConfig, now: number): RecordRules {
   const isCreateTime = config.messageTimestampType === 'CreateTime'
-  if (!isCreateTime && batch.isLogAppendTime(view, 0)) return timestampTypeError(view)
-  const newest = now + config.messageTimestampAfterMaxMs
-  const oldest = now - config.messageTimestampBeforeMaxMs
-  const isBounded = Number.isSafeInteger(oldest) && oldest > 0
-  const isSized = config.maxDecompressedMessageBytes < UNLIMITED && batch.batchCodec(view, 0) !== 'none'
-  const isTimed = isCreateTime && (isBounded || batch.batchMaxTimestamp(view, 0) > newest)
-  if (!isCompacted && !isSized && !isTimed) return null
-  const faults = recordFaults(bytes, view, 0, {
-    keysRequired: isCompacted,
-    ...(isCreateTime ? { newestTimestamp: newest } : {}),
-    ...(isCreateTime && isBounded ? { oldestTimestamp: oldest } : {}),
-    ...(isSized ? { maxRecordSize: config.maxDecompressedMessageBytes } : {}),
-  })
-  return faults === null ? null : recordFaultsError(faults)
-}
-
-/** Kafka blames every record, however many a header claims. */
-function timestampTypeError(view: DataView): AppendResult {
-  const count = Math.min(batch.batchRecordCount(view, 0), MAX_FAULTS)
-  const message = 'only the log may set the timestamp type LogAppendTime'
-  const errors = Array.from({ length: count }, (_, batchIndex) => ({ batchIndex, message }))
-  return appendError(ErrorCode.INVALID_TIMESTAMP, message, errors)
-}
-
-function recordFaultsError(faults: readonly RecordFault[]): AppendResult {
-  const damage = faults.find((fault) => fault.fault === 'corrupt')
-  if (damage !== undefined) return appendError(ErrorCode.CORRUPT_MESSAGE, damage.text)
-  const tooLarge = faults.find((fault) => fault.fault === 'size')
-  if (tooLarge !== undefined) return appendError(ErrorCode.INVALID_RECORD, tooLarge.text)
-  const errors: RecordError[] = faults.map((fault) => ({ batchIndex: fault.index, message: fault.text }))
-  if (faults.some((fault) => fault.fault === 'timestamp')) {
-    const text = 'One or more records have been rejected due to invalid timestamp'
-    return appendError(ErrorCode.INVALID_TIMESTAMP, text, errors)
+  return {
+    keysRequired: config.cleanupPolicy.includes('compact'),
+    oldestTimestamp: isCreateTime ? now - config.messageTimestampBeforeMaxMs : -UNLIMITED,
+    newestTimestamp: isCreateTime ? now + config.messageTimestampAfterMaxMs : UNLIMITED,
+    maxRecordSize: codecOf(view) === 'none' ? UNLIMITED : config.maxDecompressedMessageBytes,
   }
-  const text = `One or more records have been rejected due to ${errors.length} record errors in total`
-  return appendError(ErrorCode.INVALID_RECORD, text, errors)
 }
 
-export interface Recompression {
-  readonly codec: Codec
-  readonly level: number | undefined
+/** An unknown codec is headerError's to report. */
+function codecOf(view: DataView): Codec {
+  return batch.batchCodec(view, 0) ?? 'none'
 }
 
-/** What is to be done with a client's batch before its append; null: nothing that takes long, or it will be refused. */
-export function recompressionOf(bytes: Uint8Array, view: DataView, config: LogConfig): Recompression | null {
-  const codec = wantedCodec(view, config)
-  const before = batch.batchCodec(view, 0) ?? 'none'
-  if (codec === null || !(isForPool(codec, bytes.length) || isForPool(before, bytes.length))) return null
-  // That limit is for records as they were compressed by their producer.
-  if (bytes.length > config.maxMessageBytes || config.maxDecompressedMessageBytes < UNLIMITED) return null
-  if (batch.producedBatchFault(bytes, view, 0, bytes.length) !== null) return null
-  return { codec, level: compressionLevel(codec, config) }
+/** The records as they were sent. Throws CorruptBatch for a frame that Milena could decode and Java could not. */
+function recordsOf(bytes: Uint8Array, view: DataView): Uint8Array {
+  const records = bytes.subarray(RECORDS)
+  if (codecOf(view) === 'lz4' && hasLinkedBlocks(records)) {
+    throw new CorruptBatch('not an lz4 frame with independent blocks')
+  }
+  return records
+}
+
+/** Returns the error of the records, if any; otherwise makes the header agree with them. */
+function finishRecords(bytes: Uint8Array, view: DataView, validator: RecordValidator): AppendResult | null {
+  validator.end()
+  if (validator.faults.length > 0) return errors.recordFaultsError(validator.faults)
+  batch.correctMaxTimestamp(bytes, view, 0, validator.maxTimestampDelta)
+  if (batch.isLogAppendTime(view, 0)) batch.clearLogAppendTime(bytes, view, 0)
+  return null
 }
 
 /** The codec that the topic wants instead of the batch's; null when it may stay as it is. */
-function wantedCodec(view: DataView, config: LogConfig): Codec | null {
+function targetCodec(view: DataView, config: LogConfig): Codec | null {
   const { compressionType } = config
   if (compressionType === 'producer' || compressionType === batch.batchCodec(view, 0)) return null
   return compressionType
 }
 
-/** The same records under another codec. Dear, and only for topics that ask for it. */
-function recompress(bytes: Uint8Array, view: DataView, codec: Codec, config: LogConfig): Uint8Array | AppendResult {
-  try {
-    return recompressBatch(bytes, view, 0, codec, compressionLevel(codec, config))
-  } catch (error) {
-    if (!(error instanceof CorruptBatch)) throw error
-    return appendError(ErrorCode.CORRUPT_MESSAGE, error.reason)
-  }
+function recompressed(bytes: Uint8Array, codec: Codec, records: Uint8Array, config: LogConfig): Acceptance {
+  const size = RECORDS + records.length
+  if (size > config.maxMessageBytes) return errors.messageSizeError(size, config)
+  if (size > config.segmentBytes) return errors.segmentSizeError(size, config)
+  return withRecords(bytes, 0, codec, records)
 }
 
 function compressionLevel(codec: Codec, config: LogConfig): number | undefined {

@@ -20,7 +20,7 @@ export interface LogConfig {
   readonly localRetentionBytes: number
   readonly localRetentionMs: number
   readonly maxCompactionLagMs: number
-  /** Of a record of a compressed batch. UNLIMITED: nobody looks. */
+  /** Of a record of a compressed batch. */
   readonly maxDecompressedMessageBytes: number
   readonly maxMessageBytes: number
   readonly messageTimestampAfterMaxMs: number
@@ -39,6 +39,8 @@ export interface LogConfig {
   readonly segmentJitterMs: number
   readonly segmentMs: number
   readonly uncleanLeaderElectionEnable: boolean
+  /** The broker's milena.validate.records. */
+  readonly validatesRecords: boolean
 }
 
 /** What Kafka writes as 9223372036854775807. Any value from 2^53 on means the same: settings are only compared. */
@@ -74,4 +76,5 @@ export const defaultLogConfig: LogConfig = {
   segmentJitterMs: 0,
   segmentMs: 604_800_000,
   uncleanLeaderElectionEnable: false,
+  validatesRecords: true,
 }

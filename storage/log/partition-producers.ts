@@ -12,7 +12,7 @@ import type { ActiveProducer, ProducerState } from '../producers/producer-state.
 import type { Segment } from '../segment/segment.ts'
 import { producerAnswer } from './append-assign.ts'
 import { type AppendResult, appendError } from './append-result.ts'
-import type { AppendOrigin } from './append-validator.ts'
+import { type AppendOrigin, isClient } from './append-validator.ts'
 import type { LocalLog } from './local-log.ts'
 import type { LoadedLog } from './recovery.ts'
 
@@ -124,7 +124,7 @@ export class PartitionProducers {
     const key = producerKey(view, 0)
     const awaited = all.get(key)
     if (awaited === undefined) return false
-    if (origin === 'client' && batch.batchBaseSequence(view, 0) > awaited.sequence) return true
+    if (isClient(origin) && batch.batchBaseSequence(view, 0) > awaited.sequence) return true
     const { mode, epoch } = awaited
     // The marker of the transaction before may come later than the first batch of the next.
     const isEarlier = mode === 'added' && batch.isControl(view, 0) && batch.batchProducerEpoch(view, 0) === epoch

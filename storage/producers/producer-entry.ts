@@ -28,6 +28,8 @@ export interface ProducerEntry {
   hasWritten: boolean
   /** -1: no open transaction. */
   currentTransactionFirstOffset: number
+  /** Of its latest transaction marker; -1: none since the state was loaded. Not part of a snapshot. */
+  lastMarkerOffset: number
   /** Oldest first, four numbers a batch: lastSequence, lastOffset, offsetDelta, timestamp. */
   readonly batches: number[]
   /** From a snapshot, which keeps the last batch alone: the log may hold others of the five. */
@@ -46,6 +48,7 @@ export function createEntry(key: ProducerKey, sinceOffset = NONE): ProducerEntry
     seenMs: NONE,
     hasWritten: true,
     currentTransactionFirstOffset: NONE,
+    lastMarkerOffset: NONE,
     batches: [],
     isPartial: false,
     batchBefore: null,

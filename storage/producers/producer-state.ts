@@ -361,6 +361,7 @@ export class ProducerState {
     if (entry.batches.length === 0) entry.batchBefore = NO_BATCH
     entry.coordinatorEpoch = marker.coordinatorEpoch
     entry.lastTimestamp = marker.timestamp
+    entry.lastMarkerOffset = offset
     const firstOffset = entry.currentTransactionFirstOffset
     if (firstOffset === NONE) return null
     entry.currentTransactionFirstOffset = NONE

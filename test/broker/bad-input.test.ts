@@ -7,6 +7,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { setMaxTimestamp, viewOf } from '../../protocol/records/batch.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import { ATTRIBUTES, CRC, LAST_OFFSET_DELTA, RECORD_COUNT, RECORDS } from '../../protocol/records/layout.ts'
+import { putVarint } from '../../protocol/records/varint.ts'
 import { batchOf, World } from './harness.ts'
 
 const TOPIC = 'q'
@@ -77,10 +78,7 @@ t.test('compression bombs: where records are looked into, what comes of them is 
   const before = process.memoryUsage().rss
   for (let round = 0; round < 2; round++) {
     const { errorCode } = await client.produce(TOPIC, bomb)
-    t.ok(
-      [ErrorCode.CORRUPT_MESSAGE, ErrorCode.INVALID_RECORD].some((one) => one === errorCode),
-      `error ${errorCode}`,
-    )
+    t.equal(errorCode, ErrorCode.MESSAGE_TOO_LARGE)
   }
   t.ok(process.memoryUsage().rss - before < 400 << 20)
   t.match(await client.fetch(TOPIC, 0), NOTHING_STORED)
@@ -141,11 +139,19 @@ t.test('a few bytes that ask for kilobytes, again and again, do not take all mem
 })
 
 t.test('a batch of nothing but millions of records is looked into without making them', async (t) => {
-  const { client } = await ready(t)
-  const count = 15_000_000
-  // Length, attributes, timestamp and offset delta, no key, no value, no headers.
-  const record = Buffer.from([12, 0, 0, 0, 1, 1, 0])
-  const plain = Buffer.alloc(record.length * count, record)
+  const { client } = await ready(t, { 'max.message.bytes': '50000000' })
+  const count = 12_000_000
+  const room = Buffer.alloc(10 * count)
+  let size = 0
+  for (let index = 0; index < count; index++) {
+    // Length, attributes, timestamp and offset delta, no key, no value, no headers.
+    const end = putVarint(room, size + 3, index)
+    room[end] = 1
+    room[end + 1] = 1
+    putVarint(room, size, end + 2 - size)
+    size = end + 3
+  }
+  const plain = room.subarray(0, size)
   const small = batchOf(['x'], { compression: 'zstd' })
   const bomb = counted(Buffer.concat([small.subarray(0, RECORDS), zstdCompressSync(plain)]), count, count - 1)
   const view = viewOf(bomb)

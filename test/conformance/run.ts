@@ -34,6 +34,7 @@ import { telemetryScenarios } from './scenarios/telemetry.ts'
 import { timeoutScenarios } from './scenarios/timeouts.ts'
 import { topicScenarios } from './scenarios/topics.ts'
 import { transactionScenarios } from './scenarios/transactions.ts'
+import { validatingScenarios } from './scenarios/validating.ts'
 import { type Endpoints, type Entry, type Scenario, Session } from './session.ts'
 
 const ofBrokers: Readonly<Record<string, Scenario>> = {
@@ -42,6 +43,7 @@ const ofBrokers: Readonly<Record<string, Scenario>> = {
   ...topicScenarios,
   ...dataScenarios,
   ...producingScenarios,
+  ...validatingScenarios,
   ...fetchingScenarios,
   ...groupScenarios,
   ...levelScenarios,

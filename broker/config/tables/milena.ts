@@ -15,6 +15,9 @@ export const milenaConfigs = {
     min: 1048576,
     doc: 'Memory limit for responses that are read from disk or wait for slow clients; may be exceeded by 25 %.',
   }),
+  'milena.validate.records': boolean(true, {
+    doc: 'Whether every produced record is validated, as in Kafka; false trusts the header of a batch, to save CPU.',
+  }),
   'milena.queued.max.answer.bytes': long(268435456, {
     min: 1048576,
     doc: 'Older name of milena.queued.max.response.bytes, which wins if both are set.',

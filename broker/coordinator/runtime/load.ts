@@ -7,6 +7,7 @@ import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { batchProducerId, isControl, isTransactional, viewOf } from '../../../protocol/records/batch.ts'
 import { controlTypeOf } from '../../../protocol/records/control.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
+import { CodecUnavailable } from '../../../protocol/records/errors.ts'
 import { NO_PRODUCER_ID } from '../../../protocol/records/layout.ts'
 import { visitRecords } from '../../../protocol/records/record.ts'
 import type { CoordinatorPartition } from './coordinator-partition.ts'
@@ -73,7 +74,8 @@ export function load<R>(options: LoadOptions<R>): void {
         }
         for (const chunk of chunks) replayChunk(chunk)
       } catch (error) {
-        done(error instanceof LoadFailed ? error : new LoadFailed(nextOffset, String(error)))
+        const isRetriable = error instanceof CodecUnavailable
+        done(error instanceof LoadFailed ? error : new LoadFailed(nextOffset, String(error), isRetriable))
         return
       }
       if (nextOffset > before) {

@@ -3,11 +3,12 @@
 //
 // Batches are appended in the order of the requests, at once unless later-appends.ts or produce-in-transaction.ts holds
 // them; the answer waits until the appends are written (acks=1) or durable and visible (acks=all). acks=0 is never
-// answered: on an error its connection is closed, so that the client notices. Batches stay opaque: the log checks
-// header, CRC and record count, and keeps the bytes as they came.
+// answered: on an error its connection is closed, so that the client notices. Batches are validated by
+// storage/log/append-validator.ts: uncompressed ones by the log itself, others by way of later-appends.ts.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { ProduceRequest } from '../../../protocol/messages/data/produce.ts'
+import type { Acceptance, AppendOrigin } from '../../../storage/log/append-validator.ts'
 import { isInternalTopic } from '../../metadata/internal-topics.ts'
 import { DelayedProduce, ProducedPartition, type ProducedTopic } from '../../replication/delayed-produce.ts'
 import { ACKS_ALL, type Partition } from '../../replication/partition.ts'
@@ -15,6 +16,7 @@ import type { Services } from '../../services.ts'
 import { type Call, deferredHandler, NOT_THROTTLED } from '../handler.ts'
 import { currentLeader, leaderEndpoints } from './current-leader.ts'
 import { findPartition } from './find-partition.ts'
+import { markerGuard } from './marker-guard.ts'
 import { inTransaction, type Refusal } from './produce-in-transaction.ts'
 import { isCompressed, producedBatch, requestError } from './produced-records.ts'
 import { USUAL_PRODUCE_ERRORS } from './usual-errors.ts'
@@ -75,10 +77,28 @@ class Produce extends DelayedProduce {
       produced.errorCode = batch
       return
     }
+    if (isCompressed(batch) || this.#services.laterAppends.mayConcern(partition)) {
+      this.#validateAndAppend(partition, batch, produced)
+    } else {
+      this.#append(partition, batch, 'client', this.transactionRefusal(partition), produced)
+    }
+  }
+
+  #validateAndAppend(partition: Partition, batch: Uint8Array, produced: ProducedPartition): void {
+    const endedRefusal = markerGuard(partition, batch)
+    const append = (acceptance: Acceptance, refused: Refusal | null): void => {
+      this.#append(partition, acceptance, 'validated-client', refused, produced)
+      // The producer's batches that are in flight behind this one must not be appended before it is sent again.
+      if (produced.errorCode === ErrorCode.KAFKA_STORAGE_ERROR) partition.log.producers.refused(batch)
+    }
     const isOverdue = isCompressed(batch) && this.#isOverdue()
-    const mayWait = isOverdue || this.#services.laterAppends.mayConcern(partition)
-    if (mayWait && this.#appendLater(partition, batch, isOverdue, produced)) return
-    this.#append(partition, batch, produced)
+    const acceptance = this.#services.laterAppends.accept(partition, batch, isOverdue, (later) => {
+      const isAwaited = this.resume(produced, () => append(later, this.transactionRefusal(partition) ?? endedRefusal()))
+      // The request has timed out, and the same holds.
+      if (!isAwaited) partition.log.producers.refused(batch)
+    })
+    if (acceptance === null) this.postpone(produced)
+    else append(acceptance, this.transactionRefusal(partition))
   }
 
   /** Its batches before this one have taken long: they had to be decompressed. */
@@ -88,21 +108,15 @@ class Produce extends DelayedProduce {
     return now >= this.#endMs
   }
 
-  /** False: there is no reason to. */
-  #appendLater(partition: Partition, batch: Uint8Array, isOverdue: boolean, produced: ProducedPartition): boolean {
-    const isLater = this.#services.laterAppends.takes(partition, batch, isOverdue, (changed) => {
-      // What is in flight behind it must not be taken without it.
-      if (!this.resume(produced, () => this.#append(partition, changed, produced)))
-        partition.log.producers.refused(batch)
-    })
-    if (isLater) this.postpone(produced)
-    return isLater
-  }
-
-  #append(partition: Partition, batch: Uint8Array, produced: ProducedPartition): void {
+  #append(
+    partition: Partition,
+    batch: Acceptance,
+    origin: AppendOrigin,
+    refused: Refusal | null,
+    produced: ProducedPartition,
+  ): void {
     const call = this.#call
     const { acks } = this
-    const refused = this.transactionRefusal(partition)
     produced.errorCode = refused?.errorCode ?? requestRefusal(partition, acks, call)
     produced.errorMessage = refused?.message ?? null
     const { log } = partition
@@ -114,7 +128,7 @@ class Produce extends DelayedProduce {
       produced.logStartOffset = log.logStartOffset
       return
     }
-    const result = partition.appendAsLeader(batch, 'client', acks)
+    const result = batch instanceof Uint8Array ? partition.appendAsLeader(batch, origin, acks) : batch
     produced.errorCode = result.errorCode
     produced.errorMessage = result.errorMessage
     if (!WITHOUT_LOG_START.has(result.errorCode)) produced.logStartOffset = log.logStartOffset

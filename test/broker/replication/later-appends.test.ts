@@ -4,6 +4,8 @@ import t from 'tap'
 import type { Host } from '../../../host/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { batchCodec, batchSize, viewOf } from '../../../protocol/records/batch.ts'
+import { RECORDS } from '../../../protocol/records/layout.ts'
+import { batchAround, compressedBatch } from '../../protocol/records/unusual-batches.ts'
 import { batchOf, type Client, World } from '../harness.ts'
 import * as transactional from '../transactional-client.ts'
 
@@ -18,12 +20,15 @@ async function ready(t: Parameters<typeof World.start>[0], compression: string) 
 }
 
 /** The pool takes a millisecond less for each that is asked of it. */
-function slowPool({ node }: World, delayMs = 20): void {
+function slowPool({ node }: World, delayMs = 20): { callCount: number } {
+  const pool = { callCount: 0 }
   const offload: Host['offload'] = async (_inPool, atOnce) => {
+    pool.callCount++
     await new Promise<void>((resolve) => node.host.timers.after(delayMs--, resolve))
     return atOnce()
   }
   Object.assign(node.host, { offload })
+  return pool
 }
 
 function request(records: Uint8Array, acks: number) {
@@ -88,12 +93,88 @@ t.test('what is too large under its new codec is refused', async (t) => {
   await world.stop()
 })
 
-t.test('a batch of a transaction does not wait: its marker would not', async (t) => {
-  const { world, client } = await transactional.ready(t, { 'compression.type': 'gzip' })
-  slowPool(world, 20_000)
+/** A compressed batch that is small on the wire and large enough for the pool once it is decompressed. */
+function inTransaction(identity: transactional.Identity, baseSequence: number, value: string) {
+  const { transactionalId, producerId, producerEpoch } = identity
+  const options = { transactional: true, producerId, producerEpoch, baseSequence, compression: 'zstd' } as const
+  return { ...request(batchOf([value], options), -1), transactionalId }
+}
+
+const HUGE = 'h'.repeat(2_000_000)
+
+t.test('batches of a transaction are validated in the pool too, and stay in order', async (t) => {
+  const { world, client } = await transactional.ready(t)
+  const pool = slowPool(world)
   const identity = await transactional.init(world, client, 'payments')
-  t.equal(await transactional.produce(client, 12, identity, 0, 'a'.repeat(LARGE)), ErrorCode.NONE)
-  t.same(await codecs(client), ['gzip'])
+  const values = [`a${HUGE}`, 'b', `c${HUGE}`, 'd']
+  const sent = values.map((value, sequence) => client.send('Produce', 12, inTransaction(identity, sequence, value)))
+  const responses = await world.simulation.complete(Promise.all(sent))
+  t.strictSame(
+    responses.map((response) => response?.responses[0]?.partitionResponses[0]?.baseOffset),
+    [0n, 1n, 2n, 3n],
+  )
+  t.equal(pool.callCount, 2)
+  t.equal((await transactional.end(client, 5, identity, true)).errorCode, ErrorCode.NONE)
+  await transactional.complete(world, client, 'payments')
+  t.strictSame(
+    transactional.texts(await transactional.committed(client)).map((value) => value[0]),
+    ['a', 'b', 'c', 'd'],
+  )
+  await world.stop()
+})
+
+t.test('a batch whose transaction ends during its validation is not appended behind the marker', async (t) => {
+  for (const bumpsEpoch of [true, false]) {
+    for (const isFirst of [true, false]) {
+      const { world, client } = await transactional.ready(t)
+      const other = await world.connect()
+      slowPool(world, 2000)
+      const version = bumpsEpoch ? 12 : 9
+      const identity = await transactional.init(world, client, 'payments')
+      if (!bumpsEpoch) await transactional.add(client, 3, identity, 0)
+      if (!isFirst) await transactional.produce(client, version, identity, 0, 'aborted')
+      const late = client.send('Produce', version, inTransaction(identity, isFirst ? 0 : 1, HUGE))
+      await world.simulation.run(200)
+      t.equal((await transactional.end(other, bumpsEpoch ? 5 : 3, identity, false)).errorCode, ErrorCode.NONE)
+      await transactional.complete(world, other, 'payments')
+      // Without an epoch bump, the producer's next transaction looks the same to the coordinator.
+      if (!bumpsEpoch) t.equal(await transactional.add(other, 3, identity, 0), ErrorCode.NONE)
+      const response = await world.simulation.complete(late)
+      t.equal(
+        response?.responses[0]?.partitionResponses[0]?.errorCode,
+        bumpsEpoch ? ErrorCode.INVALID_PRODUCER_EPOCH : ErrorCode.INVALID_TXN_STATE,
+      )
+      t.equal((await client.fetch(TOPIC, 0)).highWatermark, isFirst ? 1n : 2n, 'the marker is the last record')
+      await world.stop()
+    }
+  }
+})
+
+t.test('a malformed batch in the pool is refused as a small one is, and the next is appended', async (t) => {
+  const { world, client } = await ready(t, 'producer')
+  const pool = slowPool(world)
+  const plain = batchOf([HUGE]).subarray(RECORDS)
+  const batches = [compressedBatch('gzip', { records: plain, count: 2 }), batchOf(['next'])]
+  const sent = batches.map((batch) => client.send('Produce', 9, request(batch, -1)))
+  const responses = await world.simulation.complete(Promise.all(sent))
+  t.strictSame(
+    responses.map((response) => response?.responses[0]?.partitionResponses[0]?.errorCode),
+    [ErrorCode.INVALID_RECORD, ErrorCode.NONE],
+  )
+  t.equal(pool.callCount, 1)
+  await world.stop()
+})
+
+t.test('milena.validate.records=false stores batches by their headers, without the pool', async (t) => {
+  const world = await World.start(t, { 'milena.validate.records': 'false' })
+  const client = await world.connect()
+  await client.createTopic(TOPIC, 1)
+  const pool = slowPool(world)
+  for (const codec of ['none', 'gzip'] as const) {
+    const { errorCode } = await client.produce(TOPIC, batchAround(codec, { records: new Uint8Array(LARGE) }))
+    t.equal(errorCode, ErrorCode.NONE)
+  }
+  t.equal(pool.callCount, 0)
   await world.stop()
 })
 

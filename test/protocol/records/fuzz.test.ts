@@ -6,7 +6,8 @@ import * as batch from '../../../protocol/records/batch.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
 import { CorruptBatch } from '../../../protocol/records/errors.ts'
 import * as at from '../../../protocol/records/layout.ts'
-import { readBatch, recordFaults } from '../../../protocol/records/record.ts'
+import { plainRecords, readBatch } from '../../../protocol/records/record.ts'
+import { NO_RULES, RecordValidator } from '../../../protocol/records/record-validator.ts'
 
 const ROUNDS = 6_000
 const MAX_SIZE = 4 * 1024 * 1024
@@ -54,6 +55,14 @@ function seal(bytes: Buffer): void {
   bytes.writeUInt32BE(batch.computeCrc(bytes, batch.viewOf(bytes), 0), at.CRC)
 }
 
+function validate(bytes: Uint8Array): void {
+  const view = batch.viewOf(bytes)
+  const plain = plainRecords(bytes, view, 0, MAX_SIZE)
+  const validator = new RecordValidator(view, NO_RULES)
+  validator.write(plain.bytes.subarray(plain.position, plain.end))
+  validator.end()
+}
+
 function readAll(bytes: Buffer): 'read' | 'refused' {
   const view = batch.viewOf(bytes)
   const cursor = new BatchCursor()
@@ -63,7 +72,7 @@ function readAll(bytes: Buffer): 'read' | 'refused' {
     while (cursor.next()) {
       cursor.verifyCrc()
       if (cursor.baseOffset > Number.MAX_SAFE_INTEGER) return 'refused'
-      if (cursor.magic === 2) recordFaults(bytes, view, cursor.position, { maxSize: MAX_SIZE, keysRequired: true })
+      if (cursor.magic === 2) validate(bytes.subarray(cursor.position))
       readBatch(bytes, view, cursor.position, MAX_SIZE)
     }
     return cursor.fault === null ? 'read' : 'refused'

@@ -10,7 +10,7 @@ import { CorruptBatch } from '../../../protocol/records/errors.ts'
 import { getInt64, setInt64 } from '../../../protocol/records/int64.ts'
 import * as at from '../../../protocol/records/layout.ts'
 import { recompressBatch, recompressInPool } from '../../../protocol/records/recompress.ts'
-import { readBatch, readRecords, recordFaults } from '../../../protocol/records/record.ts'
+import { readBatch, readRecords } from '../../../protocol/records/record.ts'
 import * as varint from '../../../protocol/records/varint.ts'
 
 const bytesOf = (text: string) => new TextEncoder().encode(text)
@@ -353,24 +353,6 @@ t.test('a produced batch is refused for the right reason', async (t) => {
     fault(make({ producerId: 1n, producerEpoch: 0, baseSequence: 0, transactional: true, records: [record] })),
     null,
   )
-})
-
-t.test('records are held against the rules of their topic, one by one', async (t) => {
-  const check = (records: RecordInput[], rules: Parameters<typeof recordFaults>[3], compression: at.Codec = 'none') => {
-    const bytes = buildBatch({ timestamp: T, compression, records })
-    return recordFaults(bytes, batch.viewOf(bytes), 0, rules)?.map(({ index, fault }) => `${index} ${fault}`) ?? null
-  }
-  const keyed = { key: bytesOf('k'), value: null }
-  const keyless = { key: null, value: bytesOf('v'), headers: [{ key: 'h', value: null }] }
-  for (const codec of at.CODECS) {
-    t.equal(check([keyed, keyless], {}, codec), null)
-    t.same(check([keyless, keyed, keyless], { keysRequired: true }, codec), ['0 key', '2 key'])
-    t.same(check([keyed, { ...keyed, timestamp: T + 9 }], { newestTimestamp: T + 8 }, codec), ['1 timestamp'])
-    t.same(check([{ ...keyed, timestamp: T - 9 }, keyed], { oldestTimestamp: T - 8 }, codec), ['0 timestamp'])
-    t.same(check([keyed, { ...keyed, offset: 2 }], {}, codec), ['1 offset'])
-  }
-  t.equal(check([{ ...keyed, timestamp: -1 }], { oldestTimestamp: 0 }), null, 'no timestamp is not an old one')
-  t.same(check([keyed, { key: null, value: new Uint8Array(9_000) }], { maxSize: 1_000 }, 'gzip'), ['-1 corrupt'])
 })
 
 t.test('a cursor steps over whole batches and says why it stopped', async (t) => {

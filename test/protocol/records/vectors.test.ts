@@ -5,7 +5,9 @@ import * as batch from '../../../protocol/records/batch.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
 import type { LogRecord } from '../../../protocol/records/log-record.ts'
-import { readBatch, recordFaults } from '../../../protocol/records/record.ts'
+import { readBatch } from '../../../protocol/records/record.ts'
+import { acceptProduced } from '../../../storage/log/append-validator.ts'
+import { defaultLogConfig } from '../../../storage/log/log-config.ts'
 
 type ExpectedRecord = {
   offset: number
@@ -129,6 +131,6 @@ t.test('produced batches of Kafka pass the checks for produced batches once thei
     batch.setBaseOffset(view, 0, 0)
     const control = batch.isControl(view, 0)
     t.equal(batch.producedBatchFault(bytes, view, 0, bytes.length), control ? 'control' : null)
-    t.equal(recordFaults(bytes, view, 0, {}), null)
+    if (!control) t.equal(acceptProduced(bytes, view, defaultLogConfig, batch.batchMaxTimestamp(view, 0)), bytes)
   }
 })

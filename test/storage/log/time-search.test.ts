@@ -48,7 +48,7 @@ t.test('offsets by time: the first record at or after it, in any segment, under 
 
 t.test('a search by time passes over a batch whose records cannot be read', async (t) => {
   const simulation = simulate(10)
-  const log = openLog(simulation.node('a'))
+  const log = openLog(simulation.node('a'), { validatesRecords: false })
   const spoilt = record('a', { timestamp: 500, compression: 'gzip' })
   spoilt.fill(0xff, spoilt.length - 10)
   const view = viewOf(spoilt)
@@ -70,7 +70,7 @@ t.test('a search by time finds the first record that is left, however many befor
 
 t.test('a search by time does not go on for ever where headers claim times that no record has', async (t) => {
   const simulation = simulate(10)
-  const log = openLog(simulation.node('a'))
+  const log = openLog(simulation.node('a'), { validatesRecords: false })
   for (let index = 0; index < 20; index++) {
     const bytes = record('a', { timestamp: 100, compression: 'gzip' })
     setMaxTimestamp(bytes, viewOf(bytes), 0, 900)
