@@ -6,13 +6,12 @@ import { headOfRecords, type JournalContents } from './journal-contents.ts'
 import type { JournalFile } from './journal-file.ts'
 import { SECTOR_SIZE } from './journal-layout.ts'
 
-/** `files`: in the order of their names, with their heads read. */
+/** The heads of `files` have been read. */
 export function readJournal<Log>(files: readonly JournalFile<Log>[], contents: JournalContents, logger: Logger): void {
   for (const file of files) if (file.exists && !file.hasHead) restoreHead(file, logger)
-  const [first, second] = files
-  // The first file is made and used first.
-  const lost = second!.isInUse && !first!.exists ? first : first!.lap > 1 && !second!.exists ? second : undefined
-  if (lost !== undefined) logger.error('a journal file is missing', { path: lost.path })
+  // Both files are created together, so one alone means that the other was removed, or never reached the disk.
+  const missing = files.filter((file) => !file.exists)
+  if (missing.length === 1) logger.warn('a journal file is missing', { path: missing[0]!.path })
   for (const file of files.toSorted((a, b) => a.lap - b.lap)) {
     const { path } = file
     if (file.size % SECTOR_SIZE !== 0) logger.warn('a journal file is truncated', { path, size: file.size })

@@ -1,8 +1,7 @@
-// Opening a partition's directory. After a clean stop only the tail of the last segment is verified, from its last index
-// entry on. If that is damaged, ends before the checkpoints say, or the stop was unclean, every
-// batch from the recovery point's segment on is read and its checksum verified; the log is cut at the first that is
-// not sound, its indexes, epochs and producer state are rebuilt, and what was done is reported. Source: LogLoader,
-// LogSegment.recover.
+// Opening a partition's directory. After a clean stop only the tail of the last segment is verified, from its last
+// index entry on. If that is damaged or ends before the checkpoints say, or if the stop was unclean, every batch from
+// the recovery point's segment on is read and its checksum verified; the log is cut at the first that is not sound, its
+// indexes, epochs and producer state are rebuilt, and what was done is reported. Source: LogLoader, LogSegment.recover.
 //
 //   segments   [ ………… ][ ………│………… ][ …… ✗ ………][ …………… ]
 //                       │   recovery point  │   └ removed: nothing after a cut can be trusted to follow it
