@@ -1,8 +1,8 @@
 // One large request for every array of every API that the broker serves. The cases are derived from the request
 // schemas, so a new API or field is covered without a change here.
 
-import { handlers } from '../../broker/handlers/table.ts'
 import { servedVersions } from '../../broker/handlers/handler.ts'
+import { handlers } from '../../broker/handlers/table.ts'
 import { type Api, type ApiName, apis } from '../../protocol/apis.ts'
 import type { Field, Fields } from '../../protocol/field.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
@@ -83,14 +83,16 @@ export function requestBody(array: RequestArray, filling: Filling, count: number
   }
   const struct = (fields: Fields, index: number, path: readonly string[] | null): object => {
     const result: Record<string, unknown> = {}
-    for (const name in fields) result[name] = value(name, fields[name]!, index, path?.[0] === name ? path.slice(1) : null)
+    for (const name in fields)
+      result[name] = value(name, fields[name]!, index, path?.[0] === name ? path.slice(1) : null)
     return result
   }
   const scalar = (name: string, field: Field, index: number): unknown => {
     if (name in VALUES) return VALUES[name]
     if (field.type === 'uuid' && BY_NAME.has(array.api)) return ZERO_UUID
     if (field.type === 'uuid') return index === 0 ? topicId : `${index}A`.padStart(22, 'x')
-    if (field.type === 'string' && /member|instance/i.test(name) && index === 0) return field.default ?? (field.default === null ? null : '')
+    if (field.type === 'string' && /member|instance/i.test(name) && index === 0)
+      return field.default ?? (field.default === null ? null : '')
     if (field.type === 'string') return index === 0 ? EXISTING : `n${index}`
     if (field.type === 'bytes' || field.type === 'records') return new Uint8Array(0)
     if (field.type === 'int64') return BigInt(index)

@@ -12,7 +12,11 @@ import { EXISTING, FILLINGS, type RequestArray, requestBody } from './request-ar
 
 const COUNT = 15_000
 
-export async function measureRequests(arrays: readonly RequestArray[], scale: number, progress: (row: readonly (string | number)[]) => void): Promise<Table> {
+export async function measureRequests(
+  arrays: readonly RequestArray[],
+  scale: number,
+  progress: (row: readonly (string | number)[]) => void,
+): Promise<Table> {
   const count = Math.ceil(COUNT * scale)
   const collector = new Preload('memory.ts')
   const settings = ['offsets.topic.num.partitions=2', 'transaction.state.log.num.partitions=2']
@@ -34,7 +38,12 @@ export async function measureRequests(arrays: readonly RequestArray[], scale: nu
         const small = await measure(count)
         const large = await measure(10 * count)
         const sizes = [large.requestSize, large.responseSize, large.peakSize - large.startSize]
-        const row = [`${array.name}, ${filling}`, small.cpuSeconds, large.cpuSeconds, ...sizes.map((size) => size / MIB)]
+        const row = [
+          `${array.name}, ${filling}`,
+          small.cpuSeconds,
+          large.cpuSeconds,
+          ...sizes.map((size) => size / MIB),
+        ]
         progress(row)
         rows.push(row)
       }
@@ -67,7 +76,11 @@ async function prepare(broker: BrokerProcess): Promise<string> {
 function frameOf({ api: name, version }: RequestArray, body: Uint8Array): Buffer {
   const api: Api = apis[name]
   const header = { requestApiKey: api.key, requestApiVersion: version, correlationId: 1, clientId: EXISTING }
-  const frame = Buffer.concat([Buffer.alloc(4), RequestHeader.encodeBytes(header, api.requestHeaderVersion(version)), body])
+  const frame = Buffer.concat([
+    Buffer.alloc(4),
+    RequestHeader.encodeBytes(header, api.requestHeaderVersion(version)),
+    body,
+  ])
   frame.writeInt32BE(frame.length - 4)
   return frame
 }

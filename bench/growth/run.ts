@@ -13,7 +13,17 @@ import { segments } from './workloads/segments.ts'
 import { shareAcknowledgements } from './workloads/share.ts'
 import { dottedTopics, topics } from './workloads/topics.ts'
 
-const WORKLOADS = [topics, dottedTopics, groups, topicsWithGroups, offsets, producers, transactions, segments, shareAcknowledgements]
+const WORKLOADS = [
+  topics,
+  dottedTopics,
+  groups,
+  topicsWithGroups,
+  offsets,
+  producers,
+  transactions,
+  segments,
+  shareAcknowledgements,
+]
 
 /** Arguments: `--scale X` multiplies N; any others are regular expressions that select workloads and arrays by name. */
 export async function growth(args: readonly string[]): Promise<void> {
@@ -26,8 +36,8 @@ export async function growth(args: readonly string[]): Promise<void> {
   const workloads = WORKLOADS.filter(isSelected)
   const arrays = requestArrays().filter(isSelected)
   if (workloads.length + arrays.length === 0) throw new Error(`nothing is named like ${positionals.join(' or ')}`)
-  if (workloads.length > 0) console.log(markdown(await measureWorkloads(workloads, scale)))
-  if (arrays.length > 0) console.log(markdown(await measureRequests(arrays, scale, progress)))
+  if (workloads.length > 0) process.stdout.write(markdown(await measureWorkloads(workloads, scale)))
+  if (arrays.length > 0) process.stdout.write(markdown(await measureRequests(arrays, scale, progress)))
 }
 
 async function measureWorkloads(workloads: readonly Workload[], scale: number): Promise<Table> {
@@ -49,5 +59,5 @@ async function measureWorkloads(workloads: readonly Workload[], scale: number): 
 }
 
 function progress(row: readonly (string | number)[]): void {
-  console.error(row.map((cell) => (typeof cell === 'number' ? format(cell) : cell)).join('\t'))
+  process.stderr.write(`${row.map((cell) => (typeof cell === 'number' ? format(cell) : cell)).join('\t')}\n`)
 }

@@ -33,7 +33,12 @@ export const transactions: Workload = {
       const transactionalId = `id-${index}`
       const { producerId } = checked(await admin.ask('InitProducerId', 4, { transactionalId, ...TIMEOUT }))
       producerIds[index] = producerId
-      await produce(admin, TOPIC, { producerId, producerEpoch: 0, baseSequence: 0, transactional: true }, transactionalId)
+      await produce(
+        admin,
+        TOPIC,
+        { producerId, producerEpoch: 0, baseSequence: 0, transactional: true },
+        transactionalId,
+      )
     })
     await run.each('abort', async (admin, index) => {
       const producer = { transactionalId: `id-${index}`, producerId: producerIds[index]!, producerEpoch: 0 }

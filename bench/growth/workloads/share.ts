@@ -46,7 +46,9 @@ export const shareAcknowledgements: Workload = {
     await run.step('acknowledge the gaps', () => acknowledgeFrom(2))
     await run.restart(() =>
       until(async () => {
-        const { groups } = await admin.ask('DescribeShareGroupOffsets', 0, { groups: [{ groupId: GROUP, topics: null }] })
+        const { groups } = await admin.ask('DescribeShareGroupOffsets', 0, {
+          groups: [{ groupId: GROUP, topics: null }],
+        })
         return groups[0]?.topics[0]?.partitions[0]?.errorCode === 0
       }),
     )
