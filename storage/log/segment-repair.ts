@@ -11,6 +11,7 @@ import { checkMaxTimestamp } from '../segment/index-checks.ts'
 import type { Segment } from '../segment/segment.ts'
 import { type Damage, reportDamage } from '../segment/segment-damage.ts'
 import { segmentIndexFor } from '../segment/segment-search.ts'
+import { dropSummaries } from '../segment/segment-summary.ts'
 import { visit } from '../segment/segment-visit.ts'
 import { NO_TIMESTAMP, type TimeEntry } from '../segment/time-index.ts'
 import type { AbortedTransaction } from '../segment/transaction-index.ts'
@@ -121,6 +122,7 @@ function install(log: RepairedLog, segment: Segment, scan: SegmentScan, reason: 
     time.maybeAppend(latest.timestamp, latest.offset)
   }
   segment.repaired(scan.latest, scan.damage)
+  dropSummaries()
   const path = segment.path(LOG_SUFFIX)
   for (const damage of scan.damage) reportDamage(logger, path, damage)
   if (scan.damage.length === 0) logger.warn('the indexes of a segment are rebuilt', { path, reason })

@@ -11,6 +11,7 @@ import { LOG_SUFFIX } from '../file-names.ts'
 import { checkEntry } from '../segment/index-checks.ts'
 import type { Segment } from '../segment/segment.ts'
 import { latestBatch, SegmentScanner } from '../segment/segment-scanner.ts'
+import { summaryOf } from '../segment/segment-summary.ts'
 import { visit } from '../segment/segment-visit.ts'
 import { NO_TIMESTAMP } from '../segment/time-index.ts'
 import { loadCheckedMaxTimestamp, type RepairedLog, repairSegment } from './segment-repair.ts'
@@ -51,12 +52,14 @@ export interface SearchedLog {
 export function findByTimestamp(log: SearchedLog, local: RepairedLog, timestamp: number): Steps<Found> {
   return search(log, function* (segments, logStartOffset): Attempt {
     const isWanted: IsWanted = (offset, time) => time >= timestamp && offset >= logStartOffset
-    for (const segment of segments) {
+    for (let index = 0; index < segments.length; index = summaryOf(segments).nextReaching(index, timestamp)) {
+      const segment = segments[index]!
       const found = yield* visit(
         segment,
         findInSegment(local, segment, { timestamp, entryTimestamp: timestamp, logStartOffset, isWanted }),
       )
       if (found !== null) return found
+      summaryOf(segments).noteMaxTimestamp(index)
     }
     return null
   })
@@ -67,9 +70,12 @@ export function findMaxTimestamp(log: SearchedLog, local: RepairedLog, endOffset
   return search(log, function* (segments, logStartOffset): Attempt {
     let latest: Segment | null = null
     let timestamp = NO_TIMESTAMP
-    for (const segment of segments) {
+    const next = (index: number) => summaryOf(segments).nextLatest(index, logStartOffset, endOffset)
+    for (let index = 0; index < segments.length; index = next(index)) {
+      const segment = segments[index]!
       const maxTimestamp = yield* visit(segment, maxTimestampBetween(local, segment, logStartOffset, endOffset))
       if (maxTimestamp === GIVEN_UP) return GIVEN_UP
+      summaryOf(segments).noteMaxTimestamp(index)
       if (maxTimestamp <= timestamp) continue
       latest = segment
       timestamp = maxTimestamp
@@ -83,10 +89,10 @@ export function findMaxTimestamp(log: SearchedLog, local: RepairedLog, endOffset
 }
 
 function* search(log: SearchedLog, attempt: (segments: readonly Segment[], from: number) => Attempt): Steps<Found> {
-  while (!log.segments.some(({ isReleased }) => isReleased)) {
+  do {
     const found = yield* attempt(log.segments, log.logStartOffset)
     if (found !== GIVEN_UP) return found
-  }
+  } while (!log.segments.some(({ isReleased }) => isReleased))
   throw new DiskError('missing', log.directory, 'the log was closed while it was searched')
 }
 

@@ -78,9 +78,13 @@ export class TransactionCheck {
 
   /** False: a segment was deleted or compacted meanwhile. */
   *#findMarkers(): Steps<boolean> {
-    for (const segment of this.#log.segments.filter(({ baseOffset }) => baseOffset >= this.#segment.baseOffset)) {
+    const { segments } = this.#log
+    const first = segmentIndexFor(segments, this.#segment.baseOffset)
+    if (segments[first] !== this.#segment) return false
+    for (let index = first; index < segments.length && this.#open.size > 0; index++) {
+      const segment = segments[index]!
       if (segment.isReleased) return false
-      if (this.#open.size === 0 || segment.writtenSize === 0) continue
+      if (segment.writtenSize === 0) continue
       const from = segment === this.#segment ? this.#end : { position: 0, offset: segment.baseOffset }
       const range = { from, endPosition: segment.writtenSize, endOffset: Number.POSITIVE_INFINITY }
       const scan = scanSound(segment, range, ({ magic, bytes, view, at }) => {

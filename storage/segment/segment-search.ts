@@ -1,6 +1,7 @@
 // Finding among the segments of a log, which are sorted by base offset.
 
 import type { Segment } from './segment.ts'
+import { summaryOf } from './segment-summary.ts'
 import type { AbortedTransaction } from './transaction-index.ts'
 
 /** The last segment that begins at or below `offset`; the first when none does. */
@@ -22,7 +23,9 @@ export function abortedTransactions(
   upperBound: number,
 ): AbortedTransaction[] {
   const found: AbortedTransaction[] = []
+  const summary = summaryOf(segments)
   for (let index = segmentIndexFor(segments, offset); index < segments.length; index++) {
+    index = summary.nextWithAborts(index)
     if (segments[index]!.indexes.transactions.collect(offset, upperBound, found)) break
   }
   return found.sort((a, b) => a.firstOffset - b.firstOffset)

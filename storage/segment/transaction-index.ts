@@ -56,8 +56,10 @@ export class TransactionIndex {
 
   /** Adds to `into` what overlaps [fetchOffset, upperBound); true when later segments cannot have any more. */
   collect(fetchOffset: number, upperBound: number, into: AbortedTransaction[]): boolean {
-    for (const entry of this.load()) {
-      if (entry.lastOffset >= fetchOffset && entry.firstOffset < upperBound) into.push(entry)
+    const entries = this.load()
+    for (let index = firstEndingFrom(entries, fetchOffset); index < entries.length; index++) {
+      const entry = entries[index]!
+      if (entry.firstOffset < upperBound) into.push(entry)
       if (entry.lastStableOffset >= upperBound) return true
     }
     return false
@@ -111,6 +113,18 @@ export class TransactionIndex {
     this.#entries = bytes === null ? [] : decode(bytes)
     return this.#entries
   }
+}
+
+/** The index of the first entry whose marker is at `offset` or later. */
+function firstEndingFrom(entries: readonly AbortedTransaction[], offset: number): number {
+  let low = 0
+  let high = entries.length
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (entries[middle]!.lastOffset < offset) low = middle + 1
+    else high = middle
+  }
+  return low
 }
 
 function encode(entries: readonly AbortedTransaction[]): Uint8Array {
