@@ -147,7 +147,7 @@ export class InFlightRecords {
     const left = this.#acquireAgain(ask, from, upTo, limit)
     if (left > 0 && upTo >= this.#nextOffset) this.#acquireNew(ask, fetched, from, upTo, left)
     if (aborted !== null) this.#archiveAborted(aborted)
-    return this.#told()
+    return this.#told(from, upTo)
   }
 
   /** Those that are available again. Returns how many more may be acquired. */
@@ -220,10 +220,12 @@ export class InFlightRecords {
   }
 
   /** What the current acquisition has got; neighbours that were cut from one batch are told as one. */
-  #told(): AcquiredRecords[] {
+  #told(from: number, upTo: number): AcquiredRecords[] {
+    const { runs } = this.#runs
     const told: AcquiredRecords[] = []
     let before: InFlightRun | null = null
-    for (const run of this.#runs.runs) {
+    for (let index = this.#runs.indexFrom(from); index < runs.length && runs[index]!.first <= upTo; index++) {
+      const run = runs[index]!
       if (run.acquisition !== this.#acquisitions || run.state !== state.ACQUIRED) continue
       const last = told[told.length - 1]
       const isSame =

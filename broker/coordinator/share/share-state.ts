@@ -37,10 +37,34 @@ export function combine(
   added: readonly StateBatch[],
   startOffset: number,
 ): StateBatch[] {
-  // In order, each comes last or nearly so, in whatever order they were sent.
-  const all = [...fromStart(batches, startOffset), ...fromStart(added, startOffset)]
+  const kept = batches.slice(firstEndingFrom(batches, startOffset))
+  if (kept[0] !== undefined && kept[0].firstOffset < startOffset) kept[0] = { ...kept[0], firstOffset: startOffset }
+  const incoming = fromStart(added, startOffset)
+  if (incoming.length === 0) return kept
+  // Only the batches that the new ones overlap or touch are merged: an acknowledgement changes one or two of thousands.
+  const firstOffset = incoming.reduce((min, batch) => Math.min(min, batch.firstOffset), Number.POSITIVE_INFINITY)
+  const lastOffset = incoming.reduce((max, batch) => Math.max(max, batch.lastOffset), firstOffset)
+  const begin = firstEndingFrom(kept, firstOffset - 1)
+  const end = firstEndingFrom(kept, lastOffset + 1) + 1
+  return kept.slice(0, begin).concat(merged(kept.slice(begin, end).concat(incoming)), kept.slice(end))
+}
+
+/** The index of the first batch that ends at `offset` or later. */
+function firstEndingFrom(batches: readonly StateBatch[], offset: number): number {
+  let low = 0
+  let high = batches.length
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (batches[middle]!.lastOffset < offset) low = middle + 1
+    else high = middle
+  }
+  return low
+}
+
+function merged(batches: StateBatch[]): StateBatch[] {
   const list: StateBatch[] = []
-  for (const batch of all.sort((one, other) => one.firstOffset - other.firstOffset)) place(list, batch)
+  // Sorted, each batch is placed at or near the end of the list.
+  for (const batch of batches.sort((one, other) => one.firstOffset - other.firstOffset)) place(list, batch)
   return joined(list)
 }
 

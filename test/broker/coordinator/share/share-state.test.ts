@@ -158,3 +158,18 @@ t.test('more gaps than a call has arguments are closed, in whatever order', asyn
   t.same(combine(gapped, [batch(0, 360_000, 0, 0)], 0).length, 360_000)
   t.same(combine([batch(0, 360_000, 0, 0)], gapped.toReversed(), 0).length, 360_000)
 })
+
+t.test('one acknowledgement reads a few batches of a state that has thousands', async (t) => {
+  let reads = 0
+  const batches = Array.from({ length: 5000 }, (_, index) => ({
+    ...batch(2 * index, 2 * index, 2, 1),
+    get lastOffset() {
+      reads++
+      return 2 * index
+    },
+  }))
+  const combined = combine(batches, [batch(5001, 5001, 2, 1)], 0)
+  t.ok(reads < 100, `${reads} reads`)
+  t.equal(combined.length, 4999)
+  t.strictSame(shown(combined.slice(2499, 2502)), ['4998-4998:2x1', '5000-5002:2x1', '5004-5004:2x1'])
+})
