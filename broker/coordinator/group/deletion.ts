@@ -38,13 +38,17 @@ export function deleteOffsets(
     return NOTHING
   }
   const records: GroupRecord[] = []
+  /** One tombstone for each partition, however often the request names it. */
+  const deleted = new Set<string>()
   const answers = topics.map(({ name, partitions }) => {
     const isSubscribed = group.isSubscribedTo(name)
     return partitions.map(({ partitionIndex }) => {
       if (isSubscribed) return ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC
       const isThere = machine.offsets.get(groupId, name, partitionIndex) !== undefined
       if (isThere || machine.offsets.isUnstable(groupId, name, partitionIndex)) {
-        records.push(offsetTombstone(groupId, name, partitionIndex))
+        const key = `${partitionIndex}:${name}`
+        if (!deleted.has(key)) records.push(offsetTombstone(groupId, name, partitionIndex))
+        deleted.add(key)
       }
       return ErrorCode.NONE
     })
@@ -94,7 +98,7 @@ function groupTombstones(machine: GroupMachine, group: Group): GroupRecord[] {
 export function deleteOffsetsOfTopics(machine: GroupMachine, topics: readonly string[]): GroupOutcome {
   const records: GroupRecord[] = []
   const names = new Set(topics)
-  for (const groupId of machine.groups.keys()) {
+  for (const groupId of machine.offsets.groupsWith(names)) {
     for (const { topic, partition } of machine.offsets.partitionsOf(groupId, names)) {
       records.push(offsetTombstone(groupId, topic, partition))
     }

@@ -6,10 +6,10 @@ import type { Host } from '../../../host/host.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { GROUP_TOPIC } from '../../metadata/internal-topics.ts'
-import { askedOnce } from '../runtime/asked-once.ts'
 import { coordinatorErrorOf } from '../runtime/coordinator-errors.ts'
 import type { CoordinatorPartition } from '../runtime/coordinator-partition.ts'
 import { CoordinatorRuntime, coordinatorPartition } from '../runtime/coordinator-runtime.ts'
+import { mapDistinct } from '../runtime/in-windows.ts'
 import type { Reply } from '../runtime/reply.ts'
 import { NOTHING } from '../runtime/state-machine.ts'
 import type { MemberProtocol } from './classic/classic-member.ts'
@@ -89,10 +89,9 @@ export class GroupCoordinator implements GroupShards {
   /** Topics of these names have come, gone or changed: whoever is subscribed to them looks at them anew. */
   onTopicsChanged(names: readonly string[]): void {
     if (names.length === 0) return
+    const changed = new Set(names)
     this.#runtime.forEachMachine((machine) => {
-      for (const group of machine.groups.values()) {
-        if (names.some((name) => group.isSubscribedTo(name))) group.requestMetadataRefresh()
-      }
+      for (const group of machine.groups.values()) group.onTopicsChanged(changed)
     })
   }
 
@@ -281,33 +280,25 @@ export class GroupCoordinator implements GroupShards {
     return { errorCode: ErrorCode.NONE, groups }
   }
 
-  async describeGroups(context: GroupRequestContext, groupIds: readonly string[]): Promise<DescribedGroup[]> {
-    const once = askedOnce<DescribedGroup>()
-    const describe = (groupId: string) =>
+  describeGroups({ apiVersion }: GroupRequestContext, groupIds: readonly string[]): Promise<DescribedGroup[]> {
+    return mapDistinct(groupIds, (groupId) =>
       this.run<DescribedGroup>(
         groupId,
         (machine, reply) => {
-          reply.send(describeGroup(machine, groupId, context.apiVersion))
+          reply.send(describeGroup(machine, groupId, apiVersion))
           return NOTHING
         },
         (errorCode) => describeError(groupId, errorCode),
-      )
-    return Promise.all(groupIds.map((groupId) => once(groupId, () => describe(groupId))))
+      ),
+    )
   }
 
-  async deleteGroups(request: RequestOf<'DeleteGroups'>): Promise<ResponseInputOf<'DeleteGroups'>> {
-    const groupIds = [...new Set(request.groupsNames)]
-    const results = await Promise.all(
-      groupIds.map(async (groupId) => {
-        const answer = await this.run<DeleteGroupAnswer>(
-          groupId,
-          (machine, reply) => deleteGroup(machine, groupId, reply),
-          (errorCode) => ({ errorCode, errorMessage: null }),
-        )
-        return { groupId, ...answer }
-      }),
+  deleteGroup(groupId: string): Promise<DeleteGroupAnswer> {
+    return this.run<DeleteGroupAnswer>(
+      groupId,
+      (machine, reply) => deleteGroup(machine, groupId, reply),
+      (errorCode) => ({ errorCode, errorMessage: null }),
     )
-    return { throttleTimeMs: 0, results }
   }
 }
 

@@ -3,21 +3,24 @@
 // have any.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { Refusal } from '../../coordinator/group/model/refusal.ts'
+import { mapInWindows } from '../../coordinator/runtime/in-windows.ts'
+import type { Services } from '../../services.ts'
 import { handler } from '../handler.ts'
 import { deleteShareState } from '../share/delete-share-state.ts'
 
-export const deleteGroups = handler('DeleteGroups', async (services, request) => {
-  const failed = new Map<string, number>()
-  await Promise.all(
-    Array.from(new Set(request.groupsNames), async (groupId) => {
-      const { refusal, codes } = await deleteShareState(services, groupId, null)
-      // What is no share group has none.
-      if (refusal !== null && refusal.errorCode !== ErrorCode.GROUP_ID_NOT_FOUND) failed.set(groupId, refusal.errorCode)
-      for (const errorCode of codes.values()) if (errorCode !== ErrorCode.NONE) failed.set(groupId, errorCode)
-    }),
-  )
-  const groupsNames = request.groupsNames.filter((groupId) => !failed.has(groupId))
-  const answer = await services.groups.deleteGroups({ ...request, groupsNames })
-  const refused = Array.from(failed, ([groupId, errorCode]) => ({ groupId, errorCode, errorMessage: null }))
-  return { ...answer, results: [...answer.results, ...refused] }
+export const deleteGroups = handler('DeleteGroups', async (services, { groupsNames }) => {
+  const results = await mapInWindows([...new Set(groupsNames)], async (groupId) => {
+    const { errorCode, errorMessage } = await deleteGroup(services, groupId)
+    return { groupId, errorCode, errorMessage }
+  })
+  return { results }
 })
+
+async function deleteGroup(services: Services, groupId: string): Promise<Refusal> {
+  const { refusal, codes } = await deleteShareState(services, groupId, null)
+  // GROUP_ID_NOT_FOUND also stands for a group of another type, which has no delivery state.
+  const isRefused = refusal !== null && refusal.errorCode !== ErrorCode.GROUP_ID_NOT_FOUND
+  const errorCode = isRefused ? refusal.errorCode : [...codes.values()].findLast((code) => code !== ErrorCode.NONE)
+  return errorCode === undefined ? services.groups.deleteGroup(groupId) : { errorCode, errorMessage: null }
+}

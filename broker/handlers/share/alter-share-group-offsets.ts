@@ -1,12 +1,14 @@
 // AlterShareGroupOffsets (91), v0. KIP-932: a group without members begins elsewhere. Its state is initialised anew
 // with a greater epoch, so that whatever was under way is refused.
 
+import type { RequestOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
 import { fault } from '../../controller/decision.ts'
 import { initializeState } from '../../coordinator/group/share/requests.ts'
 import { type Alteration, beginAlteration, stateInitialized } from '../../coordinator/group/share/state-plans.ts'
 import { coordinatorRefusal } from '../../coordinator/runtime/coordinator-errors.ts'
+import type { TopicsImage } from '../../metadata/image.ts'
 import { handler } from '../handler.ts'
 import { hasShareGroups, NO_SHARE_GROUPS } from './enabled.ts'
 
@@ -22,12 +24,9 @@ export const alterShareGroupOffsets = handler('AlterShareGroupOffsets', async (s
   // As they are now: what comes, or is made anew, while the offsets are set is none of those that were asked for.
   const { topics: hosted } = metadata.image
   const topicOf = (name: string) => hosted.byName(name)
-  const known = request.topics.flatMap(({ topicName: name, partitions }) => {
-    const topic = topicOf(name)
-    if (topic === undefined) return []
-    const there = partitions.filter(({ partitionIndex }) => topic.partitions[partitionIndex] !== undefined)
-    if (there.length === 0) return []
-    return [{ topicId: topic.id, name, partitions: there.map(({ partitionIndex }) => partitionIndex), stateEpoch: 0 }]
+  const offsets = startOffsetsOf(request, hosted)
+  const known = Array.from(offsets, ([topicId, partitions]) => {
+    return { topicId, name: hosted.byId(topicId)!.name, partitions: [...partitions.keys()], stateEpoch: 0 }
   })
   const { refusal, stateEpoch } = await groups.run<Alteration>(
     groupId,
@@ -35,14 +34,9 @@ export const alterShareGroupOffsets = handler('AlterShareGroupOffsets', async (s
     (errorCode) => ({ refusal: coordinatorRefusal(errorCode), stateEpoch: -1 }),
   )
   if (refusal !== null) return { ...refusal, responses: [] }
-  const offsets = new Map(
-    request.topics.flatMap(({ topicName, partitions }) =>
-      partitions.map((one) => [`${topicOf(topicName)?.id}:${one.partitionIndex}`, Number(one.startOffset)]),
-    ),
-  )
   const topics = known.map((topic) => ({ ...topic, stateEpoch }))
   const codeOf = await initializeState(shareState, groupId, topics, (topicId, partition) => {
-    return offsets.get(`${topicId}:${partition}`) ?? -1
+    return offsets.get(topicId)?.get(partition) ?? -1
   })
   const done = topics.map((topic) => ({
     ...topic,
@@ -70,3 +64,17 @@ export const alterShareGroupOffsets = handler('AlterShareGroupOffsets', async (s
   })
   return { errorCode: ErrorCode.NONE, errorMessage: null, responses }
 })
+
+/** By topic id and partition, for the partitions that exist. Of a partition that is named twice, the last counts. */
+function startOffsetsOf({ topics }: RequestOf<'AlterShareGroupOffsets'>, hosted: TopicsImage) {
+  const offsets = new Map<string, Map<number, number>>()
+  for (const { topicName, partitions } of topics) {
+    const topic = hosted.byName(topicName)
+    for (const { partitionIndex, startOffset } of partitions) {
+      if (topic?.partitions[partitionIndex] === undefined) continue
+      const ofTopic = offsets.get(topic.id) ?? new Map<number, number>()
+      offsets.set(topic.id, ofTopic.set(partitionIndex, Number(startOffset)))
+    }
+  }
+  return offsets
+}

@@ -4,6 +4,7 @@
 // transaction are added, or none is: those that could be are then answered OPERATION_NOT_ATTEMPTED.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { mapInWindows } from '../../coordinator/runtime/in-windows.ts'
 import { clientVersionOfAdd } from '../../coordinator/transaction/transaction-coordinator.ts'
 import { isInternalTopic } from '../../metadata/internal-topics.ts'
 import type { Services } from '../../services.ts'
@@ -30,12 +31,10 @@ export const addPartitionsToTxn = handler('AddPartitionsToTxn', async (services,
     const wanted = { transactionalId, producerId, producerEpoch, verifyOnly: false, topics }
     return { resultsByTopicV3AndBelow: resultsOf(wanted, await add(services, wanted, apiVersion)) }
   }
-  const resultsByTransaction = await Promise.all(
-    request.transactions.map(async (wanted) => ({
-      transactionalId: wanted.transactionalId,
-      topicResults: resultsOf(wanted, await add(services, wanted, apiVersion)),
-    })),
-  )
+  const resultsByTransaction = await mapInWindows(request.transactions, async (wanted) => ({
+    transactionalId: wanted.transactionalId,
+    topicResults: resultsOf(wanted, await add(services, wanted, apiVersion)),
+  }))
   return { errorCode: ErrorCode.NONE, resultsByTransaction }
 })
 

@@ -217,7 +217,7 @@ export class ClassicGroup implements Group {
   }
 
   /** Its members watch topics themselves. */
-  requestMetadataRefresh(): void {}
+  onTopicsChanged(): void {}
 
   /** NONE, UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID: the instance has come back under another member id meanwhile. */
   memberError(memberId: string, groupInstanceId: string | null): number {

@@ -68,6 +68,10 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment> imple
     return this.subscriptions.has(topic)
   }
 
+  onTopicsChanged(names: ReadonlySet<string>): void {
+    this.refreshIfSubscribed(this.subscriptions, names)
+  }
+
   /** The assignor that most members ask for; null: none of them does. */
   get preferredAssignor(): string | null {
     return mostWanted(this.assignorCounts)

@@ -1,7 +1,7 @@
 // The group coordinator as the requests of a kind see it: the way from a group's id to the shard that has it.
 
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { askedOnce } from '../../runtime/asked-once.ts'
+import { mapDistinct } from '../../runtime/in-windows.ts'
 import type { Reply } from '../../runtime/reply.ts'
 import { NOTHING } from '../../runtime/state-machine.ts'
 import type { GroupConfig } from './group-config.ts'
@@ -32,7 +32,6 @@ export function describeEach<T>(
   describe: (machine: GroupMachine, groupId: string) => T,
   onError: (groupId: string, errorCode: number) => T,
 ): Promise<T[]> {
-  const once = askedOnce<T>()
   const ask = (groupId: string) =>
     groups.run<T>(
       groupId,
@@ -42,9 +41,5 @@ export function describeEach<T>(
       },
       (errorCode) => onError(groupId, errorCode),
     )
-  return Promise.all(
-    groupIds.map((groupId) =>
-      groupId === '' ? onError('', ErrorCode.INVALID_GROUP_ID) : once(groupId, () => ask(groupId)),
-    ),
-  )
+  return mapDistinct(groupIds, (groupId) => (groupId === '' ? onError('', ErrorCode.INVALID_GROUP_ID) : ask(groupId)))
 }

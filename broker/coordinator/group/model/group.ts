@@ -37,8 +37,8 @@ export interface Group {
 
   isSubscribedTo(topic: string): boolean
 
-  /** A topic that it is subscribed to has changed. */
-  requestMetadataRefresh(): void
+  /** These topics were created, deleted or changed; the group may be subscribed to none of them. */
+  onTopicsChanged(names: ReadonlySet<string>): void
 
   /** What keeps a commit from being taken; NONE: nothing. */
   commitError(commit: CommitRequest, isTransactional: boolean): number

@@ -18,6 +18,8 @@ type Topics = Map<string, Partitions>
 /** Offsets by group, topic and partition; empty levels are dropped. */
 class OffsetTable {
   readonly groups = new Map<string, Topics>()
+  /** The groups that have offsets of each topic, so that deleting a topic does not visit every group. */
+  readonly groupsByTopic = new Map<string, Set<string>>()
 
   get(groupId: string, topic: string, partition: number): CommittedOffset | undefined {
     return this.groups.get(groupId)?.get(topic)?.get(partition)
@@ -33,6 +35,7 @@ class OffsetTable {
     if (partitions === undefined) {
       partitions = new Map()
       topics.set(topic, partitions)
+      this.groupsByTopic.set(topic, (this.groupsByTopic.get(topic) ?? new Set<string>()).add(groupId))
     }
     partitions.set(partition, offset)
   }
@@ -42,8 +45,12 @@ class OffsetTable {
     const partitions = topics?.get(topic)
     if (topics === undefined || partitions === undefined) return
     partitions.delete(partition)
-    if (partitions.size === 0) topics.delete(topic)
+    if (partitions.size > 0) return
+    topics.delete(topic)
     if (topics.size === 0) this.groups.delete(groupId)
+    const groupIds = this.groupsByTopic.get(topic)
+    groupIds?.delete(groupId)
+    if (groupIds?.size === 0) this.groupsByTopic.delete(topic)
   }
 }
 
@@ -75,6 +82,15 @@ export class OffsetStore {
       if (this.#pending.get(producerId)?.get(groupId, topic, partition) !== undefined) return true
     }
     return false
+  }
+
+  /** The groups that may have an offset of one of the topics, committed or pending. */
+  groupsWith(topics: Iterable<string>): Set<string> {
+    const groupIds = new Set(this.#openTransactions.keys())
+    for (const topic of topics) {
+      for (const groupId of this.#committed.groupsByTopic.get(topic) ?? []) groupIds.add(groupId)
+    }
+    return groupIds
   }
 
   /** Every partition of the group that has an offset, committed or pending; for deletion. `only`: of these topics. */

@@ -90,8 +90,12 @@ export abstract class ModernGroup<M extends ModernMember, Target> {
   }
 
   /** Topics have changed: the next heartbeat looks at them. */
-  requestMetadataRefresh(): void {
-    this.metadataDeadline = { at: 0, groupEpoch: 0 }
+  /** Makes the next heartbeat look at the topics again, if one of `changed` is among `subscribed`. */
+  refreshIfSubscribed(subscribed: ReadonlyMap<string, unknown>, changed: ReadonlySet<string>): void {
+    const [fewer, more] = subscribed.size < changed.size ? [subscribed, changed] : [changed, subscribed]
+    for (const name of fewer.keys()) {
+      if (more.has(name)) this.metadataDeadline = { at: 0, groupEpoch: 0 }
+    }
   }
 
   setMetadataDeadline(at: number): void {

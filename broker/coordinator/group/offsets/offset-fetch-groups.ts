@@ -6,6 +6,7 @@ import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
 import { askedOnce } from '../../runtime/asked-once.ts'
+import { mapInWindows } from '../../runtime/in-windows.ts'
 import type { TopicLookup } from '../model/topic-lookup.ts'
 import { type FetchedTopic, type FetchTopic, noOffset } from './offset-fetch.ts'
 
@@ -79,13 +80,13 @@ async function fetchSeveral(
     })
     if (errorCode !== ErrorCode.NONE) return { groupId, errorCode, topics: [] }
     const answered = apiVersion >= 10 && named === null ? withIds(fetched, lookup) : fetched
-    return { groupId, errorCode, topics: [...answered, ...(named?.unknown ?? [])] }
+    return { groupId, errorCode, topics: named === null ? answered : answered.concat(named.unknown) }
   }
-  const groups = request.groups.map((group) => {
+  const groups = await mapInWindows(request.groups, (group) => {
     const { groupId, topics, memberId, memberEpoch } = group
     return topics !== null ? answer(group) : once(JSON.stringify([memberEpoch, memberId, groupId]), () => answer(group))
   })
-  return { groups: await Promise.all(groups) }
+  return { groups }
 }
 
 function nameTopics(

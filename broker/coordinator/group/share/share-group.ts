@@ -39,6 +39,10 @@ export class ShareGroup extends ModernGroup<ShareMember, Assignment> implements 
     return this.subscriptions.has(topic)
   }
 
+  onTopicsChanged(names: ReadonlySet<string>): void {
+    this.refreshIfSubscribed(this.subscriptions, names)
+  }
+
   update(member: ShareMember): void {
     this.#forget(this.members.get(member.memberId))
     this.put(member)

@@ -77,7 +77,7 @@ export class StreamsGroup extends ModernGroup<StreamsMember, TaskSets> implement
   }
 
   /** Heartbeats look at the topics whenever the metadata has changed. */
-  override requestMetadataRefresh(): void {}
+  onTopicsChanged(): void {}
 
   /** Adds a member or replaces what is known of it. */
   update(member: StreamsMember): void {

@@ -238,8 +238,8 @@ t.test('a group with more offsets than a batch takes tombstones of is deleted al
     )
     t.ok(answer.topics[0]!.partitions.every(({ errorCode }) => errorCode === ErrorCode.NONE))
   }
-  const { results } = await world.complete(world.coordinator.deleteGroups({ groupsNames: [groupId] }))
-  t.match(results, [{ groupId, errorCode: ErrorCode.NONE }])
+  const { errorCode } = await world.complete(world.coordinator.deleteGroup(groupId))
+  t.equal(errorCode, ErrorCode.NONE)
   t.equal(await world.fetch(groupId, 'orders', count - 1), -1n)
   world.crash()
   await world.ready()

@@ -481,10 +481,12 @@ t.test('DeleteGroups: with members, unknown, and empty with its offsets', async 
   await form(world, member)
   await member.commit(7n)
   const remove = async (...groupsNames: string[]) =>
-    (await world.complete(world.coordinator.deleteGroups({ groupsNames }))).results.map(({ errorCode }) => errorCode)
+    (await world.complete(Promise.all(groupsNames.map((id) => world.coordinator.deleteGroup(id))))).map(
+      ({ errorCode }) => errorCode,
+    )
   t.same(await remove('g', 'none'), [ErrorCode.NON_EMPTY_GROUP, ErrorCode.GROUP_ID_NOT_FOUND])
   await member.leave()
-  t.same(await remove('g', 'g'), [ErrorCode.NONE], 'twice is once')
+  t.same(await remove('g'), [ErrorCode.NONE])
   t.equal(await world.fetch('g'), -1n)
   t.equal(await world.stateOf('g'), 'Dead')
   world.crash()

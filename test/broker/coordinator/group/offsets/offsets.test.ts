@@ -301,8 +301,8 @@ t.test(
     t.same(await list(shares), ['share workers'])
     const refused = await shares.complete(shares.member('workers').sendJoin())
     t.equal(refused.errorCode, ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
-    const { results } = await shares.complete(shares.coordinator.deleteGroups({ groupsNames: ['workers'] }))
-    t.equal(results[0]?.errorCode, ErrorCode.NON_EMPTY_GROUP, 'its delivery state goes first')
+    const { errorCode } = await shares.complete(shares.coordinator.deleteGroup('workers'))
+    t.equal(errorCode, ErrorCode.NON_EMPTY_GROUP, 'its delivery state goes first')
   },
 )
 

@@ -430,8 +430,7 @@ t.test('a group is listed, deleted when nobody is in it, and expires', async (t)
   const list = async () =>
     (await world.complete(world.coordinator.listGroups({ statesFilter: [], typesFilter: ['Streams'] }))).groups
   t.same(await list(), [{ groupId: 'app', protocolType: 'streams', groupState: 'Stable', groupType: 'streams' }])
-  const remove = async () =>
-    (await world.complete(world.coordinator.deleteGroups({ groupsNames: ['app'] }))).results[0]?.errorCode
+  const remove = async () => (await world.complete(world.coordinator.deleteGroup('app'))).errorCode
   t.equal(await remove(), ErrorCode.NON_EMPTY_GROUP)
   await a.leave()
   t.equal(await remove(), 0)
