@@ -1,3 +1,5 @@
+// Workloads that grow in groups and in committed offsets.
+
 import type { Admin } from '../../load/admin.ts'
 import { checked, type Run, until, type Workload } from '../workload.ts'
 

@@ -1,3 +1,5 @@
+// Workloads that grow in producer ids and in transactions.
+
 import { checked, produce, until, type Workload } from '../workload.ts'
 import { fetchAt } from './segments.ts'
 

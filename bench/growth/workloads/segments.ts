@@ -1,3 +1,5 @@
+// A workload that grows in the segments of one partition, with every kind of read.
+
 import type { Admin } from '../../load/admin.ts'
 import { checked, produce, until, type Workload } from '../workload.ts'
 

@@ -1,3 +1,5 @@
+// Workloads that grow in topics, with and without dots in their names.
+
 import { checked, produce, type Workload } from '../workload.ts'
 
 function topicsNamed(title: string, nameOf: (index: number) => string): Workload {
