@@ -36,6 +36,7 @@ import { type CommitAnswer, commitError, commitOffsets } from './offsets/offset-
 import { assembleCommit, splitCommit } from './offsets/offset-commit-topics.ts'
 import { fetchOffsets } from './offsets/offset-fetch.ts'
 import { type FetchedGroup, fetchGroups, type GroupFetch } from './offsets/offset-fetch-groups.ts'
+import { ShareGroup } from './share/share-group.ts'
 
 export interface GroupCoordinatorOptions {
   readonly host: Host
@@ -291,6 +292,12 @@ export class GroupCoordinator implements GroupShards {
         (errorCode) => describeError(groupId, errorCode),
       ),
     )
+  }
+
+  /** False also while the group's shard is loading or is led elsewhere. */
+  isShareGroup(groupId: string): boolean {
+    const partition = this.partitionOf(groupId)
+    return partition !== undefined && this.#runtime.shard(partition)?.machine?.groups.get(groupId) instanceof ShareGroup
   }
 
   deleteGroup(groupId: string): Promise<DeleteGroupAnswer> {

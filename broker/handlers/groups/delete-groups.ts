@@ -10,17 +10,17 @@ import { handler } from '../handler.ts'
 import { deleteShareState } from '../share/delete-share-state.ts'
 
 export const deleteGroups = handler('DeleteGroups', async (services, { groupsNames }) => {
+  const { groups } = services
   const results = await mapInWindows([...new Set(groupsNames)], async (groupId) => {
-    const { errorCode, errorMessage } = await deleteGroup(services, groupId)
+    const deletion = groups.isShareGroup(groupId) ? deleteShareGroup(services, groupId) : groups.deleteGroup(groupId)
+    const { errorCode, errorMessage } = await deletion
     return { groupId, errorCode, errorMessage }
   })
   return { results }
 })
 
-async function deleteGroup(services: Services, groupId: string): Promise<Refusal> {
+async function deleteShareGroup(services: Services, groupId: string): Promise<Refusal> {
   const { refusal, codes } = await deleteShareState(services, groupId, null)
-  // GROUP_ID_NOT_FOUND also stands for a group of another type, which has no delivery state.
-  const isRefused = refusal !== null && refusal.errorCode !== ErrorCode.GROUP_ID_NOT_FOUND
-  const errorCode = isRefused ? refusal.errorCode : [...codes.values()].findLast((code) => code !== ErrorCode.NONE)
+  const errorCode = refusal?.errorCode ?? [...codes.values()].findLast((code) => code !== ErrorCode.NONE)
   return errorCode === undefined ? services.groups.deleteGroup(groupId) : { errorCode, errorMessage: null }
 }
