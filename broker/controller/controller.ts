@@ -24,6 +24,7 @@ import type { ControllerState, Decision } from './decision.ts'
 import { assignReplicasToDirs } from './directories.ts'
 import { electLeaders } from './elections.ts'
 import { updateFeatures } from './features.ts'
+import { Observers } from './observers.ts'
 import { allocateProducerIds } from './producer-ids.ts'
 import type { Quorum } from './quorum.ts'
 import { addRaftVoter, describeQuorum, removeRaftVoter, unregisterController } from './quorum-requests.ts'
@@ -85,6 +86,7 @@ export interface ControllerOptions {
 
 export class Controller {
   readonly quorum: Quorum
+  readonly observers = new Observers()
   readonly #host: Host
   readonly #clusterId: string
   readonly #config: BrokerConfig
@@ -173,6 +175,7 @@ export class Controller {
       config: this.#config,
       sessions: this.#sessions,
       quorum: this.quorum,
+      observers: this.observers,
       mutations,
       now: this.#host.clock.now(),
       newUuid: () => randomUuid(this.#host.random),

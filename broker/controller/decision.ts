@@ -7,6 +7,7 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Mutations } from '../metadata/controller-channel.ts'
 import type { BrokerImage, MetadataImage } from '../metadata/image.ts'
 import { type MetadataRecord, newRecord } from '../metadata/records.ts'
+import type { Observers } from './observers.ts'
 import type { Quorum } from './quorum.ts'
 import type { Sessions } from './sessions.ts'
 
@@ -21,6 +22,7 @@ export interface ControllerState {
   readonly sessions: Sessions
   /** Where the metadata log stands, and who votes on it. */
   readonly quorum: Pick<Quorum, 'nodeId' | 'leaderEpoch' | 'logEndOffset' | 'highWatermark' | 'voters'>
+  readonly observers: Observers
   /** What the client's quota lets it create and delete. */
   readonly mutations: Mutations
   /** Milliseconds of the wall clock. */

@@ -38,6 +38,9 @@ export async function serveFetch(
   if (errorCode !== ErrorCode.NONE) return responseOf(quorum, { errorCode })
   const divergingEpoch = divergence(quorum, position)
   if (divergingEpoch !== null) return responseOf(quorum, { divergingEpoch })
+  const replicaId = Math.max(request.replicaId, request.replicaState.replicaId)
+  if (replicaId >= 0)
+    controller.observers.onFetch(replicaId, position.endOffset, quorum.highWatermark, host.clock.now())
   return fetchMetadataLog(host, controller, position.endOffset, request)
 }
 

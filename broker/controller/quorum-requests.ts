@@ -7,6 +7,7 @@ import { ZERO_UUID } from '../../protocol/wire.ts'
 import { METADATA_TOPIC } from '../metadata/internal-topics.ts'
 import { controllerKey } from '../metadata/kept.ts'
 import { type ControllerState, type Decision, type Fault, fault, NO_FAULT, recordMaker } from './decision.ts'
+import type { Observers } from './observers.ts'
 
 type Described = ResponseInputOf<'DescribeQuorum'>
 type DescribedPartition = Described['topics'][number]['partitions'][number]
@@ -15,7 +16,7 @@ const OFFSETS_UNKNOWN = { leaderId: 0, leaderEpoch: 0, highWatermark: 0n, curren
 
 /** Only a request for the one partition of the metadata log, and nothing else, is answered. */
 export function describeQuorum(
-  { quorum, now }: ControllerState,
+  { quorum, observers, now }: ControllerState,
   request: RequestOf<'DescribeQuorum'>,
 ): Decision<Described> {
   const [topic] = request.topics
@@ -29,7 +30,7 @@ export function describeQuorum(
   const topics = request.topics.map(({ topicName, partitions }) => ({
     topicName,
     partitions: partitions.map(({ partitionIndex }): DescribedPartition => {
-      return isValid ? logState(quorum, now) : { partitionIndex, ...unknown, ...OFFSETS_UNKNOWN }
+      return isValid ? logState(quorum, observers, now) : { partitionIndex, ...unknown, ...OFFSETS_UNKNOWN }
     }),
   }))
   const nodes = quorum.voters.voters.map(({ voterId, endpoints }) => ({ nodeId: voterId, listeners: endpoints }))
@@ -37,7 +38,7 @@ export function describeQuorum(
   return { records: [], answer }
 }
 
-function logState(quorum: ControllerState['quorum'], now: number): DescribedPartition {
+function logState(quorum: ControllerState['quorum'], observers: Observers, now: number): DescribedPartition {
   const { nodeId, leaderEpoch, highWatermark, logEndOffset } = quorum
   return {
     partitionIndex: 0,
@@ -57,7 +58,7 @@ function logState(quorum: ControllerState['quorum'], now: number): DescribedPart
         lastCaughtUpTimestamp: heard,
       }
     }),
-    observers: [],
+    observers: observers.describe(now),
   }
 }
 

@@ -57,6 +57,8 @@ export class BrokerLifecycle {
   #epoch = -1n
   #wantFence = true
   #timer: Timer | null = null
+  /** The last periodic heartbeat. Each request has its own connection, so a later one could overtake it. */
+  #beating: Promise<unknown> = Promise.resolve()
   #stopping: Promise<void> | null = null
 
   constructor(options: BrokerLifecycleOptions) {
@@ -92,6 +94,7 @@ export class BrokerLifecycle {
   async unfence(): Promise<void> {
     const { host, nodeId } = this.#options
     this.#wantFence = false
+    await this.#beating
     while (await this.#isFencedAfterHeartbeat()) {
       this.#checkRunning()
       await pause(host.timers, RETRY_MS)
@@ -142,6 +145,7 @@ export class BrokerLifecycle {
 
   /** Resolves to the reason why the controller could not be told, or to null. */
   async #leave(isLate: () => boolean): Promise<string | null> {
+    await this.#beating
     try {
       while (!isLate()) {
         const { shouldShutDown, errorCode } = await this.#heartbeat(true)
@@ -251,16 +255,18 @@ export class BrokerLifecycle {
 
   /** After a failure the next heartbeat follows at once, so that a new controller hears of this broker in time. */
   #schedule(): void {
-    const { host, metadata, heartbeatIntervalMs } = this.#options
+    const { host, channel, metadata, heartbeatIntervalMs } = this.#options
     // A broker whose image stands still is to be fenced.
     if (this.#stopping !== null || metadata.haltReason !== null) return
-    const delayMs = this.#heartbeats.problem === null ? heartbeatIntervalMs() : RETRY_MS
+    const delayMs = this.#heartbeats.problem === null || channel.fault !== null ? heartbeatIntervalMs() : RETRY_MS
     this.#timer = host.timers.after(delayMs, () => void this.#beat().then(() => this.#schedule()))
   }
 
   async #beat(): Promise<void> {
     try {
-      const { errorCode } = await this.#heartbeat(false)
+      const heartbeat = this.#heartbeat(false)
+      this.#beating = Promise.allSettled([heartbeat])
+      const { errorCode } = await heartbeat
       if (this.#stopping !== null) return
       if (errorCode === ErrorCode.NONE) this.#heartbeats.succeeded()
       else this.#heartbeats.failed(errorName(errorCode))

@@ -124,3 +124,18 @@ t.test('client addresses survive the Envelope', async (t) => {
     hosts,
   )
 })
+
+t.test('DescribeQuorum lists the other brokers as observers', async (t) => {
+  const cluster = await SimulatedCluster.start(3)
+  await cluster.simulation.run(1_000)
+  const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
+  const response = await (await cluster.connect(2)).request('DescribeQuorum', 2, { topics })
+  const { observers, highWatermark } = response.topics[0]!.partitions[0]!
+  t.strictSame(
+    observers.map(({ replicaId, logEndOffset }) => [replicaId, logEndOffset]),
+    [
+      [2, highWatermark],
+      [3, highWatermark],
+    ],
+  )
+})

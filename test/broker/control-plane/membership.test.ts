@@ -1,6 +1,7 @@
 // How a broker-only node joins and leaves a cluster, and what keeps it out.
 
 import t from 'tap'
+import { METADATA_TOPIC_ID } from '../../../broker/metadata/internal-topics.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { SimulatedCluster } from '../cluster.ts'
 import { createTopicsRequest, topicOf } from '../controller/harness.ts'
@@ -119,4 +120,58 @@ t.test('a broker that is behind the start of the log loads a snapshot, and acts 
     ['gone-0', 't0-0'].map((name) => cluster.node(2).host.disk.exists(`/data/${name}`)),
     [false, true],
   )
+})
+
+t.test('/readyz says what a start waits for', async (t) => {
+  const cluster = new SimulatedCluster()
+  const starting = cluster.launch(2, { 'milena.http.listeners': 'http://node2:9644' })
+  await cluster.simulation.run(60_000)
+  const probe = () => cluster.simulation.complete(cluster.node(2).http.request(9644, 'GET', '/readyz'))
+  const { status, body } = await probe()
+  t.equal(status, 503)
+  t.match(Buffer.concat(body).toString(), /^starting\nwaiting for a controller: node1:9093: .+\n$/)
+  await cluster.start(1)
+  await cluster.simulation.complete(starting)
+  t.equal((await probe()).status, 200)
+})
+
+t.test('the controller checks the cluster id, epoch and position of a metadata fetch', async (t) => {
+  const cluster = await SimulatedCluster.start(1)
+  await cluster.stop(1)
+  await cluster.start(1)
+  const client = await cluster.connect(1, 'test', 9093)
+  const fetch = (fields: object, clusterId: string | null = null) => {
+    const position = { currentLeaderEpoch: 2, fetchOffset: 1n, lastFetchedEpoch: 1, ...fields }
+    const topics = [{ topicId: METADATA_TOPIC_ID, partitions: [{ partition: 0, partitionMaxBytes: 1, ...position }] }]
+    return client.request('Fetch', 18, { clusterId, maxWaitMs: 0, minBytes: 1, isolationLevel: 0, topics })
+  }
+  const partition = async (fields: object) => (await fetch(fields)).responses[0]!.partitions[0]!
+  t.equal((await fetch({}, 'another')).errorCode, ErrorCode.INCONSISTENT_CLUSTER_ID)
+  t.match(await partition({ currentLeaderEpoch: 1 }), {
+    errorCode: ErrorCode.FENCED_LEADER_EPOCH,
+    currentLeader: { leaderId: 1, leaderEpoch: 2 },
+  })
+  t.equal((await partition({ currentLeaderEpoch: 3 })).errorCode, ErrorCode.UNKNOWN_LEADER_EPOCH)
+  t.equal((await partition({ fetchOffset: -1n })).errorCode, ErrorCode.INVALID_REQUEST)
+  t.equal((await partition({ fetchOffset: 1000n })).divergingEpoch.epoch, 1)
+  t.equal((await partition({})).divergingEpoch.epoch, -1)
+})
+
+t.test('a controller with a lower epoch is not followed', async (t) => {
+  const cluster = await SimulatedCluster.start(1)
+  const { clusterId } = cluster.brokers.get(1)!
+  await cluster.stop(1)
+  await cluster.start(1)
+  await cluster.start(2)
+  const client = await cluster.connect(2)
+  await client.createTopic('t')
+  cluster.node(1).crash()
+  await cluster.start(1, { 'log.dirs': '/wiped', 'milena.cluster.id': clusterId })
+  await cluster.simulation.run(40_000)
+  t.match(cluster.logLines(2).join('\n'), /controller epoch 1 is below 2/)
+  t.strictSame(
+    (await client.request('Metadata', 12, { topics: null })).topics.map(({ name }) => name),
+    ['t'],
+  )
+  t.strictSame(await liveBrokers(cluster), ['1@node1'])
 })

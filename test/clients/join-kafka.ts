@@ -1,0 +1,172 @@
+// A Milena process joins Apache Kafka's KRaft controllers as a broker, and serves topics with replication factor 1.
+//
+//   node --conditions=milena-source test/clients/join-kafka.ts [--port 19400] [--controllers 1|3]
+//
+// Uses the ports from --port to --port + 3. With three controllers, the active one is killed on the way.
+
+import assert from 'node:assert/strict'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { parseArgs } from 'node:util'
+import { PeerClient } from '../../broker/peers/client.ts'
+import { realHost } from '../../host/real/host.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { buildBatch } from '../../protocol/records/builder.ts'
+import { readRecords } from '../../protocol/records/record.ts'
+import { BrokerProcess } from './broker-process.ts'
+import { Child, run } from './harness.ts'
+import { jars, toolJvm } from './java/kafka.ts'
+
+const CLUSTER_ID = 'MilenaPeerKafkaBrokerA'
+const BROKER_ID = 10
+const TOPIC_RESOURCE = 2
+const BROKER_RESOURCE = 4
+
+const { values } = parseArgs({
+  options: { port: { type: 'string', default: '19400' }, controllers: { type: 'string', default: '3' } },
+})
+const port = Number(values.port)
+const controllerIds = Array.from({ length: Number(values.controllers) }, (_, index) => index + 1)
+const addressOf = (id: number) => `127.0.0.1:${port + id}`
+const jvm = [...toolJvm, '-cp', `${await jars('broker')}/*`]
+const root = mkdtempSync(join(tmpdir(), 'milena-join-'))
+const controllers = new Map<number, Child>()
+const milena = new BrokerProcess(join(root, 'milena'), [
+  `node.id=${BROKER_ID}`,
+  'process.roles=broker',
+  `controller.quorum.bootstrap.servers=${controllerIds.map(addressOf).join(',')}`,
+])
+milena.port = port
+const client = new PeerClient(realHost({ logLevel: 'warn' }), { host: '127.0.0.1', port }, 'join-kafka')
+
+async function startController(id: number): Promise<void> {
+  const directory = join(root, `controller${id}`)
+  const config = join(directory, 'server.properties')
+  const properties = [
+    'process.roles=controller',
+    `node.id=${id}`,
+    `controller.quorum.voters=${controllerIds.map((other) => `${other}@${addressOf(other)}`).join(',')}`,
+    `listeners=CONTROLLER://${addressOf(id)}`,
+    'controller.listener.names=CONTROLLER',
+    `log.dirs=${join(directory, 'data')}`,
+    // Frequent snapshots, so that the restarted broker is sent one.
+    'metadata.log.max.record.bytes.between.snapshots=1000',
+  ]
+  mkdirSync(directory)
+  writeFileSync(config, `${properties.join('\n')}\n`)
+  await run('java', [...jvm, 'kafka.tools.StorageTool', 'format', '--cluster-id', CLUSTER_ID, '--config', config])
+  controllers.set(id, new Child('java', [...jvm, 'kafka.Kafka', config]))
+}
+
+function kill(controller: Child): Promise<number> {
+  controller.kill('SIGKILL')
+  return controller.exited()
+}
+
+/** The topic is in the very next Metadata response. */
+async function createTopic(name: string): Promise<void> {
+  const topic = { name, numPartitions: 2, replicationFactor: 1, assignments: [], configs: [] }
+  const created = await client.send('CreateTopics', { topics: [topic], timeoutMs: 25_000, validateOnly: false })
+  assert.equal(created.topics[0]?.errorCode, ErrorCode.NONE, created.topics[0]?.errorMessage ?? name)
+  const described = await client.send('Metadata', { topics: [{ name }], allowAutoTopicCreation: false })
+  assert.deepEqual(
+    described.topics[0]?.partitions.map(({ leaderId }) => leaderId),
+    [BROKER_ID, BROKER_ID],
+  )
+  assert.deepEqual([described.clusterId, described.controllerId], [CLUSTER_ID, BROKER_ID])
+}
+
+async function produce(name: string, value: string): Promise<void> {
+  const records = buildBatch({ timestamp: Date.now(), records: [{ key: null, value: Buffer.from(value) }] })
+  const request = { acks: -1, timeoutMs: 10_000, topicData: [{ name, partitionData: [{ index: 0, records }] }] }
+  const { responses } = await client.send('Produce', request, { maxVersion: 12 })
+  assert.equal(responses[0]?.partitionResponses[0]?.errorCode, ErrorCode.NONE)
+}
+
+async function consume(topic: string): Promise<string[]> {
+  const partitions = [{ partition: 0, fetchOffset: 0n, partitionMaxBytes: 1 << 20 }]
+  const request = { maxWaitMs: 0, minBytes: 1, isolationLevel: 0, topics: [{ topic, partitions }] }
+  const { responses } = await client.send('Fetch', request, { maxVersion: 12 })
+  const records = readRecords(responses[0]?.partitions[0]?.records ?? new Uint8Array())
+  return records.map(({ value }) => Buffer.from(value ?? []).toString())
+}
+
+async function changeConfig(resourceType: number, resourceName: string, name: string, value: string): Promise<void> {
+  const resources = [{ resourceType, resourceName, configs: [{ name, configOperation: 0, value }] }]
+  const { responses } = await client.send('IncrementalAlterConfigs', { resources, validateOnly: false })
+  assert.equal(responses[0]?.errorCode, ErrorCode.NONE, responses[0]?.errorMessage ?? name)
+  const asked = [{ resourceType, resourceName, configurationKeys: [name] }]
+  const request = { resources: asked, includeSynonyms: false, includeDocumentation: false }
+  assert.equal((await client.send('DescribeConfigs', request)).results[0]?.configs[0]?.value, value)
+}
+
+async function activeController(): Promise<number> {
+  const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
+  const quorum = (await client.send('DescribeQuorum', { topics })).topics[0]!.partitions[0]!
+  assert.deepEqual(
+    quorum.observers.map(({ replicaId }) => replicaId),
+    [BROKER_ID],
+  )
+  return quorum.leaderId
+}
+
+async function findGroupCoordinator(): Promise<number | undefined> {
+  for (let attempt = 0; attempt < 50; attempt++) {
+    const { coordinators } = await client.send('FindCoordinator', { keyType: 0, coordinatorKeys: ['group'] })
+    if (coordinators[0]?.errorCode === ErrorCode.NONE) return coordinators[0].nodeId
+    await sleep(200)
+  }
+  return undefined
+}
+
+async function step(name: string, work: () => Promise<unknown>): Promise<void> {
+  const startedAt = performance.now()
+  await work()
+  process.stdout.write(`ok ${name} (${Math.round(performance.now() - startedAt)} ms)\n`)
+}
+
+const watchdog = setTimeout(() => void milena.kill('SIGKILL'), 240_000)
+try {
+  await step('waits for the controllers, and joins', () =>
+    Promise.all([milena.start(), ...controllerIds.map(startController)]),
+  )
+  await step('creates a topic', () => createTopic('a'))
+  await step('takes a record', () => produce('a', 'one'))
+  await step("changes a topic's config", () => changeConfig(TOPIC_RESOURCE, 'a', 'retention.ms', '7777777'))
+  await step('changes its own config', () =>
+    changeConfig(BROKER_RESOURCE, `${BROKER_ID}`, 'log.cleaner.backoff.ms', '77'),
+  )
+  await step('gets producer ids', async () => {
+    const response = await client.send('InitProducerId', { transactionalId: null, transactionTimeoutMs: 0 })
+    assert.equal(response.errorCode, ErrorCode.NONE)
+  })
+  await step('creates an internal topic', async () => assert.equal(await findGroupCoordinator(), BROKER_ID))
+  const first = await activeController()
+  if (controllerIds.length > 1) {
+    await step('follows a failover of the controller', async () => {
+      await kill(controllers.get(first)!)
+      await produce('a', 'two')
+      assert.notEqual(await activeController(), first)
+      await createTopic('b')
+    })
+  }
+  const before = await consume('a')
+  assert.deepEqual(before, controllerIds.length > 1 ? ['one', 'two'] : ['one'])
+  await step('stops', () => milena.kill('SIGTERM'))
+  await step('starts again', () => milena.start())
+  await step('has its records', async () => assert.deepEqual(await consume('a'), before))
+  await step('deletes a topic at an old version', async () => {
+    const { responses } = await client.send('DeleteTopics', { topicNames: ['a'], timeoutMs: 10_000 }, { maxVersion: 1 })
+    assert.equal(responses[0]?.errorCode, ErrorCode.NONE)
+    const { topics } = await client.send('Metadata', { topics: [{ name: 'a' }], allowAutoTopicCreation: false })
+    assert.equal(topics[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+  })
+} finally {
+  clearTimeout(watchdog)
+  client.close()
+  await milena.kill('SIGKILL')
+  await Promise.all([...controllers.values()].map(kill))
+  rmSync(root, { recursive: true, force: true })
+}
