@@ -19,7 +19,7 @@ import { pause } from './pause.ts'
 const RETRY_MS = 100
 /** For one registration or heartbeat, the search for the controller included. */
 const REQUEST_TIMEOUT_MS = 3_000
-/** What a stop may cost: a controller that cannot write, leaders that do not move must not keep a broker running. */
+/** The limit on a controlled shutdown: a controller that cannot write must not keep a broker running. */
 const STOP_LIMIT_MS = 5_000
 
 export interface BrokerLifecycleOptions {
@@ -28,16 +28,16 @@ export interface BrokerLifecycleOptions {
   readonly metadata: MetadataLoader
   readonly nodeId: number
   readonly clusterId: string
-  /** As clients reach them. */
+  /** The advertised listeners. */
   readonly endPoints: readonly EndPoint[]
   readonly rack: string | null
   /** Ids of the log directories that were there at the start. */
   readonly logDirs: readonly string[]
-  /** Ids of those that have failed since. */
+  /** Ids of the log directories that have failed since the start. */
   readonly offlineLogDirs: () => readonly string[]
-  /** Ids of those that take no new replicas. */
+  /** Ids of the log directories that take no new replicas. */
   readonly cordonedLogDirs: () => readonly string[]
-  /** Of the life before, when all log directories say that it ended cleanly; else -1 (KIP-966). */
+  /** The epoch of the previous process, if all log directories show a clean shutdown; otherwise -1 (KIP-966). */
   readonly previousBrokerEpoch: bigint
   readonly heartbeatIntervalMs: () => number
   /** How long a start waits for the session of another process with this node id to end. */
@@ -70,7 +70,7 @@ export class BrokerLifecycle {
     metadata.veto = (image) => this.#checkNotReplaced(image)
   }
 
-  /** The registration's; -1 before. What the broker sends to the controller carries it. */
+  /** The epoch of this broker's registration, or -1 before it. Requests to the controller carry it. */
   get brokerEpoch(): bigint {
     return this.#epoch
   }

@@ -4,11 +4,11 @@
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { errorName } from '../../protocol/error-codes.ts'
 
-/** How much of what a request asks for its client may have (KIP-599). */
+/** A client's quota on created and deleted partitions, for one request (KIP-599). */
 export interface Mutations {
   /** Takes permits for partitions; false: refused, and nothing is taken. */
   admit(partitionCount: number): boolean
-  /** How long its client is to keep still, after all that was taken. */
+  /** How long the client is throttled for the permits taken so far. */
   readonly throttleTimeMs: number
 }
 
@@ -92,11 +92,11 @@ export interface ControllerChannel {
 }
 
 export interface FetchedMetadata {
-  /** Of the controller that responded. */
+  /** The epoch of the controller that responded. */
   readonly leaderEpoch: number
   /** -1 while a new controller does not know it. */
   readonly highWatermark: number
-  /** They may reach above the high watermark, and the last one may be cut off. */
+  /** The batches may reach above the high watermark, and the last one may be cut off. */
   readonly batches: readonly Uint8Array[]
   /** The fetch position is not in the controller's log. */
   readonly isDiverged: boolean
@@ -106,11 +106,11 @@ export interface FetchedMetadata {
 
 export interface SnapshotPart {
   readonly bytes: Uint8Array
-  /** Of the whole snapshot. */
+  /** The size of the whole snapshot. */
   readonly size: number
 }
 
-/** What a request comes to does not fit into one batch of the metadata log: nothing has changed. */
+/** The records of a request do not fit into one batch of the metadata log. Nothing has changed. */
 export class TooManyRecords extends Error {
   constructor(size: number, limit: number, unit = 'bytes') {
     super(`the request takes ${size} ${unit} of the metadata log, where a batch may have ${limit}: split it up`)
@@ -118,10 +118,10 @@ export class TooManyRecords extends Error {
   }
 }
 
-/** As Kafka has it for a batch. */
+/** Kafka's limit on the records of one metadata batch. */
 const MAX_RECORDS = 10_000
 
-/** Of a request that is about to be worked on: a million hashes take ten seconds. Throws TooManyRecords. */
+/** Refuses a request before the work on it begins: a million hashes take ten seconds. Throws TooManyRecords. */
 export function checkCount(records: number): void {
   if (records > MAX_RECORDS) throw new TooManyRecords(records, MAX_RECORDS, 'records')
 }

@@ -4,12 +4,12 @@
 import type { Timers } from '../../host/host.ts'
 
 /** The connection's other requests wait as well. */
-const PATIENCE_MS = 500
+const MAX_WAIT_MS = 500
 
 /** `creation` is never rejected. Resolves when it is over, or has taken too long to wait for. */
 export function createdOrLate(timers: Timers, creation: Promise<void>): Promise<void> {
   return new Promise((resolve) => {
-    const timer = timers.after(PATIENCE_MS, resolve)
+    const timer = timers.after(MAX_WAIT_MS, resolve)
     creation.finally(() => {
       timer.cancel()
       resolve()

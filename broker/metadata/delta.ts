@@ -39,7 +39,7 @@ export class MetadataDelta {
   readonly from: MetadataImage
   /** Topics that are there in the next image and were not before. */
   readonly createdTopics: TopicImage[] = []
-  /** As they were before. */
+  /** Deleted topics, as the previous image had them. */
   readonly deletedTopics: TopicImage[] = []
   /** By topic id, the indexes of partitions that are new or changed; of created topics too. */
   readonly changedPartitions = new Map<string, ReadonlySet<number>>()
@@ -263,7 +263,7 @@ export class MetadataDelta {
     else values.set(name, value)
   }
 
-  /** By a control record of the log, not by one of the metadata. */
+  /** kraft.version is set by a control record, not by a metadata record. */
   setKraftVersion(level: number): void {
     this.#setFeature(KRAFT_VERSION, level)
   }
@@ -313,8 +313,8 @@ export class MetadataDelta {
 }
 
 /**
- * `made`, or what it is equal to: the partition before it in nearly all cases, where there is one broker, and its lists
- * in most others. Made anew, they are half a kilobyte a partition, in each of two images.
+ * Reuses the previous partition of the topic, or its lists, where they equal those of `made`. Unshared, they take half
+ * a kilobyte per partition, in the broker's image and again in the controller's.
  */
 function shared(before: PartitionImage | undefined, made: PartitionImage): PartitionImage {
   if (before === undefined) return made
@@ -351,7 +351,7 @@ type BrokerRecordType =
   | 'UnfenceBrokerRecord'
   | 'BrokerRegistrationChangeRecord'
 
-/** Under which key a record of MetadataImage.kept stands, or which one it removes; null: it leaves nothing. */
+/** The key in MetadataImage.kept that a record sets or removes; null if it affects none. */
 function identityOf(record: KnownRecord): { kept: string | null; remove: boolean } {
   switch (record.type) {
     case 'RegisterControllerRecord':

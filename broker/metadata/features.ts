@@ -1,16 +1,16 @@
-// Features that clusters agree on, with the levels that this broker supports. One row a feature, by name: a level is
-// listed when what it promises is built. The levels of Kafka 4.4.0 are the most there can be.
+// Features that clusters agree on, with the levels that this broker supports. A level is listed only if it is
+// implemented, and none is above those of Kafka 4.4.0.
 
 export interface Feature {
   readonly name: string
   readonly min: number
   readonly max: number
-  /** What the feature rests on from the level named on: another feature must have that level at least. */
+  /** From level `from` on, this feature requires another one to be at least at `level`. */
   readonly needs?: { readonly from: number; readonly feature: string; readonly level: number }
 }
 
 export const METADATA_VERSION = 'metadata.version'
-/** Of the quorum: it stands in control records of the metadata log. */
+/** The quorum's version, which is stored in control records of the metadata log. */
 export const KRAFT_VERSION = 'kraft.version'
 
 /** 4.4-IV2. */

@@ -1,5 +1,5 @@
-// The records that make an image from nothing: what a snapshot holds. In Kafka's order; records of types not known here
-// last. One by one: of 100,000 partitions all together take half a second.
+// The records of a snapshot, which rebuild an image from nothing. They are in Kafka's order, with unknown types last.
+// They are generated lazily, because encoding 100,000 partitions takes half a second.
 
 import { CORDONED_METADATA_VERSION, KRAFT_VERSION } from './features.ts'
 import type { BrokerImage, MetadataImage, TopicImage } from './image.ts'

@@ -112,7 +112,7 @@ export interface BrokerImage {
   readonly cordonedLogDirs: readonly string[] | null
 }
 
-/** Ids that stand where no log directory is named. Source: DirectoryId. */
+/** Reserved ids that name no log directory. Source: DirectoryId. */
 export const DIRECTORY = {
   /** No broker has placed the replica yet. */
   unassigned: 'AAAAAAAAAAAAAAAAAAAAAA',
@@ -195,7 +195,7 @@ export class BrokersImage {
     return { nodeId: id, host: endPoint.host, port: endPoint.port, rack: broker.rack }
   }
 
-  /** The same of all brokers that are alive. */
+  /** The endpoints of all unfenced brokers on a listener. */
   endpoints(listener: string) {
     return [...this.#byId.keys()].flatMap((id) => this.endpoint(id, listener) ?? [])
   }
@@ -221,7 +221,7 @@ export class FeaturesImage {
     return this.#levels[Symbol.iterator]()
   }
 
-  /** As ApiVersions tells them. */
+  /** The levels in the form of an ApiVersions response. */
   list() {
     return [...this.#levels].map(([name, level]) => ({ name, minVersionLevel: level, maxVersionLevel: level }))
   }

@@ -1,5 +1,5 @@
 // What MetadataImage.kept holds: quotas, credentials, ACLs and the like, as the latest record of each thing, by keys of
-// the form `kind/identity`. Written by the fold (delta.ts), read here in terms of what they are.
+// the form `kind/identity`. delta.ts writes them; this file has the keys and typed readers.
 
 import { textKey } from '../../host/text-key.ts'
 import type { MetadataImage } from './image.ts'
@@ -38,7 +38,7 @@ export interface Quotas {
   readonly values: Map<string, number>
 }
 
-/** Of all entities. */
+/** The quotas of all entities. */
 export function quotasOf(image: MetadataImage): Quotas[] {
   const found = new Map<string, Quotas>()
   for (const record of recordsOf(image, 'ClientQuotaRecord')) {

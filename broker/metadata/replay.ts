@@ -1,5 +1,5 @@
-// The fold of a stretch of the metadata log into an image: batches in, image and delta out. Holds what a metadata
-// transaction that has begun and not ended withholds (KIP-868).
+// Replays a part of the metadata log: batches in, image and delta out. The records of an open metadata transaction are
+// held back until it ends (KIP-868).
 
 import { KRaftVersionRecord } from '../../protocol/messages/control-records.ts'
 import { batchBaseTimestamp, batchLeaderEpoch, isControl, viewOf } from '../../protocol/records/batch.ts'
@@ -38,7 +38,7 @@ export class MetadataReplay {
     return this.#image
   }
 
-  /** Of the last record added. */
+  /** The offset of the last record added. */
   get offset(): number {
     return this.#offset
   }
@@ -106,7 +106,7 @@ export class MetadataReplay {
     }
   }
 
-  /** Of what the quorum says of itself, only its version is part of the image. */
+  /** The only control record that is part of the image is the one with kraft.version. */
   #addControl(records: readonly { readonly key: Uint8Array | null; readonly value: Uint8Array | null }[]): void {
     for (const { key, value } of records) {
       if (value === null || controlTypeOf(key) !== 'kraftVersion') continue

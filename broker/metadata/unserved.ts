@@ -1,12 +1,12 @@
-// What a directory may hold that this broker would serve wrongly. It is looked for when the metadata has been read, and
-// before the broker registers: it does not start, and no partition has been opened.
+// Metadata that this broker would serve wrongly. The check runs after the metadata is loaded and before the broker
+// registers, so a refused start has opened no partition.
 
 import { FEATURES } from './features.ts'
 import type { MetadataImage } from './image.ts'
 
 const TIERED = 'remote.storage.enable'
 
-/** Why, and what to do about it; null: all of it can be served. */
+/** The reason, with advice; null if everything can be served. */
 export function unserved({ features, configs }: MetadataImage): string | null {
   for (const [name, level] of features) {
     const feature = FEATURES.find((one) => one.name === name)
