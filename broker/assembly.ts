@@ -20,10 +20,12 @@ import { Startup } from './control-plane/startup.ts'
 import { createCoordinators } from './coordinator/coordinators.ts'
 import type { CreateTopics } from './coordinator/runtime/internal-topic.ts'
 import { Dispatch } from './dispatch.ts'
+import { FetchService } from './fetch/fetch-service.ts'
+import { FetchSessions } from './fetch/fetch-sessions.ts'
 import { servedApis } from './handlers/handler.ts'
 import { controllerHandlers, handlers } from './handlers/table.ts'
 import { OperatorHttp } from './http/operator-http.ts'
-import { openLogDirs } from './log-dirs.ts'
+import { openLogDirs } from './log-dirs/open-log-dirs.ts'
 import { RequestMetrics } from './metrics/request-metrics.ts'
 import type { MetricSources } from './metrics/sources.ts'
 import {
@@ -36,14 +38,17 @@ import {
 } from './network/listeners.ts'
 import { MemoryBudget } from './network/memory-budget.ts'
 import { Server } from './network/server.ts'
+import { Router } from './peers/router.ts'
+import { ValidationQueue } from './produce/validation-queue.ts'
 import { Quotas } from './quotas/quotas.ts'
-import { FetchSessions } from './replication/fetch-sessions.ts'
-import { LaterAppends } from './replication/later-appends.ts'
-import { ReplicaManager } from './replication/replica-manager.ts'
+import { createReplicaManager } from './replication/create-replicas.ts'
 import { requestMemory, serverLimits } from './server-limits.ts'
 import type { ControlServices, Services } from './services.ts'
 import { createSharePartitions } from './share/share-services.ts'
 import { ClientTelemetry } from './telemetry/client-telemetry.ts'
+
+/** For the reads of all followers together: six fetches of the default replica.fetch.response.max.bytes. */
+const FOLLOWER_FETCH_MEMORY = 64 * 1024 * 1024
 
 /** What must be ended, latest first. */
 export type Ending = () => void | Promise<void>
@@ -82,7 +87,7 @@ export async function assemble(
   const ports = await takePorts(base, plan)
   const control = await openControlPlane(base, home, storage, ports)
   const controlServices = createControlServices(base, storage, ports, control)
-  const data = createReplicas(base, storage, control)
+  const data = createReplicas(base, storage, ports, control)
   await control.loadMetadata()
   ports.controller?.serve(new Dispatch(controlServices, controllerHandlers))
   await register(storage, control, data)
@@ -272,30 +277,31 @@ function createControlServices(base: Base, storage: Storage, ports: Ports, contr
 }
 
 /** Replicas follow the image, and coordinators the replicas: all of them are there before the first image is. */
-function createReplicas({ config, nodeId, hostOf, endings }: Base, storage: Storage, control: Control) {
+function createReplicas({ config, nodeId, hostOf, endings }: Base, storage: Storage, ports: Ports, control: Control) {
   const { channel, metadata, sender } = control
-  const replicas = new ReplicaManager({
-    nodeId,
-    host: hostOf('replicas'),
-    directories: storage.directories,
-    offlinePaths: storage.offlinePaths,
-    assignReplicas: (directories) => channel.send('AssignReplicasToDirs', { ...sender(), directories }),
-    isCordoned: (path) => config.isCordoned(path),
-    logConfigFor: (topic) => config.logConfigFor(topic),
-    moveBytesPerSecond: () => config.moveRate,
-    syncsAcksAll: config.get('milena.flush.on.acks.all'),
-  })
+  const host = hostOf('replicas')
+  const router = new Router({ host, nodeId, metadata, listener: interBrokerListener(config, ports.listeners) })
+  endings.push(() => router.close())
+  metadata.subscribe((_image, delta) => router.onBrokersChanged(delta.changedBrokers))
+  const { directories, offlinePaths } = storage
+  const replicas = createReplicaManager({ host, config, metadata, channel, router, sender, directories, offlinePaths })
   endings.push(() => replicas.stop())
-  config.onLogConfigChange((topics) => replicas.refreshConfigs(topics))
   const createTopics: CreateTopics = (request) => channel.send('CreateTopics', request)
   const coordinators = createCoordinators(
-    (part) => ({ host: hostOf(part), config, metadata, replicas, createTopics }),
+    (part) => ({ host: hostOf(part), config, metadata, replicas, router, createTopics }),
     () => channel.send('AllocateProducerIds', sender()),
   )
-  endings.push(() => coordinators.shareState.close())
+  endings.push(() => coordinators.shareCoordinator.close())
   endings.push(() => coordinators.groups.close())
   endings.push(() => coordinators.transactions.close())
-  return { replicas, coordinators, createTopics }
+  return { replicas, router, coordinators, createTopics }
+}
+
+/** As in Kafka; but a broker whose listeners all have other names, as a single node's may, uses its first. */
+function interBrokerListener(config: BrokerConfig, listeners: readonly OpenListener[]): string {
+  const names = listeners.flatMap(({ advertised }) => advertised?.name ?? [])
+  const wanted = config.get('inter.broker.listener.name')?.toUpperCase()
+  return wanted ?? names.find((name) => name === config.get('security.inter.broker.protocol')) ?? names[0]!
 }
 
 /** Until the controller has taken it in, the broker is nobody. At a stop it says so while all behind it still works. */
@@ -330,16 +336,25 @@ function startCleaner({ config, hostOf, endings }: Base, { environment, director
 function createServices(base: Base, controlServices: ControlServices, data: Data): Services {
   const { host, config, hostOf, endings } = base
   const { metadata } = controlServices
-  const { replicas, coordinators, createTopics } = data
-  const { shareState } = coordinators
-  const shares = createSharePartitions({ host: hostOf('shares'), config, metadata, replicas, shareState, createTopics })
+  const { replicas, router, coordinators, createTopics } = data
+  const { shareState, verifier } = coordinators
+  const { requests: requestMemory, answers: consumerMemory } = base.budgets
+  const producing = { replicas, router, verifier, requestMemory, validations: new ValidationQueue(host, requestMemory) }
+  const shares = createSharePartitions({
+    ...producing,
+    host: hostOf('shares'),
+    config,
+    metadata,
+    shareState,
+    createTopics,
+  })
+  const followerMemory = new MemoryBudget(FOLLOWER_FETCH_MEMORY)
   endings.push(() => shares.close())
   return {
     ...controlServices,
-    replicas,
-    laterAppends: new LaterAppends(host, base.budgets.requests),
-    answerMemory: base.budgets.answers,
-    requestMemory: base.budgets.requests,
+    ...producing,
+    answerMemory: consumerMemory,
+    fetches: new FetchService({ clock: host.clock, replicas, metadata, consumerMemory, followerMemory }),
     fetchSessions: new FetchSessions(config.get('max.incremental.fetch.session.cache.slots'), host.clock, host.random),
     ...coordinators,
     shares,

@@ -211,6 +211,10 @@ export class ServedCall implements RequestContext {
     if (throttleTimeMs > NOT_THROTTLED) this.mute(throttleTimeMs)
   }
 
+  exemptFromQuotas(): void {
+    this.#requestThrottleMs = 0
+  }
+
   requestThrottleMs(): number {
     if (this.#requestThrottleMs >= 0) return this.#requestThrottleMs
     const { quotas, host } = this.#services

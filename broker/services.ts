@@ -9,17 +9,20 @@ import type { Controller } from './controller/controller.ts'
 import type { GroupCoordinator } from './coordinator/group/group-coordinator.ts'
 import type { CoordinatorFinder } from './coordinator/runtime/find-coordinator.ts'
 import type { ShareCoordinator } from './coordinator/share/share-coordinator.ts'
-import type { Admission } from './coordinator/transaction/admission.ts'
+import type { ShareStateClient } from './coordinator/share/share-state-client.ts'
 import type { MarkerWriter } from './coordinator/transaction/marker-writer.ts'
 import type { ProducerIds } from './coordinator/transaction/producer-ids.ts'
 import type { TransactionCoordinator } from './coordinator/transaction/transaction-coordinator.ts'
+import type { TransactionVerifier } from './coordinator/transaction/verifier.ts'
+import type { FetchMemory } from './fetch/delayed-fetch.ts'
+import type { FetchService } from './fetch/fetch-service.ts'
+import type { FetchSessions } from './fetch/fetch-sessions.ts'
 import type { ControllerChannel } from './metadata/controller-channel.ts'
 import type { MetadataLoader } from './metadata/loader.ts'
 import type { RequestMetrics } from './metrics/request-metrics.ts'
+import type { Router } from './peers/router.ts'
+import type { ValidationQueue } from './produce/validation-queue.ts'
 import type { Quotas } from './quotas/quotas.ts'
-import type { FetchMemory } from './replication/delayed-fetch.ts'
-import type { FetchSessions } from './replication/fetch-sessions.ts'
-import type { LaterAppends } from './replication/later-appends.ts'
 import type { ReplicaManager } from './replication/replica-manager.ts'
 import type { SharePartitions } from './share/share-partitions.ts'
 import type { ClientTelemetry } from './telemetry/client-telemetry.ts'
@@ -43,21 +46,25 @@ export interface Services {
   /** The controller in this process; null while this node does not have that role. */
   readonly activeController: () => Controller | null
   readonly metadata: MetadataLoader
+  readonly router: Router
   readonly replicas: ReplicaManager
-  readonly laterAppends: LaterAppends
+  readonly validations: ValidationQueue
+  readonly fetches: FetchService
   readonly fetchSessions: FetchSessions
-  /** What answers may hold that are being read from disk, or wait for slow peers. */
+  /** The budget for records that consumers' fetches read from disk, or that wait for slow clients. */
   readonly answerMemory: FetchMemory
   /** What the broker holds of requests: their clients are not read from while it is spent. */
   readonly requestMemory: UnwrittenMemory
   readonly transactions: TransactionCoordinator
-  readonly admission: Admission
+  readonly verifier: TransactionVerifier
   readonly producerIds: ProducerIds
   /** Of transactions, to the partitions that this broker leads. */
   readonly markers: MarkerWriter
   readonly groups: GroupCoordinator
   /** Where share groups keep what has become of records. */
-  readonly shareState: ShareCoordinator
+  readonly shareState: ShareStateClient
+  /** The share coordinator of this broker, for requests of other brokers. */
+  readonly shareCoordinator: ShareCoordinator
   /** What they have in flight of the partitions led here. */
   readonly shares: SharePartitions
   readonly coordinators: CoordinatorFinder

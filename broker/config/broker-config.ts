@@ -128,16 +128,23 @@ export class BrokerConfig {
     this.#logConfigListeners.push(listener)
   }
 
+  #logConfigOf(own: ReadonlyMap<string, string>): LogConfig {
+    return toLogConfig(topicConfigValues(this, own), {
+      validatesRecords: this.get('milena.validate.records'),
+      flushOnAcksAll: this.get('milena.flush.on.acks.all'),
+    })
+  }
+
   /** The settings of a topic's logs. The object stays the same until a change. */
   logConfigFor(topic: string): LogConfig {
     const own = this.#configs.of(RESOURCE.topic, topic)
     if (own.size === 0) {
-      this.#defaultLogConfig ??= toLogConfig(topicConfigValues(this, own), this.get('milena.validate.records'))
+      this.#defaultLogConfig ??= this.#logConfigOf(own)
       return this.#defaultLogConfig
     }
     let config = this.#logConfigs.get(topic)
     if (config === undefined) {
-      config = toLogConfig(topicConfigValues(this, own), this.get('milena.validate.records'))
+      config = this.#logConfigOf(own)
       this.#logConfigs.set(topic, config)
     }
     return config

@@ -48,7 +48,10 @@ function isCodec(name: string): name is Codec {
   return CODECS.some((codec) => codec === name)
 }
 
-export function toLogConfig(values: TopicConfigValues, validatesRecords: boolean): LogConfig {
+export function toLogConfig(
+  values: TopicConfigValues,
+  server: Pick<LogConfig, 'validatesRecords' | 'flushOnAcksAll'>,
+): LogConfig {
   const compression = values['compression.type']
   const policies = values['cleanup.policy']
   const maxDecompressed = values['max.decompressed.message.bytes']
@@ -82,6 +85,6 @@ export function toLogConfig(values: TopicConfigValues, validatesRecords: boolean
     segmentJitterMs: values['segment.jitter.ms'],
     segmentMs: values['segment.ms'],
     uncleanLeaderElectionEnable: values['unclean.leader.election.enable'],
-    validatesRecords,
+    ...server,
   }
 }

@@ -3,7 +3,7 @@
 
 import { StorageFault } from '../../storage/storage-fault.ts'
 import { controllersOf } from '../config/controllers.ts'
-import { hasClusterId } from '../log-dirs.ts'
+import { hasClusterId } from '../log-dirs/open-log-dirs.ts'
 import { RegistrationError } from '../metadata/broker-lifecycle.ts'
 import { ControllerUnavailable } from '../metadata/controller-channel.ts'
 import { OutageLog } from '../metadata/outage-log.ts'

@@ -3,13 +3,14 @@
 import { createGroupServices, type GroupServices } from './group/group-services.ts'
 import { CoordinatorFinder } from './runtime/find-coordinator.ts'
 import type { CoordinatorSurroundings } from './runtime/surroundings.ts'
-import type { ShareCoordinator } from './share/share-coordinator.ts'
-import { createShareStateServices } from './share/share-services.ts'
+import { createShareStateServices, type ShareStateServices } from './share/share-services.ts'
 import type { AllocateBlock } from './transaction/producer-ids.ts'
 import { createTransactionServices, type TransactionServices } from './transaction/transaction-services.ts'
 
-export interface Coordinators extends Omit<GroupServices, 'groupTopic'>, Omit<TransactionServices, 'transactionTopic'> {
-  readonly shareState: ShareCoordinator
+export interface Coordinators
+  extends Omit<GroupServices, 'groupTopic'>,
+    Omit<TransactionServices, 'transactionTopic'>,
+    Omit<ShareStateServices, 'shareTopic'> {
   readonly coordinators: CoordinatorFinder
 }
 
@@ -26,7 +27,7 @@ export function createCoordinators(
     groupServices.groups,
     allocateBlock,
   )
-  const { shareTopic, shareState } = createShareStateServices(surroundingsOf('shareCoordinator'))
+  const { shareTopic, ...shareServices } = createShareStateServices(surroundingsOf('shareCoordinator'))
   const coordinators = new CoordinatorFinder({
     timers: host.timers,
     topics: { group: groupTopic, transaction: transactionTopic, share: shareTopic },
@@ -36,5 +37,5 @@ export function createCoordinators(
       return endPoint === undefined ? undefined : { nodeId: leader, host: endPoint.host, port: endPoint.port }
     },
   })
-  return { ...groupServices, ...transactionServices, shareState, coordinators }
+  return { ...groupServices, ...transactionServices, ...shareServices, coordinators }
 }

@@ -51,6 +51,8 @@ export interface Call<Name extends ApiName> extends RequestContext {
   answer(response: ResponseInputOf<Name>): void
   /** What the quota on the time of requests asks for; while a quota is set. Counted once, at the first look. */
   requestThrottleMs(): number
+  /** Replication is not held to the quotas of clients. */
+  exemptFromQuotas(): void
   /** Keeps the connection still: of requests that are not answered, or whose answers have no throttle time. */
   mute(ms: number): void
   /** Nothing is sent: Produce with acks=0. */

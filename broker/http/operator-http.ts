@@ -16,6 +16,7 @@ import {
 import type { Address } from '../../host/network.ts'
 import { RateLimitedLog } from '../../host/rate-limited-log.ts'
 import { brokerFamilies, clientFamilies } from '../metrics/families.ts'
+import { groupEndOffsets } from '../metrics/group-families.ts'
 import type { MetricSources } from '../metrics/sources.ts'
 import { ListenerError } from '../network/listeners.ts'
 import { reasonsNotReady } from './readiness.ts'
@@ -66,7 +67,10 @@ export class OperatorHttp implements HttpService {
   }
 
   serve(sources: MetricSources): void {
-    const source = { brokerFamilies: () => brokerFamilies(sources), clientFamilies: () => clientFamilies(sources) }
+    const source = {
+      brokerFamilies: async () => brokerFamilies(sources, await groupEndOffsets(sources)),
+      clientFamilies: () => clientFamilies(sources),
+    }
     this.#state = { sources, scrapes: new Scrapes(this.#host, this.#log, source) }
   }
 

@@ -16,7 +16,7 @@ const MAX_SIZE = 128 * 1024 * 1024
 const CHUNK_LENGTH = 64 * 1024
 
 export interface ScrapeSource {
-  brokerFamilies(): readonly Family[]
+  brokerFamilies(): readonly Family[] | Promise<readonly Family[]>
   /** Bounded where they are stored, and not counted here: no client can push a scrape over its limit. */
   clientFamilies(): readonly Family[]
 }
@@ -72,9 +72,10 @@ export class Scrapes {
     const slices = new Slices(this.#host)
     const body: Uint8Array[] = []
     const parts = [
-      { families: this.#source.brokerFamilies(), maxSize: this.#maxSize },
+      { families: await this.#source.brokerFamilies(), maxSize: this.#maxSize },
       { families: this.#source.clientFamilies(), maxSize: Number.POSITIVE_INFINITY },
     ]
+    if (this.#isStopped) return textResponse(503, 'stopping\n')
     for (const { families, maxSize } of parts) {
       let size = 0
       for (const chunk of chunks(lines(families.filter(isWanted)))) {

@@ -1,15 +1,17 @@
 // All metrics of a broker. The prefixes of its own families are reserved in broker/telemetry/series-names.ts.
 
+import type { EndOffsetOf } from '../replication/end-offsets.ts'
 import { type Family, family, single } from './exposition.ts'
 import { groupFamilies } from './group-families.ts'
 import { logFamilies } from './log-families.ts'
+import { replicationFamilies } from './replication-families.ts'
 import { requestFamilies } from './request-families.ts'
 import type { MetricSources } from './sources.ts'
 
 /** Kafka's BrokerState.RUNNING. */
 const RUNNING = 3
 
-export function brokerFamilies(sources: MetricSources): Family[] {
+export function brokerFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf): Family[] {
   return [
     family('milena_info', 'gauge', 'Always 1; the labels hold the cluster id and the node id.', () => [
       { labels: { cluster_id: sources.clusterId, node_id: sources.nodeId }, value: 1 },
@@ -23,7 +25,8 @@ export function brokerFamilies(sources: MetricSources): Family[] {
     ...processFamilies(sources),
     ...requestFamilies(sources),
     ...logFamilies(sources),
-    ...groupFamilies(sources),
+    ...replicationFamilies(sources),
+    ...groupFamilies(sources, endOffsetOf),
   ]
 }
 

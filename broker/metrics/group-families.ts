@@ -2,6 +2,7 @@
 // working. Also transactions.
 
 import type { Group } from '../coordinator/group/model/group.ts'
+import { type EndOffsetOf, fetchEndOffsets, type TopicPartition } from '../replication/end-offsets.ts'
 import type { Partition } from '../replication/partition.ts'
 import { type Family, family, type Labels, type Sample, single } from './exposition.ts'
 import type { MetricSources } from './sources.ts'
@@ -15,10 +16,32 @@ interface Position {
   readonly doneCount: number
 }
 
-export function groupFamilies(sources: MetricSources): Family[] {
+/** The end offsets of the partitions in which groups coordinated here have a position. */
+export function groupEndOffsets(sources: MetricSources): Promise<EndOffsetOf> {
+  const partitions = function* (): Generator<TopicPartition> {
+    // With one broker every partition is local, and there is nothing to ask for.
+    if (sources.metadata.image.brokers.size < 2) return
+    for (const machine of machinesOf(sources.groups)) {
+      for (const groupId of machine.groups.keys()) {
+        for (const [topic, offsets] of machine.offsets.of(groupId)) {
+          for (const index of offsets.keys()) yield { topic, index }
+        }
+      }
+    }
+    for (const machine of machinesOf(sources.shareCoordinator)) {
+      for (const { key } of machine.states.values()) {
+        const topic = sources.metadata.image.topics.byId(key.topicId)?.name
+        if (topic !== undefined) yield { topic, index: key.partition }
+      }
+    }
+  }
+  return fetchEndOffsets(sources, partitions())
+}
+
+export function groupFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf): Family[] {
   const positions = function* () {
-    yield* committed(sources)
-    yield* shared(sources)
+    yield* committed(sources, endOffsetOf)
+    yield* shared(sources, endOffsetOf)
   }
   return [
     ...topicFamilies(sources),
@@ -75,6 +98,8 @@ function topicFamilies({ metadata, replicas }: MetricSources): Family[] {
   const perPartition = (name: string, help: string, value: (partition: Partition) => number): Family =>
     family(name, 'gauge', help, function* () {
       for (const partition of replicas.partitions()) {
+        // Only the leader reports, so that a sum over brokers counts each partition once.
+        if (partition.follower !== null) continue
         yield { labels: { topic: partition.topic, partition: partition.index }, value: value(partition) }
       }
     })
@@ -135,14 +160,14 @@ function* counted<T>(things: readonly T[], labelsOf: (thing: T) => Labels): Gene
   yield* counts.values()
 }
 
-function* committed({ groups, replicas }: MetricSources): Generator<Position> {
+function* committed({ groups }: MetricSources, endOffsetOf: EndOffsetOf): Generator<Position> {
   for (const machine of machinesOf(groups)) {
     for (const { groupId, type } of machine.groups.values()) {
       // A share group ignores offsets that were committed under its id by an earlier group.
       if (type === 'share') continue
       for (const [topic, partitions] of machine.offsets.of(groupId)) {
         for (const [index, { offset }] of partitions) {
-          const endOffset = replicas.partition(topic, index)?.highWatermark
+          const endOffset = endOffsetOf(topic, index)
           if (endOffset === undefined) continue
           const labels = { consumergroup: groupId, type, topic, partition: index }
           yield { labels, offset: Number(offset), endOffset, doneCount: 0 }
@@ -153,15 +178,16 @@ function* committed({ groups, replicas }: MetricSources): Generator<Position> {
 }
 
 /** The start offsets of share groups. */
-function* shared({ shareState, replicas }: MetricSources): Generator<Position> {
-  for (const machine of machinesOf(shareState)) {
+function* shared({ shareCoordinator, metadata }: MetricSources, endOffsetOf: EndOffsetOf): Generator<Position> {
+  for (const machine of machinesOf(shareCoordinator)) {
     for (const { key, state } of machine.states.values()) {
-      const found = replicas.partitionById(key.topicId, key.partition)
-      if (found === undefined || state.startOffset < 0) continue
+      const topic = metadata.image.topics.byId(key.topicId)?.name
+      const endOffset = topic === undefined ? undefined : endOffsetOf(topic, key.partition)
+      if (topic === undefined || endOffset === undefined || state.startOffset < 0) continue
       yield {
-        labels: { consumergroup: key.groupId, type: 'share', topic: found.topic, partition: key.partition },
+        labels: { consumergroup: key.groupId, type: 'share', topic, partition: key.partition },
         offset: state.startOffset,
-        endOffset: found.highWatermark,
+        endOffset,
         doneCount: Math.max(0, state.deliveryCompleteCount),
       }
     }

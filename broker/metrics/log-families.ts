@@ -107,11 +107,6 @@ function counts({ replicas, metadata, controller, nodeId }: MetricSources): Fami
       'Number of partitions led by this broker.',
       partitions(({ isLeader }) => isLeader),
     ),
-    gauge(
-      'kafka_server_replicamanager_underreplicatedpartitions',
-      'Number of partitions led by this broker that have replicas out of sync.',
-      partitions(({ isLeader, isrSize, replicaCount }) => isLeader && isrSize < replicaCount),
-    ),
     gauge('kafka_server_replicamanager_offlinereplicacount', 'Number of offline replicas on this broker.', () => {
       let count = 0
       for (const { name, partitions } of metadata.image.topics.values()) {
@@ -122,16 +117,16 @@ function counts({ replicas, metadata, controller, nodeId }: MetricSources): Fami
     gauge(
       'kafka_log_logmanager_offlinelogdirectorycount',
       'Number of offline log directories.',
-      () => replicas.offlinePaths.length,
+      () => replicas.placement.offlinePaths.length,
     ),
     family(
       'kafka_log_logmanager_logdirectoryoffline',
       'gauge',
       '1 if the log directory is offline, else 0.',
       function* () {
-        const paths = new Set([...replicas.directories.map(({ path }) => path), ...replicas.offlinePaths])
+        const paths = new Set([...replicas.directories.map(({ path }) => path), ...replicas.placement.offlinePaths])
         for (const path of paths) {
-          yield { labels: { logdirectory: path }, value: replicas.offlinePaths.includes(path) ? 1 : 0 }
+          yield { labels: { logdirectory: path }, value: replicas.placement.offlinePaths.includes(path) ? 1 : 0 }
         }
       },
     ),

@@ -10,6 +10,7 @@ import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
 import type { MemoryBudget } from '../network/memory-budget.ts'
 import type { Server } from '../network/server.ts'
+import type { Router } from '../peers/router.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 import type { ClientTelemetry } from '../telemetry/client-telemetry.ts'
 import type { RequestMetrics } from './request-metrics.ts'
@@ -26,9 +27,10 @@ export interface MetricSources {
   readonly cleaner: LogCleaner
   readonly controller: Pick<ControllerChannel, 'fault' | 'controllerId'>
   readonly metadata: MetadataLoader
+  readonly router: Router
   readonly replicas: ReplicaManager
   readonly groups: GroupCoordinator
-  readonly shareState: ShareCoordinator
+  readonly shareCoordinator: ShareCoordinator
   readonly transactions: TransactionCoordinator
   readonly telemetry: ClientTelemetry
   /** One line for each setting that cannot work with the current number of brokers. */

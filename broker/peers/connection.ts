@@ -57,7 +57,7 @@ export class PeerConnection implements ConnectionEvents {
     return this.#error === null
   }
 
-  /** Byte fields of the request are copied. With `slabs`, the response lies in pooled memory. Rejects with PeerError. */
+  /** The request's bytes are copied. With `slabs`, the response lies in pooled memory. Rejects with PeerError. */
   async request<Name extends ApiName>(
     name: Name,
     version: number,

@@ -67,7 +67,7 @@ export class Router {
 
   toBroker<Name extends ApiName, Result>(brokerId: number, call: RoutedCall<Name, Result>): Result | Promise<Result> {
     if (brokerId === this.nodeId) return call.local()
-    const client = this.clientOf(brokerId)
+    const client = this.#clientOf(brokerId)
     if (client === undefined) return call.unavailable()
     return client.send(call.api, call.request(), call).then(
       (response) => call.result(response),
@@ -80,18 +80,11 @@ export class Router {
     )
   }
 
-  /** undefined when the broker is not registered, is fenced, or has no inter-broker listener. */
-  clientOf(brokerId: number): PeerClient | undefined {
+  /** A client that the caller owns and closes. undefined if the broker is fenced or has no inter-broker listener. */
+  newClient(brokerId: number, clientId: string): PeerClient | undefined {
     const { host, metadata, listener } = this.#options
-    this.#dropIfStale(brokerId)
-    const known = this.#clients.get(brokerId)
-    if (known !== undefined || this.#isClosed) return known?.client
-    const { brokers } = metadata.image
-    const [broker, endpoint] = [brokers.get(brokerId), brokers.endpoint(brokerId, listener)]
-    if (broker === undefined || endpoint === undefined) return undefined
-    const client = new PeerClient(host, { host: endpoint.host, port: endpoint.port }, `broker-${this.nodeId}`)
-    this.#clients.set(brokerId, { epoch: broker.epoch, client })
-    return client
+    const endpoint = metadata.image.brokers.endpoint(brokerId, listener)
+    return endpoint && new PeerClient(host, { host: endpoint.host, port: endpoint.port }, clientId)
   }
 
   /** Fails what waits for brokers that were fenced or have registered again: a frozen process never responds. */
@@ -103,6 +96,16 @@ export class Router {
     this.#isClosed = true
     for (const { client } of this.#clients.values()) client.close()
     this.#clients.clear()
+  }
+
+  #clientOf(brokerId: number): PeerClient | undefined {
+    this.#dropIfStale(brokerId)
+    const known = this.#clients.get(brokerId)
+    if (known !== undefined || this.#isClosed) return known?.client
+    const epoch = this.#options.metadata.image.brokers.get(brokerId)?.epoch
+    const client = this.newClient(brokerId, `broker-${this.nodeId}`)
+    if (epoch !== undefined && client !== undefined) this.#clients.set(brokerId, { epoch, client })
+    return client
   }
 
   #dropIfStale(brokerId: number): void {

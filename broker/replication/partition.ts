@@ -1,248 +1,282 @@
-// A partition as its leader sees it: a log, a leader epoch, and the high watermark up to which consumers see it.
+// This broker's replica of one partition, and the only door to its Log. Anyone may read; only the current role writes.
 //
-//   logStartOffset      durable      highWatermark      written     logEndOffset
-//   ──┼──────────────────┼──────────────┼─────────────────┼─────────────┼──▶
-//     │         consumers read          │  on its way to being acknowledged │
-//
-// Visible = acknowledged: the high watermark passes an append of acks=all once it is durable, one of acks 0 or 1 once
-// it is written. So a consumer does not read what an acks=all producer may yet have to send again after a crash, unless
-// a later append of acks 0 or 1 takes it along; its own answer still waits for the disk. (Kafka's leader counts what is
-// in its page cache, and leaves durability to the replicas.)
+//                ┌──▶ Leader (leader.ts)        appends for producers, tracks the ISR, moves the high watermark
+//   metadata ────┼──▶ Follower (follower.ts)    copies the leader's log
+//                └──▶ no role                   the partition has no leader, or this replica is closed
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type AppendResult, appendError } from '../../storage/log/append-result.ts'
 import type { AppendOrigin } from '../../storage/log/append-validator.ts'
 import type { Log } from '../../storage/log/log.ts'
+import type { LogConfig } from '../../storage/log/log-config.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
-import { Backlog } from './backlog.ts'
+import type { PartitionImage } from '../metadata/image.ts'
+import { Follower } from './follower.ts'
+import type { Assignment } from './isr.ts'
+import { ACKS_ALL, Leader, type OffsetWaiter } from './leader.ts'
+import { OffsetQueue } from './offset-queue.ts'
+import type { Replica, ReplicaContext } from './role.ts'
+import { type PartitionWatcher, Watchers } from './watchers.ts'
 
-/** Waits for data or for a reason to answer without; see delayed-fetch.ts. */
-export interface PartitionWatcher {
-  /** Its place among those that wait; the partition's to change. -1: it does not wait. */
-  waitIndex: number
-  /** More is visible, or the partition has changed in a way that the fetch must tell. */
-  onProgress(): void
+/** In a request: the client does not know the leader epoch. */
+export const NO_LEADER_EPOCH = -1
+
+type Offsets = 'logStartOffset' | 'lastStableOffset' | 'highWatermark' | 'writtenEndOffset' | 'logEndOffset'
+type Reads = 'read' | 'readToSend' | 'abortedTransactions' | 'offsetForTimestamp' | 'offsetOfMaxTimestamp'
+type Epochs = 'endOffsetForEpoch' | 'epochForOffset'
+type Facts = 'directory' | 'config' | 'size' | 'segments' | 'isOffline' | 'producers'
+
+/** A log without the means to append, truncate or move an offset. */
+export type ReadableLog = Readonly<Pick<Log, Offsets | Reads | Epochs | Facts>>
+
+/** The state that a Partition shares with its role, and with nobody else. */
+class LocalReplica implements Replica {
+  readonly topic: string
+  readonly topicId: string
+  readonly index: number
+  readonly broker: ReplicaContext
+  log: Log
+  /** Bytes appended since the start, and how many of them are visible: a fetch's minimum size counts the difference. */
+  appendedSize = 0
+  visibleSize = 0
+  /** appendedSize after each append that is not visible yet; null while there is none. */
+  invisible: OffsetQueue<number> | null = null
+  consumers: Watchers | null = null
+
+  constructor(topicId: string, log: Log, broker: ReplicaContext) {
+    this.topic = log.topic
+    this.topicId = topicId
+    this.index = log.partition
+    this.log = log
+    this.broker = broker
+  }
+
+  onAppended(size: number): void {
+    this.appendedSize += size
+    this.invisible ??= new OffsetQueue()
+    this.invisible.push(this.log.logEndOffset, this.appendedSize)
+  }
+
+  raiseHighWatermark(offset: number): void {
+    const { log } = this
+    if (offset <= log.highWatermark) return
+    if (offset > log.writtenEndOffset) {
+      throw new Error(`assertion: high watermark ${offset} above written ${log.writtenEndOffset} of ${log.directory}`)
+    }
+    log.updateHighWatermark(offset)
+    for (;;) {
+      const size = this.invisible?.shiftUpTo(offset)
+      if (size === undefined) break
+      this.visibleSize = Math.max(this.visibleSize, size)
+    }
+    if (this.invisible?.isBare) this.invisible = null
+    this.consumers?.notify()
+  }
 }
-
-export interface OffsetWaiter {
-  /** The offset is reached, or never will be, and the error code says why. */
-  onOffset(errorCode: number): void
-}
-
-export const ACKS_ALL = -1
-/** Below all offsets. */
-const NOTHING = -1
 
 export class Partition implements LogListener {
   readonly topic: string
   readonly topicId: string
   readonly index: number
-  /** Another one after it has moved between log directories. */
-  log: Log
-  /** The epoch of the leadership that this broker holds or follows; -1 before the first. */
-  leaderEpoch = -1
-  leaderId = -1
-  isLeader = false
-  /** Set once the partition is deleted or its directory has failed: whoever waits on it must give up. */
-  isClosed = false
-  readonly #syncsAcksAll: boolean
-  /** Each null while nothing waits, where little does: there are thousands of partitions. */
-  #awaitingWrite: Backlog<OffsetWaiter> | null = null
-  #awaitingCommit: Backlog<OffsetWaiter> | null = null
-  #watchers: PartitionWatcher[] | null = null
-  /** Appends that need only be written to be visible end here. */
-  #visibleOnceWritten = 0
-  /**
-   * Bytes appended since the start, and how many of them are visible: fetches with a minimum count by the difference.
-   */
-  #appendedSize = 0
-  #visibleSize = 0
-  #invisible: Backlog<number> | null = null
-  /** Since the start, for metrics: appended here, and given to fetches. */
+  /** For metrics, since the start: what producers appended here, and what consumers fetched. */
   recordsIn = 0
+  bytesIn = 0
   bytesOut = 0
+  readonly #replica: LocalReplica
+  #leaderEpoch = -1
+  #leader: Leader | null = null
+  #follower: Follower | null = null
+  #closeError: number = ErrorCode.NONE
+  /** The fetches of followers, which wait for writes instead of the high watermark. */
+  #followerFetches: Watchers | null = null
 
-  constructor(topic: string, topicId: string, index: number, log: Log, options: { syncsAcksAll: boolean }) {
-    this.topic = topic
+  constructor(topicId: string, log: Log, broker: ReplicaContext) {
+    this.#replica = new LocalReplica(topicId, log, broker)
+    this.topic = log.topic
     this.topicId = topicId
-    this.index = index
-    this.log = log
-    this.#syncsAcksAll = options.syncsAcksAll
+    this.index = log.partition
     log.listener = this
   }
 
-  /** As recordsIn. */
-  get bytesIn(): number {
-    return this.#appendedSize
+  get log(): ReadableLog {
+    return this.#replica.log
   }
 
-  /** This one included. */
-  readonly replicaCount = 1
+  /** The same object for as long as this broker leads without a break, across leader epochs. */
+  get leader(): Leader | null {
+    return this.#leader
+  }
 
-  /** Replicas in sync, this one included. */
-  readonly isrSize = 1
+  get follower(): Follower | null {
+    return this.#follower
+  }
+
+  get isLeader(): boolean {
+    return this.#leader !== null
+  }
+
+  /** -1 before the first metadata. */
+  get leaderEpoch(): number {
+    return this.#leaderEpoch
+  }
+
+  /** Deleted, reassigned away, or in a log directory that has failed. */
+  get isClosed(): boolean {
+    return this.#closeError !== ErrorCode.NONE
+  }
+
+  /** Why a request that needs the leader cannot be served here. */
+  get notLeaderError(): number {
+    return this.isClosed ? this.#closeError : ErrorCode.NOT_LEADER_OR_FOLLOWER
+  }
 
   get highWatermark(): number {
-    return this.log.highWatermark
+    return this.#replica.log.highWatermark
   }
 
-  /** A running count; only differences mean something. */
+  /** Leader.committedOffset; without leadership nothing is promised beyond the log's start. */
+  get committedOffset(): number {
+    return this.#leader?.committedOffset ?? this.log.logStartOffset
+  }
+
+  /** A running count of visible bytes; only differences mean something. */
   get visibleSize(): number {
-    return this.#visibleSize
+    return this.#replica.visibleSize
   }
 
-  /** This broker leads from now on. Everything recovered counts as committed: there is no other replica to ask. */
-  becomeLeader(leaderEpoch: number, nodeId: number): void {
-    // When it leads again, what waits for its sync goes on waiting.
-    if (this.leaderEpoch < 0) this.#visibleOnceWritten = this.log.logEndOffset
-    this.leaderEpoch = leaderEpoch
-    this.leaderId = nodeId
-    this.isLeader = true
-    this.log.assignEpochStartOffset(leaderEpoch, this.log.logEndOffset)
-    this.#advance()
-    this.#wakeWatchers()
+  /** Checks the role, and a request's idea of the leader epoch (KIP-320). */
+  accessError(currentLeaderEpoch: number, allowsFollower = false): number {
+    if (this.#leader === null && (!allowsFollower || this.#follower === null)) return ErrorCode.NOT_LEADER_OR_FOLLOWER
+    if (currentLeaderEpoch === NO_LEADER_EPOCH || currentLeaderEpoch === this.#leaderEpoch) return ErrorCode.NONE
+    return currentLeaderEpoch < this.#leaderEpoch ? ErrorCode.FENCED_LEADER_EPOCH : ErrorCode.UNKNOWN_LEADER_EPOCH
   }
 
-  /** The log has moved to another directory, with all that is in it, and all of it is durable. */
-  replaceLog(log: Log): void {
-    log.listener = this
-    this.log = log
-    if (log.latestEpoch < this.leaderEpoch) log.assignEpochStartOffset(this.leaderEpoch, log.logEndOffset)
-    this.onWritten()
+  /** Takes the role that the metadata gives this broker. Returns whether the leader epoch has changed. */
+  apply(state: Assignment & Pick<PartitionImage, 'leader'>): boolean {
+    const { leader: leaderId, leaderEpoch } = state
+    if (this.isClosed || leaderEpoch < this.#leaderEpoch) {
+      const was = this.isClosed ? 'is closed' : `is in epoch ${this.#leaderEpoch}`
+      throw new Error(`assertion: ${this.topic}-${this.index} ${was}, and gets epoch ${leaderEpoch}`)
+    }
+    const isFirst = this.#leaderEpoch < 0
+    const isNewEpoch = leaderEpoch !== this.#leaderEpoch
+    this.#leaderEpoch = leaderEpoch
+    if (leaderId === this.#replica.broker.nodeId) {
+      if (this.#leader === null) this.#dropRole(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      this.#leader ??= new Leader(this.#replica, state, isFirst)
+      this.#leader.update(state)
+    } else if (isNewEpoch) {
+      this.#dropRole(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      if (leaderId >= 0) this.#follower = new Follower(this.#replica, leaderId, leaderEpoch)
+    }
+    if (isNewEpoch) this.#notifyAll()
+    return isNewEpoch
+  }
+
+  /** Whatever waits on the partition fails with `errorCode`. The log is its directory's to close or delete. */
+  close(errorCode: number): void {
+    this.#closeError = errorCode
+    this.#dropRole(errorCode)
+    this.#notifyAll()
   }
 
   /** Validates, assigns offsets and queues the write; the log owns `records` from now on. Errors are values. */
   appendAsLeader(records: Uint8Array, origin: AppendOrigin, requiredAcks: number = ACKS_ALL): AppendResult {
-    if (!this.isLeader || this.isClosed) {
+    if (this.#leader === null) {
       return appendError(ErrorCode.NOT_LEADER_OR_FOLLOWER, `${this.topic}-${this.index} is not led by this broker`)
     }
-    const { log } = this
-    const result = log.append(records, this.leaderEpoch, origin)
-    if (result.errorCode !== ErrorCode.NONE) return result
-    if (!result.duplicate) {
-      this.#appendedSize += records.length
+    const result = this.#leader.append(records, origin, requiredAcks)
+    if (result.errorCode === ErrorCode.NONE && !result.duplicate) {
       this.recordsIn += result.lastOffset - result.baseOffset + 1
-      this.#invisible ??= new Backlog()
-      this.#invisible.push(log.logEndOffset, this.#appendedSize)
+      this.bytesIn += records.length
     }
-    // Of a duplicate too: its first copy may have been sent with acks=1.
-    if (requiredAcks === ACKS_ALL && this.#syncsAcksAll) log.requestSync()
-    else if (!result.duplicate) this.#visibleOnceWritten = log.logEndOffset
     return result
   }
 
-  /** Told once everything before `endOffset` is written, or what prevents it; at once when it already is. */
+  /** Notifies the waiter once everything below `endOffset` is written; at once if it already is. */
   whenWritten(endOffset: number, waiter: OffsetWaiter): void {
-    if (this.log.writtenEndOffset >= endOffset) waiter.onOffset(ErrorCode.NONE)
-    else {
-      this.#awaitingWrite ??= new Backlog()
-      this.#awaitingWrite.push(endOffset, waiter)
-    }
+    if (this.#leader === null) waiter.onOffset(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    else this.#leader.whenWritten(endOffset, waiter)
   }
 
-  /** As whenWritten, once everything before `endOffset` is visible and, unless that was switched off, durable. */
+  /** As whenWritten, once everything below `endOffset` is on every in-sync replica and, by default, fsynced there. */
   whenCommitted(endOffset: number, waiter: OffsetWaiter): void {
-    if (this.committedOffset >= endOffset) waiter.onOffset(ErrorCode.NONE)
-    else {
-      this.#awaitingCommit ??= new Backlog()
-      this.#awaitingCommit.push(endOffset, waiter)
+    if (this.#leader === null) waiter.onOffset(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    else this.#leader.whenCommitted(endOffset, waiter)
+  }
+
+  /** Fsyncs what was appended with acks 0 or 1, so that committedOffset catches up with the high watermark. */
+  requestSync(): void {
+    this.#replica.log.requestSync()
+  }
+
+  /** Moves the log start offset up to `offset`, which is not above the high watermark. Followers follow. */
+  deleteRecordsBefore(offset: number): void {
+    if (this.#leader === null) throw new Error(`assertion: ${this.topic}-${this.index} deletes without leading`)
+    this.#replica.log.deleteRecordsBefore(offset)
+  }
+
+  reconfigure(config: LogConfig): void {
+    const { log } = this.#replica
+    const changesFlush = config.flushOnAcksAll !== log.config.flushOnAcksAll
+    log.config = config
+    // Requests that wait were appended without asking for the fsync that they now need.
+    if (changesFlush) log.requestSync()
+    this.#leader?.update(null)
+  }
+
+  /** The log has moved to another directory with all its records, and all of them are durable. */
+  replaceLog(log: Log): void {
+    log.listener = this
+    this.#replica.log = log
+    this.#leader?.update(null)
+    this.onWritten()
+  }
+
+  watch(watcher: PartitionWatcher, isFollower = false): void {
+    if (isFollower) {
+      this.#followerFetches ??= new Watchers()
+      this.#followerFetches.add(watcher)
+    } else {
+      this.#replica.consumers ??= new Watchers()
+      this.#replica.consumers.add(watcher)
     }
   }
 
-  /**
-   * What acks=all may promise. The high watermark can be ahead of it: an append of acks=1 takes all before it along.
-   */
-  get committedOffset(): number {
-    return this.#syncsAcksAll ? Math.min(this.log.durableEndOffset, this.log.highWatermark) : this.log.highWatermark
+  unwatch(watcher: PartitionWatcher, isFollower = false): void {
+    const watchers = isFollower ? this.#followerFetches : this.#replica.consumers
+    watchers?.remove(watcher)
   }
 
-  watch(waiter: PartitionWatcher): void {
-    if (waiter.waitIndex >= 0) return
-    this.#watchers ??= []
-    waiter.waitIndex = this.#watchers.length
-    this.#watchers.push(waiter)
-  }
-
-  unwatch(waiter: PartitionWatcher): void {
-    const { waitIndex } = waiter
-    const waiters = this.#watchers
-    if (waitIndex < 0 || waiters === null) return
-    waiter.waitIndex = -1
-    const last = waiters.pop()!
-    if (last === waiter) return
-    last.waitIndex = waitIndex
-    waiters[waitIndex] = last
-  }
-
-  /** Log: appends up to writtenEndOffset are in the operating system's hands. */
   onWritten(): void {
-    this.#complete(this.#awaitingWrite, this.log.writtenEndOffset)
-    if (this.#awaitingWrite?.isBare) this.#awaitingWrite = null
-    this.#advance()
+    this.#followerFetches?.notify()
+    this.#role?.onWritten()
   }
 
-  /** Log: appends up to durableEndOffset survive a power failure. */
   onDurable(): void {
-    this.#advance()
+    this.#role?.onDurable()
   }
 
-  /**
-   * Log: a write failed, and the log has gone back to `logEndOffset`; or it is offline, and nothing more becomes
-   * durable.
-   */
   onFailed(): void {
-    const { log } = this
-    const from = log.isOffline ? NOTHING : log.logEndOffset
-    this.#visibleOnceWritten = Math.min(this.#visibleOnceWritten, log.logEndOffset)
-    this.#invisible?.takeAbove(log.logEndOffset)
-    // Of what was to be written, a part may have been.
-    if (!log.isOffline) this.onWritten()
-    this.#refuseAbove(from, ErrorCode.KAFKA_STORAGE_ERROR)
+    this.#replica.invisible?.takeAbove(this.log.logEndOffset)
+    this.#followerFetches?.notify()
+    this.#role?.onFailed()
   }
 
-  /** The partition is deleted, or no longer led here. */
-  resign(errorCode: number, options: { closed: boolean }): void {
-    this.isLeader = false
-    this.isClosed ||= options.closed
-    this.#refuseAbove(NOTHING, errorCode)
-    this.#wakeWatchers()
+  get #role(): Leader | Follower | null {
+    return this.#leader ?? this.#follower
   }
 
-  #advance(): void {
-    const { log } = this
-    const visible = Math.max(log.durableEndOffset, Math.min(log.writtenEndOffset, this.#visibleOnceWritten))
-    const hasGrown = visible > log.highWatermark
-    if (hasGrown) {
-      log.updateHighWatermark(visible)
-      for (;;) {
-        const size = this.#invisible?.shiftUpTo(visible)
-        if (size === undefined) break
-        this.#visibleSize = size
-      }
-      if (this.#invisible?.isBare) this.#invisible = null
-    }
-    this.#complete(this.#awaitingCommit, this.committedOffset)
-    if (this.#awaitingCommit?.isBare) this.#awaitingCommit = null
-    if (hasGrown) this.#wakeWatchers()
+  #dropRole(errorCode: number): void {
+    const [leader, follower] = [this.#leader, this.#follower]
+    this.#leader = null
+    this.#follower = null
+    leader?.resign(errorCode)
+    follower?.end()
   }
 
-  #complete(backlog: Backlog<OffsetWaiter> | null, endOffset: number): void {
-    while (backlog !== null) {
-      const waiter = backlog.shiftUpTo(endOffset)
-      if (waiter === undefined) return
-      waiter.onOffset(ErrorCode.NONE)
-    }
-  }
-
-  #refuseAbove(endOffset: number, errorCode: number): void {
-    for (const waiter of this.#awaitingWrite?.takeAbove(endOffset) ?? []) waiter.onOffset(errorCode)
-    for (const waiter of this.#awaitingCommit?.takeAbove(endOffset) ?? []) waiter.onOffset(errorCode)
-  }
-
-  /** From the last to the first: one that goes is replaced by one that has had its turn, one that comes is last. */
-  #wakeWatchers(): void {
-    const waiters = this.#watchers
-    if (waiters === null) return
-    for (let index = waiters.length - 1; index >= 0; index--) waiters[index]?.onProgress()
+  #notifyAll(): void {
+    this.#replica.consumers?.notify()
+    this.#followerFetches?.notify()
   }
 }

@@ -1,9 +1,12 @@
 // Dead letters (KIP-1191): records that were rejected, or delivered too often, are written to the topic that the group
 // names, with headers that say where they come from and why; with their keys and values when the group wants that. The
-// topic must allow it, and is created when the cluster allows that. Tried five times, then given up: the record counts
-// as archived all the same, as in Kafka (ShareGroupDLQStateManager).
+// topic must allow it, and is created when the cluster allows that.
+//
+// Unlike in Kafka, which gives up after five attempts, a dead letter is never dropped. The write is retried until it
+// succeeds or the group no longer names a dead letter topic; meanwhile its record holds the group's start offset back.
 
 import type { Host } from '../../host/host.ts'
+import { News } from '../../host/news.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { BatchBuilder } from '../../protocol/records/builder.ts'
@@ -34,71 +37,70 @@ export interface DeadLetterSurroundings {
   readonly host: Host
   readonly settings: (groupId: string) => DeadLetterSettings
   readonly partitionCount: (topic: string) => number
-  readonly partition: (topic: string, index: number) => Partition | undefined
+  readonly maxMessageBytes: (topic: string) => number
+  /** Resolves to an error code once the batch is committed or has failed, wherever the partition is led. */
+  readonly produce: (topic: string, index: number, batch: Uint8Array) => Promise<number>
   readonly createTopics: (request: RequestOf<'CreateTopics'>) => Promise<ResponseInputOf<'CreateTopics'>>
 }
 
-const MAX_ATTEMPTS = 5
-const FIRST_PAUSE_MS = 1_000
-const MAX_PAUSE_MS = 30_000
+const FIRST_PAUSE_MS = 100
+/** A new topic or a change of leader explains shorter failures. */
+const LOG_FROM_PAUSE_MS = 1_000
+const MAX_PAUSE_MS = 10_000
 const CREATE_TIMEOUT_MS = 30_000
 const DEFAULT = -1
 const encoder = new TextEncoder()
 
-/** Trying again does not help. */
-class Misconfigured extends Error {}
-
 export class DeadLetters {
   readonly #surroundings: DeadLetterSurroundings
+  readonly #errors: News
 
   constructor(surroundings: DeadLetterSurroundings) {
     this.#surroundings = surroundings
+    this.#errors = new News(surroundings.host.clock)
   }
 
-  /** Of one group and partition, ascending. Resolves when they are durable; rejects when they never will be. */
-  async write(letters: readonly DeadLetter[]): Promise<void> {
-    const { timers } = this.#surroundings.host
+  /** `letters` are of one group and partition, and ascend. Resolves when they are committed, or once `isCancelled`. */
+  async write(letters: readonly DeadLetter[], isCancelled: () => boolean): Promise<void> {
+    const { timers, logger } = this.#surroundings.host
     const { groupId, partition } = letters[0]!
+    const fields = { group: groupId, topic: partition.topic, partition: partition.index }
     const sources = new SourceRecords(partition, letters)
     let next: Position | null = { letter: 0, offset: letters[0]!.firstOffset }
-    for (let attempt = 1; next !== null; ) {
+    for (let pauseMs = FIRST_PAUSE_MS; next !== null && !isCancelled(); ) {
+      const settings = this.#surroundings.settings(groupId)
+      if (settings.topic === '') {
+        logger.warn('share: the group has no dead letter topic any more; records are archived without a copy', fields)
+        return
+      }
+      const from: Position = next
       try {
-        const settings = this.#checked(groupId)
+        checkSettings(settings)
         const target = await this.#target(settings.topic, partition.index)
-        next = await this.#append(letters, next, settings.copiesRecords ? sources : null, target)
-        attempt = 1
+        next = await this.#append(letters, from, settings.copiesRecords ? sources : null, target)
+        pauseMs = FIRST_PAUSE_MS
       } catch (error) {
-        if (error instanceof Misconfigured || attempt >= MAX_ATTEMPTS) throw error
-        const pause = Math.min(MAX_PAUSE_MS, FIRST_PAUSE_MS * 2 ** (attempt - 1))
-        attempt++
-        await new Promise<void>((resolve) => timers.after(pause, resolve))
+        if (pauseMs >= LOG_FROM_PAUSE_MS && this.#errors.take()) {
+          const text = error instanceof Error ? error.message : String(error)
+          logger.error('share: dead letters cannot be written; retrying', {
+            ...fields,
+            first: from.offset,
+            error: text,
+          })
+        }
+        await new Promise<void>((resolve) => timers.after(pauseMs, resolve))
+        pauseMs = Math.min(MAX_PAUSE_MS, pauseMs * 2)
       }
     }
   }
 
-  #checked(groupId: string): DeadLetterSettings {
-    const settings = this.#surroundings.settings(groupId)
-    const { topic, prefix, createsTopics, isAllowedByTopic } = settings
-    if (topic === '') throw new Misconfigured(`the group ${groupId} has no dead letter topic`)
-    if (topic.startsWith('__')) throw new Misconfigured(`the dead letter topic ${topic} begins with __`)
-    if (isAllowedByTopic === false) throw new Misconfigured(`the topic ${topic} does not take dead letters`)
-    if (isAllowedByTopic === undefined && !createsTopics) {
-      throw new Misconfigured(`the dead letter topic ${topic} does not exist and may not be created`)
-    }
-    if (prefix !== '' && !topic.startsWith(prefix)) {
-      throw new Misconfigured(`the dead letter topic ${topic} does not begin with ${prefix}`)
-    }
-    return settings
-  }
-
-  /** Which partition it goes to: that of the same number, as far as there are as many. */
-  async #target(topic: string, sourceIndex: number): Promise<Partition> {
-    const { partitionCount, partition } = this.#surroundings
+  /** The partition with the source's index, modulo the number of partitions. */
+  async #target(topic: string, sourceIndex: number): Promise<Target> {
+    const { partitionCount } = this.#surroundings
     if (partitionCount(topic) === 0) await this.#create(topic)
     const count = partitionCount(topic)
-    const target = count === 0 ? undefined : partition(topic, sourceIndex % count)
-    if (target === undefined) throw new Error(`no partition of ${topic} is led here yet`)
-    return target
+    if (count === 0) throw new Error(`the topic ${topic} is not in this broker's metadata yet`)
+    return { topic, index: sourceIndex % count }
   }
 
   async #create(name: string): Promise<void> {
@@ -122,10 +124,10 @@ export class DeadLetters {
     letters: readonly DeadLetter[],
     from: Position,
     sources: SourceRecords | null,
-    target: Partition,
+    target: Target,
   ): Promise<Position | null> {
     const builder = new BatchBuilder({ timestamp: this.#surroundings.host.clock.now() })
-    const { maxMessageBytes } = target.log.config
+    const maxMessageBytes = this.#surroundings.maxMessageBytes(target.topic)
     let size = RECORDS
     let next: Position | null = from
     while (next !== null) {
@@ -142,14 +144,24 @@ export class DeadLetters {
       builder.append(record)
       next = after(letters, next)
     }
-    const result = target.appendAsLeader(builder.build(), 'client')
-    if (result.errorCode !== ErrorCode.NONE) throw new Error(`the log refused: ${errorName(result.errorCode)}`)
-    const errorCode = await new Promise<number>((resolve) => {
-      target.whenCommitted(result.lastOffset + 1, { onOffset: resolve })
-    })
-    if (errorCode !== ErrorCode.NONE) throw new Error(`the append was lost: ${errorName(errorCode)}`)
+    const errorCode = await this.#surroundings.produce(target.topic, target.index, builder.build())
+    if (errorCode !== ErrorCode.NONE) throw new Error(`${target.topic}-${target.index}: ${errorName(errorCode)}`)
     return next
   }
+}
+
+function checkSettings({ topic, prefix, createsTopics, isAllowedByTopic }: DeadLetterSettings): void {
+  if (topic.startsWith('__')) throw new Error(`the dead letter topic ${topic} begins with __`)
+  if (isAllowedByTopic === false) throw new Error(`the topic ${topic} does not take dead letters`)
+  if (isAllowedByTopic === undefined && !createsTopics) {
+    throw new Error(`the dead letter topic ${topic} does not exist and may not be created`)
+  }
+  if (!topic.startsWith(prefix)) throw new Error(`the dead letter topic ${topic} does not begin with ${prefix}`)
+}
+
+interface Target {
+  readonly topic: string
+  readonly index: number
 }
 
 /** One record of one of the letters. */

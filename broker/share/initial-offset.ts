@@ -2,14 +2,14 @@
 // kept from then on; but for the earliest, which it begins with anew until something is acknowledged.
 
 import type { Clock } from '../../host/host.ts'
-import type { Log } from '../../storage/log/log.ts'
+import type { ReadableLog } from '../replication/partition.ts'
 import type { ShareGroupSettings } from './share-group-settings.ts'
 
 export const EARLIEST = 'earliest'
 const BY_DURATION = 'by_duration:'
 
 /** Rejects with DiskError. */
-export async function initialOffset(log: Log, settings: ShareGroupSettings, clock: Clock): Promise<number> {
+export async function initialOffset(log: ReadableLog, settings: ShareGroupSettings, clock: Clock): Promise<number> {
   const { autoOffsetReset } = settings
   // Also for those who read what is committed alone: what is open now was written before they came.
   const end = log.highWatermark

@@ -122,7 +122,7 @@ export class SharePartition {
       if (errorCode === ErrorCode.NONE) this.wake()
     }
     partition.whenCommitted(end, { onOffset })
-    partition.log.requestSync()
+    partition.requestSync()
   }
 
   /** About how many records may be read from where a fetch would go on. */
@@ -250,9 +250,7 @@ export class SharePartition {
     if (FENCING.has(errorCode)) this.fence(clientError(errorCode))
   }
 
-  /**
-   * Copies what is being archived to the dead letter queue; then, whatever came of it, it is archived. `runs` ascend.
-   */
+  /** Copies the records that are being archived to the dead letter topic, and then archives them. `runs` ascend. */
   #bury(runs: readonly InFlightRun[]): void {
     const dying = runs.filter(({ state }) => state === ARCHIVING)
     if (dying.length === 0) return
@@ -271,15 +269,7 @@ export class SharePartition {
     // Else somebody who loads what is kept would write them once more.
     this.#openCount++
     this.#options.deadLetters
-      .write(letters)
-      .catch((error: unknown) => {
-        this.#options.host.logger.error('share: dead letters cannot be written; they are archived all the same', {
-          ...this.#fields(),
-          first: letters[0]?.firstOffset ?? -1,
-          last: letters[letters.length - 1]?.lastOffset ?? -1,
-          error: error instanceof Error ? error.message : String(error),
-        })
-      })
+      .write(letters, () => this.#errorCode !== ErrorCode.NONE)
       .then(() => this.#archive(dying))
       .catch((error: unknown) => this.#onBug('dead letters cannot be archived', error))
   }

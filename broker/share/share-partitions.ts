@@ -73,9 +73,11 @@ export class SharePartitions {
     this.sessions.onConnectionLost(connectionId)
   }
 
-  /** Nothing is released: the broker stops, and locks do not outlive it. */
+  /** Nothing is released, since locks do not outlive the broker. Unwritten dead letters are the next leader's. */
   close(): void {
-    for (const groupId of [...this.#byGroup.keys()]) this.#forget(groupId)
+    for (const ofGroup of [...this.#byGroup.values()]) {
+      for (const partition of [...ofGroup.values()]) partition.fence(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    }
   }
 
   #release(session: ShareSession, done: () => void): void {
@@ -114,7 +116,7 @@ export class SharePartitions {
         const { partition } = one
         if (partition.topic !== topic || partition.index !== index) continue
         if (isLeader && !partition.isClosed && partition.leaderEpoch === one.leaderEpoch) continue
-        one.fence(partition.isClosed ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.NOT_LEADER_OR_FOLLOWER)
+        one.fence(partition.notLeaderError)
       }
     }
   }

@@ -1,21 +1,17 @@
 // Share groups' delivery put together with the parts of a broker that it lives on.
 
-import type { Host } from '../../host/host.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { CreateTopics } from '../coordinator/runtime/internal-topic.ts'
-import type { ShareCoordinator } from '../coordinator/share/share-coordinator.ts'
-import { type MetadataImage, RESOURCE } from '../metadata/image.ts'
-import type { ReplicaManager } from '../replication/replica-manager.ts'
+import type { ShareStateClient } from '../coordinator/share/share-state-client.ts'
+import { RESOURCE } from '../metadata/image.ts'
+import { type ProduceRoute, produceToLeader } from '../produce/produce-to-leader.ts'
 import { DeadLetters } from './dead-letters.ts'
 import { type ShareGroupSettings, shareGroupSettings } from './share-group-settings.ts'
 import { SharePartitions } from './share-partitions.ts'
 
-export interface ShareSurroundings {
-  readonly host: Host
+export interface ShareSurroundings extends ProduceRoute {
   readonly config: BrokerConfig
-  readonly metadata: { readonly image: MetadataImage }
-  readonly replicas: ReplicaManager
-  readonly shareState: ShareCoordinator
+  readonly shareState: ShareStateClient
   readonly createTopics: CreateTopics
 }
 
@@ -63,7 +59,8 @@ export function createSharePartitions(surroundings: ShareSurroundings): SharePar
       }
     },
     partitionCount: (topic) => metadata.image.topics.byName(topic)?.partitions.length ?? 0,
-    partition: (topic, index) => replicas.partition(topic, index),
+    maxMessageBytes: (topic) => config.logConfigFor(topic).maxMessageBytes,
+    produce: (topic, index, batch) => produceToLeader(surroundings, topic, index, batch),
     createTopics,
   })
   return new SharePartitions({

@@ -7,7 +7,7 @@
 // A session ends with its connection; what its member has acquired is released. Source: ShareSessionCache.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { FINAL_EPOCH, INITIAL_EPOCH, nextEpoch } from '../replication/session-epochs.ts'
+import { FINAL_EPOCH, INITIAL_EPOCH, nextEpoch } from '../fetch/session-epochs.ts'
 
 /** Of all sessions, some 250 bytes each. */
 const MAX_PARTITIONS = 1_000_000

@@ -8,8 +8,8 @@ import type { RecordInput } from '../../protocol/records/builder.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
 import { visitRecords } from '../../protocol/records/record.ts'
-import type { Log } from '../../storage/log/log.ts'
 import { OVERTAKEN } from '../../storage/log/log-reader.ts'
+import type { ReadableLog } from '../replication/partition.ts'
 
 const READ_SIZE = 1024 * 1024
 
@@ -20,7 +20,7 @@ export interface OffsetRange {
 
 export class SourceRecords {
   /** Its log is another one once it has moved to another directory, and letters are tried for minutes. */
-  readonly #partition: { readonly log: Log }
+  readonly #partition: { readonly log: ReadableLog }
   /** Ascending. */
   readonly #wanted: readonly OffsetRange[]
   /** Those that are wanted of the piece that was read last, and where it began and ended. */
@@ -28,7 +28,7 @@ export class SourceRecords {
   #from = 0
   #end = 0
 
-  constructor(partition: { readonly log: Log }, wanted: readonly OffsetRange[]) {
+  constructor(partition: { readonly log: ReadableLog }, wanted: readonly OffsetRange[]) {
     this.#partition = partition
     this.#wanted = wanted
   }

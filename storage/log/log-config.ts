@@ -16,6 +16,8 @@ export interface LogConfig {
   /** UNLIMITED: the log leaves it to acks=all and to rolling. */
   readonly flushMessages: number
   readonly flushMs: number
+  /** The broker's milena.flush.on.acks.all. */
+  readonly flushOnAcksAll: boolean
   readonly indexIntervalBytes: number
   readonly localRetentionBytes: number
   readonly localRetentionMs: number
@@ -56,6 +58,7 @@ export const defaultLogConfig: LogConfig = {
   fileDeleteDelayMs: 60_000,
   flushMessages: UNLIMITED,
   flushMs: UNLIMITED,
+  flushOnAcksAll: true,
   indexIntervalBytes: 4096,
   localRetentionBytes: -2,
   localRetentionMs: -2,

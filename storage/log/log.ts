@@ -211,6 +211,9 @@ export class Log implements SyncOwner, WrittenLog, GatedLog {
     const result = followerOffsets(records, view, this.#local.logEndOffset)
     if (result.errorCode !== ErrorCode.NONE || result.baseOffset < 0) return result
     try {
+      // An epoch that this replica began as a leader, without appending, is no part of the leader's history.
+      this.#epochs.truncateFromEnd(this.logEndOffset)
+      this.#producers.forgetAwaited()
       this.#appendAssigned(records, view, result.baseOffset, result.lastOffset)
       return result
     } catch (error) {

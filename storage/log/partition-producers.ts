@@ -105,6 +105,11 @@ export class PartitionProducers {
     this.#await(producerKey(view, 0), epoch, batch.batchBaseSequence(view, 0), isAdded ? 'added' : 'verified')
   }
 
+  /** The log follows another leader, which may have taken the batches that were refused here. */
+  forgetAwaited(): void {
+    this.#awaited = null
+  }
+
   #await(key: ProducerKey, epoch: number, sequence: number, mode: AwaitedBatch['mode'] = null): void {
     if (sequence < 0) return
     this.#awaited ??= new Map()

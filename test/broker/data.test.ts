@@ -1,18 +1,12 @@
 // Produce, Fetch and ListOffsets against a whole broker: the traps that break clients, by name.
 
 import t from 'tap'
-import { fetch } from '../../broker/handlers/data/fetch.ts'
-import { produce } from '../../broker/handlers/data/produce.ts'
-import type { HandlerRow } from '../../broker/handlers/handler.ts'
-import { RequestMetrics } from '../../broker/metrics/request-metrics.ts'
-import { Deadlines } from '../../broker/replication/deadlines.ts'
-import { FetchSessions } from '../../broker/replication/fetch-sessions.ts'
-import { simulate } from '../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { setMaxTimestamp, viewOf } from '../../protocol/records/batch.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
 import { RECORD_COUNT } from '../../protocol/records/layout.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
+import { SimulatedCluster } from './cluster.ts'
 import { batchOf, type Client, World } from './harness.ts'
 
 const TOPIC = 'letters'
@@ -343,52 +337,25 @@ t.test('a session by topic ids tells whether a topic is gone, or another one of 
   await world.stop()
 })
 
-t.test('trap 18: who looks for a leader in vain is told who leads, and where that broker is', (t) => {
-  const leader = { leader: 2, leaderEpoch: 8 }
-  const endpoint = { nodeId: 2, host: 'other', port: 9093, rack: 'r' }
-  const topic = { name: TOPIC, id: 'AAAAAAAAAAAAAAAAAAAAAQ', partitions: [leader] }
-  const services = {
-    config: { get: () => 1000 },
-    fetchSessions: new FetchSessions(1, { now: () => 0, monotonic: () => 0 }, { below: () => 1, fill: (to) => to }),
-    replicas: {
-      ...{ partition: () => undefined, partitionById: () => undefined, isOffline: () => false },
-      deadlines: new Deadlines(simulate(1).node('broker').host),
-    },
-    answerMemory: { grant: (wanted: number) => wanted, release: () => {} },
-    quotas: { isActive: false, produce: null, fetch: null },
-    requestMetrics: new RequestMetrics(),
-    metadata: {
-      image: {
-        topics: { byName: () => topic, byId: () => topic },
-        brokers: { endpoint: () => endpoint },
-      },
-    },
-  }
-  const ask = (row: HandlerRow, apiVersion: number, request: unknown) => {
-    let answer: unknown
-    const call = {
-      ...{ apiVersion, listener: 'PLAINTEXT', onDisconnect: () => {} },
-      answer: (response: unknown) => (answer = response),
-    }
-    row.handleDeferred?.(services as never, request as never, call as never)
-    return answer as { responses: object[]; nodeEndpoints: object[] }
-  }
-  const topicData = [{ name: TOPIC, topicId: ZERO_UUID, partitionData: [{ index: 0, records: batchOf(['x']) }] }]
-  const produced = ask(produce, 10, { acks: 1, timeoutMs: 1000, transactionalId: null, topicData })
-  const expected = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, currentLeader: { leaderId: 2, leaderEpoch: 8 } }
-  t.match(produced.responses, [{ partitionResponses: [expected] }])
-  t.same(produced.nodeEndpoints, [endpoint])
-  const fetchRequest = {
-    ...{ sessionId: 0, sessionEpoch: -1, minBytes: 1, maxBytes: 1000, maxWaitMs: 0, forgottenTopicsData: [] },
-    topics: [
-      { topic: TOPIC, topicId: ZERO_UUID, partitions: [{ partition: 0, fetchOffset: 0n, lastFetchedEpoch: -1 }] },
-    ],
-  }
-  const fetched = ask(fetch, 16, fetchRequest)
-  t.match(fetched.responses, [{ partitions: [expected] }])
-  t.same(fetched.nodeEndpoints, produced.nodeEndpoints)
-  t.same(ask(fetch, 15, fetchRequest).nodeEndpoints, [], 'from v16 on')
-  t.end()
+t.test('trap 18: who looks for a leader in vain is told who leads, and where that broker is', async (t) => {
+  const cluster = await SimulatedCluster.start(2)
+  const client = await cluster.connect(1)
+  const assignments = [{ partitionIndex: 0, brokerIds: [2, 1] }]
+  const topics = [{ name: TOPIC, numPartitions: -1, replicationFactor: -1, assignments, configs: [] }]
+  const { topicId } = (await client.request('CreateTopics', 7, { topics, timeoutMs: 5000, validateOnly: false }))
+    .topics[0]!
+  const hint = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, currentLeader: { leaderId: 2, leaderEpoch: 0 } }
+  const endpoints = [{ nodeId: 2, host: 'node2', port: 9092, rack: null }]
+  const topicData = [{ name: TOPIC, partitionData: [{ index: 0, records: batchOf(['x']) }] }]
+  const produced = await client.request('Produce', 10, { acks: 1, timeoutMs: 1000, topicData })
+  t.match(produced.responses[0]!.partitionResponses[0], hint)
+  t.same(produced.nodeEndpoints, endpoints)
+  const partitions = [{ partition: 0, fetchOffset: 0n, partitionMaxBytes: 1000 }]
+  const fetch = { maxWaitMs: 0, minBytes: 1, isolationLevel: 0, topics: [{ topicId, partitions }] }
+  const fetched = await client.request('Fetch', 16, fetch)
+  t.match(fetched.responses[0]!.partitions[0], hint)
+  t.same(fetched.nodeEndpoints, endpoints)
+  t.same((await client.request('Fetch', 15, fetch)).nodeEndpoints, [])
 })
 
 async function offsetAt(client: Client, timestamp: number, version = 11) {

@@ -9,7 +9,7 @@ export const networkConfigs = {
   'connections.max.idle.ms': long(600_000, { doc: 'Idle time after which a connection is closed.' }),
   'fetch.max.bytes': int(57_671_680, { min: 1024, doc: 'Largest Fetch response.' }),
   'fetch.purgatory.purge.interval.requests': int(1000),
-  'inter.broker.listener.name': string(null),
+  'inter.broker.listener.name': string(null, { doc: 'The listener at which brokers reach each other.' }),
   listeners: list('PLAINTEXT://:9092', {
     dynamic: 'broker',
     doc: 'Addresses on which clients are served: NAME://HOST:PORT, separated by commas.',

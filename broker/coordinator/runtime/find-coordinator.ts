@@ -7,6 +7,7 @@ import type { Timers } from '../../../host/host.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { createdOrLate } from '../../metadata/creation-wait.ts'
+import type { KeyedTopic } from '../../peers/router.ts'
 
 export interface CoordinatorNode {
   readonly nodeId: number
@@ -15,12 +16,7 @@ export interface CoordinatorNode {
 }
 
 /** What keys of one type belong to. */
-export interface CoordinatorTopic {
-  readonly name: string
-  /** undefined while the topic does not exist. */
-  partitionOf(key: string): number | undefined
-  /** Has it created; settles when that is over, however it ended. */
-  create(): Promise<void>
+export interface CoordinatorTopic extends KeyedTopic {
   /** Whether the key is one at all; all are where this is left out. */
   isKey?(key: string): boolean
 }

@@ -4,6 +4,7 @@ import type { Host } from '../../../host/host.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { MetadataDelta } from '../../metadata/delta.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
+import type { Router } from '../../peers/router.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { CreateTopics } from './internal-topic.ts'
 
@@ -18,5 +19,6 @@ export interface CoordinatorSurroundings {
     partition(topic: string, index: number): Partition | undefined
     onLeaderChange(listener: (topic: string, index: number, isLeader: boolean, leaderEpoch: number) => void): void
   }
+  readonly router: Router
   readonly createTopics: CreateTopics
 }

@@ -1,10 +1,8 @@
-// The share coordinator: keeps the delivery state of share partitions in `__share_group_state`. Its answers are given
-// when the records behind them are durable. Leaders of partitions and the group coordinator call it as objects of one
-// process; other brokers do so by the APIs 83 to 87 (handlers/share). Source: ShareCoordinatorService, and for the
-// patience of its callers PersisterStateManager.
+// The share coordinator: keeps the delivery state of share partitions in `__share_group_state`, and responds once the
+// records behind a response are committed. Callers reach it through share-state-client.ts, from other brokers by the
+// APIs 83 to 87. Source: ShareCoordinatorService.
 
 import type { Host } from '../../../host/host.ts'
-import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { ShareRecordInput } from '../../../protocol/messages/share-state/share-records.ts'
 import type { Codec } from '../../../protocol/records/layout.ts'
 import { SHARE_TOPIC } from '../../metadata/internal-topics.ts'
@@ -40,21 +38,10 @@ export interface ShareCoordinatorOptions {
   readonly host: Host
   readonly config: ShareStateConfig
   readonly partitionCount: () => number
-  /** Has `__share_group_state` made. */
-  readonly createTopic: () => void
   readonly hasPartition: PartitionCheck
   readonly writeTimeoutMs: () => number
   readonly compression: () => Codec
 }
-
-const RETRY_MS = 50
-/** How long callers in this process wait for a coordinator that is being made or loaded. */
-const PATIENCE_MS = 10_000
-const TRANSIENT: ReadonlySet<number> = new Set([
-  ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
-  ErrorCode.COORDINATOR_NOT_AVAILABLE,
-  ErrorCode.NOT_COORDINATOR,
-])
 
 type Event<T> = (machine: ShareMachine, reply: Reply<T>) => ShareOutcome
 
@@ -116,52 +103,39 @@ export class ShareCoordinator {
     this.#runtime.close()
   }
 
-  initialize(key: ShareKey, asked: { readonly stateEpoch: number; readonly startOffset: number }, isPatient = true) {
+  initialize(key: ShareKey, asked: { readonly stateEpoch: number; readonly startOffset: number }) {
     const { hasPartition } = this.#options
     const event: Event<StateAnswer> = (machine, reply) => initializeState(machine, key, asked, hasPartition, reply)
-    return this.#run(key, event, stateError, isPatient)
+    return this.#run(key, event, stateError)
   }
 
-  read(key: ShareKey, leaderEpoch: number, isPatient = true): Promise<ReadAnswer> {
+  read(key: ShareKey, leaderEpoch: number): Promise<ReadAnswer> {
     const { hasPartition } = this.#options
     const event: Event<ReadAnswer> = (machine, reply) => readState(machine, key, leaderEpoch, hasPartition, reply)
-    return this.#run(key, event, (errorCode) => readFailed(stateError(errorCode)), isPatient)
+    return this.#run(key, event, (errorCode) => readFailed(stateError(errorCode)))
   }
 
-  write(key: ShareKey, asked: StateWrite, isPatient = true): Promise<StateAnswer> {
+  write(key: ShareKey, asked: StateWrite): Promise<StateAnswer> {
     const { hasPartition } = this.#options
     const event: Event<StateAnswer> = (machine, reply) => writeState(machine, key, asked, hasPartition, reply)
-    return this.#run(key, event, stateError, isPatient)
+    return this.#run(key, event, stateError)
   }
 
-  summarise(key: ShareKey, isPatient = true): Promise<SummaryAnswer> {
+  summarise(key: ShareKey): Promise<SummaryAnswer> {
     const { hasPartition } = this.#options
     const event: Event<SummaryAnswer> = (machine, reply) => summariseState(machine, key, hasPartition, reply)
-    return this.#run(key, event, (errorCode) => summaryFailed(stateError(errorCode)), isPatient)
+    return this.#run(key, event, (errorCode) => summaryFailed(stateError(errorCode)))
   }
 
-  delete(key: ShareKey, lastEpoch: number, isPatient = true): Promise<StateAnswer> {
+  delete(key: ShareKey, lastEpoch: number): Promise<StateAnswer> {
     const { hasPartition } = this.#options
     const event: Event<StateAnswer> = (machine, reply) => deleteState(machine, key, lastEpoch, hasPartition, reply)
-    return this.#run(key, event, stateError, isPatient)
+    return this.#run(key, event, stateError)
   }
 
-  async #run<T extends StateAnswer>(
-    key: ShareKey,
-    event: Event<T>,
-    onError: (errorCode: number) => T,
-    isPatient: boolean,
-  ): Promise<T> {
-    const { clock, timers } = this.#options.host
-    const end = clock.monotonic() + PATIENCE_MS
-    for (;;) {
-      const index = this.partitionOf(coordinatorKey(key))
-      if (index === undefined && isPatient) this.#options.createTopic()
-      // A sync that takes too long may come to its end: what is written again then changes nothing.
-      const answer = await this.#runtime.run(index, event, (errorCode) => onError(coordinatorErrorOf(errorCode)))
-      if (!isPatient || !TRANSIENT.has(answer.errorCode) || clock.monotonic() >= end || this.isClosed) return answer
-      await new Promise<void>((resolve) => timers.after(RETRY_MS, resolve))
-    }
+  #run<T extends StateAnswer>(key: ShareKey, event: Event<T>, onError: (errorCode: number) => T): Promise<T> {
+    const index = this.partitionOf(coordinatorKey(key))
+    return this.#runtime.run(index, event, (errorCode) => onError(coordinatorErrorOf(errorCode)))
   }
 }
 
@@ -174,6 +148,6 @@ export function isCoordinatorKey(key: string): boolean {
   return /^.+:[A-Za-z0-9_-]{22}:-?\d{1,9}$/s.test(key)
 }
 
-function stateError(errorCode: number): StateAnswer {
+export function stateError(errorCode: number): StateAnswer {
   return failed(errorCode, coordinatorRefusal(errorCode).errorMessage)
 }

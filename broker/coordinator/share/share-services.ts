@@ -8,15 +8,17 @@ import { InternalTopic } from '../runtime/internal-topic.ts'
 import { ReplicaPartition } from '../runtime/replica-partition.ts'
 import type { CoordinatorSurroundings } from '../runtime/surroundings.ts'
 import { isCoordinatorKey, ShareCoordinator } from './share-coordinator.ts'
+import { ShareStateClient } from './share-state-client.ts'
 
 export interface ShareStateServices {
-  readonly shareState: ShareCoordinator
+  readonly shareCoordinator: ShareCoordinator
+  readonly shareState: ShareStateClient
   readonly shareTopic: CoordinatorTopic
 }
 
 /** Before the replicas elect: who leads is heard from then on. */
 export function createShareStateServices(surroundings: CoordinatorSurroundings): ShareStateServices {
-  const { host, config, metadata, replicas, createTopics } = surroundings
+  const { host, config, metadata, replicas, router, createTopics } = surroundings
   const topic = new InternalTopic(
     SHARE_TOPIC,
     host.logger,
@@ -32,7 +34,7 @@ export function createShareStateServices(surroundings: CoordinatorSurroundings):
     }),
     createTopics,
   )
-  const shareState = new ShareCoordinator({
+  const coordinator = new ShareCoordinator({
     host,
     config: {
       get updatesPerSnapshot() {
@@ -43,7 +45,6 @@ export function createShareStateServices(surroundings: CoordinatorSurroundings):
       },
     },
     partitionCount: () => metadata.image.topics.byName(SHARE_TOPIC)?.partitions.length ?? 0,
-    createTopic: () => topic.create(),
     hasPartition: (topicId, partition) => metadata.image.topics.byId(topicId)?.partitions[partition] !== undefined,
     writeTimeoutMs: () => config.get('share.coordinator.write.timeout.ms'),
     compression: () => CODECS[config.get('share.coordinator.state.topic.compression.codec')] ?? 'none',
@@ -51,39 +52,39 @@ export function createShareStateServices(surroundings: CoordinatorSurroundings):
   replicas.onLeaderChange((name, index, isLeader) => {
     if (name !== SHARE_TOPIC) return
     const partition = isLeader ? replicas.partition(name, index) : undefined
-    if (partition === undefined) shareState.onResigned(index)
-    else shareState.onElected(index, new ReplicaPartition(partition))
+    if (partition === undefined) coordinator.onResigned(index)
+    else coordinator.onElected(index, new ReplicaPartition(partition))
   })
   metadata.subscribe((_image, delta) => {
-    if (delta.deletedTopics.length > 0) shareState.onTopicsDeleted(new Set(delta.deletedTopics.map(({ id }) => id)))
+    if (delta.deletedTopics.length > 0) coordinator.onTopicsDeleted(new Set(delta.deletedTopics.map(({ id }) => id)))
   })
   const prune = () => {
     const pruning = host.timers.after(config.get('share.coordinator.state.topic.prune.interval.ms'), prune)
-    shareState.onClose = () => pruning.cancel()
-    pruneStateLogs(surroundings, shareState)
+    coordinator.onClose = () => pruning.cancel()
+    pruneStateLogs(surroundings, coordinator)
   }
   prune()
   const shareTopic: CoordinatorTopic = {
     name: SHARE_TOPIC,
-    partitionOf: (key) => shareState.partitionOf(key),
+    partitionOf: (key) => coordinator.partitionOf(key),
     create: () => topic.create(),
     isKey: isCoordinatorKey,
   }
-  return { shareState, shareTopic }
+  const shareState = new ShareStateClient({ host, router, topic: shareTopic, coordinator })
+  return { shareCoordinator: coordinator, shareState, shareTopic }
 }
 
 /** The topic is not compacted: what lies before the oldest snapshot that is needed is deleted. */
-function pruneStateLogs({ metadata, replicas }: CoordinatorSurroundings, shareState: ShareCoordinator): void {
+function pruneStateLogs({ metadata, replicas }: CoordinatorSurroundings, coordinator: ShareCoordinator): void {
   const count = metadata.image.topics.byName(SHARE_TOPIC)?.partitions.length ?? 0
   for (let index = 0; index < count; index++) {
-    const offset = shareState.firstNeededOffset(index)
+    const offset = coordinator.firstNeededOffset(index)
     const partition = replicas.partition(SHARE_TOPIC, index)
     if (offset === null || partition === undefined) continue
-    const { log } = partition
     // A snapshot from which on it is needed may be appended and not be durable.
     const onOffset = (errorCode: number) => {
-      if (errorCode === ErrorCode.NONE && partition.log === log) log.deleteRecordsBefore(offset)
+      if (errorCode === ErrorCode.NONE) partition.deleteRecordsBefore(offset)
     }
-    partition.whenCommitted(log.logEndOffset, { onOffset })
+    partition.whenCommitted(partition.log.logEndOffset, { onOffset })
   }
 }

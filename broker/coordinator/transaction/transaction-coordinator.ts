@@ -1,6 +1,5 @@
-// The transaction coordinator as handlers see it: takes requests, finds the shard of the transactional id, words what
-// comes back. Partition leaders of the same process ask it directly whether a batch belongs to a transaction
-// (Kafka: AddPartitionsToTxnManager, a request from broker to broker). Source: TransactionCoordinator, KafkaApis.
+// The transaction coordinator as its callers see it: finds the shard of a transactional id, runs the request on it and
+// maps the errors. Source: TransactionCoordinator, KafkaApis.
 
 import type { Host } from '../../../host/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -28,9 +27,9 @@ import {
   type ListFilter,
   listTransactions,
 } from './listing.ts'
-import type { MarkerWriter } from './marker-writer.ts'
+import type { MarkerSender } from './marker-sender.ts'
 import type { ProducerIds } from './producer-ids.ts'
-import { EPOCH_BUMP_VERSION, hasPartition, isDeciding, type TopicPartitions } from './transaction.ts'
+import { EPOCH_BUMP_VERSION, isDeciding, type TopicPartitions } from './transaction.ts'
 import type { TransactionConfig } from './transaction-config.ts'
 import type { TransactionMachine, TransactionOutcome } from './transaction-machine.ts'
 import { type TransactionRecord, transactionRecordFormat } from './transaction-records.ts'
@@ -40,7 +39,7 @@ export interface TransactionCoordinatorOptions {
   readonly host: Host
   readonly config: TransactionConfig
   readonly producerIds: ProducerIds
-  readonly markers: Pick<MarkerWriter, 'writeAll'>
+  readonly markers: Pick<MarkerSender, 'writeAll'>
   /** 0 while `__transaction_state` does not exist. */
   readonly partitionCount: () => number
 }
@@ -56,7 +55,7 @@ export class TransactionCoordinator {
       host,
       config,
       takeProducerId: () => takeProducerId(host, producerIds),
-      writeMarker: (marker: Parameters<MarkerWriter['writeAll']>[0], partitions: TopicPartitions) =>
+      writeMarker: (marker: Parameters<MarkerSender['writeAll']>[0], partitions: TopicPartitions) =>
         markers.writeAll(marker, partitions),
     }
     this.#runtime = new CoordinatorRuntime({
@@ -179,28 +178,6 @@ export class TransactionCoordinator {
         })
       })
     }
-  }
-
-  /** Whether a batch may be appended now: what has been added or verified may have ended since. */
-  isOpen(
-    { transactionalId, producerId, producerEpoch }: Omit<VerifyRequest, 'partitions'>,
-    topic: string,
-    index: number,
-  ) {
-    const transaction = this.#machineOf(transactionalId)?.transactions.get(transactionalId)
-    return (
-      transaction?.state === 'Ongoing' &&
-      transaction.producerId === producerId &&
-      transaction.producerEpoch === producerEpoch &&
-      hasPartition(transaction.partitions, topic, index)
-    )
-  }
-
-  /** Another producer has taken its place, or its epoch has risen. */
-  isShutOut({ transactionalId, producerId, producerEpoch }: Omit<VerifyRequest, 'partitions'>): boolean {
-    const transaction = this.#machineOf(transactionalId)?.transactions.get(transactionalId)
-    if (transaction === undefined) return false
-    return transaction.producerId !== producerId || transaction.producerEpoch > producerEpoch
   }
 
   async list(filter: ListFilter): Promise<{ errorCode: number; transactions: readonly ListedTransaction[] }> {

@@ -8,15 +8,16 @@ import type { CoordinatorTopic } from '../runtime/find-coordinator.ts'
 import { InternalTopic } from '../runtime/internal-topic.ts'
 import { ReplicaPartition } from '../runtime/replica-partition.ts'
 import type { CoordinatorSurroundings } from '../runtime/surroundings.ts'
-import { Admission } from './admission.ts'
+import { MarkerSender } from './marker-sender.ts'
 import { MarkerWriter } from './marker-writer.ts'
 import { type AllocateBlock, ProducerIds } from './producer-ids.ts'
 import { transactionConfigOf } from './transaction-config.ts'
 import { TransactionCoordinator } from './transaction-coordinator.ts'
+import { TransactionVerifier } from './verifier.ts'
 
 export interface TransactionServices {
   readonly transactions: TransactionCoordinator
-  readonly admission: Admission
+  readonly verifier: TransactionVerifier
   readonly producerIds: ProducerIds
   readonly markers: MarkerWriter
   /** `__transaction_state`, and which of its partitions a transactional id belongs to. */
@@ -25,7 +26,7 @@ export interface TransactionServices {
 
 /** Before the replicas elect: who leads is heard from then on. */
 export function createTransactionServices(
-  { host, config, metadata, replicas, createTopics }: CoordinatorSurroundings,
+  { host, config, metadata, replicas, router, createTopics }: CoordinatorSurroundings,
   groups: GroupCoordinator,
   allocateBlock: AllocateBlock,
 ): TransactionServices {
@@ -33,7 +34,6 @@ export function createTransactionServices(
   const markers = new MarkerWriter({
     host,
     partition: (topic, index) => replicas.partition(topic, index),
-    exists: (topic, index) => metadata.image.topics.partition(topic, index) !== undefined,
     groupTopic: GROUP_TOPIC,
     endGroupTransaction: (index, marker) => endGroupTransaction(groups, index, marker),
   })
@@ -41,7 +41,12 @@ export function createTransactionServices(
     host,
     config: transactionConfigOf(config, () => metadata.image),
     producerIds,
-    markers,
+    markers: new MarkerSender({
+      logger: host.logger,
+      router,
+      writer: markers,
+      exists: (topic, index) => metadata.image.topics.partition(topic, index) !== undefined,
+    }),
     partitionCount: () => metadata.image.topics.byName(TRANSACTION_TOPIC)?.partitions.length ?? 0,
   })
   replicas.onLeaderChange((topic, index, isLeader) => {
@@ -56,7 +61,8 @@ export function createTransactionServices(
     partitionOf: (transactionalId) => transactions.partitionOf(transactionalId),
     create: () => topic.create(),
   }
-  return { transactions, admission: new Admission(host, transactions), producerIds, markers, transactionTopic }
+  const verifier = new TransactionVerifier({ host, router, transactions, topic: transactionTopic })
+  return { transactions, verifier, producerIds, markers, transactionTopic }
 }
 
 function topicConfigOf(config: BrokerConfig) {

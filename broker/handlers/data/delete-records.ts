@@ -1,22 +1,23 @@
 // DeleteRecords (21), v0–2. KIP-107: moves the start of partitions forward; -1 means up to the high watermark. The new
-// start is kept in log-start-offset-checkpoint, so that it survives a restart before whole segments go.
+// start is kept in log-start-offset-checkpoint, so that it survives a restart before whole segments go. The
+// response waits for the followers that are alive.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import type { Log } from '../../../storage/log/log.ts'
 import { isInternalTopic } from '../../metadata/internal-topics.ts'
+import { awaitFollowerDeletion } from '../../replication/follower-deletion.ts'
+import type { Partition } from '../../replication/partition.ts'
 import { handler } from '../handler.ts'
-import { findByName } from './find-partition.ts'
 
 const HIGH_WATERMARK = -1
 const NO_LOW_WATERMARK = -1n
 
 export const deleteRecords = handler('DeleteRecords', async (services, request) => {
-  const moved = new Set<Log>()
+  const moved = new Map<Partition, number>()
   const topics = request.topics.map(({ name, partitions }) => ({
     name,
     partitions: partitions.map(({ partitionIndex, offset }) => {
       const refused = (errorCode: number) => ({ partitionIndex, lowWatermark: NO_LOW_WATERMARK, errorCode })
-      const partition = findByName(services, name, partitionIndex)
+      const partition = services.replicas.findByName(name, partitionIndex)
       if (typeof partition === 'number') return refused(partition)
       if (isInternalTopic(name)) return refused(ErrorCode.INVALID_TOPIC_EXCEPTION)
       if (!partition.isLeader) return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -27,8 +28,8 @@ export const deleteRecords = handler('DeleteRecords', async (services, request) 
         return refused(ErrorCode.POLICY_VIOLATION)
       const target = Number(offset) === HIGH_WATERMARK ? log.highWatermark : Number(offset)
       if (target < 0 || target > log.highWatermark) return refused(ErrorCode.OFFSET_OUT_OF_RANGE)
-      log.deleteRecordsBefore(target)
-      moved.add(log)
+      partition.deleteRecordsBefore(target)
+      moved.set(partition, log.logStartOffset)
       return { partitionIndex, lowWatermark: BigInt(log.logStartOffset), errorCode: ErrorCode.NONE }
     }),
   }))
@@ -36,17 +37,19 @@ export const deleteRecords = handler('DeleteRecords', async (services, request) 
   const { directories } = services.replicas
   const errors = await Promise.all(directories.map((directory) => directory.keepLogStartOffsets()))
   const failed = directories.filter((_, index) => errors[index] !== null)
-  if (failed.length === 0) return { topics }
+  const codes = await awaitFollowerDeletion(services, moved, request.timeoutMs)
+  const errorOf = (name: string, index: number): number => {
+    const partition = services.replicas.partition(name, index)
+    if (partition === undefined) return ErrorCode.NOT_LEADER_OR_FOLLOWER
+    if (failed.some((directory) => directory.log(name, index) === partition.log)) return ErrorCode.KAFKA_STORAGE_ERROR
+    return codes.get(partition) ?? ErrorCode.NOT_LEADER_OR_FOLLOWER
+  }
   return {
     topics: topics.map(({ name, partitions }) => ({
       name,
       partitions: partitions.map((row) => {
-        const hasFailed = failed.some((directory) => {
-          const log = directory.log(name, row.partitionIndex)
-          return log !== null && moved.has(log)
-        })
-        if (!hasFailed) return row
-        return { ...row, lowWatermark: NO_LOW_WATERMARK, errorCode: ErrorCode.KAFKA_STORAGE_ERROR }
+        const errorCode = row.errorCode || errorOf(name, row.partitionIndex)
+        return errorCode === row.errorCode ? row : { ...row, lowWatermark: NO_LOW_WATERMARK, errorCode }
       }),
     })),
   }

@@ -1,24 +1,27 @@
 // Fetch (1), v4–18. KIP-74 (size limits), KIP-98 (read committed), KIP-227 (sessions), KIP-320 (leader epochs), KIP-516
 // (topic ids, v13), KIP-951 (current leader, v16).
 //
-// Finds the request's partitions, with its session; DelayedFetch reads and waits; the targets it fills are the answer's
+// Resolves the request's session; fetch/fetch-service.ts reads and waits; the targets it fills are the answer's
 // partitions, and carry the log's own slices. Records are never null, which librdkafka cannot parse, and batches always
 // whole.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { DelayedFetch, dropRecords } from '../../replication/delayed-fetch.ts'
-import type { FetchContext } from '../../replication/fetch-sessions.ts'
-import type { FetchTarget } from '../../replication/fetch-target.ts'
+import type { FetchRequest } from '../../../protocol/messages/data/fetch.ts'
+import { dropRecords, type FetchLimits, type FetchReader } from '../../fetch/delayed-fetch.ts'
+import type { FollowerIdentity } from '../../fetch/fetch-service.ts'
+import type { FetchContext } from '../../fetch/fetch-sessions.ts'
+import type { FetchTarget } from '../../fetch/fetch-target.ts'
 import type { Services } from '../../services.ts'
 import { type Call, deferredHandler, NOT_THROTTLED } from '../handler.ts'
 import { currentLeader, leaderEndpoints } from './current-leader.ts'
-import { findPartition, leaderEpochError, NO_EPOCH } from './find-partition.ts'
 import { USUAL_FETCH_ERRORS } from './usual-errors.ts'
 
 const TOPIC_IDS_SINCE = 13
 const STORAGE_ERROR_SINCE = 6
 const LEADERS_SINCE = 16
 const READ_COMMITTED = 1
+/** The replica id of kafka-replica-verification, which reads from every replica. */
+const DEBUGGING_CONSUMER = -2
 const NOTHING: readonly never[] = []
 
 export const fetch = deferredHandler('Fetch', (services, request, call) => {
@@ -28,24 +31,27 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
     return
   }
   const { targets } = context
-  for (let index = 0; index < targets.length; index++) find(services, targets[index]!)
   const { quotas } = services
-  const quotaSize = quotas.fetch === null ? Number.POSITIVE_INFINITY : quotas.fetch.maxAtOnce(call.quotaClient)
+  const follower = followerOf(request)
+  if (follower !== null) call.exemptFromQuotas()
+  const quota = follower === null ? quotas.fetch : null
+  const quotaSize = quota === null ? Number.POSITIVE_INFINITY : quota.maxAtOnce(call.quotaClient)
   const maxSize = Math.min(Math.max(0, request.maxBytes), services.config.get('fetch.max.bytes'), quotaSize)
-  const limits = {
-    minSize: Math.min(request.minBytes, maxSize),
+  const limits: FetchLimits = {
+    reader: follower === null ? consumerKind(request) : 'follower',
+    minSize: Math.min(request.minBytes, follower === null ? maxSize : 1),
     maxSize,
     maxWaitMs: request.maxWaitMs,
-    readCommitted: request.isolationLevel === READ_COMMITTED,
+    readCommitted: follower === null && request.isolationLevel === READ_COMMITTED,
   }
-  const delayed = new DelayedFetch(targets, limits, services.replicas.deadlines, services.answerMemory, () => {
-    if (quotas.isActive && answeredAsBeyondQuota(services, context, call)) return
+  const delayed = services.fetches.prepare(targets, limits, follower, () => {
+    if (quotas.isActive && follower === null && answeredAsBeyondQuota(services, context, call)) return
     const told = context.tell()
     let hasFailed = false
     for (let index = 0; index < told.length; index++) {
       const target = told[index]!
       tellAborted(target, limits.readCommitted)
-      if (target.partition !== null) target.partition.bytesOut += target.recordsSize
+      if (target.partition !== null && follower === null) target.partition.bytesOut += target.recordsSize
       if (target.errorCode !== ErrorCode.NONE && !USUAL_FETCH_ERRORS.has(target.errorCode)) hasFailed = true
       // Clients as old as that would take it for the end.
       if (target.errorCode === ErrorCode.KAFKA_STORAGE_ERROR && call.apiVersion < STORAGE_ERROR_SINCE) {
@@ -88,32 +94,16 @@ function answeredAsBeyondQuota(services: Services, context: FetchContext, call: 
   return true
 }
 
-/** The partition, and what is wrong with asking for it, before anything is read. */
-function find(services: Services, target: FetchTarget): void {
-  if (target.partition === null || target.partition.isClosed) {
-    const found = findPartition(services, target.topic, target.topicId, target.partitionIndex)
-    target.partition = typeof found === 'number' ? null : found
-    target.errorCode = typeof found === 'number' ? found : ErrorCode.NONE
-    if (target.errorCode === ErrorCode.UNKNOWN_TOPIC_ID) target.errorCode = goneError(services, target)
-    else target.knownName = services.metadata.image.topics.byId(target.topicId)?.name ?? ''
-  }
-  const { partition } = target
-  if (partition !== null) target.errorCode = leaderEpochError(partition, Math.max(target.currentLeaderEpoch, NO_EPOCH))
-  target.resetAnswer()
-  const { lastFetchedEpoch } = target
-  if (partition === null || target.errorCode !== ErrorCode.NONE || lastFetchedEpoch < 0) return
-  const { epoch, endOffset } = partition.log.endOffsetForEpoch(lastFetchedEpoch)
-  // An epoch later than any of ours: there is no telling where the histories part.
-  if (endOffset < 0) target.errorCode = ErrorCode.OFFSET_OUT_OF_RANGE
-  else if (epoch < lastFetchedEpoch || endOffset < target.fetchOffset) target.divergingEpoch = { epoch, endOffset }
+/** The replica id is a field of its own before v15, and part of `replicaState` from then on. */
+function followerOf({ replicaId, replicaState }: FetchRequest): FollowerIdentity | null {
+  if (replicaState.replicaId >= 0) return replicaState
+  return replicaId >= 0 ? { replicaId, replicaEpoch: -1n } : null
 }
 
-/** A session remembers the name that went with an id: its client learns that the topic is gone, or another one. */
-function goneError({ replicas }: Services, { knownName, partitionIndex }: FetchTarget): number {
-  if (knownName === '') return ErrorCode.UNKNOWN_TOPIC_ID
-  return replicas.partition(knownName, partitionIndex) === undefined
-    ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-    : ErrorCode.INCONSISTENT_TOPIC_ID
+/** A consumer without a rack is never sent to a follower, so one that asks there has stale metadata. */
+function consumerKind({ replicaId, replicaState, rackId }: FetchRequest): FetchReader {
+  const isDebugging = replicaId === DEBUGGING_CONSUMER || replicaState.replicaId === DEBUGGING_CONSUMER
+  return isDebugging || rackId !== '' ? 'any-replica' : 'consumer'
 }
 
 /** Partitions that follow each other in one topic share its entry. */

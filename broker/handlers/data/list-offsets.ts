@@ -8,7 +8,6 @@ import { Slices } from '../../../host/slices.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { handler } from '../handler.ts'
-import { findByName, leaderEpochError } from './find-partition.ts'
 
 const LATEST = -1
 const EARLIEST = -2
@@ -25,6 +24,9 @@ const SINCE: Readonly<Record<number, number>> = {
 }
 const READ_COMMITTED = 1
 const CONSUMER = -1
+/** The replica id of tools that may ask any replica. */
+const DEBUGGING_CONSUMER = -2
+const NOT_AVAILABLE_SINCE = 5
 
 interface Found {
   readonly offset: number
@@ -51,11 +53,18 @@ export const listOffsets = handler('ListOffsets', async (services, request, { ap
     if ((SINCE[timestamp] ?? 0) > apiVersion || timestamp < EARLIEST_PENDING_UPLOAD) {
       return { ...blank, errorCode: ErrorCode.UNSUPPORTED_VERSION }
     }
-    const partition = findByName(services, name, index)
-    const errorCode = typeof partition === 'number' ? partition : leaderEpochError(partition, epoch)
+    const partition = services.replicas.findByName(name, index)
+    const errorCode =
+      typeof partition === 'number' ? partition : partition.accessError(epoch, request.replicaId === DEBUGGING_CONSUMER)
     if (typeof partition === 'number' || errorCode !== ErrorCode.NONE) return { ...blank, errorCode }
-    const found = await findOrFail(partition, timestamp, readCommitted, request.replicaId === CONSUMER)
+    const isConsumer = request.replicaId === CONSUMER
+    const found = await findOrFail(partition, timestamp, readCommitted, isConsumer)
     if (found === null) return { ...blank, errorCode: ErrorCode.KAFKA_STORAGE_ERROR }
+    if (isConsumer && mayGoBack(partition, timestamp, found)) {
+      const errorCode =
+        apiVersion >= NOT_AVAILABLE_SINCE ? ErrorCode.OFFSET_NOT_AVAILABLE : ErrorCode.LEADER_NOT_AVAILABLE
+      return { ...blank, errorCode }
+    }
     return {
       ...blank,
       offset: BigInt(found.offset),
@@ -79,6 +88,12 @@ export const listOffsets = handler('ListOffsets', async (services, request, { ap
   }
   return { topics: Array.from(rows, ([name, ofTopic]) => ({ name, partitions: [...ofTopic.values()] })) }
 })
+
+/** A new leader's high watermark may be below the one that the leader before it has reported (KIP-207). */
+function mayGoBack({ leader, highWatermark }: Partition, timestamp: number, found: Found): boolean {
+  if (leader === null || leader.isr.followers.length === 0 || highWatermark >= leader.isr.epochStartOffset) return false
+  return timestamp === LATEST || (found === NOT_FOUND && (timestamp >= 0 || timestamp === MAX_TIMESTAMP))
+}
 
 /**
  * null: what is searched by time is read from the disk, and the disk has failed, or is full with the last batches

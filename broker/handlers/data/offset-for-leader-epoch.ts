@@ -3,15 +3,14 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { handler } from '../handler.ts'
-import { findByName, leaderEpochError } from './find-partition.ts'
 
 export const offsetForLeaderEpoch = handler('OffsetForLeaderEpoch', (services, request) => ({
   topics: request.topics.map(({ topic, partitions }) => ({
     topic,
     partitions: partitions.map(({ partition: index, currentLeaderEpoch, leaderEpoch }) => {
       const blank = { partition: index, errorCode: ErrorCode.NONE, leaderEpoch: -1, endOffset: -1n }
-      const partition = findByName(services, topic, index)
-      const errorCode = typeof partition === 'number' ? partition : leaderEpochError(partition, currentLeaderEpoch)
+      const partition = services.replicas.findByName(topic, index)
+      const errorCode = typeof partition === 'number' ? partition : partition.accessError(currentLeaderEpoch)
       if (typeof partition === 'number' || errorCode !== ErrorCode.NONE) return { ...blank, errorCode }
       const found = partition.log.endOffsetForEpoch(leaderEpoch)
       return { ...blank, leaderEpoch: found.epoch, endOffset: BigInt(found.endOffset) }

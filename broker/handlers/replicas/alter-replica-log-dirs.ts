@@ -14,7 +14,7 @@ export const alterReplicaLogDirs = handler('AlterReplicaLogDirs', (services, req
   const topics = new Map<string, Map<number, number>>()
   for (const { path, topics: wanted } of request.dirs) {
     const target = replicas.directories.find((directory) => directory.path === path)
-    const isOffline = target?.isOffline ?? replicas.offlinePaths.includes(path)
+    const isOffline = target?.isOffline ?? replicas.placement.offlinePaths.includes(path)
     for (const { name, partitions } of wanted) {
       const results = topics.get(name) ?? new Map<number, number>()
       topics.set(name, results)
@@ -36,9 +36,9 @@ export const alterReplicaLogDirs = handler('AlterReplicaLogDirs', (services, req
 
 function move({ replicas, metadata }: Services, topic: string, index: number, target: LogDirectory): number {
   const partition = replicas.partition(topic, index)
-  if (partition !== undefined) return replicas.moves.begin(partition, target)
+  if (partition !== undefined) return replicas.placement.moves.begin(partition, target)
   if (replicas.isOffline(topic, index)) return ErrorCode.KAFKA_STORAGE_ERROR
-  replicas.moves.prefer(topic, index, target)
+  replicas.placement.moves.prefer(topic, index, target)
   const isKnown = metadata.image.topics.byName(topic)?.partitions[index] !== undefined
   // kafka-reassign-partitions goes on after this one alone.
   return isKnown ? ErrorCode.REPLICA_NOT_AVAILABLE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION

@@ -28,7 +28,7 @@ export const describeLogDirs = handler('DescribeLogDirs', async (services, reque
       isCordoned: config.isCordoned(directory.path),
     })
   }
-  const failed = replicas.offlinePaths.map((logDir) => ({
+  const failed = replicas.placement.offlinePaths.map((logDir) => ({
     errorCode: ErrorCode.KAFKA_STORAGE_ERROR,
     logDir,
     topics: [],
@@ -52,7 +52,7 @@ async function topicsIn({ replicas }: Services, directory: LogDirectory, wanted:
     const isHere = directory.log(log.topic, log.partition) === log
     if (isHere && isWanted(log.topic, log.partition)) add(log.topic, describe(log.partition, log.size, 0, false))
   }
-  for (const { target, partition, size, offsetLag } of replicas.moves.values()) {
+  for (const { target, partition, size, offsetLag } of replicas.placement.moves.values()) {
     const { topic, index } = partition
     if (target === directory && isWanted(topic, index)) add(topic, describe(index, size, offsetLag, true))
   }

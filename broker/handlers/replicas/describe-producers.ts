@@ -4,7 +4,6 @@ import { DiskError } from '../../../host/disk.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { topicNameFault } from '../../controller/topic-names.ts'
 import type { Partition } from '../../replication/partition.ts'
-import { findByName } from '../data/find-partition.ts'
 import { handler } from '../handler.ts'
 
 export const describeProducers = handler('DescribeProducers', (services, request) => {
@@ -24,7 +23,7 @@ export const describeProducers = handler('DescribeProducers', (services, request
       const errorMessage = `there is no topic ${name}`
       return { ...refused(partitionIndex, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION), errorMessage }
     }
-    const partition = findByName(services, name, partitionIndex)
+    const partition = services.replicas.findByName(name, partitionIndex)
     if (typeof partition === 'number') return refused(partitionIndex, partition)
     if (!partition.isLeader) return refused(partitionIndex, ErrorCode.NOT_LEADER_OR_FOLLOWER)
     const producers = producersOf(partition)

@@ -5,6 +5,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
 import { type KnownState, knownState } from '../../coordinator/group/share/state-plans.ts'
 import { coordinatorRefusal } from '../../coordinator/runtime/coordinator-errors.ts'
+import { fetchEndOffsets } from '../../replication/end-offsets.ts'
 import type { Services } from '../../services.ts'
 import { handler } from '../handler.ts'
 import { hasShareGroups } from './enabled.ts'
@@ -52,6 +53,11 @@ async function describeTopic(
   { topicName, partitions }: { readonly topicName: string; readonly partitions: readonly number[] },
 ) {
   const topicId = services.metadata.image.topics.byName(topicName)?.id
+  const isKnown = (index: number) => topicId !== undefined && known.topics.get(topicId)?.partitions.has(index) === true
+  const endOffsets = fetchEndOffsets(
+    services,
+    partitions.filter(isKnown).map((index) => ({ topic: topicName, index })),
+  )
   const rows = partitions.map(async (partitionIndex) => {
     const row = {
       partitionIndex,
@@ -61,11 +67,11 @@ async function describeTopic(
       errorCode: ErrorCode.NONE,
       errorMessage: null,
     }
-    if (topicId === undefined || known.topics.get(topicId)?.partitions.has(partitionIndex) !== true) return row
+    if (topicId === undefined || !isKnown(partitionIndex)) return row
     const summary = await services.shareState.summarise({ groupId, topicId, partition: partitionIndex })
     const { errorCode, errorMessage, leaderEpoch, startOffset, deliveryCompleteCount } = summary
     if (errorCode !== ErrorCode.NONE) return { ...row, errorCode, errorMessage }
-    const end = services.replicas.partition(topicName, partitionIndex)?.log.highWatermark
+    const end = (await endOffsets)(topicName, partitionIndex)
     const isLagKnown = end !== undefined && startOffset >= 0 && deliveryCompleteCount >= 0
     // Below 0 when the start was set past the end.
     const lag = isLagKnown ? end - startOffset - deliveryCompleteCount : NONE

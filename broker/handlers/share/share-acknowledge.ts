@@ -2,7 +2,7 @@
 // session ends, and what the member still has is released. The answer waits until all of it is durable.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { FINAL_EPOCH, INITIAL_EPOCH } from '../../replication/session-epochs.ts'
+import { FINAL_EPOCH, INITIAL_EPOCH } from '../../fetch/session-epochs.ts'
 import { deferredHandler, NOT_THROTTLED } from '../handler.ts'
 import { acknowledgeAll, isMemberId, RENEWAL_SINCE } from './acknowledgements.ts'
 import { byTopic, NO_LEADER, nameLeaders } from './answer.ts'

@@ -5,11 +5,10 @@
 // Partitions that were acknowledged are in the answer also when nothing is fetched from them.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { FINAL_EPOCH, INITIAL_EPOCH } from '../../replication/session-epochs.ts'
+import { FINAL_EPOCH, INITIAL_EPOCH } from '../../fetch/session-epochs.ts'
 import type { Services } from '../../services.ts'
 import { ShareFetch, ShareFetchTarget } from '../../share/share-fetch.ts'
 import type { ShareSession } from '../../share/share-sessions.ts'
-import { findPartition } from '../data/find-partition.ts'
 import { type Call, deferredHandler, NOT_THROTTLED } from '../handler.ts'
 import { type AcknowledgedPartition, acknowledgeAll, isMemberId, RENEWAL_SINCE } from './acknowledgements.ts'
 import { byTopic, NO_LEADER, nameLeaders } from './answer.ts'
@@ -110,7 +109,7 @@ function serve(services: Services, request: Request, call: Call<'ShareFetch'>, s
   // Acknowledgements alone: their answer is not kept waiting for records, nor is anything acquired.
   const isNothing = request.maxRecords <= 0 || request.maxBytes <= 0
   const targets = session.nextPartitions().flatMap(({ topicId, index }) => {
-    const partition = findPartition(services, '', topicId, index)
+    const partition = services.replicas.find('', topicId, index)
     if (typeof partition === 'number') return [new ShareFetchTarget(topicId, index, partition)]
     if (!partition.isLeader) return [new ShareFetchTarget(topicId, index, ErrorCode.NOT_LEADER_OR_FOLLOWER)]
     return isNothing ? [] : [new ShareFetchTarget(topicId, index, shares.get(session.groupId, partition))]

@@ -32,23 +32,21 @@ async function forEach<P extends { readonly partition: number }, R>(
   )
 }
 
-/** Other brokers have patience of their own. */
-const PATIENT = false
 const ANY_EPOCH = Number.POSITIVE_INFINITY
 
-export const initializeShareGroupState = handler('InitializeShareGroupState', async ({ shareState }, request) => {
+export const initializeShareGroupState = handler('InitializeShareGroupState', async ({ shareCoordinator }, request) => {
   const { groupId } = request
   const results = await forEach(request, async (topicId, { partition, stateEpoch, startOffset }) => {
     const asked = { stateEpoch, startOffset: Number(startOffset) }
-    return { partition, ...(await shareState.initialize({ groupId, topicId, partition }, asked, PATIENT)) }
+    return { partition, ...(await shareCoordinator.initialize({ groupId, topicId, partition }, asked)) }
   })
   return { results }
 })
 
-export const readShareGroupState = handler('ReadShareGroupState', async ({ shareState }, request) => {
+export const readShareGroupState = handler('ReadShareGroupState', async ({ shareCoordinator }, request) => {
   const { groupId } = request
   const results = await forEach(request, async (topicId, { partition, leaderEpoch }) => {
-    const answer = await shareState.read({ groupId, topicId, partition }, leaderEpoch, PATIENT)
+    const answer = await shareCoordinator.read({ groupId, topicId, partition }, leaderEpoch)
     const { errorCode, errorMessage, stateEpoch, batches } = answer
     const startOffset = BigInt(answer.startOffset)
     return { partition, errorCode, errorMessage, stateEpoch, startOffset, stateBatches: batches.map(fromBatch) }
@@ -63,7 +61,7 @@ const TOO_MANY_BATCHES = {
   errorMessage: `More than ${MAX_BATCHES} state batches of a partition.`,
 }
 
-export const writeShareGroupState = handler('WriteShareGroupState', async ({ shareState }, request) => {
+export const writeShareGroupState = handler('WriteShareGroupState', async ({ shareCoordinator }, request) => {
   const { groupId } = request
   const results = await forEach(request, async (topicId, one) => {
     const { partition, stateEpoch, leaderEpoch, deliveryCompleteCount } = one
@@ -71,24 +69,27 @@ export const writeShareGroupState = handler('WriteShareGroupState', async ({ sha
     const startOffset = Number(one.startOffset)
     const batches = one.stateBatches.map(toBatch)
     const asked = { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, batches }
-    return { partition, ...(await shareState.write({ groupId, topicId, partition }, asked, PATIENT)) }
+    return { partition, ...(await shareCoordinator.write({ groupId, topicId, partition }, asked)) }
   })
   return { results }
 })
 
-export const deleteShareGroupState = handler('DeleteShareGroupState', async ({ shareState }, request) => {
+export const deleteShareGroupState = handler('DeleteShareGroupState', async ({ shareCoordinator }, request) => {
   const { groupId } = request
   const results = await forEach(request, async (topicId, { partition }) => {
-    return { partition, ...(await shareState.delete({ groupId, topicId, partition }, ANY_EPOCH, PATIENT)) }
+    return { partition, ...(await shareCoordinator.delete({ groupId, topicId, partition }, ANY_EPOCH)) }
   })
   return { results }
 })
 
-export const readShareGroupStateSummary = handler('ReadShareGroupStateSummary', async ({ shareState }, request) => {
-  const { groupId } = request
-  const results = await forEach(request, async (topicId, { partition }) => {
-    const answer = await shareState.summarise({ groupId, topicId, partition }, PATIENT)
-    return { partition, ...answer, startOffset: BigInt(answer.startOffset) }
-  })
-  return { results }
-})
+export const readShareGroupStateSummary = handler(
+  'ReadShareGroupStateSummary',
+  async ({ shareCoordinator }, request) => {
+    const { groupId } = request
+    const results = await forEach(request, async (topicId, { partition }) => {
+      const answer = await shareCoordinator.summarise({ groupId, topicId, partition })
+      return { partition, ...answer, startOffset: BigInt(answer.startOffset) }
+    })
+    return { results }
+  },
+)

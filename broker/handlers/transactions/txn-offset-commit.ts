@@ -4,7 +4,8 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { TxnOffsetCommitRequest } from '../../../protocol/messages/transactions/txn-offset-commit.ts'
 import { commitTransactionalOffsets } from '../../coordinator/group/offsets/transactional-commit.ts'
-import type { AdmissionMode } from '../../coordinator/transaction/admission.ts'
+import { coordinatorErrorOf } from '../../coordinator/runtime/coordinator-errors.ts'
+import { endedError, type Verification, type VerificationMode } from '../../coordinator/transaction/verifier.ts'
 import { GROUP_TOPIC } from '../../metadata/internal-topics.ts'
 import type { Services } from '../../services.ts'
 import { handler } from '../handler.ts'
@@ -14,7 +15,7 @@ const ABORTABLE_SINCE = 4
 const ADDS_SINCE = 5
 
 export const txnOffsetCommit = handler('TxnOffsetCommit', async (services, request, { apiVersion }) => {
-  const { admit, isOpen } = admission(services, request, apiVersion)
+  const { admit, isOpen } = verification(services, request, apiVersion)
   const answer = await commitTransactionalOffsets(services.groups, request, apiVersion, admit, isOpen)
   if (apiVersion >= LOADING_SINCE) return answer
   return {
@@ -30,30 +31,37 @@ export const txnOffsetCommit = handler('TxnOffsetCommit', async (services, reque
 })
 
 /** Asks the transaction's coordinator, unless the partition of the group has an open transaction of the producer. */
-function admission({ groups, replicas, admission }: Services, request: TxnOffsetCommitRequest, apiVersion: number) {
+function verification({ groups, replicas, verifier }: Services, request: TxnOffsetCommitRequest, apiVersion: number) {
   const { groupId, transactionalId, producerId, producerEpoch } = request
   const participant = { transactionalId, producerId, producerEpoch }
   const mode = modeOf(apiVersion)
   const index = groups.partitionOf(groupId)
   const partition = index === undefined ? undefined : replicas.partition(GROUP_TOPIC, index)
-  const isNeeded = (): boolean => partition !== undefined && admission.isNeeded(partition, participant, mode)
+  const isNeeded = (): boolean => partition !== undefined && verifier.isNeeded(partition, participant, mode)
+  let verified: Verification | null = null
   return {
     admit: async (): Promise<number> => {
       if (groupId === '') return ErrorCode.INVALID_GROUP_ID
-      if (index === undefined || partition === undefined) return ErrorCode.COORDINATOR_NOT_AVAILABLE
+      if (index === undefined) return ErrorCode.COORDINATOR_NOT_AVAILABLE
+      if (!partition?.isLeader) return ErrorCode.NOT_COORDINATOR
       if (!isNeeded()) return ErrorCode.NONE
-      const verdicts = await admission.ask(participant, new Map([[GROUP_TOPIC, new Set([index])]]), mode)
-      return verdicts(GROUP_TOPIC, index)
+      verified = await verifier.verify(participant, [partition], mode)
+      return coordinatorError(verified(partition))
     },
     // Looked at again in the turn of the append: a transaction that was open may have ended since.
     isOpen: (): number => {
       if (partition === undefined || !isNeeded()) return ErrorCode.NONE
-      return admission.check(partition, participant)
+      return verified === null ? endedError(partition, participant) : coordinatorError(verified(partition))
     },
   }
 }
 
-function modeOf(apiVersion: number): AdmissionMode {
+/** To a client, NOT_COORDINATOR is about the group's coordinator, which is this broker. */
+function coordinatorError(errorCode: number): number {
+  return errorCode === ErrorCode.NOT_COORDINATOR ? ErrorCode.COORDINATOR_NOT_AVAILABLE : coordinatorErrorOf(errorCode)
+}
+
+function modeOf(apiVersion: number): VerificationMode {
   if (apiVersion >= ADDS_SINCE) return 'add'
   return apiVersion >= ABORTABLE_SINCE ? 'verify-abortable' : 'verify'
 }

@@ -42,7 +42,7 @@ t.test('a topic that is deleted meanwhile leaves nothing, and one that is create
   const { world, client } = await recovering(t)
   await client.request('DeleteTopics', 5, { topicNames: ['late'], timeoutMs: 1000 })
   await client.createTopic('late')
-  t.equal((await client.fetch('late', 0)).errorCode, ErrorCode.KAFKA_STORAGE_ERROR, 'it is under way still')
+  t.equal((await client.fetch('late', 0)).errorCode, ErrorCode.NOT_LEADER_OR_FOLLOWER, 'it is under way still')
   await world.simulation.run(1000)
   t.equal((await client.produce('late', batchOf(['anew']))).baseOffset, 0n)
   await world.simulation.run(70_000)

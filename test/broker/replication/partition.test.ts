@@ -1,10 +1,10 @@
 import t, { type Test } from 'tap'
+import { DelayedFetch, type FetchLimits } from '../../../broker/fetch/delayed-fetch.ts'
+import { FetchTarget } from '../../../broker/fetch/fetch-target.ts'
 import { MemoryBudget } from '../../../broker/network/memory-budget.ts'
+import { DelayedProduce, ProducedPartition } from '../../../broker/produce/delayed-produce.ts'
 import { Deadlines } from '../../../broker/replication/deadlines.ts'
-import { DelayedFetch, type FetchLimits } from '../../../broker/replication/delayed-fetch.ts'
-import { DelayedProduce, ProducedPartition } from '../../../broker/replication/delayed-produce.ts'
-import { FetchTarget } from '../../../broker/replication/fetch-target.ts'
-import { Partition } from '../../../broker/replication/partition.ts'
+import type { Partition } from '../../../broker/replication/partition.ts'
 import { areInMemory } from '../../../host/file-part.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { letGo, letGoOfAll, type SlabPool } from '../../../host/slab.ts'
@@ -14,6 +14,7 @@ import { createStorageEnvironment } from '../../../storage/environment.ts'
 import { Log } from '../../../storage/log/log.ts'
 import { defaultLogConfig } from '../../../storage/log/log-config.ts'
 import { seed } from '../../host/implementations.ts'
+import { lead, soleReplica } from './sole-replica.ts'
 
 /** Keeps the error codes of its answer. */
 class Produce extends DelayedProduce {
@@ -37,7 +38,6 @@ class Produce extends DelayedProduce {
   }
 }
 
-const NODE = 1
 const EPOCH = 3
 
 function records(count: number): Uint8Array {
@@ -56,9 +56,14 @@ function world(_t: Test, options: { syncsAcksAll: boolean; tailCacheSize?: numbe
   const simulation = simulate(seed)
   const node = simulation.node('broker')
   const environment = createStorageEnvironment(node.host, { tailCacheSize: options.tailCacheSize ?? 1 << 20 })
-  const log = Log.open({ environment, directory: '/data/t-0', topic: 't', partition: 0, config: defaultLogConfig })
-  const partition = new Partition('t', 'id', 0, log, options)
-  partition.becomeLeader(EPOCH, NODE)
+  const log = Log.open({
+    environment,
+    directory: '/data/t-0',
+    topic: 't',
+    partition: 0,
+    config: { ...defaultLogConfig, flushOnAcksAll: options.syncsAcksAll },
+  })
+  const partition = soleReplica(node.host.clock, log, EPOCH)
   const append = (count: number, acks: number): number => {
     const result = partition.appendAsLeader(records(count), 'client', acks)
     if (result.errorCode !== ErrorCode.NONE) throw new Error(`${result.errorCode} ${result.errorMessage}`)
@@ -95,7 +100,7 @@ t.test('who leads again does not show what still waits for its sync', async (t) 
   let seen = -1
   partition.whenWritten(3, {
     onOffset: () => {
-      partition.becomeLeader(EPOCH + 1, NODE)
+      lead(partition, EPOCH + 1)
       seen = partition.highWatermark
     },
   })
@@ -143,7 +148,7 @@ t.test('a produce answers once: when all is committed, or when its time is up', 
   hopeless.answerWhenDone(100)
   await simulation.run(1000)
   t.same(answers.slice(1), [[ErrorCode.NONE, ErrorCode.REQUEST_TIMED_OUT]])
-  partition.resign(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, { closed: true })
+  partition.close(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   t.equal(answers.length, 2, 'what is refused later is told to nobody')
 })
 
@@ -171,7 +176,7 @@ t.test('a partition that is deleted refuses what waits for it', async (t) => {
   const { partition, append, whenCommitted } = world(t)
   const codes: number[] = []
   whenCommitted(append(1, -1), (errorCode) => codes.push(errorCode))
-  partition.resign(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, { closed: true })
+  partition.close(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   t.same(codes, [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION])
   t.equal(partition.appendAsLeader(records(1), 'client').errorCode, ErrorCode.NOT_LEADER_OR_FOLLOWER)
 })
@@ -201,7 +206,7 @@ function target(partition: Partition, fetchOffset: number): FetchTarget {
 }
 
 const plenty = new MemoryBudget(1 << 30)
-const limits: FetchLimits = { minSize: 1, maxSize: 1_000_000, maxWaitMs: 500, readCommitted: false }
+const limits: FetchLimits = { reader: 'consumer', minSize: 1, maxSize: 1_000_000, maxWaitMs: 500, readCommitted: false }
 
 t.test('a fetch at the end waits, and wakes when records are visible', async (t) => {
   const { simulation, partition, append, deadlines } = world(t)
@@ -246,7 +251,7 @@ t.test('a fetch of several partitions wakes for one, and tells of all', async (t
   t.same(answers[1], [nothing, nothingNew, nothing], 'when its time is up')
 
   fetch(500)
-  gone.partition.resign(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, { closed: true })
+  gone.partition.close(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   await simulation.run(1)
   const error = { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, highWatermark: -1, hasRecords: false }
   t.same(answers[2], [nothing, nothingNew, error])
@@ -263,8 +268,8 @@ t.test('what changes in one callback wakes a fetch once, and is answered togethe
     errorCodes.push(targets.map(({ errorCode }) => errorCode)),
   ).start()
   const error = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-  partition.resign(error, { closed: true })
-  other.partition.resign(error, { closed: true })
+  partition.close(error)
+  other.partition.close(error)
   t.same(errorCodes, [])
   await simulation.run(1)
   t.same(errorCodes, [[error, error]])
@@ -277,7 +282,7 @@ t.test('a fetch that is awake reads no more when its connection is gone', async 
     isDone = true
   })
   fetch.start()
-  partition.resign(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, { closed: true })
+  partition.close(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   fetch.cancel()
   await simulation.run(1000)
   t.equal(isDone, false)
@@ -326,11 +331,11 @@ t.test('one byte budget holds for all partitions, and the first batch always com
 })
 
 t.test('a fetch with a minimum reads on over the ends of segments', async (t) => {
-  const { simulation, partition, append, deadlines } = world(t, { syncsAcksAll: true, tailCacheSize: 0 })
+  const { simulation, log, partition, append, deadlines } = world(t, { syncsAcksAll: true, tailCacheSize: 0 })
   for (let segment = 0; segment < 3; segment++) {
     append(1, 1)
     await simulation.run(10)
-    partition.log.roll()
+    log.roll()
   }
   const asked = target(partition, 0)
   let doneAt = -1
@@ -400,7 +405,7 @@ t.test('a waiting fetch is answered when its partition is deleted', async (t) =>
     isDone = true
   }).start()
   await simulation.run(10)
-  partition.resign(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, { closed: true })
+  partition.close(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   await simulation.run(1)
   t.equal(isDone, true)
   t.equal(asked.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)

@@ -44,7 +44,9 @@ for (const [name, { properties = {}, topic, shareVersion, letters }] of Object.e
     t.equal(await world.simulation.complete(acknowledged), ErrorCode.NONE)
     await world.simulation.run(5_000)
     const described = await client.request('DescribeShareGroupOffsets', 1, { groups: [{ groupId: 'g', topics: null }] })
-    t.match(described.groups[0]?.topics[0]?.partitions, [{ lag: 0n }])
+    // A record whose dead letter cannot be written stays, and counts as lag.
+    const isHeld = letters === 0 && shareVersion === undefined
+    t.equal(described.groups[0]?.topics[0]?.partitions[0]?.lag, isHeld ? 1n : 0n)
     const { errorCode, read } = await client.fetch(LETTERS, 0)
     t.equal(read.length, letters)
     const isThere = topic !== undefined
@@ -53,6 +55,29 @@ for (const [name, { properties = {}, topic, shareVersion, letters }] of Object.e
     await world.stop()
   })
 }
+
+t.test('a dead letter that cannot be written is kept across a crash, and written once the topic exists', async (t) => {
+  const world = await World.start(t, { 'share.coordinator.state.topic.num.partitions': '2' })
+  const before = await world.connect()
+  const topicId = await before.createTopic('q')
+  await prepareGroup(world, before, 'g', { 'errors.deadletterqueue.topic.name': LETTERS })
+  await before.produce('q', batchOf(['bad']))
+  const member = await joined(world, before, 'g', 'a', ['q'])
+  await world.simulation.complete(member.fetch())
+  await world.simulation.complete(member.acknowledge(topicId, 0, [batch(0, 0, REJECT)]))
+  await world.simulation.run(120_000)
+  t.match(world.logLines(), /dead letters cannot be written; retrying/)
+  world.node.crash()
+  await world.restart()
+  const client = await world.connect()
+  await world.simulation.run(100)
+  const next = await joined(world, client, 'g', 'b', ['q'])
+  t.equal((await world.simulation.complete(next.fetch())).records.length, 0)
+  await client.createTopic(LETTERS, 1, ALLOWS)
+  await world.simulation.run(15_000)
+  t.equal((await client.fetch(LETTERS, 0)).read.length, 1)
+  await world.stop()
+})
 
 t.test('records that are rejected one by one are read together', async (t) => {
   const world = await World.start(t, { 'share.coordinator.state.topic.num.partitions': '2' })

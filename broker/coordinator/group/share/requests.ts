@@ -4,7 +4,7 @@
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { coordinatorRefusal } from '../../runtime/coordinator-errors.ts'
-import type { ShareCoordinator } from '../../share/share-coordinator.ts'
+import type { ShareStateClient } from '../../share/share-state-client.ts'
 import { describeEach, type GroupShards } from '../model/group-shards.ts'
 import { clientOf, type GroupRequestContext, isBlank } from '../model/request-context.ts'
 import { type DescribedShareGroup, describeShareGroup, describeShareGroupError } from './describe.ts'
@@ -19,7 +19,7 @@ const MAX_MEMBER_ID_LENGTH = 36
 
 export async function shareGroupHeartbeat(
   groups: GroupShards,
-  shareState: ShareCoordinator,
+  shareState: ShareStateClient,
   context: GroupRequestContext,
   request: RequestOf<'ShareGroupHeartbeat'>,
 ): Promise<ShareHeartbeatAnswer> {
@@ -50,7 +50,7 @@ export async function shareGroupHeartbeat(
 /** Resolves to whether all is done; if not, the next heartbeat tries again. */
 async function initialize(
   groups: GroupShards,
-  shareState: ShareCoordinator,
+  shareState: ShareStateClient,
   groupId: string,
   topics: readonly StatePartitions[],
 ): Promise<boolean> {
@@ -75,7 +75,7 @@ async function initialize(
 
 /** Resolves to what became of each partition. */
 export async function initializeState(
-  shareState: ShareCoordinator,
+  shareState: ShareStateClient,
   groupId: string,
   topics: readonly StatePartitions[],
   startOffsetOf: (topicId: string, partition: number) => number,

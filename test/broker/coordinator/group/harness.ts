@@ -6,7 +6,7 @@ import { GroupCoordinator } from '../../../../broker/coordinator/group/group-coo
 import { type GroupConfig, groupConfigOf } from '../../../../broker/coordinator/group/model/group-config.ts'
 import { ReplicaPartition } from '../../../../broker/coordinator/runtime/replica-partition.ts'
 import { GROUP_TOPIC } from '../../../../broker/metadata/internal-topics.ts'
-import { Partition } from '../../../../broker/replication/partition.ts'
+import type { Partition } from '../../../../broker/replication/partition.ts'
 import type { Host } from '../../../../host/host.ts'
 import type { SimulatedNode } from '../../../../host/simulated/node.ts'
 import { type Simulation, simulate } from '../../../../host/simulated/simulation.ts'
@@ -16,6 +16,7 @@ import { ZERO_UUID } from '../../../../protocol/wire.ts'
 import { createStorageEnvironment } from '../../../../storage/environment.ts'
 import { Log } from '../../../../storage/log/log.ts'
 import { defaultLogConfig } from '../../../../storage/log/log-config.ts'
+import { soleReplica } from '../../replication/sole-replica.ts'
 import { TestTopics } from './topics.ts'
 
 /** Topics that exist besides `__consumer_offsets`, with 4 partitions each. */
@@ -44,6 +45,8 @@ export class World {
   readonly config: { -readonly [Name in keyof GroupConfig]: GroupConfig[Name] }
   readonly topics = new TestTopics()
   readonly #partitionCount: number
+  /** The log of the first partition. */
+  declare log: Log
   #leaderEpoch = 0
   coordinator: GroupCoordinator
   partitions: Partition[] = []
@@ -71,16 +74,12 @@ export class World {
       const directory = `/data/${GROUP_TOPIC}-${index}`
       const config = { ...defaultLogConfig, cleanupPolicy: ['compact'] as const }
       const log = Log.open({ environment, directory, topic: GROUP_TOPIC, partition: index, config })
-      const partition = new Partition(GROUP_TOPIC, 'id', index, log, { syncsAcksAll: true })
-      partition.becomeLeader(this.#leaderEpoch, 1)
+      const partition = soleReplica(host.clock, log, this.#leaderEpoch)
+      if (index === 0) this.log = log
       coordinator.onElected(index, new ReplicaPartition(partition))
       return partition
     })
     return coordinator
-  }
-
-  get log(): Log {
-    return this.partitions[0]!.log
   }
 
   /** The bytes of its batches. */

@@ -7,8 +7,9 @@
 // The objects of the answer are what waits: nothing more is made for a request, and no closure for a partition of it.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { Deadline, type Deadlines } from './deadlines.ts'
-import { ACKS_ALL, type OffsetWaiter, type Partition } from './partition.ts'
+import { Deadline, type Deadlines } from '../replication/deadlines.ts'
+import { ACKS_ALL, type OffsetWaiter } from '../replication/leader.ts'
+import type { Partition } from '../replication/partition.ts'
 
 const NONE: readonly never[] = []
 /** Of clients that have none: in Kafka nothing waits when there is one replica, here the disk is waited for. */

@@ -19,11 +19,10 @@ import { DiskError } from '../../host/disk.ts'
 import { type Chunk, dropChunks } from '../../host/file-part.ts'
 import { queueMicrotask } from '../../host/microtask.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import type { Log } from '../../storage/log/log.ts'
 import { OVERTAKEN } from '../../storage/log/log-reader.ts'
-import { Deadline, type Deadlines } from './deadlines.ts'
+import { Deadline, type Deadlines } from '../replication/deadlines.ts'
+import type { Partition, ReadableLog } from '../replication/partition.ts'
 import { type FetchTarget, isNowhere, NO_RECORDS } from './fetch-target.ts'
-import type { Partition } from './partition.ts'
 
 /** Bounds what all fetches read at one time (network/memory-budget.ts). */
 export interface FetchMemory {
@@ -32,7 +31,14 @@ export interface FetchMemory {
   release(size: number): void
 }
 
+/**
+ * `consumer`: reads from the leader, up to the high watermark. `any-replica`: a consumer that may read from a follower
+ * too (KIP-392). `follower`: reads all that the leader has written, and is woken by any write.
+ */
+export type FetchReader = 'consumer' | 'any-replica' | 'follower'
+
 export interface FetchLimits {
+  readonly reader: FetchReader
   readonly minSize: number
   readonly maxSize: number
   readonly maxWaitMs: number
@@ -40,7 +46,7 @@ export interface FetchLimits {
 }
 
 const NONE: FetchTarget[] = []
-const NO_SEGMENTS: Log['segments'] = []
+const NO_SEGMENTS: ReadableLog['segments'] = []
 
 /** They wait, and there is enough: read as soon as the callback ends that has brought it. */
 let awake: DelayedFetch[] = []
@@ -73,7 +79,7 @@ export class DelayedFetch extends Deadline {
   /** Where the target at #index is read on: a read ends with its segment. */
   #nextOffset = -1
   /** Of that target's log, when the reading of it began. */
-  #segments: Log['segments'] = NO_SEGMENTS
+  #segments: ReadableLog['segments'] = NO_SEGMENTS
   #totalSize = 0
   /** What the limits left when a batch did not fit in. Kafka fills that with a piece of the batch, and counts it. */
   #cutSize = 0
@@ -142,15 +148,16 @@ export class DelayedFetch extends Deadline {
   onProgress(target: FetchTarget): void {
     const { partition } = target
     if (!this.#waiting || partition === null) return
-    this.#missingSize -= partition.visibleSize - target.seenSize
-    target.seenSize = partition.visibleSize
+    const progress = this.#progressOf(partition)
+    this.#missingSize -= progress - target.seenProgress
+    target.seenProgress = progress
     if (!target.hasChanged) {
       target.hasChanged = true
       if (this.#changed === NONE) this.#changed = [target]
       else this.#changed.push(target)
     }
     const isEnough = this.#missingSize <= 0 || (this.#limits.readCommitted && hasSurfaced(target, partition.log))
-    if (this.#isAwake || (!isEnough && partition.isLeader)) return
+    if (this.#isAwake || (!isEnough && this.#accessError(target, partition) === ErrorCode.NONE)) return
     this.#isAwake = true
     wake(this)
   }
@@ -195,7 +202,7 @@ export class DelayedFetch extends Deadline {
   }
 
   #readOn(): void {
-    const { readCommitted } = this.#limits
+    const { reader, readCommitted } = this.#limits
     while (this.#index < this.#reading.length) {
       const target = this.#reading[this.#index]!
       if (this.#nextOffset < 0 && !this.#begin(target)) {
@@ -205,7 +212,8 @@ export class DelayedFetch extends Deadline {
       const { partition } = target
       const budget = this.#maxSize - this.#totalSize
       const isFirst = this.#totalSize === 0
-      const end = readCommitted ? target.lastStableOffset : target.highWatermark
+      const visibleEnd = readCommitted ? target.lastStableOffset : target.highWatermark
+      const end = reader === 'follower' ? (partition?.log.writtenEndOffset ?? 0) : visibleEnd
       if (partition === null || this.#nextOffset >= end || this.#isStarved || (!isFirst && budget <= 0)) {
         this.#nextTarget()
         continue
@@ -248,13 +256,14 @@ export class DelayedFetch extends Deadline {
   /** Fills in the offsets that go with an answer. False: there is nothing to read. */
   #describe(target: FetchTarget, partition: Partition): boolean {
     const { log } = partition
-    target.seenSize = partition.visibleSize
-    if (!partition.isLeader)
-      target.errorCode = partition.isClosed ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.NOT_LEADER_OR_FOLLOWER
+    target.seenProgress = this.#progressOf(partition)
+    target.errorCode = this.#accessError(target, partition) || target.errorCode
     const { logStartOffset } = log
     const isOutOfRange = target.fetchOffset < logStartOffset || target.fetchOffset > log.logEndOffset
-    if (isOutOfRange && target.errorCode === ErrorCode.NONE && target.divergingEpoch === undefined)
-      target.errorCode = ErrorCode.OFFSET_OUT_OF_RANGE
+    if (isOutOfRange && target.errorCode === ErrorCode.NONE && target.divergingEpoch === undefined) {
+      // A follower may lag. Only the leader may make a consumer reset its offset.
+      target.errorCode = partition.isLeader ? ErrorCode.OFFSET_OUT_OF_RANGE : ErrorCode.NOT_LEADER_OR_FOLLOWER
+    }
     if (target.errorCode !== ErrorCode.NONE) {
       target.fail(target.errorCode)
       return false
@@ -263,6 +272,22 @@ export class DelayedFetch extends Deadline {
     target.highWatermark = log.highWatermark
     target.logStartOffset = logStartOffset
     return findLastStable(target, log)
+  }
+
+  /** Grows with what this fetch may read: visible bytes for a consumer, the written end offset for a follower. */
+  #progressOf(partition: Partition): number {
+    return this.#limits.reader === 'follower' ? partition.log.writtenEndOffset : partition.visibleSize
+  }
+
+  /** The partition's role may have changed since the fetch was checked against it. */
+  #accessError(target: FetchTarget, partition: Partition): number {
+    const { reader } = this.#limits
+    if (partition.isLeader && reader !== 'follower') return ErrorCode.NONE
+    if (!partition.isLeader && (reader !== 'any-replica' || partition.follower === null)) {
+      return partition.notLeaderError
+    }
+    // In another epoch the log may have been truncated, which the check for divergence has not seen.
+    return partition.leaderEpoch === target.leaderEpoch ? ErrorCode.NONE : ErrorCode.FENCED_LEADER_EPOCH
   }
 
   /** Log: of the target at #index. */
@@ -355,12 +380,15 @@ export class DelayedFetch extends Deadline {
     if (this.list === null) this.#deadlines.add(this, this.#limits.maxWaitMs)
     for (const target of this.#targets) {
       target.fetch = this
-      target.partition?.watch(target)
+      target.partition?.watch(target, this.#limits.reader === 'follower')
     }
     if (!this.#hasYielded) return
     // What became visible while a cold read was under way told nobody.
     for (const target of this.#targets) {
-      if (target.partition !== null && hasChanged(target, target.partition)) this.onProgress(target)
+      const { partition } = target
+      if (partition === null) continue
+      const hasGrown = this.#progressOf(partition) !== target.seenProgress
+      if (hasGrown || this.#accessError(target, partition) !== ErrorCode.NONE) this.onProgress(target)
     }
   }
 
@@ -372,13 +400,13 @@ export class DelayedFetch extends Deadline {
     this.#changed = NONE
     for (const target of this.#targets) {
       target.fetch = null
-      target.partition?.unwatch(target)
+      target.partition?.unwatch(target, this.#limits.reader === 'follower')
     }
   }
 }
 
 /** False: the log's producers have yet to be read, and cannot be. */
-function findLastStable(target: FetchTarget, log: Log): boolean {
+function findLastStable(target: FetchTarget, log: ReadableLog): boolean {
   try {
     target.lastStableOffset = log.lastStableOffset
     return true
@@ -390,17 +418,13 @@ function findLastStable(target: FetchTarget, log: Log): boolean {
 }
 
 /** Records below the high watermark were part of an open transaction, which has been decided. */
-function hasSurfaced({ lastStableOffset, highWatermark }: FetchTarget, log: Log): boolean {
+function hasSurfaced({ lastStableOffset, highWatermark }: FetchTarget, log: ReadableLog): boolean {
   try {
     return lastStableOffset < highWatermark && log.lastStableOffset > lastStableOffset
   } catch (error) {
     if (error instanceof DiskError) return true // told by the read that follows
     throw error
   }
-}
-
-function hasChanged(target: FetchTarget, partition: Partition): boolean {
-  return partition.visibleSize !== target.seenSize || !partition.isLeader
 }
 
 /** What the answer will not carry. */

@@ -4,16 +4,16 @@
 // aside, and clients would find an empty broker. (Kafka with a static quorum does so, with a dynamic one it waits for
 // ever.) Source: LogManager.createAndValidateLogDirs, KafkaRaftServer.initializeLogDirs.
 
-import { type Disk, DiskError, type DiskLock } from '../host/disk.ts'
-import { claimDirectory } from '../storage/directory/claimed-directory.ts'
-import { LogDirectory } from '../storage/directory/log-directory.ts'
-import { readMetaProperties } from '../storage/directory/meta-properties.ts'
-import type { StorageEnvironment } from '../storage/environment.ts'
-import { METADATA_LOG } from '../storage/file-names.ts'
-import { StorageFault } from '../storage/storage-fault.ts'
-import type { BrokerConfig } from './config/broker-config.ts'
-import { logDirPath, logDirPaths } from './config/log-dir-path.ts'
-import { hasMetadataLog } from './controller/log-check.ts'
+import { type Disk, DiskError, type DiskLock } from '../../host/disk.ts'
+import { claimDirectory } from '../../storage/directory/claimed-directory.ts'
+import { LogDirectory } from '../../storage/directory/log-directory.ts'
+import { readMetaProperties } from '../../storage/directory/meta-properties.ts'
+import type { StorageEnvironment } from '../../storage/environment.ts'
+import { METADATA_LOG } from '../../storage/file-names.ts'
+import { StorageFault } from '../../storage/storage-fault.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import { logDirPath, logDirPaths } from '../config/log-dir-path.ts'
+import { hasMetadataLog } from '../controller/log-check.ts'
 
 /** How late flush.ms may be noticed. */
 const MAX_FLUSH_CHECK_MS = 1_000

@@ -20,7 +20,6 @@ import { offsetAt } from '../../storage/log/append-assign.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
 import { OVERTAKEN } from '../../storage/log/log-reader.ts'
-import type { Partition } from './partition.ts'
 
 /** What the last turn may copy, and how much of it in one piece. */
 const MAX_REST_SIZE = 4 * 1024 * 1024
@@ -29,6 +28,16 @@ const REST_PIECE_SIZE = 1024 * 1024
 const PAUSE_MS = 1
 /** Caught up, and nothing new is written. */
 const IDLE_MS = 5
+
+/** A partition as a move needs it. */
+export interface MovableReplica {
+  readonly topic: string
+  readonly topicId: string
+  readonly index: number
+  readonly log: Pick<Log, 'directory'>
+  readonly isClosed: boolean
+  replaceLog(log: Log): void
+}
 
 /** What all moves share. */
 export interface CopyPace {
@@ -39,10 +48,11 @@ export interface CopyPace {
 }
 
 export class ReplicaMove implements LogListener {
-  readonly partition: Partition
+  readonly partition: MovableReplica
   readonly target: LogDirectory
   readonly #source: LogDirectory
   readonly #host: Host
+  readonly #log: Log
   readonly #future: Log
   readonly #pace: CopyPace
   readonly #onEnd: (move: ReplicaMove, isMoved: boolean) => void
@@ -53,7 +63,8 @@ export class ReplicaMove implements LogListener {
   /** `onEnd` is told whether the log has moved, or the move has come to nothing. Throws DiskError. */
   constructor(
     host: Host,
-    partition: Partition,
+    partition: MovableReplica,
+    log: Log,
     source: LogDirectory,
     target: LogDirectory,
     pace: CopyPace,
@@ -65,7 +76,8 @@ export class ReplicaMove implements LogListener {
     this.target = target
     this.#pace = pace
     this.#onEnd = onEnd
-    const { log, topic, topicId, index } = partition
+    this.#log = log
+    const { topic, topicId, index } = partition
     this.#future = target.futures.open(topic, topicId, index, log.config)
     this.#future.listener = this
     log.isCopied = true
@@ -73,7 +85,7 @@ export class ReplicaMove implements LogListener {
 
   /** How far the copy is behind, in offsets. */
   get offsetLag(): number {
-    return Math.max(0, this.partition.log.logEndOffset - this.#future.logEndOffset)
+    return Math.max(0, this.#log.logEndOffset - this.#future.logEndOffset)
   }
 
   get size(): number {
@@ -117,7 +129,7 @@ export class ReplicaMove implements LogListener {
   async #run(): Promise<void> {
     await this.#begin()
     while (!this.#isOver) {
-      const { log } = this.partition
+      const log = this.#log
       if (this.#future.logEndOffset < log.writtenEndOffset) await this.#copyPiece()
       else if (this.#finish()) return
       else await this.#pause(IDLE_MS)
@@ -126,7 +138,7 @@ export class ReplicaMove implements LogListener {
 
   /** Where the first batch begins: it may hold records below the log start offset. */
   async #begin(): Promise<void> {
-    const { log } = this.partition
+    const log = this.#log
     const { logStartOffset, writtenEndOffset } = log
     let first = writtenEndOffset
     let failure: string | null = null
@@ -154,7 +166,7 @@ export class ReplicaMove implements LogListener {
 
   async #copyPiece(): Promise<void> {
     while (!this.#isOver && this.#pace.pauseMs > 0) await this.#pause(this.#pace.pauseMs)
-    const { log } = this.partition
+    const log = this.#log
     const from = Math.max(this.#future.logEndOffset, log.logStartOffset)
     // All that was yet to be copied has been deleted.
     if (from >= log.writtenEndOffset) return await this.#begin()
@@ -203,7 +215,7 @@ export class ReplicaMove implements LogListener {
   /** In one turn. False: too much has come since. */
   #finish(): boolean {
     const { partition, target } = this
-    const { log } = partition
+    const log = this.#log
     if (partition.isClosed || log.isOffline) {
       this.cancel('the partition is gone')
       return true
@@ -254,7 +266,7 @@ export class ReplicaMove implements LogListener {
 
   #giveUp(reason: string): void {
     this.#isOver = true
-    this.partition.log.isCopied = false
+    this.#log.isCopied = false
     this.target.futures.forget(this.#future, true)
     const { topic, index } = this.partition
     this.#host.logger.warn('a log does not move', { topic, partition: index, to: this.target.path, reason })

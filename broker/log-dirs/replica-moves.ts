@@ -6,8 +6,7 @@ import type { Host } from '../../host/host.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import { parsePartitionDirectory } from '../../storage/file-names.ts'
-import type { Partition } from './partition.ts'
-import { ReplicaMove } from './replica-move.ts'
+import { type MovableReplica, ReplicaMove } from './replica-move.ts'
 
 const MAX_PAUSE_MS = 1000
 /** Copied at once, at most; of a throttled move no more than a second's worth. */
@@ -18,17 +17,18 @@ const MAX_PREFERRED = 10_000
 export class ReplicaMoves {
   readonly #host: Host
   readonly #directories: readonly LogDirectory[]
-  readonly #onMoved: (partition: Partition, directory: LogDirectory) => void
+  readonly #onMoved: (partition: MovableReplica, directory: LogDirectory) => void
   readonly #bytesPerSecond: () => number
   /** Copied ahead of the rate, in bytes, as of a time. */
   #owed = { size: 0, at: 0 }
-  readonly #moves = new Map<Partition, ReplicaMove>()
+  readonly #moves = new Map<MovableReplica, ReplicaMove>()
   readonly #preferred = new Map<string, LogDirectory>()
+  #isStopped = false
 
   constructor(
     host: Host,
     directories: readonly LogDirectory[],
-    onMoved: (partition: Partition, directory: LogDirectory) => void,
+    onMoved: (partition: MovableReplica, directory: LogDirectory) => void,
     bytesPerSecond: () => number,
   ) {
     this.#host = host
@@ -77,16 +77,17 @@ export class ReplicaMoves {
   }
 
   /** An error code. Where its log is in the directory already, a move to another one ends. */
-  begin(partition: Partition, target: LogDirectory): number {
+  begin(partition: MovableReplica, target: LogDirectory): number {
     const source = this.#directories.find(
       (directory) => directory.log(partition.topic, partition.index) === partition.log,
     )
-    if (source === undefined || source.isOffline || target.isOffline) return ErrorCode.KAFKA_STORAGE_ERROR
+    const log = source?.log(partition.topic, partition.index)
+    if (source === undefined || !log || source.isOffline || target.isOffline) return ErrorCode.KAFKA_STORAGE_ERROR
     if (this.#moves.get(partition)?.target === target) return ErrorCode.NONE
     this.cancel(partition)
     if (source === target) return ErrorCode.NONE
     try {
-      const move = new ReplicaMove(this.#host, partition, source, target, this, this.#ended)
+      const move = new ReplicaMove(this.#host, partition, log, source, target, this, this.#ended)
       this.#moves.set(partition, move)
       move.start()
       return ErrorCode.NONE
@@ -103,7 +104,7 @@ export class ReplicaMoves {
   }
 
   /** What a broker before had begun begins anew. */
-  resume(find: (topic: string, index: number) => Partition | undefined): void {
+  resume(find: (topic: string, index: number) => MovableReplica | undefined): void {
     for (const target of this.#directories) {
       for (const [name, log] of [...target.futures.logs]) {
         const parsed = log === null ? parsePartitionDirectory(name) : null
@@ -113,7 +114,17 @@ export class ReplicaMoves {
     }
   }
 
-  cancel(partition: Partition): void {
+  /** The partition's log is about to be truncated, so its copy begins anew after that. */
+  restart(partition: MovableReplica): void {
+    const move = this.#moves.get(partition)
+    if (move === undefined) return
+    move.cancel('its log is truncated; the move starts again')
+    this.#host.timers.endOfTurn(() => {
+      if (!partition.isClosed && !this.#isStopped && !this.#moves.has(partition)) this.begin(partition, move.target)
+    })
+  }
+
+  cancel(partition: MovableReplica): void {
     this.#moves.get(partition)?.cancel('it is wanted elsewhere, or not at all')
   }
 
@@ -124,6 +135,7 @@ export class ReplicaMoves {
   }
 
   stop(): void {
+    this.#isStopped = true
     for (const move of [...this.#moves.values()]) move.stop()
   }
 }

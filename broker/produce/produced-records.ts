@@ -8,9 +8,9 @@
 // Kafka looks at the first batch of every partition before it looks at anything else, so a first batch whose frame is
 // broken refuses the whole request, with all of its partitions.
 
-import { ErrorCode } from '../../../protocol/error-codes.ts'
-import type { ProduceRequest } from '../../../protocol/messages/data/produce.ts'
-import * as at from '../../../protocol/records/layout.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { ProduceRequest } from '../../protocol/messages/data/produce.ts'
+import * as at from '../../protocol/records/layout.ts'
 
 const ZSTD_SINCE = 7
 const ZSTD = at.CODECS.indexOf('zstd')

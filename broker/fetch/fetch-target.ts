@@ -3,7 +3,8 @@
 
 import type { Chunk } from '../../host/file-part.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import type { Partition, PartitionWatcher } from './partition.ts'
+import type { Partition } from '../replication/partition.ts'
+import type { PartitionWatcher } from '../replication/watchers.ts'
 
 /** As the protocol has it: by topic (then topicId is zero) or, from Fetch v13 on, by topicId (then topic is empty). */
 export interface AskedTopic {
@@ -17,6 +18,7 @@ export interface AskedPartition {
   readonly currentLeaderEpoch: number
   readonly fetchOffset: bigint
   readonly lastFetchedEpoch: number
+  readonly logStartOffset?: bigint
   readonly partitionMaxBytes: number
 }
 
@@ -39,10 +41,14 @@ export class FetchTarget implements PartitionWatcher {
   currentLeaderEpoch = -1
   fetchOffset = 0
   lastFetchedEpoch = -1
+  /** Where the log of a follower begins; -1 for consumers. */
+  readerLogStartOffset = -1
   maxSize = 0
 
   /** Null when the partition is not here; errorCode says why. */
   partition: Partition | null = null
+  /** The partition's epoch when this fetch was checked against it. */
+  leaderEpoch = -1
 
   // The answer; fields as in FetchResponse.
   errorCode: number = ErrorCode.NONE
@@ -67,8 +73,8 @@ export class FetchTarget implements PartitionWatcher {
   fetch: WaitingFetch | null = null
   waitIndex = -1
   hasChanged = false
-  /** The partition's visibleSize when its high watermark was last looked at for this fetch. */
-  seenSize = 0
+  /** How far the partition had grown when this fetch last looked; see `progressOf` in delayed-fetch.ts. */
+  seenProgress = 0
 
   constructor(topic: string, topicId: string, partitionIndex: number) {
     this.topic = topic
@@ -80,6 +86,7 @@ export class FetchTarget implements PartitionWatcher {
     this.currentLeaderEpoch = asked.currentLeaderEpoch
     this.fetchOffset = Number(asked.fetchOffset)
     this.lastFetchedEpoch = asked.lastFetchedEpoch
+    this.readerLogStartOffset = Number(asked.logStartOffset ?? -1)
     this.maxSize = asked.partitionMaxBytes
   }
 
@@ -99,6 +106,7 @@ export class FetchTarget implements PartitionWatcher {
     copy.currentLeaderEpoch = this.currentLeaderEpoch
     copy.fetchOffset = this.fetchOffset
     copy.lastFetchedEpoch = this.lastFetchedEpoch
+    copy.readerLogStartOffset = this.readerLogStartOffset
     copy.maxSize = this.maxSize
     copy.partition = this.partition
     copy.toldHighWatermark = this.toldHighWatermark

@@ -1,10 +1,9 @@
 // When a fetch has enough, and what it does when a read has brought nothing.
 
 import t, { type Test } from 'tap'
+import { DelayedFetch, type FetchLimits } from '../../../broker/fetch/delayed-fetch.ts'
+import { FetchTarget } from '../../../broker/fetch/fetch-target.ts'
 import { Deadlines } from '../../../broker/replication/deadlines.ts'
-import { DelayedFetch, type FetchLimits } from '../../../broker/replication/delayed-fetch.ts'
-import { FetchTarget } from '../../../broker/replication/fetch-target.ts'
-import { Partition } from '../../../broker/replication/partition.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { createStorageEnvironment } from '../../../storage/environment.ts'
@@ -12,6 +11,7 @@ import { Log } from '../../../storage/log/log.ts'
 import { defaultLogConfig } from '../../../storage/log/log-config.ts'
 import { seed } from '../../host/implementations.ts'
 import { batch } from '../log-dirs.ts'
+import { resign, soleReplica } from '../replication/sole-replica.ts'
 
 /** Of a batch with a record of so many bytes. */
 const sizeOf = (size: number): number => batch('x'.repeat(size)).length
@@ -22,11 +22,12 @@ async function world(_t: Test, ...sizes: readonly (readonly number[])[]) {
   const simulation = simulate(seed)
   const node = simulation.node('broker')
   const environment = createStorageEnvironment(node.host, { tailCacheSize: 0 })
+  const logs: Log[] = []
   const partitions = sizes.map((batches, index) => {
     const directory = `/data/t-${index}`
     const log = Log.open({ environment, directory, topic: 't', partition: index, config: defaultLogConfig })
-    const partition = new Partition('t', 'id', index, log, { syncsAcksAll: true })
-    partition.becomeLeader(0, 1)
+    const partition = soleReplica(node.host.clock, log, 0)
+    logs.push(log)
     for (const size of batches) partition.appendAsLeader(batch('x'.repeat(size)), 'client', 1)
     return partition
   })
@@ -38,14 +39,20 @@ async function world(_t: Test, ...sizes: readonly (readonly number[])[]) {
       return Object.assign(new FetchTarget('t', '', partition.index), { partition, fetchOffset: 0, maxSize })
     })
     const answer: { sizes: number[] | null; errorCodes: number[] } = { sizes: null, errorCodes: [] }
-    const limits: FetchLimits = { minSize, maxSize: 50_000_000, maxWaitMs: 10_000, readCommitted: false }
+    const limits: FetchLimits = {
+      reader: 'consumer',
+      minSize,
+      maxSize: 50_000_000,
+      maxWaitMs: 10_000,
+      readCommitted: false,
+    }
     new DelayedFetch(targets, limits, deadlines, plenty, () => {
       answer.sizes = targets.map(({ recordsSize }) => recordsSize)
       answer.errorCodes = targets.map(({ errorCode }) => errorCode)
     }).start()
     return answer
   }
-  return { simulation, node, partitions, fetch }
+  return { logs, simulation, node, partitions, fetch }
 }
 
 t.test('a first batch larger than its limit takes nothing away from what there is', async (t) => {
@@ -77,8 +84,8 @@ t.test('a read that a failed write overtakes is done again', async (t) => {
 })
 
 t.test('trap 12: a fetch that a limit stops does not go on with what fits in of the next segment', async (t) => {
-  const { simulation, partitions, fetch } = await world(t, [600, 600])
-  partitions[0]!.log.roll()
+  const { logs, simulation, partitions, fetch } = await world(t, [600, 600])
+  logs[0]!.roll()
   partitions[0]!.appendAsLeader(batch('x'), 'client', 1)
   await simulation.run(100)
   const answer = fetch(5000, 1000)
@@ -91,7 +98,7 @@ t.test('trap 16: a fetch that waits is told that the partition is led elsewhere'
   const answer = fetch(1, 1000)
   await simulation.run(100)
   t.equal(answer.sizes, null)
-  partitions[0]!.resign(ErrorCode.NOT_LEADER_OR_FOLLOWER, { closed: false })
+  resign(partitions[0]!)
   await simulation.run(100)
   t.same(answer.errorCodes, [ErrorCode.NOT_LEADER_OR_FOLLOWER])
 })

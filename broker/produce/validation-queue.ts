@@ -16,14 +16,14 @@ import type { UnwrittenMemory } from '../../storage/commit/turn-writer.ts'
 import { appendError } from '../../storage/log/append-result.ts'
 import { type Acceptance, acceptIfSmall, acceptInPool, acceptProduced } from '../../storage/log/append-validator.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
-import type { Partition } from './partition.ts'
+import type { Partition } from '../replication/partition.ts'
 
 type Append = (acceptance: Acceptance) => void
 
 /** A batch of some KB may take 128 MiB while it is recompressed. */
 const MAX_IN_POOL = 4
 
-export class LaterAppends {
+export class ValidationQueue {
   readonly #host: Host
   readonly #memory: UnwrittenMemory
   /** The last pending append of each partition that has any. It never rejects. */

@@ -1,17 +1,31 @@
 // The batches of a transactional producer: the first of a transaction in each partition waits until the transaction's
-// coordinator has agreed (coordinator/transaction/admission.ts), and whatever the producer sends behind it waits as
+// coordinator has agreed (coordinator/transaction/verifier.ts), and whatever the producer sends behind it waits as
 // well. All others go their way at once.
 
-import { hold, letGo } from '../../../host/slab.ts'
-import { ErrorCode } from '../../../protocol/error-codes.ts'
-import type { ProduceRequest } from '../../../protocol/messages/data/produce.ts'
-import { batchBaseSequence, batchProducerEpoch, batchProducerId, viewOf } from '../../../protocol/records/batch.ts'
-import { RECORDS } from '../../../protocol/records/layout.ts'
-import type { AdmissionMode, Participant } from '../../coordinator/transaction/admission.ts'
-import type { Partition } from '../../replication/partition.ts'
-import type { Services } from '../../services.ts'
-import { findPartition } from './find-partition.ts'
+import { hold, letGo } from '../../host/slab.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { ProduceRequest } from '../../protocol/messages/data/produce.ts'
+import { batchBaseSequence, batchProducerEpoch, batchProducerId, viewOf } from '../../protocol/records/batch.ts'
+import { RECORDS } from '../../protocol/records/layout.ts'
+import type { UnwrittenMemory } from '../../storage/commit/turn-writer.ts'
+import {
+  endedError,
+  lastEpoch,
+  markerGuard,
+  type Participant,
+  type TransactionVerifier,
+  type VerificationMode,
+} from '../coordinator/transaction/verifier.ts'
+import type { Partition } from '../replication/partition.ts'
+import type { ReplicaManager } from '../replication/replica-manager.ts'
 import { isTransactional, producedBatch } from './produced-records.ts'
+
+export interface TransactionalProduceContext {
+  readonly replicas: ReplicaManager
+  readonly verifier: TransactionVerifier
+  /** Charged with the batches that wait. */
+  readonly requestMemory: UnwrittenMemory
+}
 
 const ABORTABLE_SINCE = 11
 const ADDS_SINCE = 12
@@ -35,49 +49,46 @@ interface Question {
 
 /** Appends by `run`, now or when it may: with the errors of partitions, or with one for all. `fail`: after a bug. */
 export function inTransaction(
-  services: Services,
+  context: TransactionalProduceContext,
   request: ProduceRequest & { readonly transactionalId: string },
   apiVersion: number,
   run: (refusalOf: (partition: Partition) => Refusal | null, errorOfAll: number) => void,
   fail: () => void,
 ): void {
-  const { admission } = services
+  const { verifier } = context
   const mode = modeOf(apiVersion)
-  const first = questionOf(services, request, apiVersion, mode)
+  const first = questionOf(context, request, apiVersion, mode)
   const isSimple = typeof first === 'number' || first === null || first.asked.size === 0
-  if (isSimple && !admission.hasLine(request.transactionalId)) {
+  if (isSimple && !verifier.hasQueue(request.transactionalId)) {
     run(() => null, typeof first === 'number' ? first : ErrorCode.NONE)
     return
   }
   const held = holdRecords(request)
   const heldSize = held.reduce((sum, { length }) => sum + length, 0)
-  services.requestMemory.chargeUnwritten(heldSize)
-  admission.inTurn(request.transactionalId, async () => {
+  context.requestMemory.chargeUnwritten(heldSize)
+  verifier.enqueue(request.transactionalId, async () => {
     try {
       // Those before it may have settled it.
-      const question = questionOf(services, request, apiVersion, mode)
+      const question = questionOf(context, request, apiVersion, mode)
       if (typeof question === 'number' || question === null || question.asked.size === 0) {
         run(() => null, typeof question === 'number' ? question : ErrorCode.NONE)
         return
       }
-      const verdicts = await admission.ask(question.participant, byTopic(question.asked.keys()), mode)
+      const verification = await verifier.verify(question.participant, [...question.asked.keys()], mode)
       run((partition) => {
         const sequence = question.asked.get(partition)
         if (sequence === undefined) {
           const wasOpen = question.found.get(partition)
           if (wasOpen === undefined) return APPEARED
           // It may have ended since.
-          const isOver = wasOpen && admission.isNeeded(partition, question.participant, mode)
-          const errorCode = isOver ? admission.check(partition, question.participant) : ErrorCode.NONE
+          const isOver = wasOpen && verifier.isNeeded(partition, question.participant, mode)
+          const errorCode = isOver ? endedError(partition, question.participant) : ErrorCode.NONE
           return errorCode === ErrorCode.NONE ? null : refusal(errorCode, mode)
         }
-        const { topic, index } = partition
-        const errorCode = verdicts(topic, index)
+        const errorCode = verification(partition)
         if (errorCode !== ErrorCode.NONE) return refusal(errorCode, mode)
-        const since = admission.check(partition, question.participant)
-        if (since !== ErrorCode.NONE) return refusal(since, mode)
         // A producer that the log does not know begins with the first of its batches (KIP-890).
-        const isGap = mode === 'add' && sequence !== 0 && admission.lastEpoch(partition, question.participant) < 0
+        const isGap = mode === 'add' && sequence !== 0 && lastEpoch(partition, question.participant.producerId) < 0
         return isGap ? GAP : null
       }, ErrorCode.NONE)
     } catch (error) {
@@ -85,7 +96,7 @@ export function inTransaction(
       throw error
     } finally {
       for (const records of held) letGo(records)
-      services.requestMemory.releaseUnwritten(heldSize)
+      context.requestMemory.releaseUnwritten(heldSize)
     }
   })
 }
@@ -99,24 +110,24 @@ const GAP: Refusal = {
   isOfLog: true,
 }
 
-function modeOf(apiVersion: number): AdmissionMode {
+function modeOf(apiVersion: number): VerificationMode {
   if (apiVersion >= ADDS_SINCE) return 'add'
   return apiVersion >= ABORTABLE_SINCE ? 'verify-abortable' : 'verify'
 }
 
 /** null: no batch is part of a transaction. A number: an error for all of them. */
 function questionOf(
-  services: Services,
+  context: TransactionalProduceContext,
   { topicData, transactionalId }: ProduceRequest & { readonly transactionalId: string },
   apiVersion: number,
-  mode: AdmissionMode,
+  mode: VerificationMode,
 ): Question | number | null {
   let participant: Participant | null = null
   const asked = new Map<Partition, number>()
   const found = new Map<Partition, boolean>()
   for (const { name, topicId, partitionData } of topicData) {
     for (const { index, records } of partitionData) {
-      const partition = findPartition(services, name, topicId, index)
+      const partition = context.replicas.find(name, topicId, index)
       if (typeof partition !== 'number') found.set(partition, false)
       const batch = records === null ? ErrorCode.INVALID_RECORD : producedBatch(records, apiVersion)
       if (typeof batch === 'number' || batch.length < RECORDS || !isTransactional(batch)) continue
@@ -126,12 +137,17 @@ function questionOf(
       participant ??= { transactionalId, producerId, producerEpoch: batchProducerEpoch(view, 0) }
       const isOther = participant.producerId !== producerId || participant.producerEpoch !== batchProducerEpoch(view, 0)
       if (isOther) return ErrorCode.INVALID_PRODUCER_ID_MAPPING
+      // The append to a partition that is not led here fails by itself.
       if (typeof partition === 'number') continue
-      if (!services.admission.isNeeded(partition, participant, mode)) {
+      if (!partition.isLeader) {
+        found.delete(partition)
+        continue
+      }
+      if (!context.verifier.isNeeded(partition, participant, mode)) {
         found.set(partition, true)
         continue
       }
-      services.admission.expect(partition, view, mode)
+      context.verifier.expect(partition, view, mode)
       asked.set(partition, batchBaseSequence(view, 0))
     }
   }
@@ -151,14 +167,29 @@ function holdRecords({ topicData }: ProduceRequest): Uint8Array[] {
   return held
 }
 
-function byTopic(partitions: Iterable<Partition>): Map<string, Set<number>> {
-  const topics = new Map<string, Set<number>>()
-  for (const { topic, index } of partitions) topics.set(topic, (topics.get(topic) ?? new Set()).add(index))
-  return topics
+const NO_GUARD = () => null
+
+/**
+ * A transactional batch may wait for its validation while the transaction ends. Appended behind the marker, it would
+ * open a transaction that no marker closes. The returned function is called in the turn of the append; null: append.
+ */
+export function transactionGuard(partition: Partition, batch: Uint8Array): () => Refusal | null {
+  if (batch.length < RECORDS || !isTransactional(batch)) return NO_GUARD
+  const view = viewOf(batch)
+  const guard = markerGuard(partition, {
+    producerId: batchProducerId(view, 0),
+    producerEpoch: batchProducerEpoch(view, 0),
+  })
+  return () => {
+    const errorCode = guard()
+    if (errorCode === ErrorCode.NONE) return null
+    const hasEnded = errorCode === ErrorCode.INVALID_TXN_STATE || errorCode === ErrorCode.INVALID_PRODUCER_EPOCH
+    return { errorCode, message: hasEnded ? 'the transaction ended while the batch was being validated' : null }
+  }
 }
 
 /** Older clients do not expect a coordinator's errors here; they repeat a batch that lacks replicas. */
-function refusal(errorCode: number, mode: AdmissionMode): Refusal {
+function refusal(errorCode: number, mode: VerificationMode): Refusal {
   switch (errorCode) {
     case ErrorCode.COORDINATOR_LOAD_IN_PROGRESS:
     case ErrorCode.COORDINATOR_NOT_AVAILABLE:

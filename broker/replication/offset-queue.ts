@@ -16,7 +16,7 @@ const MAX_IDLE_CAPACITY = 1024
 /** Until something waits. Never changed. */
 const NOTHING: never[] = []
 
-export class Backlog<T> {
+export class OffsetQueue<T> {
   /** As long as each other, a power of two; empty until something waits. */
   #endOffsets: number[] = NOTHING
   #entries: (T | undefined)[] = NOTHING

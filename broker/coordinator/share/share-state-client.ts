@@ -1,0 +1,122 @@
+// How partition leaders and group coordinators reach the share coordinator of a share partition, on this broker or on
+// another. Retries while that coordinator is being created, loaded or moved. Source: PersisterStateManager.
+
+import type { Host } from '../../../host/host.ts'
+import type { ApiName } from '../../../protocol/apis.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { KeyedTopic, RoutedCall, Router } from '../../peers/router.ts'
+import { coordinatorKey, type ShareCoordinator, stateError } from './share-coordinator.ts'
+import { fromBatch, type ShareKey, toBatch } from './share-machine.ts'
+import {
+  type ReadAnswer,
+  readFailed,
+  type StateAnswer,
+  type StateWrite,
+  type SummaryAnswer,
+  summaryFailed,
+} from './share-state-events.ts'
+
+export interface ShareStateClientOptions {
+  readonly host: Host
+  readonly router: Router
+  readonly topic: KeyedTopic
+  readonly coordinator: ShareCoordinator
+}
+
+const RETRY_MS = 50
+const RETRY_LIMIT_MS = 10_000
+const TRANSIENT: ReadonlySet<number> = new Set([
+  ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+  ErrorCode.COORDINATOR_NOT_AVAILABLE,
+  ErrorCode.NOT_COORDINATOR,
+])
+const UNAVAILABLE = stateError(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+const NO_RESULT = stateError(ErrorCode.UNKNOWN_SERVER_ERROR)
+
+export class ShareStateClient {
+  readonly #options: ShareStateClientOptions
+
+  constructor(options: ShareStateClientOptions) {
+    this.#options = options
+  }
+
+  initialize(key: ShareKey, state: { readonly stateEpoch: number; readonly startOffset: number }) {
+    return this.#call(key, {
+      api: 'InitializeShareGroupState',
+      local: () => this.#options.coordinator.initialize(key, state),
+      request: () => requestOf(key, { stateEpoch: state.stateEpoch, startOffset: BigInt(state.startOffset) }),
+      result: (response): StateAnswer => resultOf(response) ?? NO_RESULT,
+      unavailable: () => UNAVAILABLE,
+    })
+  }
+
+  read(key: ShareKey, leaderEpoch: number): Promise<ReadAnswer> {
+    return this.#call(key, {
+      api: 'ReadShareGroupState',
+      local: () => this.#options.coordinator.read(key, leaderEpoch),
+      request: () => requestOf(key, { leaderEpoch }),
+      result: (response) => {
+        const result = resultOf(response)
+        if (result === undefined) return readFailed(NO_RESULT)
+        return { ...result, startOffset: Number(result.startOffset), batches: result.stateBatches.map(toBatch) }
+      },
+      unavailable: () => readFailed(UNAVAILABLE),
+    })
+  }
+
+  write(key: ShareKey, change: StateWrite): Promise<StateAnswer> {
+    return this.#call(key, {
+      api: 'WriteShareGroupState',
+      local: () => this.#options.coordinator.write(key, change),
+      request: () => {
+        const { batches, startOffset, ...rest } = change
+        return requestOf(key, { ...rest, startOffset: BigInt(startOffset), stateBatches: batches.map(fromBatch) })
+      },
+      result: (response) => resultOf(response) ?? NO_RESULT,
+      unavailable: () => UNAVAILABLE,
+    })
+  }
+
+  summarise(key: ShareKey): Promise<SummaryAnswer> {
+    return this.#call(key, {
+      api: 'ReadShareGroupStateSummary',
+      local: () => this.#options.coordinator.summarise(key),
+      request: () => requestOf(key, { leaderEpoch: 0 }),
+      result: (response) => {
+        const result = resultOf(response)
+        return result === undefined ? summaryFailed(NO_RESULT) : { ...result, startOffset: Number(result.startOffset) }
+      },
+      unavailable: () => summaryFailed(UNAVAILABLE),
+    })
+  }
+
+  /** A local coordinator keeps state that was initialised after `lastEpoch`; the request has no field for that. */
+  delete(key: ShareKey, lastEpoch: number): Promise<StateAnswer> {
+    return this.#call(key, {
+      api: 'DeleteShareGroupState',
+      local: () => this.#options.coordinator.delete(key, lastEpoch),
+      request: () => requestOf(key, {}),
+      result: (response) => resultOf(response) ?? NO_RESULT,
+      unavailable: () => UNAVAILABLE,
+    })
+  }
+
+  /** A write that timed out may take effect all the same; repeating it changes nothing. */
+  async #call<Name extends ApiName, Result extends StateAnswer>(key: ShareKey, call: RoutedCall<Name, Result>) {
+    const { host, router, topic, coordinator } = this.#options
+    const endMs = host.clock.monotonic() + RETRY_LIMIT_MS
+    for (;;) {
+      const result = await router.toCoordinator(topic, coordinatorKey(key), call)
+      if (!TRANSIENT.has(result.errorCode) || host.clock.monotonic() >= endMs || coordinator.isClosed) return result
+      await new Promise<void>((resolve) => host.timers.after(RETRY_MS, resolve))
+    }
+  }
+}
+
+function requestOf<Fields extends object>({ groupId, topicId, partition }: ShareKey, fields: Fields) {
+  return { groupId, topics: [{ topicId, partitions: [{ partition, ...fields }] }] }
+}
+
+function resultOf<Result>({ results }: { readonly results: readonly { readonly partitions: readonly Result[] }[] }) {
+  return results[0]?.partitions[0]
+}

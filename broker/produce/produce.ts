@@ -1,0 +1,174 @@
+// Appends the batches of one produce request and waits for them. It needs no wire request: a subclass says what happens
+// with the results (handlers/data/produce.ts, produce-to-leader.ts).
+//
+//   transaction verified ──▶ batch validated ──▶ Partition.appendAsLeader ──▶ written (acks=1) or committed (acks=all)
+//   produce-in-transaction.ts   validation-queue.ts                            delayed-produce.ts
+//
+// The first two steps wait only when they have to, and keep the order of the requests. An uncompressed batch is
+// validated by the log itself (storage/log/append-validator.ts), and its way to the log involves no promise.
+
+import type { Host } from '../../host/host.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { ProduceRequest } from '../../protocol/messages/data/produce.ts'
+import type { Acceptance, AppendOrigin } from '../../storage/log/append-validator.ts'
+import { isInternalTopic } from '../metadata/internal-topics.ts'
+import { ACKS_ALL } from '../replication/leader.ts'
+import type { Partition } from '../replication/partition.ts'
+import { DelayedProduce, ProducedPartition } from './delayed-produce.ts'
+import {
+  inTransaction,
+  type Refusal,
+  type TransactionalProduceContext,
+  transactionGuard,
+} from './produce-in-transaction.ts'
+import { isCompressed, producedBatch, requestError } from './produced-records.ts'
+import type { ValidationQueue } from './validation-queue.ts'
+
+export interface ProduceContext extends TransactionalProduceContext {
+  readonly host: Host
+  readonly validations: ValidationQueue
+}
+
+const BROKEN_FRAME = 'a batch of the request has an unknown magic, or a size that no batch has'
+/** Errors that Kafka tells without the log's start, though the partition is known. */
+const WITHOUT_LOG_START: ReadonlySet<number> = new Set([
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.MESSAGE_TOO_LARGE,
+  ErrorCode.RECORD_LIST_TOO_LARGE,
+  ErrorCode.CORRUPT_MESSAGE,
+  ErrorCode.KAFKA_STORAGE_ERROR,
+])
+
+/** For batches that have to be decompressed; those behind them have turns of their own. */
+const MAX_TURN_MS = 20
+const NOT_REFUSED = () => null
+
+export abstract class Produce extends DelayedProduce {
+  readonly #context: ProduceContext
+  readonly #apiVersion: number
+  readonly #mayWriteInternal: boolean
+  readonly acks: number
+  /** Monotonic; 0: no compressed batch has come yet. */
+  #endMs = 0
+  /** What the coordinator of its transaction has against a partition; null: nothing. */
+  #transactionRefusal: (partition: Partition) => Refusal | null = NOT_REFUSED
+
+  /** `apiVersion`: the version of Produce whose rules apply. */
+  constructor(context: ProduceContext, acks: number, apiVersion: number, mayWriteInternal: boolean) {
+    super(context.replicas.deadlines)
+    this.#context = context
+    this.acks = acks
+    this.#apiVersion = apiVersion
+    this.#mayWriteInternal = mayWriteInternal
+  }
+
+  /** Called instead of `onDone` when a step that ran in a later turn has thrown. */
+  protected abstract onBug(): void
+
+  start(request: ProduceRequest): void {
+    const errorOfAll = requestError(request)
+    const { transactionalId } = request
+    if (transactionalId === null || errorOfAll !== ErrorCode.NONE) {
+      this.#appendAll(request, errorOfAll)
+      return
+    }
+    const run = (refusalOf: (partition: Partition) => Refusal | null, error: number): void => {
+      this.#transactionRefusal = refusalOf
+      this.#appendAll(request, error)
+    }
+    inTransaction(this.#context, { ...request, transactionalId }, this.#apiVersion, run, () => this.onBug())
+  }
+
+  #appendAll({ topicData, timeoutMs }: ProduceRequest, errorOfAll: number): void {
+    this.responses = topicData.map(({ name, topicId, partitionData }) => ({
+      name,
+      topicId,
+      partitionResponses: partitionData.map(({ index, records }) => {
+        const produced = new ProducedPartition(index, this)
+        const found = errorOfAll === ErrorCode.NONE ? this.#context.replicas.find(name, topicId, index) : errorOfAll
+        if (typeof found !== 'number') this.#receive(found, records, produced)
+        else produced.errorCode = found
+        if (errorOfAll === ErrorCode.CORRUPT_MESSAGE) produced.errorMessage = BROKEN_FRAME
+        return produced
+      }),
+    }))
+    this.answerWhenDone(timeoutMs)
+  }
+
+  #receive(partition: Partition, records: Uint8Array | null, produced: ProducedPartition): void {
+    const batch = records === null ? ErrorCode.INVALID_RECORD : producedBatch(records, this.#apiVersion)
+    if (typeof batch === 'number') {
+      produced.errorCode = batch
+      return
+    }
+    if (isCompressed(batch) || this.#context.validations.mayConcern(partition)) {
+      this.#validateAndAppend(partition, batch, produced)
+    } else {
+      this.#append(partition, batch, 'client', this.#transactionRefusal(partition), produced)
+    }
+  }
+
+  #validateAndAppend(partition: Partition, batch: Uint8Array, produced: ProducedPartition): void {
+    const endedRefusal = transactionGuard(partition, batch)
+    const append = (acceptance: Acceptance, refused: Refusal | null): void => {
+      this.#append(partition, acceptance, 'validated-client', refused, produced)
+      // The producer's batches that are in flight behind this one must not be appended before it is sent again.
+      if (produced.errorCode === ErrorCode.KAFKA_STORAGE_ERROR) partition.log.producers.refused(batch)
+    }
+    const isOverdue = isCompressed(batch) && this.#isOverdue()
+    const acceptance = this.#context.validations.accept(partition, batch, isOverdue, (later) => {
+      const isAwaited = this.resume(produced, () =>
+        append(later, this.#transactionRefusal(partition) ?? endedRefusal()),
+      )
+      // The request has timed out, and the same holds.
+      if (!isAwaited) partition.log.producers.refused(batch)
+    })
+    if (acceptance === null) this.postpone(produced)
+    else append(acceptance, this.#transactionRefusal(partition))
+  }
+
+  /** Its batches before this one have taken long: they had to be decompressed. */
+  #isOverdue(): boolean {
+    const now = this.#context.host.clock.monotonic()
+    if (this.#endMs === 0) this.#endMs = now + MAX_TURN_MS
+    return now >= this.#endMs
+  }
+
+  #append(
+    partition: Partition,
+    batch: Acceptance,
+    origin: AppendOrigin,
+    refused: Refusal | null,
+    produced: ProducedPartition,
+  ): void {
+    const { acks } = this
+    produced.errorCode = refused?.errorCode ?? this.#requestError(partition)
+    produced.errorMessage = refused?.message ?? null
+    const { log } = partition
+    if (refused?.isOfLog) produced.logStartOffset = log.logStartOffset
+    if (produced.errorCode !== ErrorCode.NONE) return
+    const result = batch instanceof Uint8Array ? partition.appendAsLeader(batch, origin, acks) : batch
+    produced.errorCode = result.errorCode
+    produced.errorMessage = result.errorMessage
+    if (!WITHOUT_LOG_START.has(result.errorCode)) produced.logStartOffset = log.logStartOffset
+    if (result.errorCode === ErrorCode.NONE) {
+      produced.baseOffset = result.baseOffset
+      produced.logAppendTimeMs = result.logAppendTimeMs
+      if (acks !== 0) this.awaitAppend(partition, result.lastOffset + 1, acks, produced)
+    } else if (result.recordErrors.length > 0) {
+      produced.recordErrors = result.recordErrors.map(({ batchIndex, message }) => ({
+        batchIndex,
+        batchIndexErrorMessage: message,
+      }))
+    }
+  }
+
+  /** What the request may not do with a batch that is sound as a frame; the log finds what is wrong inside it. */
+  #requestError(partition: Partition): number {
+    if (this.acks < ACKS_ALL || this.acks > 1) return ErrorCode.INVALID_REQUIRED_ACKS
+    return isInternalTopic(partition.topic) && !this.#mayWriteInternal
+      ? ErrorCode.INVALID_TOPIC_EXCEPTION
+      : ErrorCode.NONE
+  }
+}

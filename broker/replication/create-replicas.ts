@@ -1,0 +1,45 @@
+// Puts the replica manager together with what it drives: log placement, replica fetchers and ISR changes.
+
+import type { Host } from '../../host/host.ts'
+import type { LogDirectory } from '../../storage/directory/log-directory.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import { LogPlacement } from '../log-dirs/log-placement.ts'
+import type { ControllerChannel } from '../metadata/controller-channel.ts'
+import type { MetadataImage } from '../metadata/image.ts'
+import type { Router } from '../peers/router.ts'
+import { IsrChanges } from './isr-changes.ts'
+import { ReplicaFetchers } from './replica-fetchers.ts'
+import { ReplicaManager } from './replica-manager.ts'
+
+export interface ReplicasOptions {
+  readonly host: Host
+  readonly config: BrokerConfig
+  readonly metadata: { readonly image: MetadataImage }
+  readonly channel: Pick<ControllerChannel, 'send'>
+  readonly router: Router
+  /** This broker's id and current epoch. */
+  readonly sender: () => { readonly brokerId: number; readonly brokerEpoch: bigint }
+  readonly directories: readonly LogDirectory[]
+  /** The entries of log.dirs that could not be opened. */
+  readonly offlinePaths: readonly string[]
+}
+
+export function createReplicaManager(options: ReplicasOptions): ReplicaManager {
+  const { host, config, metadata, channel, router, sender, directories, offlinePaths } = options
+  const { nodeId } = config
+  const placement = new LogPlacement({
+    nodeId,
+    host,
+    directories,
+    offlinePaths,
+    assignReplicas: (assigned) => channel.send('AssignReplicasToDirs', { ...sender(), directories: assigned }),
+    isCordoned: (path) => config.isCordoned(path),
+    moveBytesPerSecond: () => config.moveRate,
+    metadataVersion: () => metadata.image.metadataVersion,
+  })
+  const fetchers = new ReplicaFetchers({ host, config, router, sender })
+  const isrChanges = new IsrChanges({ host, sender, send: (request) => channel.send('AlterPartition', request) })
+  const replicas = new ReplicaManager({ nodeId, host, config, metadata, placement, fetchers, isrChanges })
+  config.onLogConfigChange((topics) => replicas.refreshConfigs(topics))
+  return replicas
+}

@@ -1,0 +1,185 @@
+// A partition while this broker follows one leader in one leader epoch: appends the leader's batches as they are, and
+// truncates where the two logs diverge. A change of leader or epoch ends the Follower, and with it every response that
+// is still under way (KAFKA-13207).
+//
+// The fetch offset acknowledges everything below it, so a follower fetches only while it `isSettled`: all that it has
+// appended is fsynced, or written if the topic has milena.flush.on.acks.all=false.
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
+import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { offsetAt } from '../../storage/log/append-assign.ts'
+import { type AppendResult, appendError } from '../../storage/log/append-result.ts'
+import type { LogListener } from '../../storage/log/log-options.ts'
+import type { Replica } from './role.ts'
+
+const NO_EPOCH = -1
+const cursor = new BatchCursor()
+
+export class Follower implements LogListener {
+  readonly leaderId: number
+  readonly leaderEpoch: number
+  readonly #replica: Replica
+  #hasEnded = false
+  /** As the leader last reported it; -1 before. */
+  #leaderHighWatermark = -1
+  #onSettled: ((isSettled: boolean) => void) | null = null
+
+  constructor(replica: Replica, leaderId: number, leaderEpoch: number) {
+    this.#replica = replica
+    this.leaderId = leaderId
+    this.leaderEpoch = leaderEpoch
+  }
+
+  get topic(): string {
+    return this.#replica.topic
+  }
+
+  get topicId(): string {
+    return this.#replica.topicId
+  }
+
+  get index(): number {
+    return this.#replica.index
+  }
+
+  get hasEnded(): boolean {
+    return this.#hasEnded
+  }
+
+  get fetchOffset(): number {
+    return this.#replica.log.logEndOffset
+  }
+
+  get logStartOffset(): number {
+    return this.#replica.log.logStartOffset
+  }
+
+  /** The leader epoch of the last record, by which the leader detects divergence. Throws DiskError. */
+  get lastFetchedEpoch(): number {
+    const { log } = this.#replica
+    return log.logEndOffset === 0 ? NO_EPOCH : log.epochForOffset(log.logEndOffset - 1)
+  }
+
+  /** Committed offsets that this replica lacks, as of the last response. */
+  get lag(): number {
+    return Math.max(0, this.#leaderHighWatermark - this.fetchOffset)
+  }
+
+  get isSettled(): boolean {
+    const { log } = this.#replica
+    const end = log.config.flushOnAcksAll ? log.durableEndOffset : log.writtenEndOffset
+    return !log.isOffline && end >= log.logEndOffset
+  }
+
+  /** Calls `done` once: with true when the follower is settled, with false when a write fails or the follower ends. */
+  whenSettled(done: (isSettled: boolean) => void): void {
+    const { log } = this.#replica
+    if (this.#hasEnded || log.isOffline) done(false)
+    else if (this.isSettled) done(true)
+    else {
+      this.#onSettled = done
+      if (log.config.flushOnAcksAll) log.requestSync()
+    }
+  }
+
+  /** Appends the whole batches of a response that belong to this leadership or an earlier one. Throws DiskError. */
+  append(records: Uint8Array): AppendResult {
+    this.#checkCurrent()
+    const { log } = this.#replica
+    const size = usableSize(records, this.leaderEpoch)
+    if (size === 0) return appendError(ErrorCode.CORRUPT_MESSAGE, 'the response holds no whole batch of this epoch')
+    cursor.reset(records, viewOf(records), 0, size)
+    cursor.next()
+    const firstOffset = offsetAt(cursor) ?? log.logEndOffset
+    // The leader's log start offset may lie inside its first batch, which can only be copied whole.
+    if (firstOffset < log.logEndOffset && log.logStartOffset === log.logEndOffset) this.restartAt(firstOffset)
+    const result = log.appendAsFollower(records.subarray(0, size))
+    if (result.errorCode === ErrorCode.NONE) this.#replica.onAppended(size)
+    return result
+  }
+
+  /** The offsets of a response without error or divergence. */
+  followOffsets(highWatermark: number, logStartOffset: number): void {
+    this.#checkCurrent()
+    const { log } = this.#replica
+    this.#leaderHighWatermark = highWatermark
+    this.#raiseHighWatermark()
+    const start = Math.min(logStartOffset, log.highWatermark)
+    if (start > log.logStartOffset) log.deleteRecordsBefore(start)
+  }
+
+  /**
+   * The leader's log ends `epoch` at `endOffset`; cuts this log back to what both may share (KIP-279). The next fetch
+   * shows whether they diverge earlier still. Returns the number of offsets removed. Throws DiskError.
+   */
+  truncateToEpochEnd(epoch: number, endOffset: number): number {
+    const ownEnd = this.#replica.log.endOffsetForEpoch(epoch).endOffset
+    return this.truncateTo(ownEnd < 0 ? endOffset : Math.min(endOffset, ownEnd))
+  }
+
+  /** Returns the number of offsets removed. Throws DiskError. */
+  truncateTo(offset: number): number {
+    this.#checkCurrent()
+    const { log, broker } = this.#replica
+    const before = log.logEndOffset
+    broker.beforeTruncation(this.#replica)
+    this.#leaderHighWatermark = -1
+    log.truncateTo(offset)
+    return before - log.logEndOffset
+  }
+
+  /** Discards the whole log, because the leader's begins after its end. Throws DiskError. */
+  restartAt(offset: number): void {
+    this.#checkCurrent()
+    const { log, broker } = this.#replica
+    broker.beforeTruncation(this.#replica)
+    this.#leaderHighWatermark = -1
+    log.truncateFullyAndStartAt(offset)
+  }
+
+  /** Only an unclean election makes a follower truncate below its high watermark. */
+  get highWatermark(): number {
+    return this.#replica.log.highWatermark
+  }
+
+  onWritten(): void {
+    this.#raiseHighWatermark()
+    this.onDurable()
+  }
+
+  onDurable(): void {
+    if (this.isSettled) this.#settle(true)
+  }
+
+  onFailed(): void {
+    this.#settle(false)
+  }
+
+  end(): void {
+    this.#hasEnded = true
+    this.#settle(false)
+  }
+
+  #raiseHighWatermark(): void {
+    this.#replica.raiseHighWatermark(Math.min(this.#leaderHighWatermark, this.#replica.log.writtenEndOffset))
+  }
+
+  #settle(isSettled: boolean): void {
+    const done = this.#onSettled
+    this.#onSettled = null
+    done?.(isSettled)
+  }
+
+  #checkCurrent(): void {
+    if (this.#hasEnded) throw new Error(`assertion: ${this.topic}-${this.index} has left epoch ${this.leaderEpoch}`)
+  }
+}
+
+/** Kafka cuts the last batch of a response short, and may send batches of a later leadership (KAFKA-18723). */
+function usableSize(records: Uint8Array, leaderEpoch: number): number {
+  const view = viewOf(records)
+  cursor.reset(records, view, 0, records.length)
+  while (cursor.next()) if (cursor.magic === 2 && batchLeaderEpoch(view, cursor.position) > leaderEpoch) break
+  return cursor.position
+}

@@ -1,0 +1,246 @@
+// The in-sync replicas of one partition as its leader tracks them. A pure state machine: metadata, follower fetches and
+// the controller's responses go in; the offset that all in-sync followers have, and proposed ISR changes, come out.
+//
+//   committed ──propose──▶ pending ──accepted, or newer metadata──▶ committed
+//       ▲                     │
+//       └──definite refusal───┘          a timeout is no refusal: the controller may still accept the proposal
+//
+// While a proposal is pending, the high watermark waits for the members of both the committed and the proposed ISR
+// (KIP-497). Time only decides when to propose; no safety rule depends on it. Source: Partition, Replica.
+
+import type { PartitionImage } from '../metadata/image.ts'
+
+export const UNKNOWN_BROKER_EPOCH = -1n
+const UNKNOWN_OFFSET = -1
+const NEVER = Number.NEGATIVE_INFINITY
+/** How long the high watermark waits for a follower that is one round trip from joining, should it fall silent. */
+const JOIN_WINDOW_MS = 1000
+/** After a refusal the controller knows something that this broker's metadata does not show yet. */
+const REFUSAL_BACKOFF_MS = 100
+
+export type Assignment = Pick<PartitionImage, 'leaderEpoch' | 'partitionEpoch' | 'replicas' | 'isr'>
+
+/** The current epoch of a broker that may be in an ISR; null if it is fenced or shutting down (KIP-841). */
+export type EligibleEpoch = (brokerId: number) => bigint | null
+
+export interface IsrProposal {
+  readonly leaderEpoch: number
+  readonly partitionEpoch: number
+  /** Each follower with the broker epoch of its latest fetch, so that a restarted one is refused (KIP-903). */
+  readonly members: readonly { readonly brokerId: number; readonly brokerEpoch: bigint }[]
+}
+
+export interface FollowerFetch {
+  readonly brokerId: number
+  readonly brokerEpoch: bigint
+  /** The follower has everything below it, fsynced unless the topic opts out. */
+  readonly fetchOffset: number
+  readonly logStartOffset: number
+}
+
+export interface FollowerProgress {
+  readonly brokerId: number
+  brokerEpoch: bigint
+  endOffset: number
+  logStartOffset: number
+  /** The last time at which the leader had nothing that this follower has not got since. */
+  caughtUpMs: number
+  lastFetchMs: number
+  leaderEndAtLastFetch: number
+  /** Outside the ISR and keeping up. Unless the high watermark waits for it, it never reaches it under load. */
+  isJoining: boolean
+}
+
+interface Pending {
+  proposal: IsrProposal
+  /** The committed members and the proposed ones. */
+  readonly maximal: readonly number[]
+  /** An attempt ended without a response, and may yet reach the controller. */
+  isInDoubt: boolean
+}
+
+const NO_FOLLOWERS: readonly FollowerProgress[] = []
+
+export class Isr {
+  readonly #leaderId: number
+  #assignment: Assignment
+  /** Where the log ended when the current leader epoch began. */
+  #epochStartOffset: number
+  #followers = NO_FOLLOWERS
+  #pending: Pending | null = null
+  #proposeFromMs = NEVER
+
+  constructor(leaderId: number, assignment: Assignment, logEndOffset: number, nowMs: number) {
+    this.#leaderId = leaderId
+    this.#assignment = assignment
+    this.#epochStartOffset = logEndOffset
+    this.#trackReplicas(nowMs)
+  }
+
+  get members(): readonly number[] {
+    return this.#assignment.isr
+  }
+
+  get replicas(): readonly number[] {
+    return this.#assignment.replicas
+  }
+
+  get followers(): readonly Readonly<FollowerProgress>[] {
+    return this.#followers
+  }
+
+  get epochStartOffset(): number {
+    return this.#epochStartOffset
+  }
+
+  get proposal(): IsrProposal | null {
+    return this.#pending?.proposal ?? null
+  }
+
+  /** A topic with fewer replicas than min.insync.replicas is held to those it has. */
+  isBelowMinimum(minInsyncReplicas: number): boolean {
+    return this.members.length < Math.min(minInsyncReplicas, this.replicas.length)
+  }
+
+  /** Metadata may be older than a response of the controller that was already applied. */
+  update(assignment: Assignment, logEndOffset: number, nowMs: number): void {
+    if (assignment.partitionEpoch < this.#assignment.partitionEpoch) return
+    if (assignment.leaderEpoch !== this.#assignment.leaderEpoch) {
+      // Only a fetch of the new epoch shows that a follower's log has not diverged.
+      this.#followers = NO_FOLLOWERS
+      this.#epochStartOffset = logEndOffset
+    }
+    // The controller accepts a proposal only at the partition epoch that it names.
+    if (assignment.partitionEpoch > this.#assignment.partitionEpoch) this.#pending = null
+    this.#assignment = assignment
+    this.#trackReplicas(nowMs)
+  }
+
+  /**
+   * The highest offset that may become the high watermark. Below min.insync.replicas it stands still, so a replica that
+   * leaves the ISR then still has all committed records and stays eligible as a leader (KIP-966).
+   */
+  replicatedOffset(leaderOffset: number, minInsyncReplicas: number): number {
+    const followers = this.#followers
+    if (followers.length === 0) return leaderOffset
+    if (this.isBelowMinimum(minInsyncReplicas)) return UNKNOWN_OFFSET
+    const awaited = this.#pending?.maximal ?? this.members
+    let offset = leaderOffset
+    for (const { brokerId, endOffset, isJoining } of followers) {
+      if (endOffset < offset && (isJoining || awaited.includes(brokerId))) offset = endOffset
+    }
+    return offset
+  }
+
+  /** False when the broker is no replica, or the fetch is a late one of a process that has been replaced. */
+  accepts(brokerId: number, brokerEpoch: bigint): boolean {
+    const follower = this.#follower(brokerId)
+    return follower !== undefined && (brokerEpoch === UNKNOWN_BROKER_EPOCH || brokerEpoch >= follower.brokerEpoch)
+  }
+
+  /** A fetch of the current leader epoch that did not diverge. Returns true if it led to a new proposal. */
+  onFetch(fetch: FollowerFetch, leaderEnd: number, highWatermark: number, nowMs: number, eligible: EligibleEpoch) {
+    const follower = this.#follower(fetch.brokerId)
+    if (follower === undefined) throw new Error(`assertion: broker ${fetch.brokerId} fetches and is no replica`)
+    const { brokerId, brokerEpoch, fetchOffset } = fetch
+    const keepsUp = fetchOffset >= follower.leaderEndAtLastFetch
+    if (fetchOffset >= leaderEnd) follower.caughtUpMs = nowMs
+    else if (keepsUp) follower.caughtUpMs = Math.max(follower.caughtUpMs, follower.lastFetchMs)
+    follower.brokerEpoch = brokerEpoch
+    follower.endOffset = fetchOffset
+    follower.logStartOffset = fetch.logStartOffset
+    follower.lastFetchMs = nowMs
+    follower.leaderEndAtLastFetch = leaderEnd
+    follower.isJoining = false
+    if (this.members.includes(brokerId)) return false
+    const epoch = eligible(brokerId)
+    if (epoch === null || (brokerEpoch !== UNKNOWN_BROKER_EPOCH && brokerEpoch !== epoch)) return false
+    follower.isJoining = keepsUp
+    // A new leader's high watermark may lag behind what the leader before it committed (KAFKA-7128).
+    if (fetchOffset < highWatermark || fetchOffset < this.#epochStartOffset || !this.#mayPropose(nowMs)) return false
+    follower.caughtUpMs = nowMs
+    this.#propose([...this.members, brokerId])
+    return true
+  }
+
+  /** To be called periodically. Returns true if it proposes to remove followers that have lagged for `maxLagMs`. */
+  checkLag(leaderEnd: number, nowMs: number, maxLagMs: number): boolean {
+    let lagging: number[] | null = null
+    for (const follower of this.#followers) {
+      if (nowMs - follower.lastFetchMs > JOIN_WINDOW_MS) follower.isJoining = false
+      const isLagging = follower.endOffset !== leaderEnd && nowMs - follower.caughtUpMs > maxLagMs
+      if (isLagging && this.members.includes(follower.brokerId)) lagging = [...(lagging ?? []), follower.brokerId]
+    }
+    if (lagging === null || !this.#mayPropose(nowMs)) return false
+    this.#propose(this.members.filter((brokerId) => !lagging.includes(brokerId)))
+    return true
+  }
+
+  onAccepted(proposal: IsrProposal, isr: readonly number[], partitionEpoch: number): void {
+    if (this.#pending?.proposal !== proposal) return
+    this.#pending = null
+    const { leaderEpoch, replicas } = this.#assignment
+    this.#assignment = { leaderEpoch, replicas, isr, partitionEpoch }
+  }
+
+  onNoResponse(proposal: IsrProposal): void {
+    if (this.#pending?.proposal === proposal) this.#pending.isInDoubt = true
+  }
+
+  /**
+   * The controller did not apply this attempt. If an earlier one is still under way, the proposal is replaced by one
+   * for the unchanged ISR: accepting that raises the partition epoch, which fences the earlier attempt.
+   */
+  onRefused(proposal: IsrProposal, nowMs: number): void {
+    const pending = this.#pending
+    if (pending?.proposal !== proposal) return
+    this.#proposeFromMs = nowMs + REFUSAL_BACKOFF_MS
+    if (pending.isInDoubt) pending.proposal = this.#proposalOf(this.members)
+    else this.#pending = null
+  }
+
+  #mayPropose(nowMs: number): boolean {
+    return this.#pending === null && nowMs >= this.#proposeFromMs
+  }
+
+  #propose(isr: readonly number[]): void {
+    const maximal = isr.length > this.members.length ? isr : this.members
+    this.#pending = { proposal: this.#proposalOf(isr), maximal, isInDoubt: false }
+  }
+
+  #proposalOf(isr: readonly number[]): IsrProposal {
+    const { leaderEpoch, partitionEpoch } = this.#assignment
+    const members = isr.map((brokerId) => ({
+      brokerId,
+      brokerEpoch: this.#follower(brokerId)?.brokerEpoch ?? UNKNOWN_BROKER_EPOCH,
+    }))
+    return { leaderEpoch, partitionEpoch, members }
+  }
+
+  #follower(brokerId: number): FollowerProgress | undefined {
+    for (const follower of this.#followers) if (follower.brokerId === brokerId) return follower
+    return undefined
+  }
+
+  #trackReplicas(nowMs: number): void {
+    const followers = this.replicas
+      .filter((brokerId) => brokerId !== this.#leaderId)
+      .map((brokerId) => this.#follower(brokerId) ?? unknownProgress(brokerId, nowMs))
+    // The controller may have removed a follower because its process is gone.
+    for (const follower of followers) follower.isJoining = false
+    this.#followers = followers.length === 0 ? NO_FOLLOWERS : followers
+  }
+}
+
+function unknownProgress(brokerId: number, nowMs: number): FollowerProgress {
+  return {
+    brokerId,
+    brokerEpoch: UNKNOWN_BROKER_EPOCH,
+    endOffset: UNKNOWN_OFFSET,
+    logStartOffset: UNKNOWN_OFFSET,
+    caughtUpMs: nowMs,
+    lastFetchMs: NEVER,
+    leaderEndAtLastFetch: Number.POSITIVE_INFINITY,
+    isJoining: false,
+  }
+}

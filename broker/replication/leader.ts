@@ -1,0 +1,208 @@
+// A partition while this broker leads it: appends, the high watermark, and the requests that wait for an offset.
+//
+//   logStartOffset    committedOffset    highWatermark      written     logEndOffset
+//   ──┼─────────────────────┼──────────────────┼───────────────┼─────────────┼──▶
+//     │              consumers read            │               │
+//     │                        followers read                  │
+//
+// The high watermark passes an append once every in-sync follower has it, and the leader has fsynced it (acks=all) or
+// written it (acks 0 or 1). A consumer therefore does not see what an acks=all producer may have to send again after a
+// crash, unless a later acks=1 append takes it along; the acks=all response still waits for the fsync.
+//
+// Followers read only what is written: after a failed write the log gives the offsets above that out again in the same
+// leader epoch, which no epoch check would detect.
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { type AppendResult, appendError } from '../../storage/log/append-result.ts'
+import type { AppendOrigin } from '../../storage/log/append-validator.ts'
+import type { LogListener } from '../../storage/log/log-options.ts'
+import { type Assignment, type FollowerFetch, Isr, type IsrProposal } from './isr.ts'
+import { OffsetQueue } from './offset-queue.ts'
+import type { IsrProposer, Replica } from './role.ts'
+
+export const ACKS_ALL = -1
+const BELOW_ALL_OFFSETS = -1
+
+export interface OffsetWaiter {
+  /** The offset is reached, or never will be under this leader, and the error code says why. */
+  onOffset(errorCode: number): void
+}
+
+/** The ISR without the means to change it. */
+export type IsrView = Pick<Isr, 'members' | 'replicas' | 'followers' | 'epochStartOffset' | 'accepts'>
+
+export class Leader implements LogListener, IsrProposer {
+  readonly #replica: Replica
+  readonly #isr: Isr
+  #epoch: number
+  #hasResigned = false
+  /** Each is null while nothing waits, which saves memory with thousands of idle partitions. */
+  #awaitingWrite: OffsetQueue<OffsetWaiter> | null = null
+  #awaitingCommit: OffsetQueue<OffsetWaiter> | null = null
+  /** The end of the last append that need not be fsynced to become visible. */
+  #visibleOnceWritten: number
+
+  /** `isRecovered`: the log was just opened, and no client is served before all of it is on disk. */
+  constructor(replica: Replica, assignment: Assignment, isRecovered: boolean) {
+    const { log, broker } = replica
+    this.#replica = replica
+    this.#epoch = assignment.leaderEpoch
+    this.#isr = new Isr(broker.nodeId, assignment, log.logEndOffset, broker.clock.monotonic())
+    this.#visibleOnceWritten = isRecovered || !log.config.flushOnAcksAll ? log.logEndOffset : 0
+    if (this.#visibleOnceWritten < log.logEndOffset) log.requestSync()
+  }
+
+  get topic(): string {
+    return this.#replica.topic
+  }
+
+  get topicId(): string {
+    return this.#replica.topicId
+  }
+
+  get index(): number {
+    return this.#replica.index
+  }
+
+  get isr(): IsrView {
+    return this.#isr
+  }
+
+  get isBelowMinIsr(): boolean {
+    return this.#isr.isBelowMinimum(this.#replica.log.config.minInsyncReplicas)
+  }
+
+  /** What acks=all may promise. The high watermark can be ahead of it: an acks=1 append takes earlier ones along. */
+  get committedOffset(): number {
+    const { log } = this.#replica
+    return log.config.flushOnAcksAll ? Math.min(log.durableEndOffset, log.highWatermark) : log.highWatermark
+  }
+
+  /** New metadata, in the same leader epoch or a later one, or a new log or configuration. Waiters keep waiting. */
+  update(assignment: Assignment | null): void {
+    const { log, broker } = this.#replica
+    if (assignment !== null) {
+      this.#isr.update(assignment, log.logEndOffset, broker.clock.monotonic())
+      this.#epoch = assignment.leaderEpoch
+    }
+    // Also an epoch without records needs its start, by which followers truncate (KAFKA-7415).
+    if (log.latestEpoch !== this.#epoch) log.assignEpochStartOffset(this.#epoch, log.logEndOffset)
+    this.onWritten()
+  }
+
+  /** Validates, assigns offsets and queues the write; the log owns `records` from now on. Errors are values. */
+  append(records: Uint8Array, origin: AppendOrigin, requiredAcks: number): AppendResult {
+    const { log } = this.#replica
+    if (requiredAcks === ACKS_ALL && this.isBelowMinIsr) {
+      log.producers.refused(records)
+      const needed = `min.insync.replicas is ${log.config.minInsyncReplicas}`
+      return appendError(ErrorCode.NOT_ENOUGH_REPLICAS, `in-sync replicas: ${this.#isr.members.length}; ${needed}`)
+    }
+    const result = log.append(records, this.#epoch, origin)
+    if (result.errorCode !== ErrorCode.NONE) return result
+    if (!result.duplicate) this.#replica.onAppended(records.length)
+    // A duplicate is fsynced too: its first copy may have been sent with acks=1.
+    if (requiredAcks === ACKS_ALL && log.config.flushOnAcksAll) log.requestSync()
+    else if (!result.duplicate) this.#visibleOnceWritten = log.logEndOffset
+    return result
+  }
+
+  whenWritten(endOffset: number, waiter: OffsetWaiter): void {
+    if (this.#replica.log.writtenEndOffset >= endOffset) waiter.onOffset(ErrorCode.NONE)
+    else {
+      this.#awaitingWrite ??= new OffsetQueue()
+      this.#awaitingWrite.push(endOffset, waiter)
+    }
+  }
+
+  whenCommitted(endOffset: number, waiter: OffsetWaiter): void {
+    if (this.committedOffset >= endOffset) waiter.onOffset(ErrorCode.NONE)
+    else {
+      this.#awaitingCommit ??= new OffsetQueue()
+      this.#awaitingCommit.push(endOffset, waiter)
+    }
+  }
+
+  /** The fetch offset is the follower's acknowledgement. The caller has checked leader epoch, divergence and range. */
+  onFollowerFetch(fetch: FollowerFetch, nowMs: number): void {
+    const { log, broker } = this.#replica
+    if (fetch.fetchOffset > log.writtenEndOffset) {
+      throw new Error(`assertion: follower at ${fetch.fetchOffset}, above written ${log.writtenEndOffset}`)
+    }
+    const isProposed = this.#isr.onFetch(fetch, log.writtenEndOffset, log.highWatermark, nowMs, broker.eligibleEpoch)
+    if (isProposed) broker.submit(this)
+    if (fetch.fetchOffset > log.highWatermark) this.#advance()
+  }
+
+  /** To be called periodically: proposes to remove followers that have not caught up for `maxLagMs`. */
+  checkLag(nowMs: number, maxLagMs: number): void {
+    const { log, broker } = this.#replica
+    if (this.#isr.checkLag(log.writtenEndOffset, nowMs, maxLagMs)) broker.submit(this)
+    this.#advance()
+  }
+
+  get proposal(): IsrProposal | null {
+    return this.#hasResigned ? null : this.#isr.proposal
+  }
+
+  onProposalAccepted(proposal: IsrProposal, isr: readonly number[], partitionEpoch: number): void {
+    this.#isr.onAccepted(proposal, isr, partitionEpoch)
+    this.#advance()
+  }
+
+  onProposalRefused(proposal: IsrProposal): void {
+    this.#isr.onRefused(proposal, this.#replica.broker.clock.monotonic())
+    this.#advance()
+  }
+
+  onProposalUnanswered(proposal: IsrProposal): void {
+    this.#isr.onNoResponse(proposal)
+  }
+
+  onWritten(): void {
+    complete(this.#awaitingWrite, this.#replica.log.writtenEndOffset)
+    if (this.#awaitingWrite?.isBare) this.#awaitingWrite = null
+    this.#advance()
+  }
+
+  onDurable(): void {
+    this.#advance()
+  }
+
+  /** A write failed and the log was rolled back to its new end; or it is offline, and nothing more becomes durable. */
+  onFailed(): void {
+    const { log } = this.#replica
+    const keptEnd = log.isOffline ? BELOW_ALL_OFFSETS : log.logEndOffset
+    this.#visibleOnceWritten = Math.min(this.#visibleOnceWritten, log.logEndOffset)
+    // A part of the pending bytes may have been written before the failure.
+    if (!log.isOffline) this.onWritten()
+    this.#failAbove(keptEnd, ErrorCode.KAFKA_STORAGE_ERROR)
+  }
+
+  resign(errorCode: number): void {
+    this.#hasResigned = true
+    this.#failAbove(BELOW_ALL_OFFSETS, errorCode)
+  }
+
+  #advance(): void {
+    if (this.#hasResigned) return
+    const { log } = this.#replica
+    const own = Math.max(log.durableEndOffset, Math.min(log.writtenEndOffset, this.#visibleOnceWritten))
+    this.#replica.raiseHighWatermark(this.#isr.replicatedOffset(own, log.config.minInsyncReplicas))
+    complete(this.#awaitingCommit, this.committedOffset)
+    if (this.#awaitingCommit?.isBare) this.#awaitingCommit = null
+  }
+
+  #failAbove(endOffset: number, errorCode: number): void {
+    for (const waiter of this.#awaitingWrite?.takeAbove(endOffset) ?? []) waiter.onOffset(errorCode)
+    for (const waiter of this.#awaitingCommit?.takeAbove(endOffset) ?? []) waiter.onOffset(errorCode)
+  }
+}
+
+function complete(queue: OffsetQueue<OffsetWaiter> | null, endOffset: number): void {
+  while (queue !== null) {
+    const waiter = queue.shiftUpTo(endOffset)
+    if (waiter === undefined) return
+    waiter.onOffset(ErrorCode.NONE)
+  }
+}

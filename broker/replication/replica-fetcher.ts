@@ -1,0 +1,363 @@
+// Copies some partitions from one leader, in rounds:
+//
+//   fetch ──▶ append, or truncate ──▶ fsync ──▶ fetch from the new end, which acknowledges what was appended
+//
+// A partition that fails is left out of the rounds for a short, growing time. Source: ReplicaFetcherThread.
+
+import { DiskError } from '../../host/disk.ts'
+import type { Host, Timer } from '../../host/host.ts'
+import { News } from '../../host/news.ts'
+import { letGo } from '../../host/slab.ts'
+import type { RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
+import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
+import type { PeerClient } from '../peers/client.ts'
+import { PeerError } from '../peers/peer-error.ts'
+import type { Follower } from './follower.ts'
+import { FollowerSession, type Position } from './follower-session.ts'
+
+type FetchedPartition = ResponseOf<'Fetch'>['responses'][number]['partitions'][number]
+
+/** Fetch has topic ids from this version on. */
+const MIN_FETCH_VERSION = 13
+/** Most errors mean that the leader has not applied the same metadata yet, which takes milliseconds. */
+const FIRST_BACKOFF_MS = 10
+/** Giving up a long poll costs a full fetch, so with many partitions it waits for further changes first. */
+const INTERRUPT_MS_PER_PARTITION = 0.02
+const MAX_INTERRUPT_DELAY_MS = 100
+const EARLIEST = -2n
+const LATEST = -1n
+
+/** Errors that every change of leadership brings. */
+const EXPECTED: ReadonlySet<number> = new Set([
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.FENCED_LEADER_EPOCH,
+  ErrorCode.UNKNOWN_LEADER_EPOCH,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.UNKNOWN_TOPIC_ID,
+])
+
+export interface FetchSettings {
+  readonly maxWaitMs: number
+  readonly minBytes: number
+  readonly maxBytes: number
+  readonly partitionMaxBytes: number
+  readonly maxBackoffMs: number
+  readonly timeoutMs: number
+}
+
+export interface ReplicaFetcherOptions {
+  readonly host: Host
+  readonly leaderId: number
+  /** A client of this fetcher's own, which it aborts and closes; undefined while the leader cannot be reached. */
+  readonly connect: () => PeerClient | undefined
+  readonly sender: () => { readonly brokerId: number; readonly brokerEpoch: bigint }
+  readonly settings: () => FetchSettings
+  readonly onFetched: (size: number) => void
+}
+
+interface Fetched {
+  readonly follower: Follower
+  /** Kept for as long as it is current, which tells the session that nothing has changed. */
+  position: Position | null
+  /** It takes no part in rounds before then. */
+  retryAtMs: number
+  backoffMs: number
+}
+
+export class ReplicaFetcher {
+  readonly #options: ReplicaFetcherOptions
+  /** By `topicId-index`. */
+  readonly #partitions = new Map<string, Fetched>()
+  readonly #session = new FollowerSession()
+  readonly #warnings: News
+  #client: PeerClient | undefined
+  #backoffMs = 0
+  /** Ends the pause or the long poll that is under way; null while there is neither. */
+  #interrupt: (() => void) | null = null
+  #isStopped = false
+
+  constructor(options: ReplicaFetcherOptions) {
+    this.#options = options
+    this.#warnings = new News(options.host.clock)
+    options.host.timers.endOfTurn(() => void this.#run())
+  }
+
+  get isEmpty(): boolean {
+    return this.#partitions.size === 0
+  }
+
+  /** A new leader's high watermark waits for this replica's first fetch, so the long poll under way is given up. */
+  add(follower: Follower): void {
+    this.#partitions.set(keyOf(follower), { follower, position: null, retryAtMs: 0, backoffMs: 0 })
+    this.#interrupt?.()
+  }
+
+  remove(follower: Follower): void {
+    this.#partitions.delete(keyOf(follower))
+  }
+
+  /** The leader has registered again, perhaps at another address. */
+  reconnect(): void {
+    this.#client?.close()
+    this.#client = undefined
+    this.#interrupt?.()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.reconnect()
+  }
+
+  async #run(): Promise<void> {
+    while (!this.#isStopped) {
+      try {
+        await this.#round()
+        this.#backoffMs = 0
+      } catch (error) {
+        this.#session.reset()
+        if (!this.#isStopped) await this.#backOff(error)
+      }
+    }
+  }
+
+  async #backOff(error: unknown): Promise<void> {
+    const { host, leaderId, settings } = this.#options
+    this.#backoffMs = nextBackoff(this.#backoffMs, settings())
+    if (!(error instanceof PeerError)) {
+      const stack = error instanceof Error ? error.stack : String(error)
+      host.logger.error('replica fetcher failed', { leaderId, error: stack })
+    } else if (this.#backoffMs >= settings().maxBackoffMs && this.#warnings.take()) {
+      host.logger.warn('cannot fetch from the leader', { leaderId, error: error.message })
+    }
+    await this.#pause(this.#backoffMs)
+  }
+
+  async #round(): Promise<void> {
+    const { host, leaderId, connect, sender } = this.#options
+    const settings = this.#options.settings()
+    const { positions, nextRetryMs } = this.#positions()
+    const maxWaitMs = Math.ceil(Math.min(settings.maxWaitMs, nextRetryMs))
+    if (positions.size === 0) return this.#pause(Math.max(1, maxWaitMs))
+    this.#client ??= connect()
+    const client = this.#client
+    if (client === undefined) throw new PeerError('unreachable', `broker ${leaderId} has no inter-broker listener`)
+    const { brokerId: replicaId, brokerEpoch: replicaEpoch } = sender()
+    const request = {
+      ...this.#session.nextRequest(positions, settings.partitionMaxBytes),
+      replicaId,
+      replicaState: { replicaId, replicaEpoch },
+      maxWaitMs,
+      minBytes: settings.minBytes,
+      maxBytes: settings.maxBytes,
+      isolationLevel: 0,
+    }
+    const received = await this.#poll(client, request, settings.timeoutMs + maxWaitMs)
+    if (received === null) return this.#session.reset()
+    const { response, frame } = received
+    const outOfRange: Fetched[] = []
+    try {
+      if (this.#isStopped) return
+      if (response.errorCode !== ErrorCode.NONE) throw new PeerError('closed', errorName(response.errorCode))
+      this.#session.onResponse(response.sessionId)
+      for (const { topicId, partitions } of response.responses) {
+        for (const data of partitions) {
+          const key = keyOf({ topicId, index: data.partitionIndex })
+          const fetched = this.#partitions.get(key)
+          if (fetched === undefined || fetched.position !== positions.get(key)) continue
+          if (data.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) outOfRange.push(fetched)
+          else this.#guarded(fetched, () => this.#take(fetched, data))
+        }
+      }
+    } finally {
+      letGo(frame)
+    }
+    if (outOfRange.length > 0) await this.#resetOffsets(client, outOfRange)
+    await this.#settleAll()
+    if (response.throttleTimeMs > 0) await new Promise<void>((done) => host.timers.after(response.throttleTimeMs, done))
+  }
+
+  /** null: the poll was interrupted. */
+  async #poll(client: PeerClient, request: RequestInputOf<'Fetch'>, timeoutMs: number) {
+    let isInterrupted = false
+    let timer: Timer | undefined
+    this.#interrupt = () => {
+      const delayMs = Math.min(MAX_INTERRUPT_DELAY_MS, this.#partitions.size * INTERRUPT_MS_PER_PARTITION)
+      timer ??= this.#options.host.timers.after(delayMs, () => {
+        isInterrupted = true
+        client.abort('the fetched partitions have changed')
+      })
+    }
+    try {
+      return await client.sendPooled('Fetch', request, { minVersion: MIN_FETCH_VERSION, timeoutMs })
+    } catch (error) {
+      if (isInterrupted && error instanceof PeerError) return null
+      throw error
+    } finally {
+      timer?.cancel()
+      this.#interrupt = null
+    }
+  }
+
+  /** Where each partition that may be fetched now stands, and how long it is until the next of the others may be. */
+  #positions() {
+    const now = this.#options.host.clock.monotonic()
+    const positions = new Map<string, Position>()
+    let nextRetryMs = Number.POSITIVE_INFINITY
+    for (const [key, fetched] of this.#partitions) {
+      if (fetched.retryAtMs <= now) this.#guarded(fetched, () => this.#updatePosition(fetched))
+      if (fetched.position !== null) positions.set(key, fetched.position)
+      else nextRetryMs = Math.min(nextRetryMs, fetched.retryAtMs - now)
+    }
+    return { positions, nextRetryMs }
+  }
+
+  #updatePosition(fetched: Fetched): void {
+    const { follower, position } = fetched
+    const { fetchOffset, logStartOffset } = follower
+    if (!follower.isSettled) {
+      // It has records from its time as the leader that are not fsynced yet, or its disk has failed.
+      follower.whenSettled(() => {})
+      this.#delay(fetched)
+    } else if (position?.fetchOffset !== fetchOffset || position.logStartOffset !== logStartOffset) {
+      fetched.position = { follower, fetchOffset, logStartOffset, lastFetchedEpoch: follower.lastFetchedEpoch }
+    }
+  }
+
+  #take(fetched: Fetched, data: FetchedPartition): void {
+    const { follower } = fetched
+    const { errorCode, divergingEpoch, records } = data
+    if (errorCode !== ErrorCode.NONE) {
+      this.#delay(fetched, EXPECTED.has(errorCode) ? null : `the leader responds with ${errorName(errorCode)}`)
+      return
+    }
+    if (divergingEpoch.endOffset >= 0n) {
+      this.#truncate(fetched, () => follower.truncateToEpochEnd(divergingEpoch.epoch, Number(divergingEpoch.endOffset)))
+      return
+    }
+    if (records !== null && records.length > 0) {
+      const result = follower.append(records)
+      if (result.errorCode !== ErrorCode.NONE) {
+        this.#delay(fetched, result.errorMessage ?? errorName(result.errorCode))
+        return
+      }
+      this.#options.onFetched(records.length)
+    }
+    follower.followOffsets(Number(data.highWatermark), Number(data.logStartOffset))
+    fetched.backoffMs = 0
+  }
+
+  #truncate(fetched: Fetched, truncate: () => number): void {
+    const { follower } = fetched
+    const { highWatermark } = follower
+    fetched.position = null
+    const removed = truncate()
+    const { logger } = this.#options.host
+    const fields = { partition: nameOf(follower), offset: follower.fetchOffset, removed, leaderId: follower.leaderId }
+    if (removed === 0) this.#delay(fetched, 'the leader reports a divergence that truncation does not remove')
+    else if (follower.fetchOffset >= highWatermark) logger.info("log truncated to match the leader's", fields)
+    else logger.warn('log truncated below its high watermark: the leader lacks records', { ...fields, highWatermark })
+  }
+
+  /** The fetch offset lies outside the leader's log: below its start, or (after an unclean election) above its end. */
+  async #resetOffsets(client: PeerClient, partitions: readonly Fetched[]): Promise<void> {
+    const starts = await this.#leaderOffsets(client, partitions, EARLIEST)
+    const ends = await this.#leaderOffsets(client, partitions, LATEST)
+    for (const fetched of partitions) {
+      const { follower } = fetched
+      if (follower.hasEnded || this.#isStopped) continue
+      const [start, end] = [starts.get(nameOf(follower)), ends.get(nameOf(follower))]
+      this.#guarded(fetched, () => {
+        if (start === undefined || end === undefined) this.#delay(fetched)
+        else if (end < follower.fetchOffset) this.#truncate(fetched, () => follower.truncateTo(end))
+        else if (start <= follower.fetchOffset) this.#delay(fetched)
+        else {
+          const fields = { partition: nameOf(follower), from: follower.fetchOffset, to: start }
+          this.#options.host.logger.info("log restarts at the leader's log start offset", fields)
+          fetched.position = null
+          follower.restartAt(start)
+        }
+      })
+    }
+  }
+
+  /** By partition name; a partition with an error is left out. */
+  async #leaderOffsets(client: PeerClient, partitions: readonly Fetched[], timestamp: bigint) {
+    const { timeoutMs } = this.#options.settings()
+    const byTopic = Map.groupBy(partitions, ({ follower }) => follower.topic)
+    const topics = Array.from(byTopic, ([name, ofTopic]) => ({
+      name,
+      partitions: ofTopic.map(({ follower }) => {
+        return { partitionIndex: follower.index, currentLeaderEpoch: follower.leaderEpoch, timestamp }
+      }),
+    }))
+    const request = { replicaId: this.#options.sender().brokerId, isolationLevel: 0, topics, timeoutMs }
+    const offsets = new Map<string, number>()
+    for (const { name, partitions } of (await client.send('ListOffsets', request, { timeoutMs })).topics) {
+      for (const { partitionIndex: index, errorCode, offset } of partitions) {
+        if (errorCode === ErrorCode.NONE && offset >= 0n) offsets.set(nameOf({ topic: name, index }), Number(offset))
+      }
+    }
+    return offsets
+  }
+
+  #settleAll(): Promise<void> {
+    return new Promise((resolve) => {
+      let pending = 1
+      const countDown = (): void => {
+        if (--pending === 0) resolve()
+      }
+      for (const fetched of this.#partitions.values()) {
+        if (fetched.follower.isSettled) continue
+        pending++
+        fetched.follower.whenSettled((isSettled) => {
+          // The log has reported the failed write itself.
+          if (!isSettled) this.#delay(fetched)
+          countDown()
+        })
+      }
+      countDown()
+    })
+  }
+
+  #guarded(fetched: Fetched, run: () => void): void {
+    try {
+      run()
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      this.#delay(fetched, error.message)
+    }
+  }
+
+  #delay(fetched: Fetched, problem: string | null = null): void {
+    const { host, settings, leaderId } = this.#options
+    fetched.position = null
+    fetched.backoffMs = nextBackoff(fetched.backoffMs, settings())
+    fetched.retryAtMs = host.clock.monotonic() + fetched.backoffMs
+    if (problem === null || !this.#warnings.take()) return
+    host.logger.warn('cannot replicate a partition', { partition: nameOf(fetched.follower), leaderId, error: problem })
+  }
+
+  #pause(delayMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timer.cancel()
+        this.#interrupt = null
+        resolve()
+      }
+      const timer = this.#options.host.timers.after(delayMs, end)
+      this.#interrupt = end
+    })
+  }
+}
+
+function nextBackoff(previousMs: number, { maxBackoffMs }: FetchSettings): number {
+  return Math.max(FIRST_BACKOFF_MS, Math.min(maxBackoffMs, previousMs * 2))
+}
+
+function keyOf({ topicId, index }: { readonly topicId: string; readonly index: number }): string {
+  return `${topicId}-${index}`
+}
+
+function nameOf({ topic, index }: { readonly topic: string; readonly index: number }): string {
+  return `${topic}-${index}`
+}

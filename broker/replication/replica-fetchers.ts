@@ -1,0 +1,90 @@
+// All replica fetchers of a broker: `num.replica.fetchers` for each leader, started when the first partition needs one
+// and stopped with the last. With more than one, a fetcher's request travels while another's fsync runs.
+
+import type { Host } from '../../host/host.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import type { Router } from '../peers/router.ts'
+import type { Follower } from './follower.ts'
+import { type FetchSettings, ReplicaFetcher, type ReplicaFetcherOptions } from './replica-fetcher.ts'
+
+export interface ReplicaFetchersOptions extends Pick<ReplicaFetcherOptions, 'sender'> {
+  readonly host: Host
+  readonly config: BrokerConfig
+  readonly router: Pick<Router, 'newClient'>
+}
+
+export class ReplicaFetchers {
+  /** For metrics: bytes copied from leaders since the start. */
+  bytesIn = 0
+  readonly #options: ReplicaFetchersOptions
+  /** By leader id, then by the fetcher's number. */
+  readonly #byLeader = new Map<number, Map<number, ReplicaFetcher>>()
+  readonly #numbers = new Map<Follower, number>()
+  #nextNumber = 0
+
+  constructor(options: ReplicaFetchersOptions) {
+    this.#options = options
+  }
+
+  followers(): IterableIterator<Follower> {
+    return this.#numbers.keys()
+  }
+
+  add(follower: Follower): void {
+    const { leaderId } = follower
+    const number = this.#nextNumber++ % this.#options.config.get('num.replica.fetchers')
+    const fetchers = this.#byLeader.get(leaderId) ?? new Map<number, ReplicaFetcher>()
+    const fetcher = fetchers.get(number) ?? this.#start(leaderId, number)
+    this.#byLeader.set(leaderId, fetchers.set(number, fetcher))
+    this.#numbers.set(follower, number)
+    fetcher.add(follower)
+  }
+
+  remove(follower: Follower): void {
+    const number = this.#numbers.get(follower)
+    const fetchers = this.#byLeader.get(follower.leaderId)
+    const fetcher = number === undefined ? undefined : fetchers?.get(number)
+    if (number === undefined || fetchers === undefined || fetcher === undefined) return
+    this.#numbers.delete(follower)
+    fetcher.remove(follower)
+    if (!fetcher.isEmpty) return
+    fetcher.stop()
+    fetchers.delete(number)
+    if (fetchers.size === 0) this.#byLeader.delete(follower.leaderId)
+  }
+
+  onBrokersChanged(brokerIds: Iterable<number>): void {
+    for (const brokerId of brokerIds) {
+      for (const fetcher of this.#byLeader.get(brokerId)?.values() ?? []) fetcher.reconnect()
+    }
+  }
+
+  stop(): void {
+    for (const follower of [...this.#numbers.keys()]) this.remove(follower)
+  }
+
+  #start(leaderId: number, number: number): ReplicaFetcher {
+    const { host, router, sender, config } = this.#options
+    return new ReplicaFetcher({
+      host,
+      leaderId,
+      sender,
+      connect: () => router.newClient(leaderId, `broker-${sender().brokerId}-fetcher-${number}`),
+      settings: () => settingsOf(config),
+      onFetched: (size) => {
+        this.bytesIn += size
+      },
+    })
+  }
+}
+
+function settingsOf(config: BrokerConfig): FetchSettings {
+  return {
+    maxWaitMs: config.get('replica.fetch.wait.max.ms'),
+    minBytes: config.get('replica.fetch.min.bytes'),
+    maxBytes: config.get('replica.fetch.response.max.bytes'),
+    partitionMaxBytes: config.get('replica.fetch.max.bytes'),
+    maxBackoffMs: config.get('replica.fetch.backoff.ms'),
+    timeoutMs: config.get('replica.socket.timeout.ms'),
+  }
+}

@@ -1,0 +1,41 @@
+// What the two roles of a partition, leader and follower, are given by their partition and by their broker.
+
+import type { Clock } from '../../host/host.ts'
+import type { Log } from '../../storage/log/log.ts'
+import type { EligibleEpoch, IsrProposal } from './isr.ts'
+
+/** One replica's log, as only its current role may use it. */
+export interface Replica {
+  readonly topic: string
+  readonly topicId: string
+  readonly index: number
+  /** Replaced when the replica moves to another log directory. */
+  readonly log: Log
+  readonly broker: ReplicaContext
+  onAppended(size: number): void
+  /** Makes everything below `offset` visible to consumers. Never lowers the high watermark. */
+  raiseHighWatermark(offset: number): void
+}
+
+/** A leader with a change of its ISR that the controller has yet to decide on. */
+export interface IsrProposer {
+  readonly topic: string
+  readonly topicId: string
+  readonly index: number
+  /** null once it is decided, or the leadership has ended. */
+  readonly proposal: IsrProposal | null
+  onProposalAccepted(proposal: IsrProposal, isr: readonly number[], partitionEpoch: number): void
+  onProposalRefused(proposal: IsrProposal): void
+  onProposalUnanswered(proposal: IsrProposal): void
+}
+
+/** Shared by all partitions of a broker. */
+export interface ReplicaContext {
+  readonly nodeId: number
+  readonly clock: Clock
+  readonly eligibleEpoch: EligibleEpoch
+  /** Sends the proposal to the controller until it is decided. */
+  submit(proposer: IsrProposer): void
+  /** A copy of the log that is being made in another log directory is void from here on. */
+  beforeTruncation(replica: Replica): void
+}
