@@ -1,8 +1,9 @@
-// A Milena process joins Apache Kafka's KRaft controllers as a broker, and serves topics with replication factor 1.
+// A Milena process joins Apache Kafka's KRaft controllers as a broker, and serves topics: first alone, then
+// replicating to and from a Kafka broker.
 //
 //   node --conditions=milena-source test/clients/join-kafka.ts [--port 19400] [--controllers 1|3]
 //
-// Uses the ports from --port to --port + 3. With three controllers, the active one is killed on the way.
+// Uses the ports from --port to --port + 4. With three controllers, the active one is killed on the way.
 
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -21,6 +22,7 @@ import { jars, toolJvm } from './java/kafka.ts'
 
 const CLUSTER_ID = 'MilenaPeerKafkaBrokerA'
 const BROKER_ID = 10
+const KAFKA_BROKER_ID = 11
 const TOPIC_RESOURCE = 2
 const BROKER_RESOURCE = 4
 
@@ -32,32 +34,100 @@ const controllerIds = Array.from({ length: Number(values.controllers) }, (_, ind
 const addressOf = (id: number) => `127.0.0.1:${port + id}`
 const jvm = [...toolJvm, '-cp', `${await jars('broker')}/*`]
 const root = mkdtempSync(join(tmpdir(), 'milena-join-'))
-const controllers = new Map<number, Child>()
+const kafkaNodes = new Map<number, Child>()
 const milena = new BrokerProcess(join(root, 'milena'), [
   `node.id=${BROKER_ID}`,
   'process.roles=broker',
   `controller.quorum.bootstrap.servers=${controllerIds.map(addressOf).join(',')}`,
 ])
 milena.port = port
-const client = new PeerClient(realHost({ logLevel: 'warn' }), { host: '127.0.0.1', port }, 'join-kafka')
+const host = realHost({ logLevel: 'warn' })
+const client = new PeerClient(host, { host: '127.0.0.1', port }, 'join-kafka')
+const kafkaClient = new PeerClient(host, { host: '127.0.0.1', port: port + 4 }, 'join-kafka')
 
-async function startController(id: number): Promise<void> {
-  const directory = join(root, `controller${id}`)
+async function startKafkaNode(id: number, own: readonly string[]): Promise<void> {
+  const directory = join(root, `kafka${id}`)
   const config = join(directory, 'server.properties')
   const properties = [
-    'process.roles=controller',
     `node.id=${id}`,
     `controller.quorum.voters=${controllerIds.map((other) => `${other}@${addressOf(other)}`).join(',')}`,
-    `listeners=CONTROLLER://${addressOf(id)}`,
     'controller.listener.names=CONTROLLER',
     `log.dirs=${join(directory, 'data')}`,
-    // Frequent snapshots, so that the restarted broker is sent one.
-    'metadata.log.max.record.bytes.between.snapshots=1000',
+    ...own,
   ]
   mkdirSync(directory)
   writeFileSync(config, `${properties.join('\n')}\n`)
   await run('java', [...jvm, 'kafka.tools.StorageTool', 'format', '--cluster-id', CLUSTER_ID, '--config', config])
-  controllers.set(id, new Child('java', [...jvm, 'kafka.Kafka', config]))
+  kafkaNodes.set(id, new Child('java', [...jvm, 'kafka.Kafka', config]))
+}
+
+function startController(id: number): Promise<void> {
+  // Frequent snapshots, so that the restarted broker is sent one.
+  const snapshots = 'metadata.log.max.record.bytes.between.snapshots=1000'
+  return startKafkaNode(id, ['process.roles=controller', `listeners=CONTROLLER://${addressOf(id)}`, snapshots])
+}
+
+async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
+  for (let attempt = 0; attempt < 300; attempt++) {
+    if (await holds()) return
+    await sleep(200)
+  }
+  assert.fail(`still waiting for ${what}`)
+}
+
+/** Waits until the broker behind `at` sees this leader and ISR for the topic's partition. */
+function untilState(at: PeerClient, name: string, leader: number, isr: readonly number[]): Promise<void> {
+  return until(`${name} to have leader ${leader} and ISR ${isr}`, async () => {
+    const { topics } = await at.send('Metadata', { topics: [{ name }], allowAutoTopicCreation: false })
+    const partition = topics[0]?.partitions[0]
+    return partition?.leaderId === leader && String(partition.isrNodes.toSorted()) === String(isr)
+  })
+}
+
+function untilRecords(leader: PeerClient, name: string, expected: readonly string[]): Promise<void> {
+  return until(`${name} to have ${expected}`, async () => String(await consume(name, leader)) === String(expected))
+}
+
+async function replicateWithKafka(): Promise<void> {
+  const both = [BROKER_ID, KAFKA_BROKER_ID]
+  await step('sees a Kafka broker join', async () => {
+    await startKafkaNode(KAFKA_BROKER_ID, [
+      'process.roles=broker',
+      `listeners=PLAINTEXT://${addressOf(4)}`,
+      'log.cleaner.dedupe.buffer.size=4000000',
+    ])
+    await until('two brokers', async () => (await client.send('Metadata', { topics: [] })).brokers.length === 2)
+  })
+  await step('leads, and Kafka follows', async () => {
+    const assignments = [{ partitionIndex: 0, brokerIds: both }]
+    const topics = [{ name: 'r', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }]
+    await client.send('CreateTopics', { topics, timeoutMs: 25_000, validateOnly: false })
+    await produce('r', 'one')
+    await untilState(client, 'r', BROKER_ID, both)
+  })
+  await step('hands the partition to Kafka at a stop', async () => {
+    await milena.kill('SIGTERM')
+    await untilState(kafkaClient, 'r', KAFKA_BROKER_ID, [KAFKA_BROKER_ID])
+    await untilRecords(kafkaClient, 'r', ['one'])
+    await produce('r', 'two', kafkaClient)
+  })
+  await step('follows Kafka, and joins the ISR', async () => {
+    await milena.start()
+    await untilState(kafkaClient, 'r', KAFKA_BROKER_ID, both)
+    await produce('r', 'three', kafkaClient)
+  })
+  await step('takes over when Kafka is killed', async () => {
+    await kill(kafkaNodes.get(KAFKA_BROKER_ID)!)
+    await untilState(client, 'r', BROKER_ID, [BROKER_ID])
+    await untilRecords(client, 'r', ['one', 'two', 'three'])
+    await produce('r', 'four')
+  })
+  await step('adds the restarted Kafka to the ISR', async () => {
+    const config = join(root, `kafka${KAFKA_BROKER_ID}`, 'server.properties')
+    kafkaNodes.set(KAFKA_BROKER_ID, new Child('java', [...jvm, 'kafka.Kafka', config]))
+    await untilState(client, 'r', BROKER_ID, both)
+    await produce('r', 'five')
+  })
 }
 
 function kill(controller: Child): Promise<number> {
@@ -78,17 +148,17 @@ async function createTopic(name: string): Promise<void> {
   assert.deepEqual([described.clusterId, described.controllerId], [CLUSTER_ID, BROKER_ID])
 }
 
-async function produce(name: string, value: string): Promise<void> {
+async function produce(name: string, value: string, leader = client): Promise<void> {
   const records = buildBatch({ timestamp: Date.now(), records: [{ key: null, value: Buffer.from(value) }] })
   const request = { acks: -1, timeoutMs: 10_000, topicData: [{ name, partitionData: [{ index: 0, records }] }] }
-  const { responses } = await client.send('Produce', request, { maxVersion: 12 })
+  const { responses } = await leader.send('Produce', request, { maxVersion: 12 })
   assert.equal(responses[0]?.partitionResponses[0]?.errorCode, ErrorCode.NONE)
 }
 
-async function consume(topic: string): Promise<string[]> {
+async function consume(topic: string, leader = client): Promise<string[]> {
   const partitions = [{ partition: 0, fetchOffset: 0n, partitionMaxBytes: 1 << 20 }]
   const request = { maxWaitMs: 0, minBytes: 1, isolationLevel: 0, topics: [{ topic, partitions }] }
-  const { responses } = await client.send('Fetch', request, { maxVersion: 12 })
+  const { responses } = await leader.send('Fetch', request, { maxVersion: 12 })
   const records = readRecords(responses[0]?.partitions[0]?.records ?? new Uint8Array())
   return records.map(({ value }) => Buffer.from(value ?? []).toString())
 }
@@ -146,7 +216,7 @@ try {
   const first = await activeController()
   if (controllerIds.length > 1) {
     await step('follows a failover of the controller', async () => {
-      await kill(controllers.get(first)!)
+      await kill(kafkaNodes.get(first)!)
       await produce('a', 'two')
       assert.notEqual(await activeController(), first)
       await createTopic('b')
@@ -163,10 +233,12 @@ try {
     const { topics } = await client.send('Metadata', { topics: [{ name: 'a' }], allowAutoTopicCreation: false })
     assert.equal(topics[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   })
+  await replicateWithKafka()
 } finally {
   clearTimeout(watchdog)
   client.close()
+  kafkaClient.close()
   await milena.kill('SIGKILL')
-  await Promise.all([...controllers.values()].map(kill))
+  await Promise.all([...kafkaNodes.values()].map(kill))
   rmSync(root, { recursive: true, force: true })
 }
