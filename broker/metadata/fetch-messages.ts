@@ -1,5 +1,5 @@
-// The Fetch and FetchSnapshot requests with which a broker follows the metadata log (KIP-595, KIP-630), and the decoding
-// of their responses. Shared by the local and the remote ControllerChannel.
+// The Fetch and FetchSnapshot requests with which a broker follows the metadata log (KIP-595, KIP-630), and the
+// decoding of their responses. Shared by the local and the remote ControllerChannel.
 
 import type { ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
