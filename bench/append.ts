@@ -11,8 +11,8 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { release, releaseAll } from '../host/memory/slab.ts'
 import { realHost } from '../host/real/host.ts'
-import { letGo, letGoOfAll } from '../host/slab.ts'
 import { buildBatch } from '../protocol/records/builder.ts'
 import { createStorageEnvironment } from '../storage/environment.ts'
 import { Log } from '../storage/log/log.ts'
@@ -70,7 +70,7 @@ async function fill(log: Log | null, template: Uint8Array): Promise<void> {
       const bytes = received(template)
       const error = log?.append(bytes, 0, 'client')
       if (error !== undefined && error.errorCode !== 0) throw new Error(error.errorMessage ?? `${error.errorCode}`)
-      letGo(bytes)
+      release(bytes)
     }
     await endOfTurn()
   }
@@ -81,7 +81,7 @@ function readOnce(log: Log, offset: number): Promise<number> {
   return new Promise((resolve) => {
     log.read(offset, READ_SIZE, log.logEndOffset, true, (errorCode, slices, _size, nextOffset) => {
       if (errorCode !== 0) throw new Error(`error ${errorCode} at ${offset}`)
-      letGoOfAll(slices)
+      releaseAll(slices)
       resolve(nextOffset)
     })
   })

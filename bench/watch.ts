@@ -3,11 +3,11 @@
 import { renameSync, writeFileSync } from 'node:fs'
 import { isMainThread } from 'node:worker_threads'
 
-export function onQuestion(answer: () => string | Promise<string>): void {
+export function onQuestion(response: () => string | Promise<string>): void {
   const file = process.env['MILENA_WATCH']
   if (file === undefined || !isMainThread) return
   process.on('SIGUSR2', async () => {
-    writeFileSync(`${file}.new`, await answer())
+    writeFileSync(`${file}.new`, await response())
     renameSync(`${file}.new`, file)
   })
 }

@@ -51,7 +51,7 @@ import { ClientTelemetry } from './telemetry/client-telemetry.ts'
 const FOLLOWER_FETCH_MEMORY = 64 * 1024 * 1024
 
 /** What must be ended, latest first. */
-export type Ending = () => void | Promise<void>
+export type ShutdownHook = () => void | Promise<void>
 
 export interface OpenListener {
   /** The address that is bound. */
@@ -75,10 +75,10 @@ export interface BrokerFacts {
 export async function assemble(
   host: Host,
   properties: Properties,
-  endings: Ending[],
+  shutdownHooks: ShutdownHook[],
   signal?: AbortSignal,
 ): Promise<BrokerFacts> {
-  const base = createBase(host, properties, endings, signal)
+  const base = createBase(host, properties, shutdownHooks, signal)
   const { http, httpListeners } = await openHttp(base)
   const plan = readListeners(base)
   await checkHosts(host.network, plan)
@@ -118,10 +118,15 @@ type Control = ControlPlane
 type Data = ReturnType<typeof createReplicas>
 
 /** What every step is given. */
-function createBase(host: Host, properties: Properties, endings: Ending[], signal: AbortSignal | undefined) {
+function createBase(
+  host: Host,
+  properties: Properties,
+  shutdownHooks: ShutdownHook[],
+  signal: AbortSignal | undefined,
+) {
   const config = new BrokerConfig(properties)
   const loggers = createLoggers(host.logger, config.get('milena.log.levels'))
-  endings.push(() => loggers.close())
+  shutdownHooks.push(() => loggers.close())
   return {
     host,
     properties,
@@ -133,18 +138,18 @@ function createBase(host: Host, properties: Properties, endings: Ending[], signa
     /** Memory of what is on its way. A batch is a request's until it is written, so that storage counts with it too. */
     budgets: {
       requests: new MemoryBudget(requestMemory(config), (run) => host.timers.endOfTurn(run)),
-      answers: new MemoryBudget(config.get('milena.queued.max.response.bytes')),
+      responses: new MemoryBudget(config.get('milena.queued.max.response.bytes')),
     },
-    endings,
+    shutdownHooks,
     startup: new Startup(host, signal),
   }
 }
 
 /** Opened first and closed last: who asks is told that the broker starts, or stops, for as long as that takes. */
-async function openHttp({ config, hostOf, endings, startup }: Base) {
+async function openHttp({ config, hostOf, shutdownHooks, startup }: Base) {
   const http = new OperatorHttp(hostOf('http'))
   http.waitingFor = () => startup.waitingFor
-  endings.push(() => http.close())
+  shutdownHooks.push(() => http.close())
   const httpListeners = await http.listen(config.get('milena.http.listeners') ?? [])
   return { http, httpListeners }
 }
@@ -161,7 +166,7 @@ function readListeners({ config }: Base): ListenerPlan {
 
 /** The log directories, locked: from here on no other process has them. */
 function openStorage(
-  { config, hostOf, budgets, endings }: Base,
+  { config, hostOf, budgets, shutdownHooks }: Base,
   { isLocal }: MetadataHome,
   newClusterId: string | null,
 ) {
@@ -172,9 +177,9 @@ function openStorage(
     journalBesideSize: config.get('milena.journal.beside.size'),
   }
   const environment = createStorageEnvironment(hostOf('storage'), options, budgets.requests)
-  endings.push(() => environment.space.stop())
+  shutdownHooks.push(() => environment.space.stop())
   const { descriptors } = environment.host
-  if (descriptors !== undefined) endings.push(descriptors.onShortage(() => environment.files.closeIdleFile()))
+  if (descriptors !== undefined) shutdownHooks.push(descriptors.onShortage(() => environment.files.closeIdleFile()))
   /** Of this life, for the next one to tell; -1 while the broker is not registered. */
   const life = { brokerEpoch: () => -1 }
   const { online, offlinePaths, first, metadata } = openLogDirs(
@@ -184,15 +189,15 @@ function openStorage(
     (directory) => {
       // A start that ends while it waits for a controller has lost nothing, and leaves the previous epoch in place.
       const unregistered = isLocal ? -1 : directory.previousBrokerEpoch
-      endings.push(() => directory.close(life.brokerEpoch() < 0 ? unregistered : life.brokerEpoch()))
+      shutdownHooks.push(() => directory.close(life.brokerEpoch() < 0 ? unregistered : life.brokerEpoch()))
     },
   )
-  endings.push(() => metadata?.lock?.release())
+  shutdownHooks.push(() => metadata?.lock?.release())
   return { environment, directories: online, offlinePaths, first, metadata, clusterId: first.clusterId, life }
 }
 
 /** Before the controller, which is told where it is reached, and the registration. Nothing is read before `serve`. */
-async function takePorts({ host, config, hostOf, budgets, endings }: Base, plan: ListenerPlan) {
+async function takePorts({ host, config, hostOf, budgets, shutdownHooks }: Base, plan: ListenerPlan) {
   const quotas = new Quotas(host.clock, config)
   const { network, clock, timers, slabs, logger } = hostOf('network')
   const limits = serverLimits(config, { clock, network, logger })
@@ -210,7 +215,7 @@ async function takePorts({ host, config, hostOf, budgets, endings }: Base, plan:
       admission,
     }
     const server = new Server(options)
-    endings.push(() => server.close())
+    shutdownHooks.push(() => server.close())
     return server
   }
   const open = async (server: Server, { listen, advertise }: PlannedListener): Promise<OpenListener> => {
@@ -277,23 +282,28 @@ function createControlServices(base: Base, storage: Storage, ports: Ports, contr
 }
 
 /** Replicas follow the image, and coordinators the replicas: all of them are there before the first image is. */
-function createReplicas({ config, nodeId, hostOf, endings }: Base, storage: Storage, ports: Ports, control: Control) {
+function createReplicas(
+  { config, nodeId, hostOf, shutdownHooks }: Base,
+  storage: Storage,
+  ports: Ports,
+  control: Control,
+) {
   const { channel, metadata, sender } = control
   const host = hostOf('replicas')
   const router = new Router({ host, nodeId, metadata, listener: interBrokerListener(config, ports.listeners) })
-  endings.push(() => router.close())
+  shutdownHooks.push(() => router.close())
   metadata.subscribe((_image, delta) => router.onBrokersChanged(delta.changedBrokers))
   const { directories, offlinePaths } = storage
   const replicas = createReplicaManager({ host, config, metadata, channel, router, sender, directories, offlinePaths })
-  endings.push(() => replicas.stop())
+  shutdownHooks.push(() => replicas.stop())
   const createTopics: CreateTopics = (request) => channel.send('CreateTopics', request)
   const coordinators = createCoordinators(
     (part) => ({ host: hostOf(part), config, metadata, replicas, router, createTopics }),
     () => channel.send('AllocateProducerIds', sender()),
   )
-  endings.push(() => coordinators.shareCoordinator.close())
-  endings.push(() => coordinators.groups.close())
-  endings.push(() => coordinators.transactions.close())
+  shutdownHooks.push(() => coordinators.shareCoordinator.close())
+  shutdownHooks.push(() => coordinators.groups.close())
+  shutdownHooks.push(() => coordinators.transactions.close())
   return { replicas, router, coordinators, createTopics }
 }
 
@@ -324,21 +334,21 @@ async function startReplicas({ directories }: Storage, { metadata }: Control, { 
 }
 
 /** Compaction in the background, now that the logs are open. */
-function startCleaner({ config, hostOf, endings }: Base, { environment, directories }: Storage): LogCleaner {
+function startCleaner({ config, hostOf, shutdownHooks }: Base, { environment, directories }: Storage): LogCleaner {
   const settings = () => cleanerSettings(config)
   const cleaner = new LogCleaner({ ...environment, host: hostOf('cleaner') }, directories, settings)
   cleaner.start()
-  endings.push(() => cleaner.stop())
+  shutdownHooks.push(() => cleaner.stop())
   return cleaner
 }
 
 /** What handlers reach. */
 function createServices(base: Base, controlServices: ControlServices, data: Data): Services {
-  const { host, config, hostOf, endings } = base
+  const { host, config, hostOf, shutdownHooks } = base
   const { metadata } = controlServices
   const { replicas, router, coordinators, createTopics } = data
   const { shareState, verifier } = coordinators
-  const { requests: requestMemory, answers: consumerMemory } = base.budgets
+  const { requests: requestMemory, responses: consumerMemory } = base.budgets
   const producing = { replicas, router, verifier, requestMemory, validations: new ValidationQueue(host, requestMemory) }
   const shares = createSharePartitions({
     ...producing,
@@ -349,11 +359,11 @@ function createServices(base: Base, controlServices: ControlServices, data: Data
     createTopics,
   })
   const followerMemory = new MemoryBudget(FOLLOWER_FETCH_MEMORY)
-  endings.push(() => shares.close())
+  shutdownHooks.push(() => shares.close())
   return {
     ...controlServices,
     ...producing,
-    answerMemory: consumerMemory,
+    responseMemory: consumerMemory,
     fetches: new FetchService({ clock: host.clock, replicas, metadata, consumerMemory, followerMemory }),
     fetchSessions: new FetchSessions(config.get('max.incremental.fetch.session.cache.slots'), host.clock, host.random),
     ...coordinators,
@@ -363,13 +373,24 @@ function createServices(base: Base, controlServices: ControlServices, data: Data
 }
 
 /** The doors open, and close first: nobody is answered while the parts behind the answers go. */
-function serve({ endings }: Base, { clients }: Ports, services: Services): void {
+function serve({ shutdownHooks }: Base, { clients }: Ports, services: Services): void {
   clients.serve(new Dispatch(services, handlers))
-  endings.push(() => clients.close())
+  shutdownHooks.push(() => clients.close())
 }
 
 /** Ready, in the eyes of who supervises the process; at a stop no more, before anything else is ended. */
-function serveHttp({ budgets, endings }: Base, http: OperatorHttp, sources: Omit<MetricSources, 'budgets'>): void {
-  http.serve({ ...sources, budgets: new Map(Object.entries(budgets)) })
-  endings.push(() => http.stopping())
+function serveHttp(
+  { budgets, shutdownHooks }: Base,
+  http: OperatorHttp,
+  sources: Omit<MetricSources, 'budgets'>,
+): void {
+  // The keys are released values of the metrics' `kind` label.
+  http.serve({
+    ...sources,
+    budgets: new Map([
+      ['requests', budgets.requests],
+      ['answers', budgets.responses],
+    ]),
+  })
+  shutdownHooks.push(() => http.stopping())
 }

@@ -4,7 +4,7 @@
 
 import type { Host } from '../host/host.ts'
 import type { Address } from '../host/network.ts'
-import { assemble, type BrokerFacts, type Ending, type OpenListener } from './assembly.ts'
+import { assemble, type BrokerFacts, type OpenListener, type ShutdownHook } from './assembly.ts'
 import { checkProperties } from './config/properties.ts'
 import { embedded } from './embedded.ts'
 import { RegistrationError } from './metadata/broker-lifecycle.ts'
@@ -24,7 +24,7 @@ export class Broker implements AsyncDisposable {
   /** Resolves if the broker stops by itself, which it does when another process has taken over its node.id. */
   readonly failure: Promise<Error>
   readonly #host: Host
-  readonly #endings: Ending[]
+  readonly #shutdownHooks: ShutdownHook[]
   #stopping: Promise<void> | null = null
 
   /**
@@ -39,26 +39,26 @@ export class Broker implements AsyncDisposable {
     const { errors, warnings } = checkProperties(given.properties, (path) => host.disk.exists(path))
     if (errors.length > 0) throw new ConfigError(errors.join('; '))
     for (const warning of warnings) host.logger.warn(warning)
-    const endings: Ending[] = []
+    const shutdownHooks: ShutdownHook[] = []
     try {
-      const facts = await assemble(host, properties, endings, options.signal)
-      return new Broker(isInMemory ? { ...facts, logDirs: [] } : facts, host, endings)
+      const facts = await assemble(host, properties, shutdownHooks, options.signal)
+      return new Broker(isInMemory ? { ...facts, logDirs: [] } : facts, host, shutdownHooks)
     } catch (error) {
-      await end(host, endings)
+      await end(host, shutdownHooks)
       throw error instanceof ListenerError || error instanceof RegistrationError
         ? new ConfigError(error.message)
         : error
     }
   }
 
-  private constructor(facts: BrokerFacts, host: Host, endings: Ending[]) {
+  private constructor(facts: BrokerFacts, host: Host, shutdownHooks: ShutdownHook[]) {
     this.clusterId = facts.clusterId
     this.nodeId = facts.nodeId
     this.listeners = facts.listeners
     this.httpListeners = facts.httpListeners
     this.logDirs = facts.logDirs
     this.#host = host
-    this.#endings = endings
+    this.#shutdownHooks = shutdownHooks
     this.failure = facts.failure.then(async (error) => {
       await this.stop().catch((cause: unknown) => host.logger.error('the shutdown failed', { error: String(cause) }))
       return new ConfigError(error.message)
@@ -72,7 +72,7 @@ export class Broker implements AsyncDisposable {
 
   /** Shuts down cleanly, so that the next start needs no recovery. Idempotent. */
   stop(): Promise<void> {
-    this.#stopping ??= end(this.#host, this.#endings)
+    this.#stopping ??= end(this.#host, this.#shutdownHooks)
     return this.#stopping
   }
 
@@ -88,13 +88,13 @@ export function hostAndPort({ host, port }: Address): string {
 }
 
 /** Runs every shutdown hook, even if one throws, and then throws the first error. */
-async function end(host: Host, endings: Ending[]): Promise<void> {
+async function end(host: Host, shutdownHooks: ShutdownHook[]): Promise<void> {
   const faults: unknown[] = []
   // The listeners close first, and timers alone do not keep the process alive.
   const held = host.hold?.()
-  for (const ending of endings.splice(0).reverse()) {
+  for (const hook of shutdownHooks.splice(0).reverse()) {
     try {
-      await ending()
+      await hook()
     } catch (error) {
       faults.push(error)
     }

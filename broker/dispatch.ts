@@ -20,13 +20,13 @@ import { RequestHeader } from '../protocol/messages/headers.ts'
 import { Reader } from '../protocol/reader.ts'
 import { Writer } from '../protocol/writer.ts'
 import { type HandlerRow, servedVersions } from './handlers/handler.ts'
-import type { AnswerSlot, Dispatcher, Peer } from './network/dispatcher.ts'
-import { type CountedApi, encodeAnswer, ServedCall, type Session } from './served-call.ts'
+import type { Dispatcher, Peer, ResponseSlot } from './network/dispatcher.ts'
+import { type CountedApi, encodeResponse, ServedCall, type Session } from './served-call.ts'
 import type { ControlServices, Services } from './services.ts'
 
 const ANONYMOUS = 'User:ANONYMOUS'
 /** Answers are written one behind the other into memory of this size, which goes when the last of them is sent. */
-const ANSWER_MEMORY_SIZE = 16 * 1024
+const RESPONSE_MEMORY_SIZE = 16 * 1024
 
 interface Route<Parts> extends CountedApi {
   readonly row: HandlerRow<Parts>
@@ -41,7 +41,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
   readonly #sessions = new Map<number, Session>()
   /** Of all requests and answers: they are decoded and encoded one at a time. */
   readonly #reader = new Reader(new Uint8Array(0))
-  readonly #writer = new Writer<FilePart>(ANSWER_MEMORY_SIZE)
+  readonly #writer = new Writer<FilePart>(RESPONSE_MEMORY_SIZE)
 
   constructor(services: Parts, rows: readonly HandlerRow<Parts>[]) {
     this.#services = services
@@ -71,7 +71,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     this.#services.shares?.onConnectionLost(peer.connectionId)
   }
 
-  dispatch(frame: Uint8Array, peer: Peer, slot: AnswerSlot): void {
+  dispatch(frame: Uint8Array, peer: Peer, slot: ResponseSlot): void {
     try {
       this.#dispatch(frame, peer, slot)
     } catch (error) {
@@ -80,7 +80,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     }
   }
 
-  #dispatch(frame: Uint8Array, peer: Peer, slot: AnswerSlot): void {
+  #dispatch(frame: Uint8Array, peer: Peer, slot: ResponseSlot): void {
     if (frame.length < 8) throw new MalformedRequest(`a frame of ${frame.length} bytes holds no request header`)
     const apiKey = (frame[0]! << 8) | frame[1]!
     const apiVersion = ((frame[2]! << 24) >> 16) | frame[3]!
@@ -115,15 +115,15 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
         return
       }
       const response = row.handle?.(this.#services, request as never, call)
-      if (response instanceof Promise) this.#answerLater(response, call)
-      else call.answerWithThrottleTime(response)
+      if (response instanceof Promise) this.#respondLater(response, call)
+      else call.respondWithThrottleTime(response)
     } catch (error) {
       this.#onBug(call, error)
     }
   }
 
-  #answerLater(response: Promise<unknown>, call: ServedCall): void {
-    response.then((value) => call.answerWithThrottleTime(value)).catch((error) => this.#onBug(call, error))
+  #respondLater(response: Promise<unknown>, call: ServedCall): void {
+    response.then((value) => call.respondWithThrottleTime(value)).catch((error) => this.#onBug(call, error))
   }
 
   #onBug(call: ServedCall, error: unknown): void {
@@ -155,13 +155,13 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
   #refuseApiVersions(
     frame: Uint8Array,
     { api, minVersion, maxVersion, metrics }: Route<Parts>,
-    slot: AnswerSlot,
+    slot: ResponseSlot,
   ): void {
     metrics.errors.add(ErrorCode.UNSUPPORTED_VERSION)
     const correlationId = new Reader(frame.subarray(4)).int32()
     const apiKeys = [{ apiKey: api.key, minVersion, maxVersion }]
     const response = { errorCode: ErrorCode.UNSUPPORTED_VERSION, apiKeys }
-    slot.reply(encodeAnswer(this.#writer, apis.ApiVersions as Api, 0, correlationId, response))
+    slot.reply(encodeResponse(this.#writer, apis.ApiVersions as Api, 0, correlationId, response))
   }
 }
 

@@ -17,7 +17,7 @@ import type { Writer } from '../protocol/writer.ts'
 import { NOT_THROTTLED, type RequestContext } from './handlers/handler.ts'
 import { ErrorCounts } from './metrics/error-counts.ts'
 import type { ApiMetrics } from './metrics/request-metrics.ts'
-import type { AnswerSlot, Peer } from './network/dispatcher.ts'
+import type { Peer, ResponseSlot } from './network/dispatcher.ts'
 import { LARGE_REQUEST_SIZE } from './network/large-requests.ts'
 import { type QuotaClient, quotaClient } from './quotas/client-quota.ts'
 import type { ControlServices } from './services.ts'
@@ -52,7 +52,7 @@ export class ServedCall implements RequestContext {
   readonly #header: RequestHeader
   readonly #peer: Peer
   readonly #session: Session
-  readonly #slot: AnswerSlot
+  readonly #slot: ResponseSlot
   readonly #metrics: ApiMetrics
   /** Monotonic milliseconds. */
   readonly #startedAt: number
@@ -67,7 +67,7 @@ export class ServedCall implements RequestContext {
     header: RequestHeader,
     peer: Peer,
     session: Session,
-    slot: AnswerSlot,
+    slot: ResponseSlot,
     requestSize: number,
   ) {
     this.api = api
@@ -129,18 +129,18 @@ export class ServedCall implements RequestContext {
     return quotaClient(this.#session.principal, this.#header.clientId)
   }
 
-  answer(response: object): void {
-    if (this.#services.quotas.isActive) this.#answerWithinQuotas(response as { readonly throttleTimeMs?: number })
+  respond(response: object): void {
+    if (this.#services.quotas.isActive) this.#respondWithinQuotas(response as { readonly throttleTimeMs?: number })
     else this.#reply(response)
   }
 
   #reply(response: object): void {
     this.#metrics.countErrors(this.apiVersion, response)
     const { api, apiVersion, requestSize } = this
-    const expectedSize = expectedAnswerSize(api, requestSize)
+    const expectedSize = expectedResponseSize(api, requestSize)
     let chunks: Chunk[]
     try {
-      chunks = encodeAnswer(this.#writer, api, apiVersion, this.#header.correlationId, response, expectedSize)
+      chunks = encodeResponse(this.#writer, api, apiVersion, this.#header.correlationId, response, expectedSize)
     } catch (error) {
       // Whoever set this free, a disk or a timer, can do nothing about it.
       if (!(error instanceof UnencodableValue)) throw error
@@ -166,7 +166,7 @@ export class ServedCall implements RequestContext {
     }
     const now = host.clock.monotonic()
     const ms = now - this.#startedAt
-    this.#metrics.onAnswer(ms, size, now)
+    this.#metrics.onResponse(ms, size, now)
     if (this.#services.requestLogger.isDebug) this.#log(response, ms, size)
   }
 
@@ -190,11 +190,11 @@ export class ServedCall implements RequestContext {
       responseSize,
       localTimeMs: roundedMs(this.#spentMs >= 0 ? this.#spentMs : totalTimeMs),
       totalTimeMs: roundedMs(totalTimeMs),
-      ...(response === null ? {} : this.#answered(response)),
+      ...(response === null ? {} : this.#responseFields(response)),
     })
   }
 
-  #answered(response: object) {
+  #responseFields(response: object) {
     const counts = new ErrorCounts()
     this.#metrics.countErrors(this.apiVersion, response, counts)
     const errors = [...counts.others.keys()].map(errorName)
@@ -205,7 +205,7 @@ export class ServedCall implements RequestContext {
   }
 
   /** The longest of the times that quotas ask for is told, and then kept (KIP-219). */
-  #answerWithinQuotas(response: { readonly throttleTimeMs?: number }): void {
+  #respondWithinQuotas(response: { readonly throttleTimeMs?: number }): void {
     const throttleTimeMs = Math.max(response.throttleTimeMs ?? NOT_THROTTLED, this.requestThrottleMs())
     this.#reply(throttleTimeMs === NOT_THROTTLED ? response : { ...response, throttleTimeMs })
     if (throttleTimeMs > NOT_THROTTLED) this.mute(throttleTimeMs)
@@ -236,11 +236,11 @@ export class ServedCall implements RequestContext {
     this.#slot.mute(ms)
   }
 
-  answerWithThrottleTime(response: unknown): void {
-    this.answer({ throttleTimeMs: NOT_THROTTLED, ...(response as object) })
+  respondWithThrottleTime(response: unknown): void {
+    this.respond({ throttleTimeMs: NOT_THROTTLED, ...(response as object) })
   }
 
-  answerNothing(): void {
+  respondWithNothing(): void {
     this.#count(NOTHING, null)
     this.#slot.reply(null)
   }
@@ -260,13 +260,13 @@ function roundedMs(ms: number): number {
  * What was named in a large request is named in its answer; but nothing is of what was produced, and each time that
  * memory would cost 60 µs, most of it to collect it. 0: like most.
  */
-export function expectedAnswerSize(api: Api, requestSize: number): number {
+export function expectedResponseSize(api: Api, requestSize: number): number {
   if (requestSize < LARGE_REQUEST_SIZE || api.key === apis.Produce.key) return 0
   return Math.ceil(requestSize * LIKE_REQUEST)
 }
 
 /** The answer with its size prefix, which is the writer's own bytes and no chunk to itself. */
-export function encodeAnswer(
+export function encodeResponse(
   writer: Writer<FilePart>,
   api: Api,
   version: number,

@@ -1,9 +1,9 @@
 // The parts of a broker that handlers reach, in the order in which assembly.ts makes them.
 
 import type { Host } from '../host/host.ts'
-import type { Loggers, NamedLogger } from '../host/loggers.ts'
+import type { Loggers, NamedLogger } from '../host/logging/loggers.ts'
 import type { ApiName } from '../protocol/apis.ts'
-import type { UnwrittenMemory } from '../storage/commit/turn-writer.ts'
+import type { UnwrittenMemory } from '../storage/commit/write-coalescer.ts'
 import type { BrokerConfig } from './config/broker-config.ts'
 import type { Controller } from './controller/controller.ts'
 import type { GroupCoordinator } from './coordinator/group/group-coordinator.ts'
@@ -52,7 +52,7 @@ export interface Services {
   readonly fetches: FetchService
   readonly fetchSessions: FetchSessions
   /** The budget for records that consumers' fetches read from disk, or that wait for slow clients. */
-  readonly answerMemory: FetchMemory
+  readonly responseMemory: FetchMemory
   /** What the broker holds of requests: their clients are not read from while it is spent. */
   readonly requestMemory: UnwrittenMemory
   readonly transactions: TransactionCoordinator

@@ -2,7 +2,7 @@
 // runtimes have `sendfile` for that. Of an answer of many megabytes one piece at a time is in memory, still in the
 // processor's cache when it is sent; and a peer that is slow keeps no more than that.
 
-import { letGo } from './slab.ts'
+import { release } from './memory/slab.ts'
 
 /** What a part brings at a time, at most. */
 export const MAX_PIECE_SIZE = 1024 * 1024
@@ -38,6 +38,6 @@ export function dropChunks(chunks: readonly Chunk[]): void {
   for (let index = 0; index < chunks.length; index++) {
     const chunk = chunks[index]!
     if (isPart(chunk)) chunk.drop()
-    else letGo(chunk)
+    else release(chunk)
   }
 }

@@ -4,8 +4,8 @@
 
 import type { Disk } from './disk.ts'
 import type { Http } from './http.ts'
+import type { SlabPool } from './memory/slab.ts'
 import type { Network } from './network.ts'
-import type { SlabPool } from './slab.ts'
 
 export interface Host {
   readonly clock: Clock

@@ -9,7 +9,7 @@
 // Source: CheckpointFile, OffsetCheckpointFile, LeaderEpochCheckpointFile.
 
 import type { Disk } from '../host/disk.ts'
-import { atOnce, type Steps } from '../host/slices.ts'
+import { type Coroutine, runBlocking } from '../host/scheduling/coroutines.ts'
 import { StorageFault } from './storage-fault.ts'
 import { syncOfDirectory, syncOfFile } from './sync-files.ts'
 
@@ -45,10 +45,10 @@ export function readTextFile(disk: Disk, path: string): string | null {
 
 /** Not synced. */
 export function writeFile(disk: Disk, path: string, content: Uint8Array | string): void {
-  atOnce(writingFile(disk, path, content, false))
+  runBlocking(writingFile(disk, path, content, false))
 }
 
-function* writingFile(disk: Disk, path: string, content: Uint8Array | string, isSynced: boolean): Steps {
+function* writingFile(disk: Disk, path: string, content: Uint8Array | string, isSynced: boolean): Coroutine {
   const file = disk.open(path, 'write')
   try {
     const bytes = typeof content === 'string' ? encoder.encode(content) : content
@@ -64,11 +64,11 @@ function* writingFile(disk: Disk, path: string, content: Uint8Array | string, is
 
 /** Durable at return, and never half there. */
 export function replaceFile(disk: Disk, directory: string, name: string, content: Uint8Array | string): void {
-  atOnce(replacingFile(disk, directory, name, content))
+  runBlocking(replacingFile(disk, directory, name, content))
 }
 
 /** The same in steps. */
-export function* replacingFile(disk: Disk, directory: string, name: string, content: Uint8Array | string): Steps {
+export function* replacingFile(disk: Disk, directory: string, name: string, content: Uint8Array | string): Coroutine {
   const path = `${directory}/${name}`
   yield* writingFile(disk, path + TMP_SUFFIX, content, true)
   disk.rename(path + TMP_SUFFIX, path)

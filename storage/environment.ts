@@ -1,15 +1,15 @@
 // What all logs of a broker share: the host, and the bounds that hold for all of them together.
 
 import type { Host } from '../host/host.ts'
-import { StepQueue } from '../host/slices.ts'
+import { CoroutineQueue } from '../host/scheduling/coroutines.ts'
 import { DirectorySyncs } from './commit/directory-syncs.ts'
 import { GroupCommit } from './commit/group-commit.ts'
-import { TurnWriter, UNBOUNDED, type UnwrittenMemory } from './commit/turn-writer.ts'
+import { UNBOUNDED, type UnwrittenMemory, WriteCoalescer } from './commit/write-coalescer.ts'
 import { DiskSpace } from './shared/disk-space.ts'
 import { FileRemovals } from './shared/file-removal.ts'
 import { IndexMemory } from './shared/index-memory.ts'
 import { OpenFiles } from './shared/open-files.ts'
-import { ReadPlace } from './shared/read-place.ts'
+import { ReadPolicy } from './shared/read-policy.ts'
 import { TailCache } from './shared/tail-cache.ts'
 
 export interface StorageOptions {
@@ -57,11 +57,11 @@ export interface StorageEnvironment {
   readonly files: OpenFiles
   readonly indexMemory: IndexMemory
   readonly tailCache: TailCache
-  readonly reads: ReadPlace
+  readonly reads: ReadPolicy
   /** Two queues: a search may read a gigabyte, for which no fetch shall wait. */
-  readonly indexLoads: StepQueue
-  readonly timeSearches: StepQueue
-  readonly writer: TurnWriter
+  readonly indexLoads: CoroutineQueue
+  readonly timeSearches: CoroutineQueue
+  readonly writer: WriteCoalescer
   readonly commits: GroupCommit
   readonly directorySyncs: DirectorySyncs
   readonly space: DiskSpace
@@ -84,10 +84,10 @@ export function createStorageEnvironment(
     files: new OpenFiles(options.maxOpenFiles),
     indexMemory: new IndexMemory(options.indexMemorySize),
     tailCache: new TailCache(options.tailCacheSize),
-    reads: new ReadPlace(host),
-    indexLoads: new StepQueue(host),
-    timeSearches: new StepQueue(host),
-    writer: new TurnWriter(commits, host.clock, options, unwritten),
+    reads: new ReadPolicy(host),
+    indexLoads: new CoroutineQueue(host),
+    timeSearches: new CoroutineQueue(host),
+    writer: new WriteCoalescer(commits, host.clock, options, unwritten),
     commits,
     directorySyncs: new DirectorySyncs(host.disk),
     space: new DiskSpace(host),

@@ -1,9 +1,9 @@
-// Syncs of files and directories: one, as a step (host/slices.ts), or many through the pool, some at a
+// Syncs of files and directories: one, as a step (host/scheduling/coroutines.ts), or many through the pool, some at a
 // time, since a file system's journal takes several together.
 
 import { type Disk, DiskError, type DiskFile } from '../host/disk.ts'
 import type { Host } from '../host/host.ts'
-import type { Wait } from '../host/slices.ts'
+import type { IoWait } from '../host/scheduling/coroutines.ts'
 import { parentOf } from './file-names.ts'
 
 /** 48 files of 4 KiB: 38 µs of CPU each; 12 at once 57. The pool that the command starts has 64 threads. */
@@ -22,17 +22,17 @@ export function syncDirectories(disk: Disk, paths: readonly string[], onError: O
 }
 
 /** Fails with DiskError. */
-export function syncOfPath(disk: Disk, path: string): Wait {
+export function syncOfPath(disk: Disk, path: string): IoWait {
   return { inLoop: () => syncFile(disk, path), inPool: (done) => start(disk, path, (_path, error) => done(error)) }
 }
 
 /** Fails with DiskError. */
-export function syncOfFile(file: DiskFile): Wait {
+export function syncOfFile(file: DiskFile): IoWait {
   return { inLoop: () => file.syncSync(), inPool: (done) => file.sync(done) }
 }
 
 /** Fails with DiskError. */
-export function syncOfDirectory(disk: Disk, path: string): Wait {
+export function syncOfDirectory(disk: Disk, path: string): IoWait {
   return { inLoop: () => disk.syncDirectory(path), inPool: (done) => disk.syncDirectoryLater(path, done) }
 }
 

@@ -27,11 +27,11 @@ export function encodeRequest<Name extends ApiName>(
 }
 
 /** Of a frame without its size. */
-export function decodeAnswer<Name extends ApiName>(name: Name, version: number, frame: Uint8Array): ResponseOf<Name> {
+export function decodeResponse<Name extends ApiName>(name: Name, version: number, frame: Uint8Array): ResponseOf<Name> {
   const api: Api = apis[name]
   const reader = new Reader(frame)
   ResponseHeader.decode(reader, api.responseHeaderVersion(version))
-  const answer = api.response.decode(reader, version)
+  const response = api.response.decode(reader, version)
   if (reader.remaining > 0) throw new Error(`${reader.remaining} bytes are left of ${name} v${version}`)
-  return answer as ResponseOf<Name>
+  return response as ResponseOf<Name>
 }

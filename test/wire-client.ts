@@ -2,7 +2,7 @@
 
 import type { Connection } from '../host/network.ts'
 import type { ApiName, RequestInputOf, ResponseOf } from '../protocol/apis.ts'
-import { decodeAnswer, encodeRequest } from './frames.ts'
+import { decodeResponse, encodeRequest } from './frames.ts'
 
 interface Waiting {
   readonly correlationId: number
@@ -68,7 +68,7 @@ export class WireClient {
     return new Promise((resolve) => {
       this.#waiting.push({
         correlationId,
-        resolve: (frame) => resolve(frame === null ? null : decodeAnswer(name, version, frame)),
+        resolve: (frame) => resolve(frame === null ? null : decodeResponse(name, version, frame)),
       })
       this.write(encodeRequest(name, version, request, this.#clientId, correlationId))
     })

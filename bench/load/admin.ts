@@ -25,9 +25,9 @@ export class Admin {
   }
 
   async ask<N extends ApiName>(name: N, version: number, body: RequestInputOf<N>): Promise<ResponseOf<N>> {
-    const answer = await this.#peer.request(name, version, body)
-    if (answer.kind === 'body') return answer.body
-    throw new Error(`${name}: ${answer.kind === 'undecodable' ? answer.reason : answer.kind}`)
+    const response = await this.#peer.request(name, version, body)
+    if (response.kind === 'body') return response.body
+    throw new Error(`${name}: ${response.kind === 'undecodable' ? response.reason : response.kind}`)
   }
 
   /** Once this returns every partition is there, but may not be led yet. */

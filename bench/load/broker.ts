@@ -117,7 +117,7 @@ export class BrokerProcess {
     const peer = new Peer(this.bootstrap)
     try {
       for (;;) {
-        if (await answersMetadata(peer)) return performance.now() - startedAt
+        if (await responsesMetadata(peer)) return performance.now() - startedAt
         if (!child.running) throw new Error(`${this.kind} has ended:\n${this.lines.join('\n')}`)
         if (performance.now() - startedAt > startLimitMs) throw new Error(`${this.kind} does not answer`)
         await sleep(probeMs)
@@ -168,10 +168,10 @@ function lastWords(lines: readonly string[]): string {
 }
 
 /** True once it names a broker: Kafka answers before it knows of itself. */
-async function answersMetadata(peer: Peer): Promise<boolean> {
+async function responsesMetadata(peer: Peer): Promise<boolean> {
   try {
-    const answer = await peer.request('Metadata', 5, { topics: [], allowAutoTopicCreation: false })
-    return answer.kind === 'body' && answer.body.brokers.length > 0
+    const response = await peer.request('Metadata', 5, { topics: [], allowAutoTopicCreation: false })
+    return response.kind === 'body' && response.body.brokers.length > 0
   } catch {
     return false // nobody listens yet
   }

@@ -38,7 +38,7 @@ export async function consume(bootstrap: string, options: ConsumeOptions): Promi
           const end = to.get(partition) ?? 0
           request.offsets.set(partition, lastOffset + 1 < end ? lastOffset + 1 : (from.get(partition) ?? 0))
         },
-        onAnswer: () => {
+        onResponse: () => {
           latencies.add(performance.now() - askedAt)
           askedAt = performance.now()
           if (goesOn()) return connection?.write(request.next())

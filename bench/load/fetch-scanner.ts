@@ -12,7 +12,7 @@ import * as at from '../../protocol/records/layout.ts'
 export interface FetchEvents {
   onBatch(batch: ScannedBatch): void
   /** The last byte of an answer has come. */
-  onAnswer(): void
+  onResponse(): void
 }
 
 export interface ScannedBatch {
@@ -104,7 +104,7 @@ export class FetchScanner {
         break
       case 'end':
         this.#step = 'head'
-        this.#events.onAnswer()
+        this.#events.onResponse()
     }
   }
 

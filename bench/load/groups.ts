@@ -129,7 +129,7 @@ class Member {
         this.bytes += size
         this.#request.offsets.set(partition, lastOffset + 1)
       },
-      onAnswer: () => this.#connection?.write(this.#request.next()),
+      onResponse: () => this.#connection?.write(this.#request.next()),
     })
     this.#connection = await Connection.open(bootstrap, (bytes) => scanner.push(bytes))
     this.#connection.write(this.#request.next())

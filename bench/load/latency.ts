@@ -42,11 +42,11 @@ export async function latency(bootstrap: string, options: LatencyOptions): Promi
     latencies.add(nowMs() - pacer.due(index))
     if (acknowledged.count === records && received.count === records) finish(true)
   }
-  const answers = splitFrames((frame) => {
+  const responses = splitFrames((frame) => {
     checkProduced(frame)
     pacer.answered(correlationIdOf(frame), (index) => count(acknowledged, index))
   })
-  const producer = await Connection.open(bootstrap, answers)
+  const producer = await Connection.open(bootstrap, responses)
 
   const request = new FetchRequest(topic, start)
   const scanner = new FetchScanner({
@@ -57,7 +57,7 @@ export async function latency(bootstrap: string, options: LatencyOptions): Promi
       }
       request.offsets.set(partition, lastOffset + 1)
     },
-    onAnswer: () => consumer.write(request.next()),
+    onResponse: () => consumer.write(request.next()),
   })
   const consumer = await Connection.open(bootstrap, (bytes) => scanner.push(bytes))
   consumer.write(request.next())

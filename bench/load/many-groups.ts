@@ -77,13 +77,13 @@ async function come(admin: Admin, groupId: string): Promise<void> {
   const offset = { committedOffset: committed, committedMetadata: null }
   const offsets = Array.from({ length: partitions }, (_, partitionIndex) => ({ partitionIndex, ...offset }))
   const topics = [{ name: topic, partitions: offsets }]
-  const { topics: answers } = await admin.ask('OffsetCommit', 5, {
+  const { topics: responses } = await admin.ask('OffsetCommit', 5, {
     groupId,
     generationIdOrMemberEpoch: generationId,
     memberId,
     topics,
   })
-  const failed = answers[0]?.partitions.find((each) => each.errorCode !== 0)
+  const failed = responses[0]?.partitions.find((each) => each.errorCode !== 0)
   if (failed !== undefined) throw new Error(`${groupId}: a commit is answered with error ${failed.errorCode}`)
 }
 
@@ -123,9 +123,9 @@ async function listed(admin: Admin): Promise<number> {
 async function hasOffsets(admin: Admin, groupId: string): Promise<boolean> {
   const indexes = Array.from({ length: partitions }, (_, index) => index)
   const topics = [{ name: topic, partitionIndexes: indexes }]
-  const answer = await admin.ask('OffsetFetch', 5, { groupId, topics })
-  const found = answer.topics[0]?.partitions ?? []
-  return answer.errorCode === 0 && found.every(({ committedOffset }) => committedOffset === committed)
+  const response = await admin.ask('OffsetFetch', 5, { groupId, topics })
+  const found = response.topics[0]?.partitions ?? []
+  return response.errorCode === 0 && found.every(({ committedOffset }) => committedOffset === committed)
 }
 
 /** From the start of the process until it tells of all groups, and of their offsets. */

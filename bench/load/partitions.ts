@@ -150,10 +150,10 @@ export async function restarted(
 /** One record to each partition, acks=all, one request in flight; those that are refused are asked again. */
 export async function produceToEach(bootstrap: string, topic: string, count: number): Promise<void> {
   const records = readyBatch(record)
-  let answer: (frame: Buffer) => void = () => {}
+  let response: (frame: Buffer) => void = () => {}
   const connection = await Connection.open(
     bootstrap,
-    splitFrames((frame) => answer(frame)),
+    splitFrames((frame) => response(frame)),
   )
   let left = Array.from({ length: count }, (_, index) => index)
   let progressAt = performance.now()
@@ -162,7 +162,7 @@ export async function produceToEach(bootstrap: string, topic: string, count: num
     for (let from = 0; from < left.length; from += partitionsPerRequest) {
       const batches = left.slice(from, from + partitionsPerRequest).map((index) => ({ index, records }))
       const answered = new Promise<Buffer>((resolve) => {
-        answer = (frame) => resolve(Buffer.from(frame))
+        response = (frame) => resolve(Buffer.from(frame))
       })
       connection.write(produceFrame({ topic, acks: -1 }, batches))
       refused.push(...refusedIn(await answered))

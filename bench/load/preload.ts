@@ -26,9 +26,9 @@ export class Preload {
     rmSync(this.#file, { force: true })
     broker.signal('SIGUSR2')
     while (!existsSync(this.#file)) await sleep(pollMs)
-    const answer = readFileSync(this.#file, 'utf8')
+    const response = readFileSync(this.#file, 'utf8')
     rmSync(this.#file)
-    return answer
+    return response
   }
 }
 

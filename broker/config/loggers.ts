@@ -2,7 +2,7 @@
 // heart works here; and levels as a property gives them.
 
 import { type Logger, type LogLevel, logLevels } from '../../host/host.ts'
-import { Loggers, ROOT } from '../../host/loggers.ts'
+import { Loggers, ROOT } from '../../host/logging/loggers.ts'
 import { splitList } from './config-row.ts'
 
 export const LOGGERS = {

@@ -10,7 +10,7 @@ import type { Controller } from '../controller/controller.ts'
 import { BrokerLifecycle } from '../metadata/broker-lifecycle.ts'
 import { type ControllerChannel, NotCommitted } from '../metadata/controller-channel.ts'
 import { MetadataLoader } from '../metadata/loader.ts'
-import { unserved } from '../metadata/unserved.ts'
+import { unsupportedFeature } from '../metadata/unsupported-features.ts'
 import type { MetadataHome, NodeContext, NodeEndpoints, NodeStorage, OpenHome } from './home.ts'
 import { localHome } from './local-home.ts'
 import { remoteHome } from './remote-home.ts'
@@ -35,7 +35,7 @@ export class ControlPlane {
   readonly #home: OpenHome
 
   constructor(node: NodeContext, home: OpenHome, storage: NodeStorage, { advertised }: NodeEndpoints) {
-    const { config, nodeId, hostOf, endings } = node
+    const { config, nodeId, hostOf, shutdownHooks } = node
     const { directories, first, clusterId } = storage
     const { channel } = home
     this.#node = node
@@ -43,7 +43,7 @@ export class ControlPlane {
     this.channel = channel
     this.activeController = home.activeController
     this.metadata = new MetadataLoader({ host: hostOf('metadata'), channel })
-    endings.push(() => this.metadata.stop())
+    shutdownHooks.push(() => this.metadata.stop())
     const failure = Promise.withResolvers<Error>()
     this.failure = failure.promise
     const epochs = new Set(directories.map(({ previousBrokerEpoch }) => previousBrokerEpoch))
@@ -81,20 +81,20 @@ export class ControlPlane {
     await this.#wait('the metadata', this.metadata.start()).catch((error: unknown) => {
       throw error instanceof NotCommitted ? this.#home.errorOf('unwritable', error.message) : error
     })
-    const reason = unserved(this.metadata.image)
+    const reason = unsupportedFeature(this.metadata.image)
     if (reason !== null) throw this.#home.errorOf('unserved', reason)
   }
 
   async register(): Promise<void> {
-    this.#node.endings.push(() => this.lifecycle.stop())
+    this.#node.shutdownHooks.push(() => this.lifecycle.stop())
     await this.#wait('the registration', this.lifecycle.register())
     if (this.isAlone) await this.lifecycle.unfence()
   }
 
   /** To be called once the listeners serve: the shutdown hook that it adds has to run before they close. */
   async unfence(): Promise<void> {
-    const { nodeId, endings } = this.#node
-    endings.push(async () => {
+    const { nodeId, shutdownHooks } = this.#node
+    shutdownHooks.push(async () => {
       if (this.isAlone) return
       await this.lifecycle.stop()
       if (this.channel.controllerId >= 0) await this.metadata.catchUp(HAND_OVER_MS)

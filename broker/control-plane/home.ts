@@ -19,7 +19,7 @@ export interface NodeContext {
   readonly nodeId: number
   readonly hostOf: (part: keyof typeof LOGGERS) => Host
   /** Shutdown hooks; they run in reverse order. */
-  readonly endings: (() => void | Promise<void>)[]
+  readonly shutdownHooks: (() => void | Promise<void>)[]
   readonly startup: Startup
 }
 

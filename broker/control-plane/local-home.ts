@@ -20,7 +20,7 @@ export function localHome(node: NodeContext): MetadataHome {
 }
 
 function open(node: NodeContext, storage: NodeStorage, { advertised, controllerListener }: NodeEndpoints): OpenHome {
-  const { host, properties, config, nodeId, hostOf, endings } = node
+  const { host, properties, config, nodeId, hostOf, shutdownHooks } = node
   const { environment, metadata, clusterId } = storage
   if (metadata === null) throw new Error('assertion: a controller has no metadata directory')
   const directory = `${metadata.path}/${METADATA_LOG}`
@@ -33,11 +33,11 @@ function open(node: NodeContext, storage: NodeStorage, { advertised, controllerL
     cleanShutdown: metadata.wasCleanShutdown,
     segmentBytes: config.get('metadata.log.segment.bytes'),
   })
-  endings.push(() => quorum.close())
+  shutdownHooks.push(() => quorum.close())
   // The controller has its own configuration, because its image is ahead of the broker's.
   const controllerConfig = new BrokerConfig(properties)
   const controller = new Controller({ host: hostOf('controller'), quorum, clusterId, config: controllerConfig })
-  endings.push(() => controller.close())
+  shutdownHooks.push(() => controller.close())
   return {
     channel: new LocalChannel(host, controller),
     activeController: () => controller,

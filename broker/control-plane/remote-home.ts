@@ -16,12 +16,12 @@ import { markBrokerOnly } from './marker.ts'
 const RETRY_MS = 100
 
 export function remoteHome(node: NodeContext): MetadataHome {
-  const { host, properties, config, nodeId, endings } = node
+  const { host, properties, config, nodeId, shutdownHooks } = node
   checkControllerListeners(node)
   const controllers = controllersOf(properties)
   const requestTimeoutMs = config.get('controller.quorum.request.timeout.ms')
   const channel = new RemoteChannel({ host, nodeId, controllers, requestTimeoutMs })
-  endings.push(() => channel.close())
+  shutdownHooks.push(() => channel.close())
   let asked: Promise<string> | undefined
   const clusterId = () => {
     asked ??= waitForClusterId(node, channel)
@@ -61,11 +61,11 @@ function checkControllerListeners({ config }: NodeContext): void {
   if (used !== undefined && protocols.has(used)) checkProtocol(used, protocols)
 }
 
-async function waitForClusterId({ config, hostOf, startup, endings }: NodeContext, channel: RemoteChannel) {
+async function waitForClusterId({ config, hostOf, startup, shutdownHooks }: NodeContext, channel: RemoteChannel) {
   const host = hostOf('metadata')
   const outage = new OutageLog(host, { failing: 'waiting for a controller', recovered: 'a controller was reached' })
   let isStopped = false
-  endings.push(() => {
+  shutdownHooks.push(() => {
     isStopped = true
   })
   const ask = async (): Promise<string> => {

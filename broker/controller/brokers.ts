@@ -25,7 +25,7 @@ export function registerBroker(state: ControllerState, request: RequestOf<'Broke
   const { brokerId, incarnationId } = request
   const refuse = (errorCode: ErrorCode): Registered => ({
     records: [],
-    answer: { throttleTimeMs: 0, errorCode, brokerEpoch: -1n },
+    response: { throttleTimeMs: 0, errorCode, brokerEpoch: -1n },
   })
   if (request.clusterId !== state.clusterId) return refuse(ErrorCode.INCONSISTENT_CLUSTER_ID)
   const existing = image.brokers.get(brokerId)
@@ -51,7 +51,7 @@ export function registerBroker(state: ControllerState, request: RequestOf<'Broke
     fenced: amended ? existing.fenced : true,
     logDirs: [...request.logDirs].sort(),
   })
-  return { records: [record], answer: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, brokerEpoch } }
+  return { records: [record], response: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, brokerEpoch } }
 }
 
 function supportsFeatures(image: MetadataImage, request: RequestOf<'BrokerRegistration'>): boolean {
@@ -82,9 +82,9 @@ export function brokerHeartbeat(state: ControllerState, request: RequestOf<'Brok
   if (broker.fenced && isCaughtUp) {
     return beat([...cordoned, ...unfence(image, broker)], { isCaughtUp, isFenced: false })
   }
-  const answer = beat(cordoned, { isCaughtUp, isFenced: broker.fenced })
+  const response = beat(cordoned, { isCaughtUp, isFenced: broker.fenced })
   // Behind a record that a disk takes seconds for, a live broker must not fall silent.
-  return { ...answer, isRoutine: cordoned.length === 0 && !broker.fenced }
+  return { ...response, isRoutine: cordoned.length === 0 && !broker.fenced }
 }
 
 /** Those that take no new replicas, when they are others than with the last heartbeat; null: nothing is said. */
@@ -115,8 +115,8 @@ function loseDirectories(image: MetadataImage, broker: BrokerImage, offline: rea
 }
 
 function beat(records: readonly MetadataRecord[], fields: Partial<ResponseInputOf<'BrokerHeartbeat'>>): Beat {
-  const answer = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, isCaughtUp: false, shouldShutDown: false, ...fields }
-  return { records, answer, divisible: true }
+  const response = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, isCaughtUp: false, shouldShutDown: false, ...fields }
+  return { records, response, divisible: true }
 }
 
 /**
@@ -144,8 +144,8 @@ function shutDown({ image }: ControllerState, broker: BrokerImage, isCaughtUp: b
 export function fenceStale(state: ControllerState, brokerId: number, epoch: bigint): Decision<null> {
   state.sessions.end(brokerId)
   const broker = state.image.brokers.get(brokerId)
-  if (broker === undefined || broker.epoch !== epoch || broker.fenced) return { records: [], answer: null }
-  return { records: fence(state.image, broker), answer: null, divisible: true }
+  if (broker === undefined || broker.epoch !== epoch || broker.fenced) return { records: [], response: null }
+  return { records: fence(state.image, broker), response: null, divisible: true }
 }
 
 function fence(image: MetadataImage, { id, epoch }: BrokerImage): MetadataRecord[] {
@@ -202,12 +202,12 @@ export function unregisterBroker(
   const broker = image.brokers.get(brokerId)
   if (broker === undefined) {
     const unknown = fault(ErrorCode.BROKER_ID_NOT_REGISTERED, `Broker ID ${brokerId} is not currently registered`)
-    return { records: [], answer: { throttleTimeMs: 0, ...unknown } }
+    return { records: [], response: { throttleTimeMs: 0, ...unknown } }
   }
   sessions.end(brokerId)
   const gone = recordMaker(image)('UnregisterBrokerRecord', { brokerId, brokerEpoch: broker.epoch })
   const records = [...removeFromIsr(image, brokerId, true), gone]
-  return { records, answer: { throttleTimeMs: 0, ...NO_FAULT } }
+  return { records, response: { throttleTimeMs: 0, ...NO_FAULT } }
 }
 
 /** The broker's partitions without it: another leader, a smaller ISR, which always keeps its last member. */

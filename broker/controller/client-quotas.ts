@@ -10,7 +10,7 @@ import { ENTITIES, ENTITY, QUOTA } from '../quotas/names.ts'
 import { sortedEntity } from '../quotas/order.ts'
 import { type ControllerState, type Decision, type Fault, fault, NO_FAULT, recordMaker } from './decision.ts'
 
-type Answer = ResponseInputOf<'AlterClientQuotas'>
+type Response = ResponseInputOf<'AlterClientQuotas'>
 type Operation = RequestOf<'AlterClientQuotas'>['entries'][number]['ops'][number]
 
 const USER_QUOTAS: readonly string[] = [QUOTA.produce, QUOTA.fetch, QUOTA.request, QUOTA.mutations]
@@ -18,10 +18,10 @@ const IP_QUOTAS: readonly string[] = [QUOTA.connections]
 /** Bytes and connections come whole. */
 const WHOLE: readonly string[] = [QUOTA.produce, QUOTA.fetch, QUOTA.connections]
 
-export function alterClientQuotas(state: ControllerState, request: RequestOf<'AlterClientQuotas'>): Decision<Answer> {
+export function alterClientQuotas(state: ControllerState, request: RequestOf<'AlterClientQuotas'>): Decision<Response> {
   checkCount(request.entries.reduce((sum, { ops }) => sum + Math.max(1, ops.length), 0))
   const records: MetadataRecord[] = []
-  const results = new Map<string, Answer['entries'][number]>()
+  const results = new Map<string, Response['entries'][number]>()
   for (const { entity, ops } of request.entries) {
     const key = entityKey(entity)
     const done = results.has(key)
@@ -32,8 +32,8 @@ export function alterClientQuotas(state: ControllerState, request: RequestOf<'Al
     const parts = entity.map(({ entityType, entityName }) => ({ entityType, entityName }))
     results.set(key, { ...wrong, entity: sortedEntity(parts) })
   }
-  const answer = { throttleTimeMs: 0, entries: [...results.values()] }
-  return { records: request.validateOnly ? [] : records, answer }
+  const response = { throttleTimeMs: 0, entries: [...results.values()] }
+  return { records: request.validateOnly ? [] : records, response }
 }
 
 const invalid = (message: string): Fault => fault(ErrorCode.INVALID_REQUEST, message)

@@ -65,7 +65,7 @@ function alter<R extends { readonly resourceType: number; readonly resourceName:
       records.push(make('ConfigRecord', { resourceType, resourceName, name, value }))
     }
   }
-  return { records, answer: { throttleTimeMs: 0, responses } }
+  return { records, response: { throttleTimeMs: 0, responses } }
 }
 
 /** Of other resources Kafka's controller does not know what is a list. */

@@ -7,7 +7,7 @@
 //                  └────────────────────── image ◀──────────────────────────┘
 
 import type { Host, Timer } from '../../host/host.ts'
-import { randomUuid } from '../../host/random-uuid.ts'
+import { randomUuid } from '../../host/random/random-uuid.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
@@ -54,7 +54,7 @@ const deciders: { readonly [Name in ControllerApi]: Decide<Name> } = {
   // Not implemented, and therefore not advertised on the controller's listener.
   AlterPartition: () => ({
     records: [],
-    answer: { throttleTimeMs: 0, errorCode: ErrorCode.UNSUPPORTED_VERSION, topics: [] },
+    response: { throttleTimeMs: 0, errorCode: ErrorCode.UNSUPPORTED_VERSION, topics: [] },
   }),
   UpdateFeatures: updateFeatures,
   ElectLeaders: electLeaders,
@@ -150,13 +150,13 @@ export class Controller {
     this.#stop('the controller is closed')
   }
 
-  async #run<Answer>(
-    decide: (state: ControllerState) => Decision<Answer>,
+  async #run<Response>(
+    decide: (state: ControllerState) => Decision<Response>,
     mutations: Mutations = UNLIMITED,
-  ): Promise<Answer> {
+  ): Promise<Response> {
     if (this.#stopped !== null) throw new NotCommitted(this.#stopped)
-    const { records, answer, divisible, statesVoters, isRoutine } = decide(this.#state(mutations))
-    if (isRoutine) return answer
+    const { records, response, divisible, statesVoters, isRoutine } = decide(this.#state(mutations))
+    if (isRoutine) return response
     if (statesVoters === true) {
       this.quorum.stateVoters()
       this.#catchUp()
@@ -164,7 +164,7 @@ export class Controller {
     if (records.length > 0) this.#append(records, divisible ?? false)
     // Without records too: the answer may rest on what others have appended.
     await this.#whenCommitted(this.image.offset)
-    return answer
+    return response
   }
 
   #state(mutations: Mutations): ControllerState {

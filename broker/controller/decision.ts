@@ -32,9 +32,9 @@ export interface ControllerState {
   readonly random: (below: number) => number
 }
 
-export interface Decision<Answer> {
+export interface Decision<Response> {
   readonly records: readonly MetadataRecord[]
-  readonly answer: Answer
+  readonly response: Response
   /** Nothing happens, and the answer says so: it need not wait for what others have appended. */
   readonly isRoutine?: boolean
   /** The records need not take effect together: more than one batch may carry them. */

@@ -20,19 +20,19 @@ export function canLead(broker: BrokerImage | undefined, partition: PartitionIma
   return broker !== undefined && isActive(broker) && isInOnlineDirectory(broker, partition)
 }
 
-type Answer = ResponseInputOf<'AssignReplicasToDirs'>
+type Response = ResponseInputOf<'AssignReplicasToDirs'>
 
 export function assignReplicasToDirs(
   state: ControllerState,
   { brokerId, brokerEpoch, directories }: RequestOf<'AssignReplicasToDirs'>,
-): Decision<Answer> {
+): Decision<Response> {
   const broker = state.image.brokers.get(brokerId)
   if (broker === undefined || broker.epoch !== brokerEpoch) {
     const errorCode = broker === undefined ? ErrorCode.BROKER_ID_NOT_REGISTERED : ErrorCode.STALE_BROKER_EPOCH
-    return { records: [], answer: { throttleTimeMs: 0, errorCode, directories: [] } }
+    return { records: [], response: { throttleTimeMs: 0, errorCode, directories: [] } }
   }
   const records: MetadataRecord[] = []
-  const answers = directories.map(({ id, topics }) => ({
+  const responses = directories.map(({ id, topics }) => ({
     id,
     topics: topics.map(({ topicId, partitions }) => ({
       topicId,
@@ -42,8 +42,8 @@ export function assignReplicasToDirs(
       })),
     })),
   }))
-  const answer = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, directories: answers }
-  return { records, answer, divisible: true }
+  const response = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, directories: responses }
+  return { records, response, divisible: true }
 }
 
 function assign(

@@ -9,8 +9,8 @@ import { type ControllerState, type Decision, type Fault, fault, NO_FAULT, recor
 import { canLead } from './directories.ts'
 import { ledBy, NO_LEADER } from './leader-change.ts'
 
-type Answer = ResponseInputOf<'ElectLeaders'>
-type TopicResult = Answer['replicaElectionResults'][number]
+type Response = ResponseInputOf<'ElectLeaders'>
+type TopicResult = Response['replicaElectionResults'][number]
 type PartitionResult = TopicResult['partitionResult'][number]
 
 const PREFERRED = 0
@@ -18,9 +18,9 @@ const UNCLEAN = 1
 /** leaderRecoveryState: the leader may lack what was committed. */
 const RECOVERING = 1
 
-export function electLeaders({ image }: ControllerState, request: RequestOf<'ElectLeaders'>): Decision<Answer> {
+export function electLeaders({ image }: ControllerState, request: RequestOf<'ElectLeaders'>): Decision<Response> {
   const { electionType, topicPartitions } = request
-  if (topicPartitions?.length === 0) return answered([], [])
+  if (topicPartitions?.length === 0) return responded([], [])
   if (electionType !== PREFERRED && electionType !== UNCLEAN) return unknownType(electionType, topicPartitions ?? [])
   const records: MetadataRecord[] = []
   const results: TopicResult[] = []
@@ -35,23 +35,23 @@ export function electLeaders({ image }: ControllerState, request: RequestOf<'Ele
       results.push({ topic, partitionResult })
     }
   }
-  return answered(records, results)
+  return responded(records, results)
 }
 
-function answered(records: readonly MetadataRecord[], replicaElectionResults: readonly TopicResult[]) {
-  return { records, answer: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, replicaElectionResults } }
+function responded(records: readonly MetadataRecord[], replicaElectionResults: readonly TopicResult[]) {
+  return { records, response: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, replicaElectionResults } }
 }
 
 function unknownType(
   electionType: number,
   topicPartitions: NonNullable<RequestOf<'ElectLeaders'>['topicPartitions']>,
-): Decision<Answer> {
+): Decision<Response> {
   const wrong = fault(ErrorCode.INVALID_REQUEST, `Unknown election type ${electionType}`)
   const replicaElectionResults = topicPartitions.map(({ topic, partitions }) => ({
     topic,
     partitionResult: partitions.map((partitionId) => ({ partitionId, ...wrong })),
   }))
-  return { records: [], answer: { throttleTimeMs: 0, errorCode: wrong.errorCode, replicaElectionResults } }
+  return { records: [], response: { throttleTimeMs: 0, errorCode: wrong.errorCode, replicaElectionResults } }
 }
 
 /** Of a whole topic, what needed no election is not told. */

@@ -9,12 +9,12 @@ import type { MetadataRecord } from '../metadata/records.ts'
 import { ELR_VERSION, MIN_ISR } from './bootstrap.ts'
 import { type ControllerState, type Decision, recordMaker } from './decision.ts'
 
-type Answer = ResponseInputOf<'UpdateFeatures'>
+type Response = ResponseInputOf<'UpdateFeatures'>
 
 /** How a level is to change, as requests number it; 0 and all others are unknown. */
 const UPGRADE = { upgrade: 1, safeDowngrade: 2, unsafeDowngrade: 3 } as const
 
-export function updateFeatures(state: ControllerState, request: RequestOf<'UpdateFeatures'>): Decision<Answer> {
+export function updateFeatures(state: ControllerState, request: RequestOf<'UpdateFeatures'>): Decision<Response> {
   const make = recordMaker(state.image)
   const records: MetadataRecord[] = []
   // Of a feature that is named twice, the last update counts.
@@ -32,8 +32,8 @@ export function updateFeatures(state: ControllerState, request: RequestOf<'Updat
   const statesVoters = levelOf(KRAFT_VERSION) > state.image.features.get(KRAFT_VERSION)
   // "NONE" is what Kafka says beside each, and its tools do not show it.
   const results = request.featureUpdates.map(({ feature }) => ({ feature, errorCode: 0, errorMessage: 'NONE' }))
-  const answer: Answer = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, errorMessage: null, results }
-  return request.validateOnly ? { records: [], answer } : { records, answer, statesVoters }
+  const response: Response = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, errorMessage: null, results }
+  return request.validateOnly ? { records: [], response } : { records, response, statesVoters }
 }
 
 /** Eligible leader replicas need one min.insync.replicas for all. Source: maybeGenerateElrSafetyRecords. */
@@ -47,10 +47,10 @@ function* oneMinIsr({ image, config }: ControllerState): Iterable<MetadataRecord
   }
 }
 
-function refuse(reason: string): Decision<Answer> {
+function refuse(reason: string): Decision<Response> {
   const errorMessage = `The update failed for all features since the following feature had an error: ${reason}`
   const errorCode = ErrorCode.INVALID_UPDATE_VERSION
-  return { records: [], answer: { throttleTimeMs: 0, errorCode, errorMessage, results: [] } }
+  return { records: [], response: { throttleTimeMs: 0, errorCode, errorMessage, results: [] } }
 }
 
 function updateFault(

@@ -11,7 +11,7 @@
 
 import { dirname } from 'node:path'
 import { DiskError } from '../../host/disk.ts'
-import { atOnce, Slices } from '../../host/slices.ts'
+import { runBlocking, TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { LeaderChangeMessage } from '../../protocol/messages/control-records.ts'
 import { viewOf } from '../../protocol/records/batch.ts'
@@ -268,7 +268,7 @@ export class LocalQuorum implements Quorum {
 
   async #snapshotOf(image: MetadataImage): Promise<Uint8Array[]> {
     const { host } = this.#environment
-    const slices = new Slices(host)
+    const slices = new TimeBudget(host)
     const batches: Uint8Array[] = []
     const { epoch, timestamp } = image
     const records = recordsOf(image)
@@ -299,7 +299,7 @@ export class LocalQuorum implements Quorum {
     this.#snapshots = this.#snapshots.filter((one) => !old.includes(one))
     this.#log.deleteRecordsBefore(logStartOf(this.#snapshots))
     // A crash may bring some of the files back; the next start finds in the snapshots' names which of them.
-    if (!this.#log.isEnding) atOnce(this.#log.deleteExpired())
+    if (!this.#log.isEnding) runBlocking(this.#log.deleteExpired())
     // So that a later snapshot finds a segment that it can let go.
     this.#log.roll()
   }

@@ -15,7 +15,7 @@ export function allocateProducerIds(state: ControllerState, request: RequestOf<'
   const { brokerId, brokerEpoch } = request
   const refuse = (errorCode: ErrorCode): Allocated => ({
     records: [],
-    answer: { throttleTimeMs: 0, errorCode, producerIdStart: 0n, producerIdLen: 0 },
+    response: { throttleTimeMs: 0, errorCode, producerIdStart: 0n, producerIdLen: 0 },
   })
   const broker = image.brokers.get(brokerId)
   if (broker === undefined) return refuse(ErrorCode.BROKER_ID_NOT_REGISTERED)
@@ -27,6 +27,6 @@ export function allocateProducerIds(state: ControllerState, request: RequestOf<'
     brokerEpoch,
     nextProducerId: start + BigInt(BLOCK_SIZE),
   })
-  const answer = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, producerIdStart: start, producerIdLen: BLOCK_SIZE }
-  return { records: [record], answer }
+  const response = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, producerIdStart: start, producerIdLen: BLOCK_SIZE }
+  return { records: [record], response }
 }

@@ -34,8 +34,8 @@ export function describeQuorum(
     }),
   }))
   const nodes = quorum.voters.voters.map(({ voterId, endpoints }) => ({ nodeId: voterId, listeners: endpoints }))
-  const answer = { errorCode: ErrorCode.NONE, errorMessage: '', topics, nodes: isValid ? nodes : [] }
-  return { records: [], answer }
+  const response = { errorCode: ErrorCode.NONE, errorMessage: '', topics, nodes: isValid ? nodes : [] }
+  return { records: [], response }
 }
 
 function logState(quorum: ControllerState['quorum'], observers: Observers, now: number): DescribedPartition {
@@ -62,8 +62,8 @@ function logState(quorum: ControllerState['quorum'], observers: Observers, now: 
   }
 }
 
-function refused<Answer extends Fault>(wrong: Fault): Decision<Answer & { readonly throttleTimeMs: number }> {
-  return { records: [], answer: { throttleTimeMs: 0, ...wrong } as Answer & { readonly throttleTimeMs: number } }
+function refused<Response extends Fault>(wrong: Fault): Decision<Response & { readonly throttleTimeMs: number }> {
+  return { records: [], response: { throttleTimeMs: 0, ...wrong } as Response & { readonly throttleTimeMs: number } }
 }
 
 function clusterFault(own: string, given: string | null): Fault | null {
@@ -139,5 +139,5 @@ export function unregisterController(
     return refused(fault(ErrorCode.CONTROLLER_ID_NOT_REGISTERED, message))
   }
   const record = recordMaker(image)('UnregisterControllerRecord', { controllerId })
-  return { records: [record], answer: { throttleTimeMs: 0, ...NO_FAULT } }
+  return { records: [record], response: { throttleTimeMs: 0, ...NO_FAULT } }
 }

@@ -10,12 +10,12 @@ import { type ControllerState, type Decision, type Fault, fault, isActive, NO_FA
 import { directoryFor } from './placement.ts'
 import { assignmentFault } from './topics.ts'
 
-type Answer = ResponseInputOf<'AlterPartitionReassignments'>
+type Response = ResponseInputOf<'AlterPartitionReassignments'>
 
 export function alterReassignments(
   { image }: ControllerState,
   request: RequestOf<'AlterPartitionReassignments'>,
-): Decision<Answer> {
+): Decision<Response> {
   const { allowReplicationFactorChange, topics } = request
   const records: MetadataRecord[] = []
   const responses = topics.map(({ name, partitions }) => ({
@@ -31,14 +31,14 @@ export function alterReassignments(
   const errorMessage = topics.length === 0 ? '' : null
   // The default, where nothing was asked.
   const isAllowed = allowReplicationFactorChange || topics.length === 0
-  const answer = {
+  const response = {
     throttleTimeMs: 0,
     allowReplicationFactorChange: isAllowed,
     errorCode: ErrorCode.NONE,
     errorMessage,
     responses,
   }
-  return { records, answer }
+  return { records, response }
 }
 
 function reassign(
@@ -116,5 +116,5 @@ export function listReassignments(
     })
     return partitions.length === 0 ? [] : [{ name, partitions }]
   })
-  return { records: [], answer: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, errorMessage: null, topics } }
+  return { records: [], response: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, errorMessage: null, topics } }
 }

@@ -11,7 +11,7 @@ import type { MetadataRecord } from '../metadata/records.ts'
 import { type ControllerState, type Decision, type Fault, fault, NO_FAULT, recordMaker } from './decision.ts'
 
 type Request = RequestOf<'AlterUserScramCredentials'>
-type Answer = ResponseInputOf<'AlterUserScramCredentials'>
+type Response = ResponseInputOf<'AlterUserScramCredentials'>
 type Upsertion = Request['upsertions'][number]
 
 /** Digest of each mechanism, by its number. */
@@ -22,14 +22,14 @@ const MAX_ITERATIONS = 16_384
 const UNSUPPORTED = fault(ErrorCode.UNSUPPORTED_VERSION, 'The current metadata version does not support SCRAM')
 const TWICE = fault(ErrorCode.DUPLICATE_RESOURCE, 'A user credential cannot be altered twice in the same request')
 
-export function alterScramCredentials(state: ControllerState, request: Request): Decision<Answer> {
+export function alterScramCredentials(state: ControllerState, request: Request): Decision<Response> {
   const { deletions, upsertions } = request
   checkCount(deletions.length + upsertions.length)
   if (state.image.metadataVersion < SCRAM_METADATA_VERSION) {
     const users = new Set([...deletions, ...upsertions].map(({ name }) => name))
     return {
       records: [],
-      answer: { throttleTimeMs: 0, results: Array.from(users, (user) => ({ user, ...UNSUPPORTED })) },
+      response: { throttleTimeMs: 0, results: Array.from(users, (user) => ({ user, ...UNSUPPORTED })) },
     }
   }
   const make = recordMaker(state.image)
@@ -53,8 +53,8 @@ export function alterScramCredentials(state: ControllerState, request: Request):
     const record = () => make('UserScramCredentialRecord', { name, mechanism, salt, iterations, ...keysOf(upsertion) })
     decide(name, () => upsertionFault(upsertion), record)
   }
-  const answer = { throttleTimeMs: 0, results: Array.from(results, ([user, one]) => ({ user, ...one })) }
-  return { records: [...records.values()], answer }
+  const response = { throttleTimeMs: 0, results: Array.from(results, ([user, one]) => ({ user, ...one })) }
+  return { records: [...records.values()], response }
 }
 
 function nameFault(name: string, mechanism: number): Fault | null {

@@ -52,7 +52,7 @@ export function createTopics(
   // KAFKA-17870: all or none, before any is looked at.
   if (total > MAX_PARTITIONS_PER_REQUEST) {
     const topics = request.topics.map(({ name }) => refusal(name, tooMany()))
-    return { records, answer: { throttleTimeMs: state.mutations.throttleTimeMs, topics } }
+    return { records, response: { throttleTimeMs: state.mutations.throttleTimeMs, topics } }
   }
   let left = MAX_PARTITIONS_PER_REQUEST
   for (const topic of request.topics) {
@@ -66,7 +66,7 @@ export function createTopics(
     if (!request.validateOnly) records.push(...outcome.records)
     results.push(outcome.result)
   }
-  return { records, answer: { throttleTimeMs: state.mutations.throttleTimeMs, topics: results } }
+  return { records, response: { throttleTimeMs: state.mutations.throttleTimeMs, topics: results } }
 }
 
 function partitionCountOf({ config }: ControllerState, { assignments, numPartitions }: CreatableTopic): number {
@@ -241,20 +241,20 @@ export function createPartitions(
     name,
     ...fault(ErrorCode.INVALID_REQUEST, 'Duplicate topic name.'),
   }))
-  const answers: ResponseInputOf<'CreatePartitions'>['results'][number][] = [...results]
+  const responses: ResponseInputOf<'CreatePartitions'>['results'][number][] = [...results]
   let left = MAX_PARTITIONS_PER_REQUEST
   for (const topic of request.topics) {
     if (duplicates.has(topic.name)) continue
     const added = addPartitions(state, topic, left)
     if ('errorCode' in added) {
-      answers.push({ name: topic.name, ...added })
+      responses.push({ name: topic.name, ...added })
       continue
     }
     left -= added.length
     if (!request.validateOnly) records.push(...added)
-    answers.push({ name: topic.name, ...NO_FAULT })
+    responses.push({ name: topic.name, ...NO_FAULT })
   }
-  return { records, answer: { throttleTimeMs: state.mutations.throttleTimeMs, results: answers } }
+  return { records, response: { throttleTimeMs: state.mutations.throttleTimeMs, results: responses } }
 }
 
 function addPartitions(state: ControllerState, topic: CreatePartitionsTopic, left: number): MetadataRecord[] | Fault {
@@ -308,7 +308,7 @@ export function deleteTopics(
   if (!state.config.get('delete.topic.enable')) {
     const disabled = fault(ErrorCode.TOPIC_DELETION_DISABLED, 'Topic deletion is disabled.')
     const refused = Array.from(askedToDelete(request), ({ name, topicId }) => ({ name, topicId, ...disabled }))
-    return { records, answer: { throttleTimeMs: 0, responses: refused } }
+    return { records, response: { throttleTimeMs: 0, responses: refused } }
   }
   const twice = askedTwice(state, request)
   twice.tell((name, topicId, wrong) => responses.push({ name, topicId, ...wrong }))
@@ -325,7 +325,7 @@ export function deleteTopics(
       responses.push({ name: topic.name, topicId: topic.id, ...NO_FAULT })
     }
   }
-  return { records, answer: { throttleTimeMs: state.mutations.throttleTimeMs, responses } }
+  return { records, response: { throttleTimeMs: state.mutations.throttleTimeMs, responses } }
 }
 
 /** Up to version 5 topics are named in an array of their own; an object of the request has one of the two filled. */

@@ -1,8 +1,8 @@
 // The coordinators of a broker, and where clients find them.
 
 import { createGroupServices, type GroupServices } from './group/group-services.ts'
+import type { CoordinatorDependencies } from './runtime/dependencies.ts'
 import { CoordinatorFinder } from './runtime/find-coordinator.ts'
-import type { CoordinatorSurroundings } from './runtime/surroundings.ts'
 import { createShareStateServices, type ShareStateServices } from './share/share-services.ts'
 import type { AllocateBlock } from './transaction/producer-ids.ts'
 import { createTransactionServices, type TransactionServices } from './transaction/transaction-services.ts'
@@ -16,18 +16,18 @@ export interface Coordinators
 
 /** Before the replicas elect: who leads is heard from then on. */
 export function createCoordinators(
-  surroundingsOf: (part: 'groupCoordinator' | 'transactionCoordinator' | 'shareCoordinator') => CoordinatorSurroundings,
+  dependenciesOf: (part: 'groupCoordinator' | 'transactionCoordinator' | 'shareCoordinator') => CoordinatorDependencies,
   allocateBlock: AllocateBlock,
 ): Coordinators {
-  const surroundings = surroundingsOf('groupCoordinator')
-  const { host, metadata } = surroundings
-  const { groupTopic, ...groupServices } = createGroupServices(surroundings)
+  const dependencies = dependenciesOf('groupCoordinator')
+  const { host, metadata } = dependencies
+  const { groupTopic, ...groupServices } = createGroupServices(dependencies)
   const { transactionTopic, ...transactionServices } = createTransactionServices(
-    surroundingsOf('transactionCoordinator'),
+    dependenciesOf('transactionCoordinator'),
     groupServices.groups,
     allocateBlock,
   )
-  const { shareTopic, ...shareServices } = createShareStateServices(surroundingsOf('shareCoordinator'))
+  const { shareTopic, ...shareServices } = createShareStateServices(dependenciesOf('shareCoordinator'))
   const coordinators = new CoordinatorFinder({
     timers: host.timers,
     topics: { group: groupTopic, transaction: transactionTopic, share: shareTopic },

@@ -12,14 +12,14 @@
 // partitions, and answered at the first of them, the client would have to ask once more for the others. A fetch that
 // gets no memory waits as if there were nothing, and is answered with nothing when its time is up.
 //
-// The bytes that are read are held (host/slab.ts). Those of the answer go with it; what is too little, or for nobody,
+// The bytes that are read are held (host/memory/slab.ts). Those of the answer go with it; what is too little, or for nobody,
 // is let go of here.
 
 import { DiskError } from '../../host/disk.ts'
 import { type Chunk, dropChunks } from '../../host/file-part.ts'
-import { queueMicrotask } from '../../host/microtask.ts'
+import { queueMicrotask } from '../../host/scheduling/microtask.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { OVERTAKEN } from '../../storage/log/log-reader.ts'
+import { STALE_READ } from '../../storage/log/log-reader.ts'
 import { Deadline, type Deadlines } from '../replication/deadlines.ts'
 import type { Partition, ReadableLog } from '../replication/partition.ts'
 import { type FetchTarget, isNowhere, NO_RECORDS } from './fetch-target.ts'
@@ -331,7 +331,7 @@ export class DelayedFetch extends Deadline {
   }
 
   #takeNothing(target: FetchTarget, nextOffset: number): void {
-    if (nextOffset === OVERTAKEN && target.recordsSize === 0 && !this.#hasReadAgain) {
+    if (nextOffset === STALE_READ && target.recordsSize === 0 && !this.#hasReadAgain) {
       this.#hasReadAgain = true
       this.#nextOffset = -1
       return

@@ -67,7 +67,7 @@ export class FetchService {
       if (target.errorCode === ErrorCode.UNKNOWN_TOPIC_ID) target.errorCode = this.#goneError(target)
       else target.knownName = metadata.image.topics.byId(target.topicId)?.name ?? ''
     }
-    target.resetAnswer()
+    target.resetResponse()
     const { partition, currentLeaderEpoch, lastFetchedEpoch } = target
     if (partition === null) return null
     target.leaderEpoch = partition.leaderEpoch

@@ -271,16 +271,16 @@ function refused(errorCode: number): FetchContext {
 /** Notes what the client is told of a partition; false when there is nothing new to tell. */
 function remember(target: FetchTarget): boolean {
   if (target.errorCode !== ErrorCode.NONE) {
-    target.toldHighWatermark = -1
+    target.sentHighWatermark = -1
     return true
   }
   const isNews =
     target.recordsSize > 0 ||
     target.divergingEpoch !== undefined ||
-    target.toldHighWatermark !== target.highWatermark ||
-    target.toldLogStartOffset !== target.logStartOffset
-  target.toldHighWatermark = target.highWatermark
-  target.toldLogStartOffset = target.logStartOffset
+    target.sentHighWatermark !== target.highWatermark ||
+    target.sentLogStartOffset !== target.logStartOffset
+  target.sentHighWatermark = target.highWatermark
+  target.sentLogStartOffset = target.logStartOffset
   return isNews
 }
 

@@ -64,8 +64,8 @@ export class FetchTarget implements PartitionWatcher {
   currentLeader: { leaderId: number; leaderEpoch: number } | undefined = undefined
 
   // Of its session: what the client was last told. -1: never, or an error must be told again.
-  toldHighWatermark = -1
-  toldLogStartOffset = -1
+  sentHighWatermark = -1
+  sentLogStartOffset = -1
   /** What the topic of this id was called when it was there; '' as long as it never was. */
   knownName = ''
 
@@ -91,7 +91,7 @@ export class FetchTarget implements PartitionWatcher {
   }
 
   /** But for the error code, which is known before anything is read. */
-  resetAnswer(): void {
+  resetResponse(): void {
     this.highWatermark = -1
     this.lastStableOffset = -1
     this.logStartOffset = -1
@@ -109,8 +109,8 @@ export class FetchTarget implements PartitionWatcher {
     copy.readerLogStartOffset = this.readerLogStartOffset
     copy.maxSize = this.maxSize
     copy.partition = this.partition
-    copy.toldHighWatermark = this.toldHighWatermark
-    copy.toldLogStartOffset = this.toldLogStartOffset
+    copy.sentHighWatermark = this.sentHighWatermark
+    copy.sentLogStartOffset = this.sentLogStartOffset
     copy.knownName = this.knownName
     return copy
   }

@@ -36,19 +36,19 @@ export const NOT_THROTTLED = 0
 
 /** A response without its throttle time, which served-call.ts fills in for all. */
 export type Unthrottled<Response> = Omit<Response, 'throttleTimeMs'> & { readonly throttleTimeMs?: number }
-export type AnswerOf<Name extends ApiName> = Unthrottled<ResponseInputOf<Name>>
+export type HandlerResponse<Name extends ApiName> = Unthrottled<ResponseInputOf<Name>>
 
 /** A handler that answers at once or by promise. */
 export type Handle<Name extends ApiName, Parts = Services> = (
   services: Parts,
   request: RequestOf<Name>,
   context: RequestContext,
-) => AnswerOf<Name> | Promise<AnswerOf<Name>>
+) => HandlerResponse<Name> | Promise<HandlerResponse<Name>>
 
 /** A request on the data plane, which ends by exactly one of these, now or later. */
 export interface Call<Name extends ApiName> extends RequestContext {
   /** Encoded within the call. */
-  answer(response: ResponseInputOf<Name>): void
+  respond(response: ResponseInputOf<Name>): void
   /** What the quota on the time of requests asks for; while a quota is set. Counted once, at the first look. */
   requestThrottleMs(): number
   /** Replication is not held to the quotas of clients. */
@@ -56,7 +56,7 @@ export interface Call<Name extends ApiName> extends RequestContext {
   /** Keeps the connection still: of requests that are not answered, or whose answers have no throttle time. */
   mute(ms: number): void
   /** Nothing is sent: Produce with acks=0. */
-  answerNothing(): void
+  respondWithNothing(): void
   /** The only way to tell a client of acks=0 that something is wrong. */
   close(): void
 }

@@ -13,8 +13,8 @@ import {
   type HttpService,
   textResponse,
 } from '../../host/http.ts'
+import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
 import type { Address } from '../../host/network.ts'
-import { RateLimitedLog } from '../../host/rate-limited-log.ts'
 import { brokerFamilies, clientFamilies } from '../metrics/families.ts'
 import { groupEndOffsets } from '../metrics/group-families.ts'
 import type { MetricSources } from '../metrics/sources.ts'

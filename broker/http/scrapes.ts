@@ -5,8 +5,8 @@
 
 import type { Host } from '../../host/host.ts'
 import { bodySize, type HttpRequest, type HttpResponse, textResponse } from '../../host/http.ts'
-import type { RateLimitedLog } from '../../host/rate-limited-log.ts'
-import { Slices } from '../../host/slices.ts'
+import type { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
+import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { type Family, lines } from '../metrics/exposition.ts'
 
 const HEADERS = { 'Content-Type': 'text/plain; version=0.0.4; charset=utf-8', 'Cache-Control': 'no-store' }
@@ -69,7 +69,7 @@ export class Scrapes {
     if (this.#isStopped) return textResponse(503, 'stopping\n')
     if (this.#unsentSize > this.#maxSize) return this.#fail(503, 'earlier scrapes have not been read yet')
     const isWanted = ({ name }: Family) => !excluded.has(name)
-    const slices = new Slices(this.#host)
+    const slices = new TimeBudget(this.#host)
     const body: Uint8Array[] = []
     const parts = [
       { families: await this.#source.brokerFamilies(), maxSize: this.#maxSize },

@@ -3,7 +3,7 @@
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
-import type { Steps } from '../../host/slices.ts'
+import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
@@ -75,14 +75,15 @@ export class LogPlacement {
   }
 
   /** undefined: the replica is unavailable, and requests for it fail with KAFKA_STORAGE_ERROR. */
-  *openLog(topic: TopicImage, index: number, config: LogConfig): Steps<Log | undefined> {
+  *openLog(topic: TopicImage, index: number, config: LogConfig): Coroutine<Log | undefined> {
     const key = keyOf(topic.id, index)
     if (this.#offline.has(key)) return undefined
     const directory = this.#directoryFor(topic, index)
     if (directory !== undefined) {
       this.#assign(topic, index, directory)
       try {
-        if (directory.directoryId === this.#assignedDirectory(topic, index)) directory.adoptLeft(topic.name, index)
+        if (directory.directoryId === this.#assignedDirectory(topic, index))
+          directory.promoteFutureLog(topic.name, index)
         const log = yield* directory.openingLog(topic.name, topic.id, index, config)
         this.#unopened.delete(key)
         return log
@@ -134,7 +135,7 @@ export class LogPlacement {
         const fields = { topic, partition, in: directory.path }
         if (served === undefined) logger.warn('a partition that no topic has is set aside', fields)
         else logger.error('a partition lies in two log directories: one is set aside', { ...fields, served })
-        directory.setAside(topic, partition)
+        directory.markStray(topic, partition)
       }
     }
   }

@@ -11,7 +11,7 @@
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
-import { letGoOfAll } from '../../host/slab.ts'
+import { releaseAll } from '../../host/memory/slab.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
@@ -19,7 +19,7 @@ import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import { offsetAt } from '../../storage/log/append-assign.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
-import { OVERTAKEN } from '../../storage/log/log-reader.ts'
+import { STALE_READ } from '../../storage/log/log-reader.ts'
 
 /** What the last turn may copy, and how much of it in one piece. */
 const MAX_REST_SIZE = 4 * 1024 * 1024
@@ -147,10 +147,10 @@ export class ReplicaMove implements LogListener {
       await new Promise<void>((resolve) => {
         log.read(logStartOffset, 0, writtenEndOffset, true, (errorCode, slices, _size, nextOffset) => {
           const found = slices.length === 0 ? null : firstOffset(slices[0]!)
-          isOvertaken = nextOffset === OVERTAKEN
+          isOvertaken = nextOffset === STALE_READ
           if (found !== null) first = found
           else failure = `no first batch is found: error ${errorCode}`
-          letGoOfAll(slices)
+          releaseAll(slices)
           resolve()
         })
       })
@@ -180,7 +180,7 @@ export class ReplicaMove implements LogListener {
         if (errorCode !== ErrorCode.NONE) failure = `reading answers error ${errorCode}`
         else failure = this.#append(slices)
         copiedSize = size
-        letGoOfAll(slices)
+        releaseAll(slices)
         resolve()
       })
     })
@@ -255,7 +255,7 @@ export class ReplicaMove implements LogListener {
         (_errorCode, slices, read) => {
           size += read
           const failure = this.#append(slices)
-          letGoOfAll(slices)
+          releaseAll(slices)
           if (failure !== null) this.cancel(failure)
         },
       )

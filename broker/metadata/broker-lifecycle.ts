@@ -6,7 +6,7 @@
 // partitions: it stops following the metadata, and `onReplaced` is called.
 
 import type { Host, Timer } from '../../host/host.ts'
-import { randomUuid } from '../../host/random-uuid.ts'
+import { randomUuid } from '../../host/random/random-uuid.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { type ControllerChannel, ControllerUnavailable, NotCommitted } from './controller-channel.ts'

@@ -1,7 +1,7 @@
 // What MetadataImage.kept holds: quotas, credentials, ACLs and the like, as the latest record of each thing, by keys of
 // the form `kind/identity`. delta.ts writes them; this file has the keys and typed readers.
 
-import { textKey } from '../../host/text-key.ts'
+import { textKey } from '../../host/memory/text-key.ts'
 import type { MetadataImage } from './image.ts'
 import type { KnownRecord } from './records.ts'
 

@@ -22,7 +22,7 @@ export class ErrorCounts {
   }
 }
 
-export type CountErrors = (answer: unknown, counts: ErrorCounts) => void
+export type CountErrors = (response: unknown, counts: ErrorCounts) => void
 
 export function compileErrorCount({ fields }: Pick<Message, 'fields'>, version: number): CountErrors {
   const source = `'use strict'\nreturn (v0, counts) => {${inStruct(fields, version, 0)}}`

@@ -61,7 +61,7 @@ export function requestFamilies(sources: MetricSources): Family[] {
       'milena_response_bytes_total',
       'counter',
       'Response bytes sent, by API.',
-      perApi(({ answerBytes }) => answerBytes),
+      perApi(({ responseBytes }) => responseBytes),
     ),
     family(
       'milena_requests_closed_total',

@@ -12,7 +12,7 @@ export class ApiMetrics {
   readonly counts: number[]
   /** Frames of requests and answers, sizes included. */
   requestBytes = 0
-  answerBytes = 0
+  responseBytes = 0
   /** The connection was closed instead of an answer. */
   closed = 0
   /** Beyond a quota, and for how long altogether. */
@@ -38,19 +38,19 @@ export class ApiMetrics {
   }
 
   /** Of an answer that is about to be encoded; or into other counts, for the request log. */
-  countErrors(version: number, answer: unknown, counts: ErrorCounts = this.errors): void {
+  countErrors(version: number, response: unknown, counts: ErrorCounts = this.errors): void {
     const index = version - this.minVersion
     let count = this.#countErrors[index]
     if (count === undefined) {
       count = compileErrorCount(this.#response, version)
       this.#countErrors[index] = count
     }
-    count(answer, counts)
+    count(response, counts)
   }
 
   /** `nowMs`: monotonic. */
-  onAnswer(ms: number, size: number, nowMs: number): void {
-    this.answerBytes += size
+  onResponse(ms: number, size: number, nowMs: number): void {
+    this.responseBytes += size
     this.latencies.record(ms, nowMs)
   }
 }

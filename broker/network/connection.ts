@@ -13,13 +13,13 @@
 // while the broker's memory budget is spent: what others send is handled at once and holds nothing, so that groups go
 // on and pings are answered, however slow the disk.
 //
-// Frames and answers are held (host/slab.ts) and let go of once, whatever happens: a frame when it is dispatched, an
+// Frames and answers are held (host/memory/slab.ts) and let go of once, whatever happens: a frame when it is dispatched, an
 // answer by the socket; both here when the connection is gone before.
 
 import { type Chunk, dropChunks, isPart, MAX_PIECE_SIZE } from '../../host/file-part.ts'
 import type { Timer } from '../../host/host.ts'
+import { release, type SlabPool } from '../../host/memory/slab.ts'
 import type { Connection, ConnectionEvents, NetworkError } from '../../host/network.ts'
-import { letGo, type SlabPool } from '../../host/slab.ts'
 import type { Dispatcher, Peer } from './dispatcher.ts'
 import { FrameAssembler, type FrameSink } from './frame-assembler.ts'
 import { LARGE_REQUEST_SIZE, type LargeRequests } from './large-requests.ts'
@@ -39,7 +39,7 @@ export interface ConnectionOptions {
   readonly dispatcher: Dispatcher
   readonly slabs: SlabPool
   readonly requests: MemoryBudget
-  readonly answers: MemoryBudget
+  readonly responses: MemoryBudget
   readonly flushes: FlushQueue
   readonly largeRequests: LargeRequests
   readonly maxFrameSize: number
@@ -116,13 +116,13 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
   }
 
   /** It holds answers, and does not take them. */
-  get isHoldingAnswers(): boolean {
+  get isHoldingResponses(): boolean {
     return this.#heldCharge > 0
   }
 
   /** For how long the same ones: of parts of files it begins anew when as much has been taken. */
   holdingMs(now: number): number {
-    return this.isHoldingAnswers ? now - this.#heldSinceMs : 0
+    return this.isHoldingResponses ? now - this.#heldSinceMs : 0
   }
 
   /**
@@ -218,7 +218,7 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
     this.#lastStarted = slot
     if (slot.overlaps) this.#isProducer = true
     dispatcher.dispatch(frame, this.peer, slot)
-    letGo(frame)
+    release(frame)
     // What is decoded needs the frame no more, however long the answer takes (a long poll, a rebalance); and the
     // storage charges the records that it has taken.
     requests.release(slot.frameSize)
@@ -227,8 +227,8 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
   // Answers out
 
   /** For Slot alone. */
-  onAnswer(slot: Slot): void {
-    if (this.#closed) slot.dropAnswer()
+  onResponse(slot: Slot): void {
+    if (this.#closed) slot.dropResponse()
     else if (!this.#isCollecting && !this.#flushScheduled) {
       // Answers that come in one callback (a disk write done, a turn's end) leave as one write.
       this.#flushScheduled = true
@@ -306,15 +306,15 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
   #collect(chunks: Chunk[] | null): Chunk[] | null {
     let collected = chunks
     let slot = this.#first
-    while (slot?.isAnswered && !this.#mustClose) {
-      const answer = slot.takeAnswer()
+    while (slot?.hasResponded && !this.#mustClose) {
+      const response = slot.takeResponse()
       slot = this.#unlinkFirst(slot)
-      if (answer === null) continue
-      if (!Array.isArray(answer)) {
+      if (response === null) continue
+      if (!Array.isArray(response)) {
         this.#mustClose = true
-        this.#closeReason = answer.close
-      } else if (collected === null) collected = answer
-      else for (let index = 0; index < answer.length; index++) collected.push(answer[index]!)
+        this.#closeReason = response.close
+      } else if (collected === null) collected = response
+      else for (let index = 0; index < response.length; index++) collected.push(response[index]!)
     }
     return collected
   }
@@ -411,10 +411,10 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
   }
 
   #chargeHeld(size: number): void {
-    const { answers, now } = this.#options
+    const { responses, now } = this.#options
     if (this.#heldCharge === 0) this.#heldSinceMs = now()
-    if (size < this.#heldCharge) answers.release(this.#heldCharge - size)
-    else answers.charge(size - this.#heldCharge)
+    if (size < this.#heldCharge) responses.release(this.#heldCharge - size)
+    else responses.charge(size - this.#heldCharge)
     this.#heldCharge = size
   }
 
@@ -464,9 +464,9 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
   #dropSlots(): void {
     for (let slot = this.#first; slot !== null; slot = slot.next) {
       if (slot.isWaiting) {
-        letGo(slot.takeFrame())
+        release(slot.takeFrame())
         this.#options.requests.release(slot.frameSize)
-      } else slot.dropAnswer()
+      } else slot.dropResponse()
     }
     this.#first = null
     this.#last = null

@@ -6,17 +6,17 @@ import type { Chunk } from '../../host/file-part.ts'
  * What dispatch tells a connection to do: send the chunks (a whole frame, size prefix included; they and their array
  * are given away), send nothing, or close.
  */
-export type Answer = Chunk[] | null | CloseAnswer
+export type Reply = Chunk[] | null | CloseReply
 
-export interface CloseAnswer {
+export interface CloseReply {
   /** Why, for the log; null when closing is the protocol's own way to say so and nobody need know. */
   readonly close: string | null
 }
 
 /** Where the answer of one request goes. */
-export interface AnswerSlot {
+export interface ResponseSlot {
   /** Called exactly once, now or later. */
-  reply(answer: Answer): void
+  reply(response: Reply): void
   /** The connection starts no other request for so long; answers go on leaving. */
   mute(ms: number): void
 }
@@ -34,7 +34,7 @@ export interface Dispatcher {
    */
   mayOverlap(frame: Uint8Array): boolean
   /** Handles one request. The frame is its connection's again afterwards: who keeps bytes of it holds them. */
-  dispatch(frame: Uint8Array, peer: Peer, slot: AnswerSlot): void
+  dispatch(frame: Uint8Array, peer: Peer, slot: ResponseSlot): void
   /** The connection is gone. */
   forget(peer: Peer): void
 }

@@ -6,13 +6,13 @@
 //                │◄─────────── frame ───────────────────►│
 //
 // The bytes of a read are lent (host/network.ts), so each frame is copied into memory of its own; of a large one only
-// the beginning is, the rest is received there. Produce frames are made of memory that is used again (host/slab.ts):
+// the beginning is, the rest is received there. Produce frames are made of memory that is used again (host/memory/slab.ts):
 // their bytes go on to the disk and to consumers, and whoever keeps them holds them. What other requests carry is kept
 // as views, by handlers that know nothing of this: those frames are the collector's.
 //
 // A frame's memory grows with the bytes that have come, not with the size that it announces.
 
-import { isPooled, letGo, MAX_CUT_SIZE, type SlabPool } from '../../host/slab.ts'
+import { isPooled, MAX_CUT_SIZE, release, type SlabPool } from '../../host/memory/slab.ts'
 
 const SIZE_LENGTH = 4
 const API_KEY_LENGTH = 2
@@ -102,13 +102,13 @@ export class FrameAssembler {
     if (frame === null || !isPooled(frame) || frame.length > MAX_CUT_SIZE) return
     const own = Buffer.allocUnsafeSlow(frame.length)
     own.set(frame.subarray(0, this.#length))
-    letGo(frame)
+    release(frame)
     this.#frame = own
   }
 
   /** Lets go of a frame under way. No read may be writing to it. */
   discard(): void {
-    if (this.#frame !== null) letGo(this.#frame)
+    if (this.#frame !== null) release(this.#frame)
     this.#forget()
   }
 
@@ -160,7 +160,7 @@ export class FrameAssembler {
     if (length + taken > frame.length) {
       const grown = this.#memory(length + taken)
       grown.set(frame.subarray(0, length))
-      letGo(frame)
+      release(frame)
       this.#frame = frame = grown
     }
     const whole = position === 0 && taken === bytes.length

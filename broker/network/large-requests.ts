@@ -24,7 +24,7 @@ interface LargeRequestOwner {
 
 export class LargeRequests {
   readonly #requests: MemoryBudget
-  readonly #answers: MemoryBudget
+  readonly #responses: MemoryBudget
   readonly #timers: Timers
   /** With the sizes of their requests. */
   readonly #waiting = new Map<LargeRequestOwner, number>()
@@ -35,9 +35,9 @@ export class LargeRequests {
   /** Of who waits for room. */
   #patience: Timer | null = null
 
-  constructor(requests: MemoryBudget, answers: MemoryBudget, timers: Timers) {
+  constructor(requests: MemoryBudget, responses: MemoryBudget, timers: Timers) {
     this.#requests = requests
-    this.#answers = answers
+    this.#responses = responses
     this.#timers = timers
   }
 
@@ -47,7 +47,7 @@ export class LargeRequests {
       this.#next = null
       return true
     }
-    const isFree = !this.#isBusy && this.#waiting.size === 0 && !this.#answers.isSpent
+    const isFree = !this.#isBusy && this.#waiting.size === 0 && !this.#responses.isSpent
     if (!isFree && !this.#waiting.has(owner)) {
       this.#waiting.set(owner, size)
       this.#requests.returning(size)
@@ -72,7 +72,7 @@ export class LargeRequests {
     this.#isBusy = false
     const [owner] = this.#waiting.keys()
     if (owner === undefined) return
-    if (this.#answers.isSpent) this.#awaitRoom()
+    if (this.#responses.isSpent) this.#awaitRoom()
     else this.#start(owner)
   }
 
@@ -87,16 +87,16 @@ export class LargeRequests {
   #awaitRoom(): void {
     this.#isBusy = true
     this.#patience = this.#timers.after(PATIENCE_MS, this.#onPatienceOver)
-    this.#answers.wait(this.#room)
+    this.#responses.wait(this.#room)
   }
 
   readonly #onPatienceOver = (): void => {
-    this.#answers.forget(this.#room)
+    this.#responses.forget(this.#room)
     this.#isBusy = false
     const [next] = this.#waiting
     if (next === undefined) return
     const [owner, size] = next
-    if (this.#answers.used + size > MAX_HELD * this.#answers.limit) this.#awaitRoom()
+    if (this.#responses.used + size > MAX_HELD * this.#responses.limit) this.#awaitRoom()
     else this.#start(owner)
   }
 

@@ -2,9 +2,9 @@
 // ones (connections.max.idle.ms), and closes all of them at the end.
 
 import type { Clock, FileDescriptors, Logger, Timer, Timers } from '../../host/host.ts'
+import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
+import type { SlabPool } from '../../host/memory/slab.ts'
 import type { Address, Connection, Listener, Network, NetworkError } from '../../host/network.ts'
-import { RateLimitedLog } from '../../host/rate-limited-log.ts'
-import type { SlabPool } from '../../host/slab.ts'
 import { ClientConnection, type ConnectionOptions } from './connection.ts'
 import type { Dispatcher } from './dispatcher.ts'
 import { LargeRequests } from './large-requests.ts'
@@ -16,11 +16,11 @@ const STALLED_FRAME_MS = 30_000
 /** The same while half-received frames hold all the memory for requests, so that nobody is read from. */
 const STALLED_FRAME_IN_WAY_MS = 2_000
 /** A peer that takes nothing of its answers is cut off after this while their memory is spent. */
-const STALLED_ANSWER_MS = 30_000
+const STALLED_RESPONSE_MS = 30_000
 /** The same while there is none left for anybody. */
-const STALLED_ANSWER_IN_WAY_MS = 10_000
+const STALLED_RESPONSE_IN_WAY_MS = 10_000
 /** Then one that takes them slowly is cut off as well: its client has given up by now (request.timeout.ms). */
-const SLOW_ANSWER_IN_WAY_MS = 30_000
+const SLOW_RESPONSE_IN_WAY_MS = 30_000
 /** Answers hold slices of memory that the tail of all logs has used, and would have used again: as much as it has. */
 const MAX_PINNED_SIZE = 64 * 1024 * 1024
 /** How late a stalled frame or an idle connection may be noticed. */
@@ -56,13 +56,13 @@ export interface ServerOptions {
   readonly descriptors?: FileDescriptors | undefined
   /** Memory of requests, and of answers that their peers have not taken. */
   readonly requests: MemoryBudget
-  readonly answers: MemoryBudget
+  readonly responses: MemoryBudget
   readonly limits: ServerLimits
   readonly admission: ConnectionAdmission
 }
 
 /** One that has been accepted. */
-interface Newcomer {
+interface AcceptedSocket {
   readonly connection: Connection
   readonly listener: string
 }
@@ -90,9 +90,9 @@ export class Server {
   /** null before there is a dispatcher. */
   #connectionOptions: ConnectionOptions | null = null
   /** Accepted before there is a dispatcher. */
-  readonly #early: Newcomer[] = []
+  readonly #early: AcceptedSocket[] = []
   /** Accepted, and kept waiting because too many have come. */
-  readonly #held = new Map<Newcomer, Timer>()
+  readonly #held = new Map<AcceptedSocket, Timer>()
   #onEmpty: (() => void) | null = null
 
   constructor(options: ServerOptions) {
@@ -114,14 +114,14 @@ export class Server {
   }
 
   serve(dispatcher: Dispatcher): void {
-    const { requests, answers, slabs, limits, clock, timers } = this.#options
+    const { requests, responses, slabs, limits, clock, timers } = this.#options
     this.#connectionOptions = {
       dispatcher,
       requests,
-      answers,
+      responses,
       slabs,
       flushes: new FlushQueue(),
-      largeRequests: new LargeRequests(requests, answers, timers),
+      largeRequests: new LargeRequests(requests, responses, timers),
       get maxFrameSize() {
         return limits.maxFrameSize
       },
@@ -168,7 +168,7 @@ export class Server {
     impatience.cancel()
   }
 
-  #accept(newcomer: Newcomer): void {
+  #accept(newcomer: AcceptedSocket): void {
     const { connection, listener } = newcomer
     if (this.#refuse(newcomer)) return
     const connectionOptions = this.#connectionOptions
@@ -184,14 +184,14 @@ export class Server {
   }
 
   /** Closes it if it is one too many. Those that wait count when their turn comes, as in Kafka's ConnectionQuotas. */
-  #refuse(newcomer: Newcomer): boolean {
+  #refuse(newcomer: AcceptedSocket): boolean {
     const { host } = newcomer.connection.remote
     const limit = this.#limitReached(host, this.#countByHost.get(host) ?? 0, newcomer.listener)
     if (limit !== null) this.#drop(newcomer, limit)
     return limit !== null
   }
 
-  #drop({ connection, listener }: Newcomer, limit: string): void {
+  #drop({ connection, listener }: AcceptedSocket, limit: string): void {
     const { host, port } = connection.remote
     const counts = { open: this.#connections.size, held: this.#held.size, fromHost: this.#countByHost.get(host) ?? 0 }
     this.#log.write('warn', 'connection refused', limit, { from: `${host}:${port}`, listener, limit, ...counts })
@@ -211,7 +211,7 @@ export class Server {
   }
 
   /** A refused one is closed only then, so that its client does not come back at once. */
-  #hold(newcomer: Newcomer, waitMs: number, isRefused: boolean): void {
+  #hold(newcomer: AcceptedSocket, waitMs: number, isRefused: boolean): void {
     const timer = this.#options.timers.after(waitMs, () => {
       this.#held.delete(newcomer)
       if (isRefused || this.#connectionOptions === null) {
@@ -223,7 +223,7 @@ export class Server {
     this.#held.set(newcomer, timer)
   }
 
-  #take({ connection, listener }: Newcomer, connectionOptions: ConnectionOptions): void {
+  #take({ connection, listener }: AcceptedSocket, connectionOptions: ConnectionOptions): void {
     const { host, port } = connection.remote
     count(this.#countByHost, host, 1)
     count(this.#countByListener, listener, 1)
@@ -253,27 +253,27 @@ export class Server {
 
   #sweepConnections(): void {
     if (this.#isClosing) return
-    const { clock, limits, requests, answers, slabs } = this.#options
+    const { clock, limits, requests, responses, slabs } = this.#options
     const { maxIdleMs } = limits
     const heldUpSize = Math.min(HELD_UP_SIZE, requests.limit / 2 / this.#connections.size)
     const isInWay = (connection: ClientConnection, quietMs: number): boolean =>
       requests.isStuck && quietMs >= STALLED_FRAME_IN_WAY_MS && connection.heldUpSize >= heldUpSize
     const maxStalledMs = requests.isStuck ? STALLED_FRAME_IN_WAY_MS : STALLED_FRAME_MS
     // Writes hold slices too, and a slab may be twice as large as what it is for.
-    const isInNeed = answers.isOverdrawn || slabs.pinnedSize > MAX_PINNED_SIZE + 2 * requests.used
+    const isInNeed = responses.isOverdrawn || slabs.pinnedSize > MAX_PINNED_SIZE + 2 * requests.used
     const maxUntakenMs = isInNeed
-      ? STALLED_ANSWER_IN_WAY_MS
-      : answers.isSpent
-        ? STALLED_ANSWER_MS
+      ? STALLED_RESPONSE_IN_WAY_MS
+      : responses.isSpent
+        ? STALLED_RESPONSE_MS
         : Number.POSITIVE_INFINITY
     const now = clock.monotonic()
     for (const connection of this.#connections) {
       connection.lookAtProgress()
       const quietMs = now - connection.lastActive
       if (quietMs >= maxStalledMs && connection.isStalled) connection.close('a frame was begun and not finished')
-      else if (quietMs >= maxUntakenMs && connection.isHoldingAnswers)
+      else if (quietMs >= maxUntakenMs && connection.isHoldingResponses)
         connection.close('its answers are not taken, and their memory is needed')
-      else if (isInNeed && connection.holdingMs(now) >= SLOW_ANSWER_IN_WAY_MS)
+      else if (isInNeed && connection.holdingMs(now) >= SLOW_RESPONSE_IN_WAY_MS)
         connection.close('its answers are taken too slowly, and their memory is needed')
       else if (isInWay(connection, quietMs)) connection.close('its requests cannot go on, and their memory is needed')
       else if (maxIdleMs >= 0 && quietMs >= maxIdleMs && connection.isIdle) connection.close(IDLE)

@@ -2,18 +2,18 @@
 // connections that have answers to send.
 
 import { dropChunks } from '../../host/file-part.ts'
-import { queueMicrotask } from '../../host/microtask.ts'
-import type { Answer, AnswerSlot, Peer } from './dispatcher.ts'
+import { queueMicrotask } from '../../host/scheduling/microtask.ts'
+import type { Peer, Reply, ResponseSlot } from './dispatcher.ts'
 
 /** The connection (connection.ts). */
 export interface SlotOwner {
   readonly peer: Peer
-  onAnswer(slot: Slot): void
+  onResponse(slot: Slot): void
   mute(ms: number): void
   flushLater(): void
 }
 
-export class Slot implements AnswerSlot {
+export class Slot implements ResponseSlot {
   readonly #connection: SlotOwner
   readonly frameSize: number
   /** May start before its predecessors are answered (Produce behind Produce). */
@@ -23,7 +23,7 @@ export class Slot implements AnswerSlot {
   /** null: dispatched. */
   #frame: Uint8Array | null
   #isReplied = false
-  #answer: Answer = null
+  #response: Reply = null
 
   constructor(connection: SlotOwner, frame: Uint8Array, overlaps: boolean) {
     this.#connection = connection
@@ -36,7 +36,7 @@ export class Slot implements AnswerSlot {
     return this.#frame !== null
   }
 
-  get isAnswered(): boolean {
+  get hasResponded(): boolean {
     return this.#isReplied
   }
 
@@ -47,29 +47,29 @@ export class Slot implements AnswerSlot {
     return frame
   }
 
-  reply(answer: Answer): void {
+  reply(response: Reply): void {
     if (this.#isReplied) {
       throw new Error(`assertion: request of connection ${this.#connection.peer.connectionId} answered twice`)
     }
     this.#isReplied = true
-    this.#answer = answer
-    this.#connection.onAnswer(this)
+    this.#response = response
+    this.#connection.onResponse(this)
   }
 
   mute(ms: number): void {
     this.#connection.mute(ms)
   }
 
-  takeAnswer(): Answer {
-    const answer = this.#answer
-    this.#answer = null
-    return answer
+  takeResponse(): Reply {
+    const response = this.#response
+    this.#response = null
+    return response
   }
 
   /** It is not going to be sent. */
-  dropAnswer(): void {
-    const answer = this.takeAnswer()
-    if (Array.isArray(answer)) dropChunks(answer)
+  dropResponse(): void {
+    const response = this.takeResponse()
+    if (Array.isArray(response)) dropChunks(response)
   }
 }
 

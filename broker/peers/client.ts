@@ -5,8 +5,8 @@
 // never wait behind another's, which could deadlock: AddPartitionsToTxn waits for markers that WriteTxnMarkers brings.
 
 import type { Host } from '../../host/host.ts'
+import type { SlabPool } from '../../host/memory/slab.ts'
 import { type Address, type Connection, NetworkError } from '../../host/network.ts'
-import type { SlabPool } from '../../host/slab.ts'
 import { type Api, type ApiName, apis, type RequestInputOf, type ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { PeerConnection, type Received } from './connection.ts'
@@ -75,7 +75,7 @@ export class PeerClient {
     return (await this.#send(name, request, options, null)).response
   }
 
-  /** As `send`, for responses that carry record batches: the caller releases the frame (host/slab.ts). */
+  /** As `send`, for responses that carry record batches: the caller releases the frame (host/memory/slab.ts). */
   sendPooled<Name extends ApiName>(
     name: Name,
     request: RequestInputOf<Name>,

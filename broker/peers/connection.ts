@@ -2,8 +2,8 @@
 // with the same correlation id. A broker handles a connection's requests one at a time, so pipelining would only put a
 // quick request behind a long poll.
 
+import { release, type SlabPool } from '../../host/memory/slab.ts'
 import type { Connection, ConnectionEvents, NetworkError } from '../../host/network.ts'
-import { letGo, type SlabPool } from '../../host/slab.ts'
 import { type Api, type ApiName, apis, type RequestInputOf, type ResponseOf } from '../../protocol/apis.ts'
 import { MalformedRequest } from '../../protocol/errors.ts'
 import { RequestHeader, ResponseHeader } from '../../protocol/messages/headers.ts'
@@ -77,7 +77,7 @@ export class PeerConnection implements ConnectionEvents {
       // The API's name ties the response to its type; the table behind it does not.
       return { response: this.#decode(api, version, frame) as ResponseOf<Name>, frame }
     } catch (error) {
-      letGo(frame)
+      release(frame)
       if (!(error instanceof MalformedRequest)) throw error
       throw this.close(new PeerError('closed', `malformed ${name} response: ${error.message}`))
     }
@@ -121,7 +121,7 @@ export class PeerConnection implements ConnectionEvents {
 
   onClose(error: NetworkError | null): void {
     this.close(new PeerError('closed', error?.message ?? 'the peer closed the connection'))
-    if (this.#frame !== null) letGo(this.#frame)
+    if (this.#frame !== null) release(this.#frame)
     this.#frame = null
   }
 

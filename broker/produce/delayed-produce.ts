@@ -90,7 +90,7 @@ export abstract class DelayedProduce extends Deadline {
     return true
   }
 
-  answerWhenDone(timeoutMs: number): void {
+  respondWhenDone(timeoutMs: number): void {
     if (this.#pendingCount > 1) this.#deadlines.add(this, Math.max(timeoutMs, MIN_PATIENCE_MS))
     this.countDown()
   }

@@ -2,12 +2,12 @@
 // coordinator has agreed (coordinator/transaction/verifier.ts), and whatever the producer sends behind it waits as
 // well. All others go their way at once.
 
-import { hold, letGo } from '../../host/slab.ts'
+import { release, retain } from '../../host/memory/slab.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ProduceRequest } from '../../protocol/messages/data/produce.ts'
 import { batchBaseSequence, batchProducerEpoch, batchProducerId, viewOf } from '../../protocol/records/batch.ts'
 import { RECORDS } from '../../protocol/records/layout.ts'
-import type { UnwrittenMemory } from '../../storage/commit/turn-writer.ts'
+import type { UnwrittenMemory } from '../../storage/commit/write-coalescer.ts'
 import {
   endedError,
   lastEpoch,
@@ -95,7 +95,7 @@ export function inTransaction(
       fail()
       throw error
     } finally {
-      for (const records of held) letGo(records)
+      for (const records of held) release(records)
       context.requestMemory.releaseUnwritten(heldSize)
     }
   })
@@ -160,7 +160,7 @@ function holdRecords({ topicData }: ProduceRequest): Uint8Array[] {
   for (const { partitionData } of topicData) {
     for (const { records } of partitionData) {
       if (records === null) continue
-      hold(records)
+      retain(records)
       held.push(records)
     }
   }

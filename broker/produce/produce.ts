@@ -93,7 +93,7 @@ export abstract class Produce extends DelayedProduce {
         return produced
       }),
     }))
-    this.answerWhenDone(timeoutMs)
+    this.respondWhenDone(timeoutMs)
   }
 
   #receive(partition: Partition, records: Uint8Array | null, produced: ProducedPartition): void {

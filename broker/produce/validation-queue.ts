@@ -8,11 +8,11 @@
 // Small batches are validated at once, unless their request has already used up its turn: then in slices.
 
 import type { Host } from '../../host/host.ts'
-import { hold, letGo } from '../../host/slab.ts'
-import { Slices } from '../../host/slices.ts'
+import { release, retain } from '../../host/memory/slab.ts'
+import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { viewOf } from '../../protocol/records/batch.ts'
-import type { UnwrittenMemory } from '../../storage/commit/turn-writer.ts'
+import type { UnwrittenMemory } from '../../storage/commit/write-coalescer.ts'
 import { appendError } from '../../storage/log/append-result.ts'
 import { type Acceptance, acceptIfSmall, acceptInPool, acceptProduced } from '../../storage/log/append-validator.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
@@ -32,12 +32,12 @@ export class ValidationQueue {
   readonly #waitingForPool: (() => void)[] = []
   /** The last validation that waits for a slice. It never rejects. */
   #lastInSlices: Promise<unknown> = Promise.resolve()
-  readonly #slices: Slices
+  readonly #slices: TimeBudget
 
   constructor(host: Host, memory: UnwrittenMemory) {
     this.#host = host
     this.#memory = memory
-    this.#slices = new Slices(host)
+    this.#slices = new TimeBudget(host)
   }
 
   /** False if an uncompressed batch can go straight to the log: it stays as it is, and nothing is ahead of it. */
@@ -69,7 +69,7 @@ export class ValidationQueue {
     validate: () => Promise<Acceptance>,
     append: Append,
   ): Promise<void> {
-    hold(batch)
+    retain(batch)
     this.#memory.chargeUnwritten(batch.length)
     try {
       const acceptance = await validate().catch((error: unknown) => {
@@ -81,7 +81,7 @@ export class ValidationQueue {
     } catch (error) {
       this.#logBug(error)
     } finally {
-      letGo(batch)
+      release(batch)
       this.#memory.releaseUnwritten(batch.length)
     }
   }

@@ -8,8 +8,8 @@
 // 3 and 6 bound what all clients of one user do together, 7 and 8 what all users of one client id do, the others one
 // user's client.
 
+import { textKey } from '../../host/memory/text-key.ts'
 import { canonicalAddress } from '../../host/network.ts'
-import { textKey } from '../../host/text-key.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { entityKey, type QuotaEntity, quotasOf } from '../metadata/kept.ts'
 import { ENTITY } from './names.ts'

@@ -144,7 +144,7 @@ export class IsrChanges {
       if (SUPERSEDED.has(decision.errorCode)) return true
     }
     if (decision !== undefined && REFUSED.has(decision.errorCode)) proposer.onProposalRefused(proposal)
-    else proposer.onProposalUnanswered(proposal)
+    else proposer.onProposalNoResponse(proposal)
     return proposer.proposal === null
   }
 }

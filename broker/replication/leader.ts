@@ -155,7 +155,7 @@ export class Leader implements LogListener, IsrProposer {
     this.#advance()
   }
 
-  onProposalUnanswered(proposal: IsrProposal): void {
+  onProposalNoResponse(proposal: IsrProposal): void {
     this.#isr.onNoResponse(proposal)
   }
 

@@ -6,8 +6,8 @@
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host, Timer } from '../../host/host.ts'
-import { News } from '../../host/news.ts'
-import { letGo } from '../../host/slab.ts'
+import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
+import { release } from '../../host/memory/slab.ts'
 import type { RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import type { PeerClient } from '../peers/client.ts'
@@ -69,7 +69,7 @@ export class ReplicaFetcher {
   /** By `topicId-index`. */
   readonly #partitions = new Map<string, Fetched>()
   readonly #session = new FollowerSession()
-  readonly #warnings: News
+  readonly #warnings: LogRateLimiter
   #client: PeerClient | undefined
   #backoffMs = 0
   /** Ends the pause or the long poll that is under way; null while there is neither. */
@@ -78,7 +78,7 @@ export class ReplicaFetcher {
 
   constructor(options: ReplicaFetcherOptions) {
     this.#options = options
-    this.#warnings = new News(options.host.clock)
+    this.#warnings = new LogRateLimiter(options.host.clock)
     options.host.timers.endOfTurn(() => void this.#run())
   }
 
@@ -169,7 +169,7 @@ export class ReplicaFetcher {
         }
       }
     } finally {
-      letGo(frame)
+      release(frame)
     }
     if (outOfRange.length > 0) await this.#resetOffsets(client, outOfRange)
     await this.#settleAll()

@@ -1,9 +1,9 @@
 // The partitions of which this broker has a replica, and how they follow the metadata: opened, given their role, and
 // deleted. A lookup takes two map or array steps and builds no string. Source: ReplicaManager.
 
-import { every } from '../../host/every.ts'
 import type { Host, Timer } from '../../host/host.ts'
-import { asLongAs, atOnce, Slices, type Steps } from '../../host/slices.ts'
+import { type Coroutine, cancellable, runBlocking, TimeBudget } from '../../host/scheduling/coroutines.ts'
+import { every } from '../../host/scheduling/every.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
 import type { LogDirectory } from '../../storage/directory/log-directory.ts'
@@ -134,7 +134,7 @@ export class ReplicaManager {
   /** Opens every replica that the image gives this broker, and takes its role. */
   async start(image: MetadataImage): Promise<void> {
     this.#image = image
-    await this.#inBackground(this.#applyAll(image), new Slices(this.#options.host))
+    await this.#inBackground(this.#applyAll(image), new TimeBudget(this.#options.host))
     if (this.#isStopped) return
     this.#isStarted = true
     // Coordinators load only now: their members' sessions would expire while no client can be served.
@@ -162,7 +162,7 @@ export class ReplicaManager {
       const before = delta.from.topics.byId(topicId)?.partitions
       for (const index of indexes) {
         this.#countIsrChange(before?.[index], topic.partitions[index])
-        atOnce(this.#applyPartition(topic, index))
+        runBlocking(this.#applyPartition(topic, index))
       }
     }
     this.#reopenLater()
@@ -186,16 +186,16 @@ export class ReplicaManager {
     this.placement.stop()
   }
 
-  *#applyAll(image: MetadataImage): Steps {
+  *#applyAll(image: MetadataImage): Coroutine {
     for (const topic of image.topics.values()) {
       for (let index = 0; index < topic.partitions.length; index++) yield* this.#applyPartition(topic, index)
     }
   }
 
   /** Recovery after an unclean stop may read a gigabyte of one log, so it yields to the event loop. */
-  async #inBackground(steps: Steps, slices: Slices): Promise<void> {
+  async #inBackground(steps: Coroutine, slices: TimeBudget): Promise<void> {
     this.#postponed = []
-    await slices.run(asLongAs(() => !this.#isStopped, steps))
+    await slices.run(cancellable(() => !this.#isStopped, steps))
   }
 
   #applyPostponed(): void {
@@ -205,7 +205,7 @@ export class ReplicaManager {
     this.#reopenLater()
   }
 
-  *#applyPartition(topic: TopicImage, index: number): Steps {
+  *#applyPartition(topic: TopicImage, index: number): Coroutine {
     const { nodeId, host } = this.#options
     const state = topic.partitions[index]
     let partition = this.partitionById(topic.id, index)
@@ -221,7 +221,7 @@ export class ReplicaManager {
     if (partition !== undefined) this.#takeRole(partition, state)
   }
 
-  *#open(topic: TopicImage, index: number): Steps<Partition | undefined> {
+  *#open(topic: TopicImage, index: number): Coroutine<Partition | undefined> {
     const { config } = this.#options
     yield
     const log = yield* this.placement.openLog(topic, index, config.logConfigFor(topic.name))
@@ -268,7 +268,7 @@ export class ReplicaManager {
   }
 
   async #reopen(): Promise<void> {
-    const slices = new Slices(this.#options.host)
+    const slices = new TimeBudget(this.#options.host)
     for (const { topicId, index } of this.placement.unopened) {
       const topic = this.#image?.topics.byId(topicId)
       if (topic === undefined) this.placement.forget(topicId, index)

@@ -26,7 +26,7 @@ export interface IsrProposer {
   readonly proposal: IsrProposal | null
   onProposalAccepted(proposal: IsrProposal, isr: readonly number[], partitionEpoch: number): void
   onProposalRefused(proposal: IsrProposal): void
-  onProposalUnanswered(proposal: IsrProposal): void
+  onProposalNoResponse(proposal: IsrProposal): void
 }
 
 /** Shared by all partitions of a broker. */

@@ -6,7 +6,7 @@
 // succeeds or the group no longer names a dead letter topic; meanwhile its record holds the group's start offset back.
 
 import type { Host } from '../../host/host.ts'
-import { News } from '../../host/news.ts'
+import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { BatchBuilder } from '../../protocol/records/builder.ts'
@@ -33,7 +33,7 @@ export interface DeadLetterSettings {
   readonly isAllowedByTopic: boolean | undefined
 }
 
-export interface DeadLetterSurroundings {
+export interface DeadLetterDependencies {
   readonly host: Host
   readonly settings: (groupId: string) => DeadLetterSettings
   readonly partitionCount: (topic: string) => number
@@ -52,23 +52,23 @@ const DEFAULT = -1
 const encoder = new TextEncoder()
 
 export class DeadLetters {
-  readonly #surroundings: DeadLetterSurroundings
-  readonly #errors: News
+  readonly #dependencies: DeadLetterDependencies
+  readonly #errors: LogRateLimiter
 
-  constructor(surroundings: DeadLetterSurroundings) {
-    this.#surroundings = surroundings
-    this.#errors = new News(surroundings.host.clock)
+  constructor(dependencies: DeadLetterDependencies) {
+    this.#dependencies = dependencies
+    this.#errors = new LogRateLimiter(dependencies.host.clock)
   }
 
   /** `letters` are of one group and partition, and ascend. Resolves when they are committed, or once `isCancelled`. */
   async write(letters: readonly DeadLetter[], isCancelled: () => boolean): Promise<void> {
-    const { timers, logger } = this.#surroundings.host
+    const { timers, logger } = this.#dependencies.host
     const { groupId, partition } = letters[0]!
     const fields = { group: groupId, topic: partition.topic, partition: partition.index }
     const sources = new SourceRecords(partition, letters)
     let next: Position | null = { letter: 0, offset: letters[0]!.firstOffset }
     for (let pauseMs = FIRST_PAUSE_MS; next !== null && !isCancelled(); ) {
-      const settings = this.#surroundings.settings(groupId)
+      const settings = this.#dependencies.settings(groupId)
       if (settings.topic === '') {
         logger.warn('share: the group has no dead letter topic any more; records are archived without a copy', fields)
         return
@@ -96,7 +96,7 @@ export class DeadLetters {
 
   /** The partition with the source's index, modulo the number of partitions. */
   async #target(topic: string, sourceIndex: number): Promise<Target> {
-    const { partitionCount } = this.#surroundings
+    const { partitionCount } = this.#dependencies
     if (partitionCount(topic) === 0) await this.#create(topic)
     const count = partitionCount(topic)
     if (count === 0) throw new Error(`the topic ${topic} is not in this broker's metadata yet`)
@@ -109,7 +109,7 @@ export class DeadLetters {
       { name: 'message.timestamp.type', value: 'CreateTime' },
     ]
     const topic = { name, numPartitions: DEFAULT, replicationFactor: DEFAULT, assignments: [], configs }
-    const { topics } = await this.#surroundings.createTopics({
+    const { topics } = await this.#dependencies.createTopics({
       topics: [topic],
       timeoutMs: CREATE_TIMEOUT_MS,
       validateOnly: false,
@@ -126,8 +126,8 @@ export class DeadLetters {
     sources: SourceRecords | null,
     target: Target,
   ): Promise<Position | null> {
-    const builder = new BatchBuilder({ timestamp: this.#surroundings.host.clock.now() })
-    const maxMessageBytes = this.#surroundings.maxMessageBytes(target.topic)
+    const builder = new BatchBuilder({ timestamp: this.#dependencies.host.clock.now() })
+    const maxMessageBytes = this.#dependencies.maxMessageBytes(target.topic)
     let size = RECORDS
     let next: Position | null = from
     while (next !== null) {
@@ -144,7 +144,7 @@ export class DeadLetters {
       builder.append(record)
       next = after(letters, next)
     }
-    const errorCode = await this.#surroundings.produce(target.topic, target.index, builder.build())
+    const errorCode = await this.#dependencies.produce(target.topic, target.index, builder.build())
     if (errorCode !== ErrorCode.NONE) throw new Error(`${target.topic}-${target.index}: ${errorName(errorCode)}`)
     return next
   }

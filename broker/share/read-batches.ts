@@ -1,7 +1,7 @@
 // The batches in what was read: where each begins and ends, for the state machine that acquires by batches, and for
 // cutting off what nobody has acquired.
 
-import { letGo } from '../../host/slab.ts'
+import { release } from '../../host/memory/slab.ts'
 import { batchProducerId, hasProducerId, isControl, isTransactional, viewOf } from '../../protocol/records/batch.ts'
 import { controlTypeOf } from '../../protocol/records/control.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
@@ -47,7 +47,7 @@ export class ReadBatches implements FetchedBatches {
     const kept: Uint8Array[] = []
     for (const [index, slice] of this.slices.entries()) {
       if (index < first || index > last) {
-        letGo(slice)
+        release(slice)
         continue
       }
       const from = index === first ? this.#positions[begin]! : 0

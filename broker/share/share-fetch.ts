@@ -9,14 +9,14 @@
 // A partition is read by one fetch at a time: a second one would read the same records in vain. What is read from
 // memory is acquired within the call, so two fetches see each other only when one of them reads from the disk.
 //
-// The bytes that are read are held (host/slab.ts); those of the answer go with it. They count in the memory of fetches
+// The bytes that are read are held (host/memory/slab.ts); those of the answer go with it. They count in the memory of fetches
 // until `release`: an answer may have to wait for acknowledgements that came along to be durable. With that memory
 // spent nothing is read, until something comes or the time is up.
 
 import { DiskError } from '../../host/disk.ts'
-import { letGoOfAll } from '../../host/slab.ts'
+import { releaseAll } from '../../host/memory/slab.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { OVERTAKEN } from '../../storage/log/log-reader.ts'
+import { STALE_READ } from '../../storage/log/log-reader.ts'
 import type { FetchMemory } from '../fetch/delayed-fetch.ts'
 import { isNowhere } from '../fetch/fetch-target.ts'
 import { Deadline, type Deadlines } from '../replication/deadlines.ts'
@@ -39,7 +39,10 @@ export interface ShareFetchLimits {
 /** What a fetch wants of a share partition. */
 export interface FetchedShare
   extends Pick<SharePartition, 'errorCode' | 'records' | 'readableEnd' | 'readableCount' | 'followLogStart'>,
-    Pick<SharePartition, 'isReading' | 'recordSize' | 'hurry' | 'watchLocks' | 'wake' | 'addWaiter' | 'removeWaiter'> {
+    Pick<
+      SharePartition,
+      'isReading' | 'recordSize' | 'requestFlush' | 'watchLocks' | 'wake' | 'addWaiter' | 'removeWaiter'
+    > {
   readonly settings: { readonly readCommitted: boolean }
   readonly partition: Pick<Partition, 'watch' | 'unwatch'> & {
     readonly log: Pick<Partition['log'], 'read' | 'abortedTransactions' | 'segments'>
@@ -145,7 +148,7 @@ export class ShareFetch extends Deadline {
       return
     }
     if (!this.#isTimeUp && !this.#isEnough()) {
-      for (const { share } of this.#targets) share?.hurry()
+      for (const { share } of this.#targets) share?.requestFlush()
       this.#wait()
       return
     }
@@ -225,7 +228,7 @@ export class ShareFetch extends Deadline {
     const end = share.readableEnd
     if (end === UNREADABLE) target.errorCode = ErrorCode.KAFKA_STORAGE_ERROR
     if (fetchOffset >= end) {
-      share.hurry()
+      share.requestFlush()
       return DONE
     }
     const wanted = Math.max(MIN_READ_SIZE, (maxRecords - this.#acquiredCount) * share.recordSize * READ_SLACK)
@@ -266,14 +269,14 @@ export class ShareFetch extends Deadline {
     const { records } = share
     const { fetchOffset } = from
     if (this.#isDone || records === null || errorCode !== ErrorCode.NONE || size === 0) {
-      letGoOfAll(slices)
+      releaseAll(slices)
       if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) target.errorCode = errorCode
-      return nextOffset === OVERTAKEN && records !== null && ++target.emptyReads < MAX_EMPTY_READS ? AGAIN : DONE
+      return nextOffset === STALE_READ && records !== null && ++target.emptyReads < MAX_EMPTY_READS ? AGAIN : DONE
     }
     const batches = new ReadBatches(slices)
     const aborted = this.#findAborted(target, share, batches, from, nextOffset)
     if (aborted === undefined) {
-      letGoOfAll(slices)
+      releaseAll(slices)
       return DONE
     }
     const { memberId, isRecordLimit, batchSize, maxRecords } = this.#limits
@@ -291,7 +294,7 @@ export class ShareFetch extends Deadline {
       aborted,
     )
     if (acquired.length === 0) {
-      letGoOfAll(slices)
+      releaseAll(slices)
       return records.nextFetchOffset() !== fetchOffset && ++target.emptyReads < MAX_EMPTY_READS ? AGAIN : DONE
     }
     share.watchLocks()
@@ -359,7 +362,7 @@ export class ShareFetch extends Deadline {
 
   #drop(): void {
     for (const target of this.#targets) {
-      letGoOfAll(target.records)
+      releaseAll(target.records)
       target.records = NO_RECORDS
     }
   }

@@ -10,7 +10,7 @@ import { DiskError } from '../../host/disk.ts'
 import type { Host, Timer } from '../../host/host.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import type { ShareKey } from '../coordinator/share/share-machine.ts'
-import type { ReadAnswer, StateAnswer, StateWrite } from '../coordinator/share/share-state-events.ts'
+import type { ReadResponse, StateResponse, StateWrite } from '../coordinator/share/share-state-events.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { DeadLetters } from './dead-letters.ts'
 import { type Acknowledgement, InFlightRecords, stateBatches } from './in-flight-records.ts'
@@ -21,8 +21,8 @@ import type { ShareGroupSettings } from './share-group-settings.ts'
 
 /** Where delivery state is kept. Answers come when it is durable. */
 export interface SharePersister {
-  read(key: ShareKey, leaderEpoch: number): Promise<ReadAnswer>
-  write(key: ShareKey, asked: StateWrite): Promise<StateAnswer>
+  read(key: ShareKey, leaderEpoch: number): Promise<ReadResponse>
+  write(key: ShareKey, asked: StateWrite): Promise<StateResponse>
 }
 
 /** Waits for records that may be acquired. */
@@ -65,11 +65,11 @@ export class SharePartition {
   recordSize = RECORD_SIZE
   readonly #waiters = new Set<ShareWaiter>()
   /** What is visible is on its way to the disk. */
-  #isHurrying = false
+  #isFlushRequested = false
   /** Writes of its state, and dead letters, that are not over. */
   #openCount = 0
   /** Nobody of the group is left: it ends when nothing is open. */
-  #isRetiring = false
+  #isEvicting = false
   #lockTimer: Timer | null = null
   #lockTimerAt = 0
 
@@ -112,13 +112,13 @@ export class SharePartition {
   }
 
   /** Somebody waits for records: those produced with acks=1 are there, and may be lost. */
-  hurry(): void {
+  requestFlush(): void {
     const { partition } = this
     const end = partition.log.highWatermark
-    if (this.#isHurrying || partition.committedOffset >= end) return
-    this.#isHurrying = true
+    if (this.#isFlushRequested || partition.committedOffset >= end) return
+    this.#isFlushRequested = true
     const onOffset = (errorCode: number) => {
-      this.#isHurrying = false
+      this.#isFlushRequested = false
       if (errorCode === ErrorCode.NONE) this.wake()
     }
     partition.whenCommitted(end, { onOffset })
@@ -162,7 +162,7 @@ export class SharePartition {
     this.#records = new InFlightRecords(start, batches, settings)
     // Decided anew at the next load, it would leave out what has come meanwhile; but for the earliest.
     if (startOffset < 0 && this.settings.autoOffsetReset !== EARLIEST) this.#write(this.#records, [], () => {})
-    this.#bury(this.#records.runs)
+    this.#deadLetter(this.#records.runs)
     this.wake()
   }
 
@@ -218,13 +218,13 @@ export class SharePartition {
       records.settle(changed, errorCode === ErrorCode.NONE, this.#now())
       done(clientError(errorCode), errorCode === ErrorCode.NONE ? null : errorMessage)
       // Where the change is lost, a lock may have ended meanwhile, for the last time; others are watched again.
-      this.#bury(changed)
+      this.#deadLetter(changed)
       if (errorCode !== ErrorCode.NONE) this.#watchFirstLock(records)
       this.wake()
     })
   }
 
-  #write(records: InFlightRecords, batches: readonly StateBatch[], done: (answer: StateAnswer) => void): void {
+  #write(records: InFlightRecords, batches: readonly StateBatch[], done: (response: StateResponse) => void): void {
     this.#openCount++
     this.#options.persister
       .write(this.key, {
@@ -235,27 +235,27 @@ export class SharePartition {
         deliveryCompleteCount: records.deliveryCompleteCount(),
         batches,
       })
-      .then((answer) => {
-        if (answer.errorCode !== ErrorCode.NONE) this.#onWriteFailed(answer)
-        done(answer)
+      .then((response) => {
+        if (response.errorCode !== ErrorCode.NONE) this.#onWriteFailed(response)
+        done(response)
         // Not before: what was done may have been the last of the group's, and have left dead letters to write.
         this.#openCount--
-        if (this.#isRetiring) this.retire()
+        if (this.#isEvicting) this.evictWhenIdle()
       })
       .catch((error: unknown) => this.#onBug('a change of its state failed', error))
   }
 
-  #onWriteFailed({ errorCode, errorMessage }: StateAnswer): void {
+  #onWriteFailed({ errorCode, errorMessage }: StateResponse): void {
     this.#log('a change of its state was refused', errorCode, errorMessage)
     if (FENCING.has(errorCode)) this.fence(clientError(errorCode))
   }
 
   /** Copies the records that are being archived to the dead letter topic, and then archives them. `runs` ascend. */
-  #bury(runs: readonly InFlightRun[]): void {
-    const dying = runs.filter(({ state }) => state === ARCHIVING)
-    if (dying.length === 0) return
+  #deadLetter(runs: readonly InFlightRun[]): void {
+    const archiving = runs.filter(({ state }) => state === ARCHIVING)
+    if (archiving.length === 0) return
     const { maxDeliveryCount } = this.settings
-    const letters = dying.map(({ first, last, deliveryCount, isRejected }) => ({
+    const letters = archiving.map(({ first, last, deliveryCount, isRejected }) => ({
       groupId: this.key.groupId,
       partition: this.partition,
       firstOffset: first,
@@ -270,7 +270,7 @@ export class SharePartition {
     this.#openCount++
     this.#options.deadLetters
       .write(letters, () => this.#errorCode !== ErrorCode.NONE)
-      .then(() => this.#archive(dying))
+      .then(() => this.#archive(archiving))
       .catch((error: unknown) => this.#onBug('dead letters cannot be archived', error))
   }
 
@@ -301,9 +301,9 @@ export class SharePartition {
     this.#watchFirstLock(records)
     if (changed.length === 0) return
     // The others may be acquired, and in another change, when this one is durable.
-    const dying = changed.filter(({ state }) => state === ARCHIVING)
+    const archiving = changed.filter(({ state }) => state === ARCHIVING)
     this.#write(records, stateBatches(changed), () => {
-      this.#bury(dying)
+      this.#deadLetter(archiving)
       this.wake()
     })
     this.wake()
@@ -325,14 +325,14 @@ export class SharePartition {
   }
 
   /** The group has no session any more; whoever comes after this begins with what is kept. */
-  retire(): void {
-    this.#isRetiring = true
+  evictWhenIdle(): void {
+    this.#isEvicting = true
     if (this.#openCount === 0) this.fence(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
   /** Somebody has come before it was over. */
-  stay(): void {
-    this.#isRetiring = false
+  cancelEviction(): void {
+    this.#isEvicting = false
   }
 
   /** Those who come while others are woken wait for the next time. */

@@ -65,7 +65,7 @@ export class SharePartitions {
       })
       ofGroup.set(name, found)
     }
-    found.stay()
+    found.cancelEviction()
     return found
   }
 
@@ -98,7 +98,7 @@ export class SharePartitions {
   /** What it has is kept elsewhere, but for locks, and nobody is left to hold any. */
   #forget(groupId: string): void {
     for (const partition of [...(this.#byGroup.get(groupId)?.values() ?? [])]) {
-      partition.retire()
+      partition.evictWhenIdle()
     }
   }
 

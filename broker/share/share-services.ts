@@ -9,7 +9,7 @@ import { DeadLetters } from './dead-letters.ts'
 import { type ShareGroupSettings, shareGroupSettings } from './share-group-settings.ts'
 import { SharePartitions } from './share-partitions.ts'
 
-export interface ShareSurroundings extends ProduceRoute {
+export interface ShareDependencies extends ProduceRoute {
   readonly config: BrokerConfig
   readonly shareState: ShareStateClient
   readonly createTopics: CreateTopics
@@ -19,8 +19,8 @@ export interface ShareSurroundings extends ProduceRoute {
 const DEAD_LETTERS_LEVEL = 2
 const MAX_KNOWN_GROUPS = 1000
 
-export function createSharePartitions(surroundings: ShareSurroundings): SharePartitions {
-  const { host, config, metadata, replicas, shareState, createTopics } = surroundings
+export function createSharePartitions(dependencies: ShareDependencies): SharePartitions {
+  const { host, config, metadata, replicas, shareState, createTopics } = dependencies
   const ownValues = (groupId: string) => metadata.image.configs.of(RESOURCE.group, groupId)
   const hasDeadLetters = () => (metadata.image.features.get('share.version') ?? 0) >= DEAD_LETTERS_LEVEL
   /** Until any configuration changes. */
@@ -60,7 +60,7 @@ export function createSharePartitions(surroundings: ShareSurroundings): SharePar
     },
     partitionCount: (topic) => metadata.image.topics.byName(topic)?.partitions.length ?? 0,
     maxMessageBytes: (topic) => config.logConfigFor(topic).maxMessageBytes,
-    produce: (topic, index, batch) => produceToLeader(surroundings, topic, index, batch),
+    produce: (topic, index, batch) => produceToLeader(dependencies, topic, index, batch),
     createTopics,
   })
   return new SharePartitions({

@@ -1,14 +1,14 @@
 // The records that dead letters are copies of, read again a piece at a time: the letters of one change may be many, and
 // lie in the same batches.
 
-import { letGoOfAll } from '../../host/slab.ts'
+import { releaseAll } from '../../host/memory/slab.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { isControl, viewOf } from '../../protocol/records/batch.ts'
 import type { RecordInput } from '../../protocol/records/builder.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
 import { visitRecords } from '../../protocol/records/record.ts'
-import { OVERTAKEN } from '../../storage/log/log-reader.ts'
+import { STALE_READ } from '../../storage/log/log-reader.ts'
 import type { ReadableLog } from '../replication/partition.ts'
 
 const READ_SIZE = 1024 * 1024
@@ -50,14 +50,14 @@ export class SourceRecords {
     let isOvertaken = false
     const end = await new Promise<number>((resolve, reject) => {
       log.read(from, READ_SIZE, log.highWatermark, true, (errorCode, slices, _size, nextOffset) => {
-        isOvertaken = nextOffset === OVERTAKEN
+        isOvertaken = nextOffset === STALE_READ
         try {
           resolve(errorCode === ErrorCode.NONE ? this.#collect(slices, from) : from)
         } catch (error) {
           // A codec's package may fail to load, and nothing catches what this callback throws.
           reject(error)
         } finally {
-          letGoOfAll(slices)
+          releaseAll(slices)
         }
       })
     })

@@ -6,7 +6,7 @@
 //            └───────────────────────────────────────────────────────┘
 
 import type { Host } from '../../host/host.ts'
-import { randomUuid } from '../../host/random-uuid.ts'
+import { randomUuid } from '../../host/random/random-uuid.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { decompress } from '../../protocol/records/compression.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
@@ -55,7 +55,7 @@ export interface Push {
 }
 
 /** Who asks; its instance id is not known before. */
-export type Asker = Omit<ClientAttributes, 'client_instance_id'> & { readonly connectionId: number }
+export type ClientInfo = Omit<ClientAttributes, 'client_instance_id'> & { readonly connectionId: number }
 
 export interface TelemetryConfig {
   /** telemetry.max.bytes, which can change. */
@@ -123,7 +123,7 @@ export class ClientTelemetry {
   }
 
   /** What is asked of the client, or an error code. */
-  subscribe(clientInstanceId: string, asker: Asker): Instance | number {
+  subscribe(clientInstanceId: string, asker: ClientInfo): Instance | number {
     const id = clientInstanceId === ZERO_UUID ? randomUuid(this.#host.random) : clientInstanceId
     const instance = this.#instance(id, asker)
     const now = this.#host.clock.monotonic()
@@ -138,7 +138,7 @@ export class ClientTelemetry {
   }
 
   /** An error code. */
-  push(push: Push, asker: Asker): number {
+  push(push: Push, asker: ClientInfo): number {
     const { clientInstanceId: id } = push
     if (id === ZERO_UUID || id === METADATA_TOPIC_ID) return ErrorCode.INVALID_REQUEST
     const instance = this.#instance(id, asker)
@@ -181,7 +181,7 @@ export class ClientTelemetry {
     }
   }
 
-  #instance(id: string, asker: Asker): Instance {
+  #instance(id: string, asker: ClientInfo): Instance {
     const now = this.#host.clock.monotonic()
     this.#expire(now)
     this.#retryMatcher()
@@ -199,7 +199,7 @@ export class ClientTelemetry {
     return instance
   }
 
-  #newInstance(id: string, { connectionId, ...known }: Asker): Instance {
+  #newInstance(id: string, { connectionId, ...known }: ClientInfo): Instance {
     const client = { ...known, client_instance_id: id }
     const matching = [...this.#subscriptions.values()].filter((subscription) =>
       this.#matcher.isMatch(subscription, client),

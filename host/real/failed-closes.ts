@@ -3,7 +3,7 @@
 
 import type { DiskError } from '../disk.ts'
 import type { Logger } from '../host.ts'
-import { News } from '../news.ts'
+import { LogRateLimiter } from '../logging/log-rate-limiter.ts'
 import { realClock } from './time.ts'
 
 /** Beyond this the oldest error is dropped. The first one that reaches an fsync takes its log directory offline. */
@@ -11,7 +11,7 @@ const MAX_KEPT = 10_000
 
 export class FailedCloses {
   readonly #logger: Logger
-  readonly #news = new News(realClock)
+  readonly #logLimiter = new LogRateLimiter(realClock)
   readonly #kept = new Map<string, { readonly fileId: string; readonly error: DiskError }>()
 
   constructor(logger: Logger) {
@@ -19,7 +19,8 @@ export class FailedCloses {
   }
 
   report(path: string, error: Error | null): void {
-    if (error !== null && this.#news.take()) this.#logger.warn('closing a file failed', { path, error: error.message })
+    if (error !== null && this.#logLimiter.take())
+      this.#logger.warn('closing a file failed', { path, error: error.message })
   }
 
   /** The file had writes that no fsync had covered. */

@@ -1,8 +1,8 @@
 // The host of a broker in production: this process, its operating system, its file systems.
 
 import { type Host, type LogFields, type Logger, type LogLevel, logLevels, type Usage } from '../host.ts'
-import { jsonLogLine, type LogFormat, logLine } from '../log-line.ts'
-import { SlabPool } from '../slab.ts'
+import { jsonLogLine, type LogFormat, logLine } from '../logging/log-line.ts'
+import { SlabPool } from '../memory/slab.ts'
 import { watchDescriptors } from './descriptors.ts'
 import { RealDisk } from './disk.ts'
 import { clearInterval, setInterval } from './globals.ts'

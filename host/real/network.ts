@@ -22,6 +22,8 @@ import { types } from 'node:util'
 import { setFlagsFromString } from 'node:v8'
 import { areInMemory, type Chunk, dropChunks } from '../file-part.ts'
 import type { Logger } from '../host.ts'
+import { LogRateLimiter } from '../logging/log-rate-limiter.ts'
+import { release, releaseAll } from '../memory/slab.ts'
 import {
   type Address,
   type Connection,
@@ -31,8 +33,6 @@ import {
   type Network,
   NetworkError,
 } from '../network.ts'
-import { News } from '../news.ts'
-import { letGo, letGoOfAll } from '../slab.ts'
 import { descriptors } from './descriptors.ts'
 import { setImmediate, setTimeout } from './globals.ts'
 import { Outbox, type OutboxOwner } from './outbox.ts'
@@ -92,7 +92,7 @@ function networkError(error: unknown): NetworkError {
 
 export class RealNetwork implements Network {
   readonly #logger: Logger
-  readonly #acceptFailures = new News(realClock)
+  readonly #acceptFailures = new LogRateLimiter(realClock)
 
   constructor(logger: Logger) {
     this.#logger = logger
@@ -365,13 +365,13 @@ class RealConnection implements Connection, OutboxOwner, Sharer {
   #writeOne(chunk: Uint8Array): void {
     const socket = this.#socket
     socket.write(chunk)
-    if (socket.writableLength === 0) letGo(chunk)
-    else socket.write(nothing, () => letGo(chunk))
+    if (socket.writableLength === 0) release(chunk)
+    else socket.write(nothing, () => release(chunk))
   }
 
   #writeGathered(chunks: readonly Uint8Array[], size: number): void {
     this.#socket.write(gather(chunks, size))
-    letGoOfAll(chunks)
+    releaseAll(chunks)
     if (this.#socket.writableLength > 0) sendStart += size
   }
 
@@ -381,9 +381,9 @@ class RealConnection implements Connection, OutboxOwner, Sharer {
     for (let index = 0; index < chunks.length; index++) socket.write(chunks[index]!)
     socket.uncork()
     // At once where it can be: the next piece of a file is read into the same memory, while the cache holds it.
-    if (socket.writableLength === 0) letGoOfAll(chunks)
+    if (socket.writableLength === 0) releaseAll(chunks)
     // Called however it ends, also when the socket is destroyed.
-    else socket.write(nothing, () => letGoOfAll(chunks))
+    else socket.write(nothing, () => releaseAll(chunks))
   }
 
   unsentSize(): number {

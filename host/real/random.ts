@@ -3,7 +3,7 @@
 
 import { existsSync, openSync, readSync } from 'node:fs'
 import type { Random } from '../host.ts'
-import { uniformBelow } from '../uniform.ts'
+import { uniformBelow } from '../random/uniform.ts'
 
 const SOURCE = '/dev/urandom'
 const fill = existsSync(SOURCE) ? fillFromSource : fillFromCrypto

@@ -6,8 +6,8 @@
 
 import { DiskError } from '../disk.ts'
 import { type Chunk, dropChunks, type FilePart, isPart } from '../file-part.ts'
+import { release } from '../memory/slab.ts'
 import { type Address, type Connection, type ConnectionEvents, NetworkError } from '../network.ts'
-import { letGo } from '../slab.ts'
 import type { VirtualTime } from './event-queue.ts'
 import type { SeededRandom } from './random.ts'
 
@@ -167,7 +167,7 @@ export class Endpoint implements Connection {
       const chunk = new Uint8Array(first.subarray(0, size))
       if (size === first.length) {
         this.#unsent.shift()
-        letGo(first)
+        release(first)
       } else this.#unsent[0] = first.subarray(size)
       this.#unsentSize -= size
       this.#underWaySize += size

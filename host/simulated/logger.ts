@@ -1,7 +1,7 @@
 // Log events kept for assertions.
 
 import type { LogFields, Logger, LogLevel } from '../host.ts'
-import { logLine } from '../log-line.ts'
+import { logLine } from '../logging/log-line.ts'
 
 export interface LogEvent {
   readonly timeMs: number
@@ -12,7 +12,7 @@ export interface LogEvent {
 
 export class SimulatedLogger implements Logger {
   readonly events: LogEvent[] = []
-  /** Kept, and without effect here; what a broker logs below it, its own loggers drop (host/loggers.ts). */
+  /** Kept, and without effect here; what a broker logs below it, its own loggers drop (host/logging/loggers.ts). */
   level: LogLevel = 'info'
   readonly #now: () => number
 

@@ -1,7 +1,7 @@
 // A simulated machine, and the process that runs on it.
 
 import type { Clock, Host, Random, Timers } from '../host.ts'
-import { SlabPool } from '../slab.ts'
+import { SlabPool } from '../memory/slab.ts'
 import { SimulatedDisk } from './disk.ts'
 import type { DiskOptions } from './disk-options.ts'
 import type { Process } from './endpoint.ts'

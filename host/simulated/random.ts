@@ -2,7 +2,7 @@
 // state).
 
 import type { Random } from '../host.ts'
-import { uniformBelow } from '../uniform.ts'
+import { uniformBelow } from '../random/uniform.ts'
 
 export class SeededRandom implements Random {
   #a: number

@@ -38,7 +38,7 @@ export async function swapIn(
   rename(disk, cleaned, CLEANED_SUFFIX, SWAP_SUFFIX)
   await syncNames(disk, directory)
   if (!log.replaceSegments(cleaned, old)) throw new CleaningAborted()
-  await Promise.all(old.map((segment) => setAside(environment, log, segment)))
+  await Promise.all(old.map((segment) => markStray(environment, log, segment)))
   if (log.isEnding || cleaned.isReleased) return
   await syncNames(disk, directory)
   await whenClosed(environment, cleaned)
@@ -95,7 +95,7 @@ function syncNames(disk: Disk, directory: string): Promise<void> {
   })
 }
 
-function setAside(environment: StorageEnvironment, log: Log, segment: Segment): Promise<void> {
+function markStray(environment: StorageEnvironment, log: Log, segment: Segment): Promise<void> {
   return new Promise((resolve, reject) => {
     segment.release(() => {
       try {

@@ -73,7 +73,7 @@ export class GroupCommit {
   }
 
   /** Somebody waits for it now, who did not when it was added. */
-  hurry(log: Syncable): void {
+  requestFlush(log: Syncable): void {
     const index = this.#unawaited.indexOf(log)
     if (index < 0) return
     this.#unawaited.splice(index, 1)

@@ -7,8 +7,8 @@
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
-import { News } from '../../host/news.ts'
-import { asLongAs, Slices, type Steps } from '../../host/slices.ts'
+import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
+import { type Coroutine, cancellable, TimeBudget } from '../../host/scheduling/coroutines.ts'
 import type { Log } from '../log/log.ts'
 import type { RetentionLimit } from '../log/retention.ts'
 
@@ -33,14 +33,14 @@ export class DirectoryRetention {
   readonly #limits = new WeakMap<Log, RetentionLimit>()
   #isRunning = false
   #urgentPassesLeft = 0
-  readonly #urgentFailures: News
+  readonly #urgentFailures: LogRateLimiter
   /** The last sync of names: each finds done what the one before it did. */
   #naming: Promise<DiskError | null> = Promise.resolve(null)
 
   constructor(host: Host, directory: RetainingDirectory) {
     this.#host = host
     this.#directory = directory
-    this.#urgentFailures = new News(host.clock)
+    this.#urgentFailures = new LogRateLimiter(host.clock)
   }
 
   /** All logs, beginning in this turn. Nothing while an earlier call is under way. */
@@ -48,7 +48,7 @@ export class DirectoryRetention {
     if (this.#isRunning) return
     this.#isRunning = true
     try {
-      const slices = new Slices(this.#host, SLICE_MS)
+      const slices = new TimeBudget(this.#host, SLICE_MS)
       const logs = [...this.#directory.logs()]
       for (let from = 0; from < logs.length; from += LOGS_AT_ONCE) {
         const starts = await this.#expire(slices, logs.slice(from, from + LOGS_AT_ONCE))
@@ -73,7 +73,7 @@ export class DirectoryRetention {
   }
 
   async #syncNames(): Promise<DiskError | null> {
-    const slices = new Slices(this.#host, SLICE_MS)
+    const slices = new TimeBudget(this.#host, SLICE_MS)
     for (const log of [...this.#directory.logs()].filter((log) => log.logStartOffset > 0 && log.names.needsNames)) {
       const error = await this.#run(slices, log, log.names.syncNames())
       if (error !== null) return error
@@ -82,7 +82,7 @@ export class DirectoryRetention {
   }
 
   /** The logs that have segments to be deleted, and below which offset. */
-  async #expire(slices: Slices, logs: readonly Log[]): Promise<Map<Log, number>> {
+  async #expire(slices: TimeBudget, logs: readonly Log[]): Promise<Map<Log, number>> {
     const starts = new Map<Log, number>()
     for (const log of logs) {
       if (!this.#isServed(log)) continue
@@ -94,7 +94,7 @@ export class DirectoryRetention {
     return starts
   }
 
-  async #delete(slices: Slices, starts: ReadonlyMap<Log, number>): Promise<void> {
+  async #delete(slices: TimeBudget, starts: ReadonlyMap<Log, number>): Promise<void> {
     const error = await this.#directory.keepLogStartOffsets()
     // Retention is what makes room on a full disk: there it does without.
     if (error !== null && error.reason !== 'full') return
@@ -103,13 +103,13 @@ export class DirectoryRetention {
     }
   }
 
-  *#expiring(log: Log, now: number): Steps {
+  *#expiring(log: Log, now: number): Coroutine {
     const limit = yield* log.expire(now)
     if (limit !== null) this.#limits.set(log, limit)
   }
 
   /** Writes one log line for all the segments that it deletes, even when it ends early. */
-  *#deleting(log: Log, keptStart: number | null): Steps {
+  *#deleting(log: Log, keptStart: number | null): Coroutine {
     const baseOffsets = log.segments.map(({ baseOffset }) => baseOffset)
     try {
       yield* log.deleteExpired(keptStart)
@@ -135,10 +135,10 @@ export class DirectoryRetention {
   }
 
   /** As long as the log is served: the paths of one that is deleted meanwhile may be another's. */
-  async #run(slices: Slices, log: Log, steps: Steps): Promise<DiskError | null> {
+  async #run(slices: TimeBudget, log: Log, steps: Coroutine): Promise<DiskError | null> {
     if (slices.isOver) await slices.next()
     try {
-      if (this.#isServed(log)) await slices.run(asLongAs(() => this.#isServed(log), steps))
+      if (this.#isServed(log)) await slices.run(cancellable(() => this.#isServed(log), steps))
       return null
     } catch (error) {
       if (error instanceof DiskError) return error

@@ -14,9 +14,9 @@
 // written is offline. Source: LogManager.
 
 import { DiskError, type DiskLock } from '../../host/disk.ts'
-import { every } from '../../host/every.ts'
 import type { Timer } from '../../host/host.ts'
-import { atOnce, type Steps } from '../../host/slices.ts'
+import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
+import { every } from '../../host/scheduling/every.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import {
   join,
@@ -157,11 +157,17 @@ export class LogDirectory {
    * aside.
    */
   openLog(topic: string, topicId: string, partition: number, config: LogConfig, known: KnownLog = {}): Log {
-    return atOnce(this.openingLog(topic, topicId, partition, config, known))
+    return runBlocking(this.openingLog(topic, topicId, partition, config, known))
   }
 
   /** The same in steps: nobody else may open it meanwhile. Throws DiskError when the directory has failed by then. */
-  *openingLog(topic: string, topicId: string, partition: number, config: LogConfig, known: KnownLog = {}): Steps<Log> {
+  *openingLog(
+    topic: string,
+    topicId: string,
+    partition: number,
+    config: LogConfig,
+    known: KnownLog = {},
+  ): Coroutine<Log> {
     const name = partitionDirectoryName(topic, partition)
     const open = this.#names.get(name)
     if (open !== undefined && open !== null) {
@@ -177,7 +183,7 @@ export class LogDirectory {
     const isTopicIdSound = open === null && readTopicId(disk, directory) === topicId
     if (open === null && !isTopicIdSound && !isOfTopic(disk, directory, topicId, wasSynced)) {
       logger.warn('a partition that is not of this topic is set aside', { directory, topicId })
-      this.setAside(topic, partition)
+      this.markStray(topic, partition)
     } else if (open === null && !isTopicIdSound && this.wasCleanShutdown) {
       logger.warn('partition.metadata is missing or damaged, and is written anew', { directory, topicId })
     }
@@ -288,7 +294,7 @@ export class LogDirectory {
   }
 
   /** Before it is opened: a copy that a broker before has left is the log, where there is none. Throws DiskError. */
-  adoptLeft(topic: string, partition: number): void {
+  promoteFutureLog(topic: string, partition: number): void {
     const name = partitionDirectoryName(topic, partition)
     if (!this.#names.has(name) && this.futures.giveLeft(name)) this.#names.set(name, null)
   }
@@ -314,7 +320,7 @@ export class LogDirectory {
   }
 
   /** Renames an unopened partition to …-stray, for the operator to look at. */
-  setAside(topic: string, partition: number): void {
+  markStray(topic: string, partition: number): void {
     if (this.log(topic, partition) !== null) throw new Error(`assertion: ${topic}-${partition} is open and set aside`)
     removeUnreadableTopicId(this.#environment.host.disk, join(this.path, partitionDirectoryName(topic, partition)))
     this.#moveAway(topic, partition, 'stray')

@@ -10,7 +10,7 @@
 
 import type { Disk } from '../../host/disk.ts'
 import type { Host, Random } from '../../host/host.ts'
-import { randomUuid } from '../../host/random-uuid.ts'
+import { randomUuid } from '../../host/random/random-uuid.ts'
 import { readTextFile, replaceFile } from '../checkpoint.ts'
 import { join, META_PROPERTIES } from '../file-names.ts'
 import { escapeValue, PropertiesSyntaxError, parseProperties } from '../java-properties.ts'

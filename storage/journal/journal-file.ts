@@ -103,7 +103,7 @@ export class JournalFile<Log> {
   }
 
   /** Durable at return. Throws DiskError. */
-  makeVoid(): void {
+  invalidate(): void {
     this.#open().writeSync([encodeHead({ lap: this.lap, salt: this.salt, isInUse: false })], 0)
     this.#open().syncSync()
     this.position = Number.POSITIVE_INFINITY

@@ -186,7 +186,7 @@ export class Journal implements LaneOwner<JournaledLog> {
 
   /** The older first: entries must not outlive the truncations that void them. Throws DiskError. */
   #makeVoid(): void {
-    for (const file of this.#byAge) if (file.isInUse) file.makeVoid()
+    for (const file of this.#byAge) if (file.isInUse) file.invalidate()
   }
 
   /** `isClean`: the logs' own files have everything, and whoever changes them meanwhile is right. Throws DiskError. */

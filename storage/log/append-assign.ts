@@ -15,7 +15,7 @@ import type { LeaderEpochCache } from './leader-epoch-cache.ts'
 const cursor = new BatchCursor()
 
 /** null: go on. Otherwise an error, or the offsets of a duplicate. The first batch has a producer id. */
-export function producerAnswer(
+export function producerResponse(
   producers: ProducerState,
   bytes: Uint8Array,
   view: DataView,

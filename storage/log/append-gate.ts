@@ -8,7 +8,7 @@
 
 import { DiskError } from '../../host/disk.ts'
 import type { Clock } from '../../host/host.ts'
-import { News } from '../../host/news.ts'
+import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { DiskReserve } from '../shared/disk-reserve.ts'
 import { type AppendResult, appendError } from './append-result.ts'
@@ -18,7 +18,7 @@ const RETRY_AFTER_MS = 100
 
 export interface GatedLog {
   /** Offsets, producers and epochs as of what is written. Throws when a file is needed and fails. */
-  takeBackUnwritten(): void
+  rollBackUnwritten(): void
   /** The same of offsets alone, which needs no file: nothing is appended any more before the rest has followed. */
   hideUnwritten(): void
   /** Offline for good. */
@@ -35,7 +35,7 @@ export class AppendGate {
   readonly #reserve: DiskReserve | null
   /** After a failed write: no further attempt before this time. 0: none has failed. */
   #refuseUntilMs = 0
-  #news: News | null = null
+  #logLimiter: LogRateLimiter | null = null
   /** What was not written has not been taken back yet. */
   #takeBackFailure: Error | null = null
 
@@ -63,16 +63,16 @@ export class AppendGate {
   }
 
   /** Of failed writes. Most logs never have any. */
-  get news(): News {
-    this.#news ??= new News(this.#clock)
-    return this.#news
+  get logLimiter(): LogRateLimiter {
+    this.#logLimiter ??= new LogRateLimiter(this.#clock)
+    return this.#logLimiter
   }
 
   /** Goes back to what is written. */
   writeFailed(): void {
     this.#refuseUntilMs = this.#clock.monotonic() + RETRY_AFTER_MS
     try {
-      this.#log.takeBackUnwritten()
+      this.#log.rollBackUnwritten()
       this.#takeBackFailure = null
     } catch (error) {
       this.#takeBackFailure = error instanceof Error ? error : new Error(String(error))

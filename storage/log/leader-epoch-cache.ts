@@ -10,7 +10,7 @@
 
 import type { Disk } from '../../host/disk.ts'
 import type { Host, Logger } from '../../host/host.ts'
-import type { Steps } from '../../host/slices.ts'
+import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { checkpointText, readCheckpoint, replacingFile, TMP_SUFFIX, writeFile } from '../checkpoint.ts'
 import { join, LEADER_EPOCH_CHECKPOINT } from '../file-names.ts'
 import { StorageFault } from '../storage-fault.ts'
@@ -126,7 +126,7 @@ export class LeaderEpochCache {
   }
 
   /** Writes the checkpoint if it has changed. Durable at its end. */
-  *flush(logEndOffset: number): Steps {
+  *flush(logEndOffset: number): Coroutine {
     this.#next = null
     const text = this.#changedText(logEndOffset)
     if (text === null) return

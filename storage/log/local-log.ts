@@ -13,7 +13,7 @@
 //                                   └ written first: in the loop, or in the pool while the device keeps writers waiting
 
 import { DiskError } from '../../host/disk.ts'
-import { atOnce } from '../../host/slices.ts'
+import { runBlocking } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { LOG_SUFFIX, parentOf } from '../file-names.ts'
 import type { ProducerSnapshots } from '../producers/producer-snapshots.ts'
@@ -311,7 +311,7 @@ export class LocalLog implements SyncedLog {
       this.sync.ended(ended)
       next.writeSnapshot()
       // Of a log that is filled in its first minute, once: the wait is bearable.
-      atOnce(this.sync.syncNames())
+      runBlocking(this.sync.syncNames())
       next.segment.makeFile()
       this.sync.namesAdded(false)
       this.#unborn = this.#unborn.slice(1)
@@ -328,7 +328,7 @@ export class LocalLog implements SyncedLog {
     for (const segment of dropped) {
       segment.discardPending()
       // Its file may have been made, and something else not.
-      if (disk.exists(segment.path(LOG_SUFFIX))) atOnce(removeSegments(this.#environment, [segment]))
+      if (disk.exists(segment.path(LOG_SUFFIX))) runBlocking(removeSegments(this.#environment, [segment]))
       else segment.abandon()
     }
   }
@@ -341,7 +341,7 @@ export class LocalLog implements SyncedLog {
   // Taking away
 
   /** After a failed write: what is not in the file was never appended. Nothing is written: the disk may be full. */
-  takeBackUnwritten(): void {
+  rollBackUnwritten(): void {
     this.checkNotWriting()
     this.#beginTruncation()
     this.#dropUnborn()
@@ -371,7 +371,7 @@ export class LocalLog implements SyncedLog {
     const kept = this.segments.filter((segment) => segment.baseOffset <= offset)
     const dropped = this.segments.slice(kept.length)
     this.segments = kept
-    atOnce(removeSegments(this.#environment, dropped))
+    runBlocking(removeSegments(this.#environment, dropped))
     return this.#truncated(this.active.truncateTo(offset))
   }
 
@@ -387,7 +387,7 @@ export class LocalLog implements SyncedLog {
     const dropped = this.segments
     this.segments = []
     this.#unborn = NO_SEGMENTS
-    atOnce(removeSegments(this.#environment, dropped))
+    runBlocking(removeSegments(this.#environment, dropped))
     this.segments = [newSegment(this.#environment, this.directory, offset)]
     this.sync.namesAdded(false)
   }

@@ -9,14 +9,14 @@
 // Batches read from a file are verified (batch-checks.ts). At the first sign of damage the segment is repaired
 // (segment-repair.ts) and read again; a read that still meets damage is answered with CORRUPT_MESSAGE.
 //
-// Slices are held for the one who gets them, who lets go of them (host/slab.ts): those of the tail are its own chunks,
+// TimeBudget are held for the one who gets them, who lets go of them (host/memory/slab.ts): those of the tail are its own chunks,
 // a cold read is one slice of pooled memory. A truncation or an append changes none of them.
 
 import { DiskError } from '../../host/disk.ts'
 import type { Chunk } from '../../host/file-part.ts'
-import { News } from '../../host/news.ts'
-import { hold, letGo, type SlabPool } from '../../host/slab.ts'
-import { atOnce, type StepQueue, type Steps } from '../../host/slices.ts'
+import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
+import { release, retain, type SlabPool } from '../../host/memory/slab.ts'
+import { type Coroutine, type CoroutineQueue, runBlocking } from '../../host/scheduling/coroutines.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { batchBaseOffset, isTransactional, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
@@ -27,17 +27,17 @@ import type { Segment } from '../segment/segment.ts'
 import { type PartFound, partFrom, type ReadWith } from '../segment/segment-part.ts'
 import { segmentIndexFor } from '../segment/segment-search.ts'
 import { visit } from '../segment/segment-visit.ts'
-import type { ReadPlace } from '../shared/read-place.ts'
+import type { ReadPolicy } from '../shared/read-policy.ts'
 import type { Tail } from '../shared/tail-cache.ts'
 import { endOffsetOf, type RepairedLog, repairSegment } from './segment-repair.ts'
 import { TransactionCheck } from './transaction-check.ts'
 
 /** Instead of where the next read goes on: the log was cut or moved during this one, and must be read again. */
-export const OVERTAKEN = -1
+export const STALE_READ = -1
 
 /**
  * `slices`: held for the callee. `nextOffset`: where the next read goes on; the offset asked for when nothing is there;
- * or OVERTAKEN.
+ * or STALE_READ.
  */
 export type ReadDone = (errorCode: number, slices: Uint8Array[], size: number, nextOffset: number) => void
 
@@ -54,8 +54,8 @@ export interface ReadableLog extends RepairedLog {
 }
 
 interface ReadLogWith extends ReadWith {
-  readonly indexLoads: StepQueue
-  readonly timeSearches: StepQueue
+  readonly indexLoads: CoroutineQueue
+  readonly timeSearches: CoroutineQueue
 }
 
 /** Read beyond what was asked for, so that the batch in which the read begins need not be looked for first. */
@@ -106,12 +106,12 @@ export function readLog(
   const failed = (error: unknown): void => storageError(log, error, offset, done)
   const { truncationCount } = log
   /** Runs steps in the pool, and goes on unless the log has been truncated or has lost the segment meanwhile. */
-  const after = (queue: StepQueue, steps: Steps<unknown>, goOn: () => void, giveUp = (): void => {}): void => {
+  const after = (queue: CoroutineQueue, steps: Coroutine<unknown>, goOn: () => void, giveUp = (): void => {}): void => {
     queue.run(steps).then(
       () => {
         if (log.truncationCount === truncationCount && !segment.isReleased) return goOn()
         giveUp()
-        done(ErrorCode.NONE, NOTHING, 0, OVERTAKEN)
+        done(ErrorCode.NONE, NOTHING, 0, STALE_READ)
       },
       (error: unknown) => {
         giveUp()
@@ -122,22 +122,22 @@ export function readLog(
   const finish = (cold: ColdRead, isRetry: boolean): void => {
     const repair = isRetry ? null : cold.repair()
     if (repair !== null) {
-      cold.letGo()
+      cold.release()
       // A repair may read a gigabyte, as a search by time does, and must not hold up the loading of indexes.
       after(given.timeSearches, repair, () => start(true))
       return
     }
-    let check: Steps | null
+    let check: Coroutine | null
     try {
       check = cold.transactionCheck()
     } catch (error) {
-      cold.letGo()
+      cold.release()
       failed(error)
       return
     }
-    const answer = (): void => cold.answer(done)
-    if (check === null) answer()
-    else after(given.timeSearches, check, answer, () => cold.letGo())
+    const response = (): void => cold.respond(done)
+    if (check === null) response()
+    else after(given.timeSearches, check, response, () => cold.release())
   }
   const index = segment.indexes.offset
   if (index.isLoaded || segment.rememberedPosition(offset) >= 0) {
@@ -206,11 +206,11 @@ export function readLogSync(
     let cold = read()
     const repair = cold.repair()
     if (repair !== null) {
-      cold.letGo()
-      atOnce(repair)
+      cold.release()
+      runBlocking(repair)
       cold = read()
     }
-    cold.answer(done)
+    cold.respond(done)
   } catch (error) {
     storageError(log, error, offset, done)
   }
@@ -224,15 +224,15 @@ function storageError(log: ReadableLog, error: unknown, offset: number, done: Re
 }
 
 /** Consumers retry a failed fetch without end, so each log or segment is named once a minute at most. */
-const news = new WeakMap<object, News>()
+const logLimiter = new WeakMap<object, LogRateLimiter>()
 
 function isNews(log: ReadableLog, subject: object = log): boolean {
-  const found = news.get(subject) ?? new News(log.environment.host.clock)
-  news.set(subject, found)
+  const found = logLimiter.get(subject) ?? new LogRateLimiter(log.environment.host.clock)
+  logLimiter.set(subject, found)
   return found.take()
 }
 
-function startCold(cold: ColdRead, place: ReadPlace, onRead: () => void, onError: (error: unknown) => void): void {
+function startCold(cold: ColdRead, place: ReadPolicy, onRead: () => void, onError: (error: unknown) => void): void {
   for (;;) {
     const { segment } = cold
     // Truncated, deleted or closed since the last piece was read: the next fetch finds out what became of the offset.
@@ -253,7 +253,7 @@ function startCold(cold: ColdRead, place: ReadPlace, onRead: () => void, onError
 function readInPool(
   cold: ColdRead,
   target: Uint8Array,
-  place: ReadPlace,
+  place: ReadPolicy,
   onRead: () => void,
   onError: (error: unknown) => void,
 ): void {
@@ -264,7 +264,7 @@ function readInPool(
   file.read(target, cold.position, (error: DiskError | null, readSize: number) => {
     segment.unpin()
     if (error !== null) {
-      cold.letGo()
+      cold.release()
       onError(error)
       return
     }
@@ -297,7 +297,7 @@ function readTail(
     if (endOffset > bound || size + chunk.length > maxSize || tail.baseOffsetAt(index) < offset) {
       const part = wantedPart(chunk, offset, maxSize - size, bound, minOneBatch && size === 0)
       if (part !== null) {
-        hold(part)
+        retain(part)
         slices.push(part)
         size += part.length
         nextOffset = partEndOffset
@@ -305,7 +305,7 @@ function readTail(
       // The chunk in which the read begins may be wanted up to its end; any other one is cut because it is too much.
       if (endOffset > bound || nextOffset < endOffset) break
     } else {
-      hold(chunk)
+      retain(chunk)
       slices.push(chunk)
       size += chunk.length
       nextOffset = endOffset
@@ -411,13 +411,13 @@ class ColdRead {
 
   /** What `absorb` will look at, to be filled from `position`. */
   target(): Uint8Array {
-    this.letGo()
+    this.release()
     this.#target = this.#slabs.take(Math.min(this.#readSize, this.segment.writtenSize - this.position))
     return this.#target
   }
 
-  letGo(): void {
-    if (this.#target !== null) letGo(this.#target)
+  release(): void {
+    if (this.#target !== null) release(this.#target)
     this.#target = null
   }
 
@@ -425,7 +425,7 @@ class ColdRead {
   absorb(readSize: number): boolean {
     const bytes = this.#target ?? NO_BYTES
     if (this.#log.truncationCount !== this.#truncationCount) {
-      this.#nextOffset = OVERTAKEN
+      this.#nextOffset = STALE_READ
       return true
     }
     const view = viewOf(bytes)
@@ -481,7 +481,7 @@ class ColdRead {
   }
 
   /** The steps that repair the segment; null when the read has met no damage, or only damage that is known. */
-  repair(): Steps | null {
+  repair(): Coroutine | null {
     const { segment } = this
     if (this.#fault === null || segment.isReleased) return null
     if (segment.damage.some(({ position }) => position === this.position)) return null
@@ -491,7 +491,7 @@ class ColdRead {
   }
 
   /** The steps that verify the aborted transactions of what was read; null when none are needed. Throws DiskError. */
-  transactionCheck(): Steps | null {
+  transactionCheck(): Coroutine | null {
     const { segment } = this
     const slice = this.#slice
     if (slice === null || !this.#hasTransactions || segment.isReleased) return null
@@ -501,12 +501,12 @@ class ColdRead {
     return check.isSettled ? null : check.run()
   }
 
-  answer(done: ReadDone): void {
+  respond(done: ReadDone): void {
     if (this.#slice !== null) {
       done(ErrorCode.NONE, [this.#slice], this.#slice.length, this.#nextOffset)
       return
     }
-    this.letGo()
+    this.release()
     if (this.#fault !== null && isNews(this.#log)) {
       const { offset, position } = this
       const fields = { path: this.segment.path(LOG_SUFFIX), offset, position, reason: this.#fault }

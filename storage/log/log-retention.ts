@@ -3,7 +3,7 @@
 // Source: UnifiedLog.deleteOldSegments.
 
 import { DiskError } from '../../host/disk.ts'
-import type { Steps } from '../../host/slices.ts'
+import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { parentOf } from '../file-names.ts'
 import { isNoSpace } from '../shared/disk-space.ts'
@@ -33,7 +33,7 @@ export function* expire(
   local: LocalLog,
   environment: StorageEnvironment,
   now: number,
-): Steps<RetentionLimit | null> {
+): Coroutine<RetentionLimit | null> {
   const expiry = (): Expiry | null =>
     log.config.cleanupPolicy.includes('delete')
       ? expiredSegments(local.segments, log.config, now, log.highWatermark, local.logEndOffset)
@@ -55,7 +55,7 @@ export function* expire(
  * A segment a step: a topic whose retention is shortened may have ten thousand. `kept` is the log start offset whose
  * checkpoint was written: the log may have moved on meanwhile. Throws DiskError.
  */
-export function* deleteExpired(log: RetainedLog, local: LocalLog, kept: number): Steps {
+export function* deleteExpired(log: RetainedLog, local: LocalLog, kept: number): Coroutine {
   while (local.isOldestDeletable(Math.min(kept, log.logStartOffset))) {
     local.deleteOldest(log.config.fileDeleteDelayMs)
     log.producers.deletedBelow(local.segments[0]!.baseOffset)
@@ -67,7 +67,7 @@ export function* deleteExpired(log: RetainedLog, local: LocalLog, kept: number):
  * On a full disk, which takes no checkpoint: each segment is gone for good before its snapshot or the next one goes,
  * and where one cannot go the rest stays. Throws DiskError.
  */
-export function* makeRoom(log: RetainedLog, local: LocalLog, { host }: StorageEnvironment): Steps {
+export function* makeRoom(log: RetainedLog, local: LocalLog, { host }: StorageEnvironment): Coroutine {
   do {
     yield syncOfDirectory(host.disk, local.directory)
     log.producers.deletedBelow(local.segments[0]!.baseOffset)

@@ -16,8 +16,8 @@
 // for the device. So where syncs are waited for, a log syncs its file unasked, a little at a time.
 
 import { DiskError } from '../../host/disk.ts'
-import { News } from '../../host/news.ts'
-import type { Steps } from '../../host/slices.ts'
+import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
+import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { Syncable } from '../commit/group-commit.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { join, PARTITION_METADATA, parentOf } from '../file-names.ts'
@@ -76,7 +76,7 @@ export class LogSync implements Syncable, JournaledLog {
   #isStopped = false
   #isAbandoned = false
   #isRetryDue = false
-  #retryNews: News | null = null
+  #retryLogLimiter: LogRateLimiter | null = null
   readonly #journal: Journal | null
   /** Waits for the journal, or is in its record under way. */
   #isJournaling = false
@@ -203,7 +203,7 @@ export class LogSync implements Syncable, JournaledLog {
     if (this.#isRetryDue || this.#run !== null) return
     const { isAwaited } = this
     if (this.#isQueued) {
-      if (isAwaited) this.#environment.commits.hurry(this)
+      if (isAwaited) this.#environment.commits.requestFlush(this)
       return
     }
     if (!isAwaited && !this.#hasEndedSegment && !this.#isOwnFileDue && !this.#isWriteBehindDue) return
@@ -238,7 +238,7 @@ export class LogSync implements Syncable, JournaledLog {
    * If only the journal knows of the log, so does its directory in the end: before a second segment, and before anybody
    * relies on a checkpoint that knows it by its name. Throws DiskError.
    */
-  *syncNames(): Steps {
+  *syncNames(): Coroutine {
     if (!this.needsNames) return
     const { disk } = this.#environment.host
     const version = this.#namesVersion
@@ -375,8 +375,8 @@ export class LogSync implements Syncable, JournaledLog {
   #again(run: SyncRun, error: DiskError): void {
     const { clock, logger, timers } = this.#environment.host
     const { segments, writing } = this.#log
-    this.#retryNews ??= new News(clock)
-    if (this.#retryNews.take()) logger.warn('a sync is tried again', { error: error.message })
+    this.#retryLogLimiter ??= new LogRateLimiter(clock)
+    if (this.#retryLogLimiter.take()) logger.warn('a sync is tried again', { error: error.message })
     const unsynced = new Set([...run.segments, ...this.#segments])
     this.#segments = [...unsynced].filter((segment) => segments.includes(segment))
     this.#hasEndedSegment = this.#segments.some((segment) => segment !== writing)

@@ -9,7 +9,7 @@
 // A copy into the page cache takes 0.35 ms a MiB and no longer while the kernel has room for dirty pages. By way of the
 // pool the same costs 0.15 to 0.2 s/GB more, measured, for batches of 16 KiB and of 1 MiB: the bytes lie in the cache
 // of the other core, and two threads are to be woken. So the loop writes, until writes have waited for the device; then
-// the pool does in its place, as long as its writes wait as well (TurnWriter). How much collects meanwhile is no
+// the pool does in its place, as long as its writes wait as well (WriteCoalescer). How much collects meanwhile is no
 // concern of the log's: each byte is charged to the broker's memory from its append until it is written, and producers
 // are not read from while that is spent.
 //
@@ -18,7 +18,7 @@
 // same place itself: the write in the pool is overtaken then, and its end changes nothing. Nobody can cut what it may
 // yet write: a truncation is refused meanwhile, and what a failure takes back is hidden until it has ended.
 
-import type { TurnWritable, TurnWriter } from '../commit/turn-writer.ts'
+import type { CoalescedLog, WriteCoalescer } from '../commit/write-coalescer.ts'
 import type { LocalLog } from './local-log.ts'
 
 export interface WrittenLog {
@@ -30,8 +30,8 @@ export interface WrittenLog {
   writeFailed(cause: unknown): void
 }
 
-export class LogWrites implements TurnWritable {
-  readonly #writer: TurnWriter
+export class LogWrites implements CoalescedLog {
+  readonly #writer: WriteCoalescer
   readonly #local: LocalLog
   readonly #log: WrittenLog
   #isScheduled = false
@@ -45,7 +45,7 @@ export class LogWrites implements TurnWritable {
   /** Bytes of memory, as of the last look. */
   #chargedSize = 0
 
-  constructor(writer: TurnWriter, local: LocalLog, log: WrittenLog) {
+  constructor(writer: WriteCoalescer, local: LocalLog, log: WrittenLog) {
     this.#writer = writer
     this.#local = local
     this.#log = log
@@ -68,7 +68,7 @@ export class LogWrites implements TurnWritable {
     this.#writer.add(this)
   }
 
-  /** For the TurnWriter. */
+  /** For the WriteCoalescer. */
   writeTurn(): void {
     this.#isScheduled = false
     const hasEnded = this.#hasEnded
@@ -108,7 +108,7 @@ export class LogWrites implements TurnWritable {
     return true
   }
 
-  /** For the TurnWriter. False: there is nothing to be written any more, or it cannot be. */
+  /** For the WriteCoalescer. False: there is nothing to be written any more, or it cannot be. */
   startInPool(): boolean {
     this.#isQueued = false
     if (!this.#log.isWritable) {

@@ -12,7 +12,7 @@
 // sync that fails ends the log: what the medium holds is not known any more. Source: UnifiedLog, LocalLog.
 
 import { DiskError } from '../../host/disk.ts'
-import { atOnce, type Steps } from '../../host/slices.ts'
+import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as batch from '../../protocol/records/batch.ts'
 import type { StorageEnvironment } from '../environment.ts'
@@ -69,11 +69,11 @@ export class Log implements SyncOwner, WrittenLog, GatedLog {
   #close: LogClose | null = null
 
   static open(options: LogOptions): Log {
-    return atOnce(Log.opening(options))
+    return runBlocking(Log.opening(options))
   }
 
   /** After an unclean stop it may take seconds. */
-  static *opening(options: LogOptions): Steps<Log> {
+  static *opening(options: LogOptions): Coroutine<Log> {
     const { environment, directory, spendsReserve } = options
     environment.unclosed.add(directory)
     const freeSpaceFor = environment.space.spender(parentOf(directory), spendsReserve ? 'metadata' : 'segment')
@@ -191,8 +191,8 @@ export class Log implements SyncOwner, WrittenLog, GatedLog {
     if (!(bytes instanceof Uint8Array)) return bytes
     const view = bytes === records ? given : batch.viewOf(bytes)
     try {
-      const answer = batch.hasProducerId(view, 0) ? this.#producers.answer(bytes, view, origin) : null
-      if (answer !== null) return answer
+      const response = batch.hasProducerId(view, 0) ? this.#producers.check(bytes, view, origin) : null
+      if (response !== null) return response
       const logAppendTimeMs = config.messageTimestampType === 'LogAppendTime' && origin !== 'controller' ? now : -1
       const baseOffset = this.#local.logEndOffset
       const lastOffset = assignOffsets(bytes, view, baseOffset, leaderEpoch, logAppendTimeMs)
@@ -282,7 +282,7 @@ export class Log implements SyncOwner, WrittenLog, GatedLog {
     // Segments that had ended may have been written before it failed.
     this.#local.sync.queue()
     const info = { log: this.directory, error: error.message, logEndOffset: this.logEndOffset, offline: this.isOffline }
-    if (this.#gate.news.take() || this.isOffline) this.#environment.host.logger.error('write failed', info)
+    if (this.#gate.logLimiter.take() || this.isOffline) this.#environment.host.logger.error('write failed', info)
     if (!this.isOffline) this.listener.onFailed(error)
     this.#tellOfDisk(this.#gate.fault ?? error)
   }
@@ -304,8 +304,8 @@ export class Log implements SyncOwner, WrittenLog, GatedLog {
   }
 
   /** For AppendGate, as the two that follow. */
-  takeBackUnwritten(): void {
-    this.#local.takeBackUnwritten()
+  rollBackUnwritten(): void {
+    this.#local.rollBackUnwritten()
     this.#afterTruncation()
     this.#producers.writeFailed(this.#highWatermark)
   }
@@ -429,7 +429,7 @@ export class Log implements SyncOwner, WrittenLog, GatedLog {
   #keepTruncation(): void {
     this.#afterTruncation()
     this.#producers.truncated(this.#highWatermark)
-    atOnce(this.#epochs.flush(this.logEndOffset))
+    runBlocking(this.#epochs.flush(this.logEndOffset))
     this.onTruncated?.(this)
   }
 
@@ -461,12 +461,12 @@ export class Log implements SyncOwner, WrittenLog, GatedLog {
   }
 
   /** Retention, first half: the log begins after what has expired. The caller stops either once the log `isEnding`. */
-  expire(now: number): Steps<RetentionLimit | null> {
+  expire(now: number): Coroutine<RetentionLimit | null> {
     return expire(this, this.#local, this.#environment, now)
   }
 
   /** Retention, second half, when log start offset `kept` is on disk. null: a full disk did not take it. */
-  deleteExpired(kept: number | null = this.#logStartOffset): Steps {
+  deleteExpired(kept: number | null = this.#logStartOffset): Coroutine {
     return kept === null ? makeRoom(this, this.#local, this.#environment) : deleteExpired(this, this.#local, kept)
   }
 

@@ -1,6 +1,6 @@
 // The producer state of one log, loaded when it is first needed, and what it goes back to when offsets are taken back.
 
-import { atOnce } from '../../host/slices.ts'
+import { runBlocking } from '../../host/scheduling/coroutines.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as batch from '../../protocol/records/batch.ts'
 import { RECORDS } from '../../protocol/records/layout.ts'
@@ -10,7 +10,7 @@ import { encodeSnapshot } from '../producers/producer-snapshot.ts'
 import type { ProducerSnapshots } from '../producers/producer-snapshots.ts'
 import type { ActiveProducer, ProducerState } from '../producers/producer-state.ts'
 import type { Segment } from '../segment/segment.ts'
-import { producerAnswer } from './append-assign.ts'
+import { producerResponse } from './append-assign.ts'
 import { type AppendResult, appendError } from './append-result.ts'
 import { type AppendOrigin, isClient } from './append-validator.ts'
 import type { LocalLog } from './local-log.ts'
@@ -64,7 +64,7 @@ export class PartitionProducers {
     if (this.#state !== null) return this.#state
     // Replayed from the files: what is appended must be in them.
     this.#local.write()
-    this.#state = atOnce(this.#snapshots.rebuild(this.#local.segments, this.#local.logEndOffset))
+    this.#state = runBlocking(this.#snapshots.rebuild(this.#local.segments, this.#local.logEndOffset))
     this.#state.onHighWatermark(this.#highWatermark)
     this.#state.settle(this.#local.logEndOffset)
     // Of those that it knows it knows the next sequence, too.
@@ -73,17 +73,17 @@ export class PartitionProducers {
   }
 
   /** null: go on. Otherwise an error, or the offsets of a duplicate. The first batch has a producer id. */
-  answer(bytes: Uint8Array, view: DataView, origin: AppendOrigin): AppendResult | null {
+  check(bytes: Uint8Array, view: DataView, origin: AppendOrigin): AppendResult | null {
     const { state } = this
-    let answer = producerAnswer(state, bytes, view, origin)
-    if (answer?.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && state.isPartial(view, 0)) {
+    let response = producerResponse(state, bytes, view, origin)
+    if (response?.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && state.isPartial(view, 0)) {
       // By a state that comes from a snapshot. What that does not tell, the log does.
       this.#local.write()
       this.written()
       state.complete(this.#snapshots.recent(this.#local.segments))
-      answer = producerAnswer(state, bytes, view, origin)
+      response = producerResponse(state, bytes, view, origin)
     }
-    if (answer !== null || this.#awaited === null || !this.#isAhead(view, origin, this.#awaited)) return answer
+    if (response !== null || this.#awaited === null || !this.#isAhead(view, origin, this.#awaited)) return response
     const text = `producer ${producerKey(view, 0)}: the batch before was refused and has to come first`
     return appendError(ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, text)
   }

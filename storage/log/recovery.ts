@@ -21,7 +21,7 @@
 //
 // There may be a gigabyte to scan: these are steps, and while the pool reads the event loop is somebody else's.
 
-import type { Steps } from '../../host/slices.ts'
+import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import {
   batchLastOffsetDelta,
   batchLeaderEpoch,
@@ -117,7 +117,7 @@ interface LoadedSegments {
 
 type Loaded = Omit<LoadedSegments, 'hasDirectory' | 'hasTopicId'>
 
-export function* loadLog(given: LogOptions): Steps<LoadedLog> {
+export function* loadLog(given: LogOptions): Coroutine<LoadedLog> {
   const { environment, directory } = given
   const epochs = new LeaderEpochCache(environment.host, directory)
   const snapshots = new ProducerSnapshots(environment, directory)
@@ -137,7 +137,7 @@ export function* loadLog(given: LogOptions): Steps<LoadedLog> {
   return { ...loaded, epochs, snapshots }
 }
 
-function* load(options: LoadOptions): Steps<LoadedSegments> {
+function* load(options: LoadOptions): Coroutine<LoadedSegments> {
   const { environment, directory, snapshots } = options
   const { disk } = environment.host
   if (!disk.exists(directory)) return beginsInJournal(options) ? yield* beginAnew(options, false) : notThere(options)
@@ -179,7 +179,7 @@ function* load(options: LoadOptions): Steps<LoadedSegments> {
     (options.cleanShutdown || segment !== active) &&
     segment.size > 0
   const lacking = segments.find(hasNoIndex)
-  const recoverFrom = function* (offset: number): Steps<LoadedSegments> {
+  const recoverFrom = function* (offset: number): Coroutine<LoadedSegments> {
     const recoveryPoint = Math.min(options.recoveryPoint, offset)
     return { ...(yield* recover(segments, { ...options, recoveryPoint }, replaced)), hasDirectory: true, hasTopicId }
   }
@@ -200,7 +200,7 @@ function* load(options: LoadOptions): Steps<LoadedSegments> {
 }
 
 /** After a clean stop: nothing may be appended behind a damaged tail, or at offsets that were in use. */
-function* checkActive(active: Segment, options: LoadOptions): Steps<CheckedScan> {
+function* checkActive(active: Segment, options: LoadOptions): Coroutine<CheckedScan> {
   let tail: CheckedScan | null = null
   try {
     // A file that cannot be written fails here, and not at the first append.
@@ -258,7 +258,7 @@ function notThere({ environment, directory, logStartOffset }: LoadOptions): Load
 const beginsInJournal = ({ journaled }: LoadOptions): boolean => firstOffset(journaled) !== null
 
 /** A new log whose directory, or the first segment in it, a crash has taken: it begins where its first append did. */
-function* beginAnew(options: LoadOptions, hasTopicId: boolean): Steps<LoadedSegments> {
+function* beginAnew(options: LoadOptions, hasTopicId: boolean): Coroutine<LoadedSegments> {
   const { environment, directory, journaled } = options
   environment.host.disk.makeDirectory(directory)
   const baseOffset = firstOffset(journaled) ?? options.logStartOffset
@@ -274,7 +274,7 @@ function* beginAnew(options: LoadOptions, hasTopicId: boolean): Steps<LoadedSegm
  * Retention was about to delete them, and of what it had begun a crash may have undone a part. It goes as far as the
  * snapshot at what is kept is on disk: without one it had not come that far.
  */
-function* dropBelowLogStart(segments: Segment[], options: LoadOptions): Steps {
+function* dropBelowLogStart(segments: Segment[], options: LoadOptions): Coroutine {
   let count = 0
   while (count + 1 < segments.length && segments[count + 1]!.baseOffset <= options.logStartOffset) count++
   while (count > 0 && !options.snapshots.isSound(segments[count]!.baseOffset)) count--
@@ -286,7 +286,7 @@ function* dropBelowLogStart(segments: Segment[], options: LoadOptions): Steps {
 }
 
 /** `replaced`: base offsets of segments that compaction has just replaced. Given up, it leaves no file open. */
-function* recover(segments: Segment[], options: LoadOptions, replaced: readonly number[] = []): Steps<Loaded> {
+function* recover(segments: Segment[], options: LoadOptions, replaced: readonly number[] = []): Coroutine<Loaded> {
   let loaded: Loaded | null = null
   try {
     loaded = yield* recoverAll(segments, options, replaced)
@@ -296,7 +296,7 @@ function* recover(segments: Segment[], options: LoadOptions, replaced: readonly 
   }
 }
 
-function* recoverAll(segments: Segment[], options: LoadOptions, replaced: readonly number[]): Steps<Loaded> {
+function* recoverAll(segments: Segment[], options: LoadOptions, replaced: readonly number[]): Coroutine<Loaded> {
   const { environment, directory, snapshots, config } = options
   const first = firstToRecover(segments, options.recoveryPoint)
   const start = segments[first]!.baseOffset
@@ -420,7 +420,7 @@ function* recoverSegment(
   following: Segment | undefined,
   options: LoadOptions,
   producers: ProducerState,
-): Steps<SegmentRecovery> {
+): Coroutine<SegmentRecovery> {
   const { syncedOffset, knownEndOffset, environment } = options
   const { size } = segment
   segment.resetForRecovery()
@@ -499,7 +499,7 @@ function* finish(
   producers: ProducerState | null,
   report: RecoveryReport | null,
   scanned: readonly Segment[],
-): Steps<Loaded> {
+): Coroutine<Loaded> {
   const { environment, directory, epochs, snapshots } = options
   const logStartOffset = Math.max(options.logStartOffset, segments[0]!.baseOffset)
   if (logEndOffset < logStartOffset) {

@@ -1,7 +1,7 @@
 // Which segments retention has done with: always from the oldest on, never one that reaches above the high watermark.
 // Source: UnifiedLog.deleteOldSegments.
 
-import { GIVEN_UP, type Steps } from '../../host/slices.ts'
+import { CANCELLED, type Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { Segment } from '../segment/segment.ts'
 import { visit } from '../segment/segment-visit.ts'
 import type { LogConfig } from './log-config.ts'
@@ -12,14 +12,14 @@ import { loadCheckedMaxTimestamp, type RepairedLog } from './segment-repair.ts'
  * damaged time index must not expire a segment. The active one is verified only once it seems expired. Throws
  * DiskError.
  */
-export function* loadTimes(log: RepairedLog, now: number): Steps {
+export function* loadTimes(log: RepairedLog, now: number): Coroutine {
   const { segments } = log
   const { retentionMs } = log.config
   if (retentionMs < 0) return
   const isRetained = (segment: Segment): boolean => segment.size > 0 && now - lastTime(segment) <= retentionMs
   for (const segment of segments) {
     if (segment === segments.at(-1) && (segment.isReleased || segment.size === 0 || isRetained(segment))) return
-    if ((yield* visit(segment, loadCheckedMaxTimestamp(log, segment))) === GIVEN_UP || isRetained(segment)) return
+    if ((yield* visit(segment, loadCheckedMaxTimestamp(log, segment))) === CANCELLED || isRetained(segment)) return
   }
 }
 

@@ -2,7 +2,7 @@
 // the indexes are rebuilt from its sound batches, and damaged stretches are logged and remembered, so that reads behind
 // them work. The .log file is never changed, because sound records follow the damage.
 
-import { asLongAs, GIVEN_UP, type Steps } from '../../host/slices.ts'
+import { CANCELLED, type Coroutine, cancellable } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
 import type { ProducerSnapshots } from '../producers/producer-snapshots.ts'
@@ -49,17 +49,17 @@ export function endOffsetOf(log: Pick<RepairedLog, 'segments' | 'writtenEndOffse
  * Does nothing if another repair has finished between this call and its first step, so that many readers of one damaged
  * place cause one scan. The steps throw DiskError.
  */
-export function repairSegment(log: RepairedLog, segment: Segment, reason: string): Steps {
+export function repairSegment(log: RepairedLog, segment: Segment, reason: string): Coroutine {
   const { repairCount } = segment
   return (function* () {
     if (segment.repairCount !== repairCount) return
     const scan = yield* visit(segment, scanSegment(log, segment))
-    if (scan !== GIVEN_UP) install(log, segment, scan, reason)
+    if (scan !== CANCELLED) install(log, segment, scan, reason)
   })()
 }
 
 /** Loads the segment's max timestamp. If it comes from the index file of an earlier run, it is verified once. */
-export function* loadCheckedMaxTimestamp(log: RepairedLog, segment: Segment): Steps {
+export function* loadCheckedMaxTimestamp(log: RepairedLog, segment: Segment): Coroutine {
   if (segment.inheritedSize > 0 && !segment.isMaxTimestampChecked) {
     const reason = yield* checkMaxTimestamp(segment, segment === log.segments.at(-1))
     if (reason !== null) yield* repairSegment(log, segment, reason)
@@ -68,12 +68,12 @@ export function* loadCheckedMaxTimestamp(log: RepairedLog, segment: Segment): St
   yield* segment.loadMaxTimestamp()
 }
 
-function* scanSegment(log: RepairedLog, segment: Segment): Steps<SegmentScan | typeof GIVEN_UP> {
+function* scanSegment(log: RepairedLog, segment: Segment): Coroutine<SegmentScan | typeof CANCELLED> {
   const { baseOffset } = segment
   const before = log.segments.filter((other) => other.baseOffset <= baseOffset)
   // A snapshot at the segment's start usually makes this a single read. Without one, earlier segments are replayed.
   const producers = yield* visitAll(before, log.snapshots.rebuild(before, baseOffset))
-  if (producers === GIVEN_UP) return GIVEN_UP
+  if (producers === CANCELLED) return CANCELLED
   const latest = { timestamp: NO_TIMESTAMP, offset: baseOffset }
   const scan: SegmentScan = { entries: [], aborted: [], damage: [], latest, end: { position: 0, offset: baseOffset } }
   let indexedPosition = 0
@@ -101,8 +101,11 @@ function* scanSegment(log: RepairedLog, segment: Segment): Steps<SegmentScan | t
 }
 
 /** Gives up when retention or compaction takes any of the segments. */
-function* visitAll<Result>(segments: readonly Segment[], steps: Steps<Result>): Steps<Result | typeof GIVEN_UP> {
-  return yield* asLongAs(() => !segments.some(({ isReleased }) => isReleased), steps)
+function* visitAll<Result>(
+  segments: readonly Segment[],
+  steps: Coroutine<Result>,
+): Coroutine<Result | typeof CANCELLED> {
+  return yield* cancellable(() => !segments.some(({ isReleased }) => isReleased), steps)
 }
 
 function install(log: RepairedLog, segment: Segment, scan: SegmentScan, reason: string): void {

@@ -10,7 +10,7 @@
 // What is replaced is gone for good before a name is given to what replaces it: a segment beside one that covers its
 // offsets is what nobody could tell from damage.
 
-import type { Steps } from '../../host/slices.ts'
+import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { CLEANED_SUFFIX, DELETED_SUFFIX, join, LOG_SUFFIX, leadingOffset, SWAP_SUFFIX } from '../file-names.ts'
 import { SegmentScanner } from '../segment/segment-scanner.ts'
@@ -28,7 +28,7 @@ export function* completeSwaps(
   environment: StorageEnvironment,
   directory: string,
   removeLater?: (path: string) => void,
-): Steps<CompletedSwaps> {
+): Coroutine<CompletedSwaps> {
   const { disk, logger } = environment.host
   const remove = (name: string): void => {
     const path = join(directory, name)
@@ -81,7 +81,7 @@ export function* completeSwaps(
   return { names: left, replaced: temporary.filter(isReplaced).map(leadingOffset) }
 }
 
-function* nextOffset(environment: StorageEnvironment, path: string): Steps<number> {
+function* nextOffset(environment: StorageEnvironment, path: string): Coroutine<number> {
   const file = environment.host.disk.open(path, 'read')
   const scanner = new SegmentScanner(file, 0, file.size())
   let next = leadingOffset(path.slice(path.lastIndexOf('/') + 1))

@@ -4,7 +4,7 @@
 // Source: LogSegment.findOffsetByTimestamp, FileRecords.searchForTimestamp.
 
 import { DiskError } from '../../host/disk.ts'
-import { GIVEN_UP, type Steps } from '../../host/slices.ts'
+import { CANCELLED, type Coroutine } from '../../host/scheduling/coroutines.ts'
 import { batchLeaderEpoch, batchRecordCount } from '../../protocol/records/batch.ts'
 import { findRecord } from '../../protocol/records/record.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
@@ -31,7 +31,7 @@ const MAX_DISAPPOINTMENTS = 8
 
 type IsWanted = (offset: number, timestamp: number) => boolean
 type Found = OffsetAndTimestamp | null
-type Attempt = Steps<Found | typeof GIVEN_UP>
+type Attempt = Coroutine<Found | typeof CANCELLED>
 
 interface Sought {
   /** Batches with a lower one are passed over. */
@@ -49,7 +49,7 @@ export interface SearchedLog {
 }
 
 /** The first record with this timestamp or a later one. Throws DiskError, also when the log is closed meanwhile. */
-export function findByTimestamp(log: SearchedLog, local: RepairedLog, timestamp: number): Steps<Found> {
+export function findByTimestamp(log: SearchedLog, local: RepairedLog, timestamp: number): Coroutine<Found> {
   return search(log, function* (segments, logStartOffset): Attempt {
     const isWanted: IsWanted = (offset, time) => time >= timestamp && offset >= logStartOffset
     for (let index = 0; index < segments.length; index = summaryOf(segments).nextReaching(index, timestamp)) {
@@ -66,7 +66,7 @@ export function findByTimestamp(log: SearchedLog, local: RepairedLog, timestamp:
 }
 
 /** The first record with the highest timestamp of those below `endOffset`, which are written. Throws the same. */
-export function findMaxTimestamp(log: SearchedLog, local: RepairedLog, endOffset: number): Steps<Found> {
+export function findMaxTimestamp(log: SearchedLog, local: RepairedLog, endOffset: number): Coroutine<Found> {
   return search(log, function* (segments, logStartOffset): Attempt {
     let latest: Segment | null = null
     let timestamp = NO_TIMESTAMP
@@ -74,7 +74,7 @@ export function findMaxTimestamp(log: SearchedLog, local: RepairedLog, endOffset
     for (let index = 0; index < segments.length; index = next(index)) {
       const segment = segments[index]!
       const maxTimestamp = yield* visit(segment, maxTimestampBetween(local, segment, logStartOffset, endOffset))
-      if (maxTimestamp === GIVEN_UP) return GIVEN_UP
+      if (maxTimestamp === CANCELLED) return CANCELLED
       summaryOf(segments).noteMaxTimestamp(index)
       if (maxTimestamp <= timestamp) continue
       latest = segment
@@ -88,16 +88,16 @@ export function findMaxTimestamp(log: SearchedLog, local: RepairedLog, endOffset
   })
 }
 
-function* search(log: SearchedLog, attempt: (segments: readonly Segment[], from: number) => Attempt): Steps<Found> {
+function* search(log: SearchedLog, attempt: (segments: readonly Segment[], from: number) => Attempt): Coroutine<Found> {
   do {
     const found = yield* attempt(log.segments, log.logStartOffset)
-    if (found !== GIVEN_UP) return found
+    if (found !== CANCELLED) return found
   } while (!log.segments.some(({ isReleased }) => isReleased))
   throw new DiskError('missing', log.directory, 'the log was closed while it was searched')
 }
 
 /** Of the records in [from, to): the segment's own may be that of a deleted one, or of one that has just come. */
-function* maxTimestampBetween(local: RepairedLog, segment: Segment, from: number, to: number): Steps<number> {
+function* maxTimestampBetween(local: RepairedLog, segment: Segment, from: number, to: number): Coroutine<number> {
   const { baseOffset, indexes } = segment
   if (segment.writtenSize === 0 || Math.max(baseOffset, from) >= to) return NO_TIMESTAMP
   yield* loadCheckedMaxTimestamp(local, segment)
@@ -135,7 +135,7 @@ function* maxTimestampOfFirst(segment: Segment, offset: number) {
 }
 
 /** Verifies the index entries that a search for `timestamp` starts from, and has wrong indexes rebuilt. */
-function* checkStart(local: RepairedLog, segment: Segment, timestamp: number, logStartOffset: number): Steps {
+function* checkStart(local: RepairedLog, segment: Segment, timestamp: number, logStartOffset: number): Coroutine {
   if (segment.inheritedSize === 0) return
   const { time } = segment.indexes
   const entry = time.floor(timestamp)
@@ -148,7 +148,7 @@ function* findInSegment(
   local: RepairedLog,
   segment: Segment,
   { timestamp, entryTimestamp, logStartOffset, isWanted }: Sought,
-): Steps<Found> {
+): Coroutine<Found> {
   // The file of one that waits for the pool is not there yet, and must not be before the one in front is whole.
   if (segment.writtenSize === 0) return null
   yield* loadCheckedMaxTimestamp(local, segment)

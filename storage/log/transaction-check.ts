@@ -4,7 +4,7 @@
 //   read     │ A │ B │ abort A │ B │            markers within the read are compared at once
 //   ahead                            │ commit B │   the log is scanned on until each transaction of the read has ended
 
-import { GIVEN_UP, type Steps } from '../../host/slices.ts'
+import { CANCELLED, type Coroutine } from '../../host/scheduling/coroutines.ts'
 import * as batch from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { readMarker } from '../producers/producer-state.ts'
@@ -52,7 +52,7 @@ export class TransactionCheck {
   }
 
   /** Rebuilds the indexes that are wrong. Throws DiskError. */
-  *run(): Steps {
+  *run(): Coroutine {
     if (!(yield* this.#findMarkers())) return
     for (const segment of this.#suspects()) {
       if (segment.repairCount > 0) continue
@@ -77,7 +77,7 @@ export class TransactionCheck {
   }
 
   /** False: a segment was deleted or compacted meanwhile. */
-  *#findMarkers(): Steps<boolean> {
+  *#findMarkers(): Coroutine<boolean> {
     const { segments } = this.#log
     const first = segmentIndexFor(segments, this.#segment.baseOffset)
     if (segments[first] !== this.#segment) return false
@@ -92,7 +92,7 @@ export class TransactionCheck {
         return this.#open.size > 0
       })
       const end = yield* visit(segment, scan)
-      if (end === GIVEN_UP) return false
+      if (end === CANCELLED) return false
       // A marker may be lost in the damage, which the read that reaches it reports.
       if (end.reason !== null) break
     }

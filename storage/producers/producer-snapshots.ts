@@ -1,7 +1,7 @@
 // The snapshot files of one partition, and the producer state rebuilt from the latest that counts and the batches
 // after it.
 
-import type { Steps } from '../../host/slices.ts'
+import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { isControl } from '../../protocol/records/batch.ts'
 import { readFile } from '../checkpoint.ts'
 import type { StorageEnvironment } from '../environment.ts'
@@ -59,7 +59,7 @@ export class ProducerSnapshots {
     this.#offsets = [...this.#offsets, offset].sort((a, b) => a - b)
   }
 
-  *sync(offset: number): Steps {
+  *sync(offset: number): Coroutine {
     if (this.#offsets.includes(offset)) yield syncOfPath(this.#environment.host.disk, this.#path(offset))
   }
 
@@ -118,7 +118,7 @@ export class ProducerSnapshots {
    * begin at the log start offset but with the first segment: what DeleteRecords hides may belong to a transaction
    * that is open still.
    */
-  *rebuild(segments: readonly Segment[], endOffset: number): Steps<ProducerState> {
+  *rebuild(segments: readonly Segment[], endOffset: number): Coroutine<ProducerState> {
     const { producers, offset } = this.#load(segments[0]?.baseOffset ?? endOffset, endOffset)
     for (let index = segmentIndexFor(segments, offset); index < segments.length; index++) {
       const segment = segments[index]!
@@ -171,7 +171,7 @@ export class ProducerSnapshots {
 }
 
 /** Damaged batches are passed over: the read that meets one reports it. */
-function* replay(segment: Segment, producers: ProducerState, from: number, to: number): Steps {
+function* replay(segment: Segment, producers: ProducerState, from: number, to: number): Coroutine {
   const endPosition = segment.writtenSize
   if (endPosition === 0) return
   const isIndexSound = from > segment.baseOffset && (yield* checkEntry(segment, from, null)) === null

@@ -8,7 +8,7 @@
 //                    │ 104–109 │ 110–119 │       compacted
 //                    │ 612–621 │ 110–119 │       damaged: the next batch begins in the gap
 
-import type { Steps } from '../../host/slices.ts'
+import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { batchBaseOffset, batchSize, viewOf } from '../../protocol/records/batch.ts'
 import { MAGIC, RECORDS } from '../../protocol/records/layout.ts'
 import type { Segment } from './segment.ts'
@@ -57,7 +57,7 @@ export function* scanSound(
   segment: Segment,
   { from, endPosition, endOffset }: ScanRange,
   onBatch: (batch: SegmentScanner) => boolean,
-): Steps<ScanEnd> {
+): Coroutine<ScanEnd> {
   const scanner = new SegmentScanner(segment.file(), from.position, endPosition, true)
   let expected = from.offset
   const end = (reason: string | null): ScanEnd => ({ position: scanner.position, offset: expected, reason })
@@ -91,10 +91,10 @@ export function* findSound(
   from: Boundary,
   endPosition: number,
   maxOffset: number,
-): Steps<Boundary | null> {
+): Coroutine<Boundary | null> {
   const bytes = new Uint8Array(Math.min(SEARCH_SIZE, endPosition - from.position))
   const view = viewOf(bytes)
-  function* soundAt(position: number): Steps<Boundary | null> {
+  function* soundAt(position: number): Coroutine<Boundary | null> {
     let offset = -1
     const range = { from: { position, offset: from.offset }, endPosition, endOffset: Number.POSITIVE_INFINITY }
     yield* scanSound(segment, range, (batch) => {

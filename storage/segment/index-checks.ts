@@ -1,7 +1,7 @@
 // Compares index entries with the batches that they describe. Index files have no checksums, so an entry is checked
 // when something is about to depend on it. Each check returns what is wrong, or null, and throws DiskError.
 
-import type { Steps } from '../../host/slices.ts'
+import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { scanSound } from './batch-checks.ts'
 import type { Segment } from './segment.ts'
 import type { SegmentScanner } from './segment-scanner.ts'
@@ -24,7 +24,7 @@ export function* scanFromEntry(
   entry: number,
   endOffset: number,
   onBatch: (batch: SegmentScanner) => boolean,
-): Steps<CheckedScan> {
+): Coroutine<CheckedScan> {
   const index = segment.indexes.offset
   const position = entry < 0 ? 0 : index.positionAt(entry)
   const entryOffset = entry < 0 ? -1 : index.offsetAt(entry)
@@ -50,7 +50,7 @@ export function* checkTail(
   segment: Segment,
   endOffset: number,
   onBatch: (batch: SegmentScanner) => boolean = () => true,
-): Steps<CheckedScan> {
+): Coroutine<CheckedScan> {
   const index = segment.indexes.offset
   yield* index.load('last')
   return yield* scanFromEntry(segment, lastWrittenEntry(segment), endOffset, onBatch)
@@ -65,7 +65,7 @@ function lastWrittenEntry(segment: Segment): number {
 }
 
 /** Verifies the entry of the offset index that leads to `offset`, and the timestamp there if one is given. */
-export function* checkEntry(segment: Segment, offset: number, timestamp: number | null): Steps<string | null> {
+export function* checkEntry(segment: Segment, offset: number, timestamp: number | null): Coroutine<string | null> {
   const index = segment.indexes.offset
   yield* index.load('last')
   const isInTail = offset >= index.lastOffset
@@ -82,7 +82,7 @@ export function* checkEntry(segment: Segment, offset: number, timestamp: number 
 }
 
 /** Verifies the last entry of the time index, from which retention and searches take the segment's age. */
-export function* checkMaxTimestamp(segment: Segment, isActive: boolean): Steps<string | null> {
+export function* checkMaxTimestamp(segment: Segment, isActive: boolean): Coroutine<string | null> {
   const { time } = segment.indexes
   yield* time.load('last')
   const last: TimeEntry = { timestamp: time.lastTimestamp, offset: time.lastOffset }

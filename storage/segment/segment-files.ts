@@ -2,7 +2,7 @@
 // read or sync under way goes when that is over.
 
 import { type Disk, DiskError } from '../../host/disk.ts'
-import type { Steps } from '../../host/slices.ts'
+import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import {
   DELETED_SUFFIX,
@@ -45,7 +45,7 @@ export function sideFiles(disk: Disk, segment: Segment, segments: readonly Segme
  * At once and durably: truncation takes back what was appended, the names may be needed again, and must not come
  * back. A read or sync under way ends on a file without a name.
  */
-export function* removeSegments(environment: StorageEnvironment, segments: readonly Segment[]): Steps {
+export function* removeSegments(environment: StorageEnvironment, segments: readonly Segment[]): Coroutine {
   const { disk } = environment.host
   for (const segment of segments) {
     segment.cutRecipients(0)

@@ -10,11 +10,11 @@
 
 import { DiskError } from '../../host/disk.ts'
 import { type FilePart, MAX_PIECE_SIZE } from '../../host/file-part.ts'
-import { letGo, type SlabPool } from '../../host/slab.ts'
+import { release, type SlabPool } from '../../host/memory/slab.ts'
 import { batchBaseOffset, batchMagic, viewOf } from '../../protocol/records/batch.ts'
 import { MAGIC } from '../../protocol/records/layout.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
-import type { ReadPlace } from '../shared/read-place.ts'
+import type { ReadPolicy } from '../shared/read-policy.ts'
 import type { Recipient, Segment } from './segment.ts'
 
 /** Less is read at once: a part costs a look at the index, and at the batch behind it. */
@@ -28,7 +28,7 @@ const headerView = viewOf(header)
 /** What all logs read with. */
 export interface ReadWith {
   readonly host: { readonly slabs: SlabPool }
-  readonly reads: ReadPlace
+  readonly reads: ReadPolicy
 }
 
 /** `nextOffset`: where the next read goes on. */
@@ -114,7 +114,7 @@ class SegmentPart implements FilePart, Recipient {
     this.leftSize = 0
     this.#segment.removeRecipient(this)
     this.#onReady = null
-    for (const read of this.#reads.splice(0)) if (read.isDone) letGo(this.#taken(read))
+    for (const read of this.#reads.splice(0)) if (read.isDone) release(this.#taken(read))
   }
 
   #readBefore(): Uint8Array | null {
@@ -137,7 +137,7 @@ class SegmentPart implements FilePart, Recipient {
     try {
       if (this.#segment.file().readSync(piece, this.#position) < size) throw this.#lost()
     } catch (error) {
-      letGo(piece)
+      release(piece)
       throw error instanceof DiskError ? this.#fail(error) : error
     }
     reads.readInLoop(this.#segment, startMs)
@@ -160,7 +160,7 @@ class SegmentPart implements FilePart, Recipient {
       if (error !== null) this.#fail(error)
       else if (readSize < size) this.#fail(this.#lost())
       else reads.readInPool(segment, readSize, startMs)
-      if (this.leftSize === 0) letGo(this.#taken(read))
+      if (this.leftSize === 0) release(this.#taken(read))
       segment.unpin()
       const onReady = this.#onReady
       this.#onReady = null

@@ -7,14 +7,14 @@
 //   if (scanner.fault !== null) …                         what stands at scanner.position is no batch, or not whole
 //   scanner.close()                                       gives the buffer back
 //
-// `next` waits for the file. Who has far to go does it in steps (host/slices.ts):
+// `next` waits for the file. Who has far to go does it in steps (host/scheduling/coroutines.ts):
 //
 //   while (scanner.nextInMemory() || (yield* scanner.nextFromFile())) …
 //
 // `bytes`, `view` and `at` (where the current batch begins in them) are valid until the next call.
 
 import { DiskError, type DiskFile } from '../../host/disk.ts'
-import { atOnce, type Steps } from '../../host/slices.ts'
+import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
 import { batchBaseOffset, batchMagic, batchMaxTimestamp, batchSize, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { getInt64 } from '../../protocol/records/int64.ts'
@@ -63,7 +63,7 @@ export class SegmentScanner {
   }
 
   next(): boolean {
-    return this.nextInMemory() || atOnce(this.nextFromFile())
+    return this.nextInMemory() || runBlocking(this.nextFromFile())
   }
 
   /** False also where the next batch has not been read yet. */
@@ -86,7 +86,7 @@ export class SegmentScanner {
   }
 
   /** Once `nextInMemory` has found none. Throws DiskError. */
-  *nextFromFile(): Steps<boolean> {
+  *nextFromFile(): Coroutine<boolean> {
     while (this.#neededSize > 0) {
       yield* this.#read()
       if (this.nextInMemory()) return true
@@ -110,7 +110,7 @@ export class SegmentScanner {
   }
 
   /** The offset field of the batch behind the current one; null at the end. Throws DiskError. */
-  *followingOffset(): Steps<number | null> {
+  *followingOffset(): Coroutine<number | null> {
     const position = this.position + this.size
     if (position + layout.BATCH_LENGTH > this.#end) return null
     if (this.at + this.size + layout.BATCH_LENGTH <= this.#length) return getInt64(this.view, this.at + this.size)
@@ -145,7 +145,7 @@ export class SegmentScanner {
     return this.#neededSize === 0
   }
 
-  *#read(): Steps {
+  *#read(): Coroutine {
     const grownSize = this.#whole ? Math.min(this.#length * 2, MAX_READ_SIZE) : 0
     const size = Math.min(Math.max(READ_SIZE, grownSize, this.#neededSize), this.#end - this.position)
     if (size > this.bytes.length) {
@@ -167,7 +167,7 @@ export class SegmentScanner {
 }
 
 /** As DiskFile.readSync. */
-export function* reading(file: DiskFile, target: Uint8Array, position: number): Steps<number> {
+export function* reading(file: DiskFile, target: Uint8Array, position: number): Coroutine<number> {
   let readSize = 0
   yield {
     inLoop() {
@@ -193,7 +193,7 @@ export function* latestBatch(
   to: number,
   known: TimeEntry,
   endOffset = Number.POSITIVE_INFINITY,
-): Steps<TimeEntry> {
+): Coroutine<TimeEntry> {
   const scanner = new SegmentScanner(file, from, to)
   let latest = known
   try {

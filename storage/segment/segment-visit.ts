@@ -1,12 +1,12 @@
 // Steps that read the files of a segment while its log goes on: between two of them the segment may be deleted,
 // compacted, cut, or closed.
 
-import { asLongAs, GIVEN_UP, type Steps } from '../../host/slices.ts'
+import { CANCELLED, type Coroutine, cancellable } from '../../host/scheduling/coroutines.ts'
 import type { Recipient, Segment } from './segment.ts'
 
 /** Its file stays open for `steps`, and none of them runs once it is released, or what they may have seen is cut. */
-export function* visit<Result>(segment: Segment, steps: Steps<Result>): Steps<Result | typeof GIVEN_UP> {
-  if (segment.isReleased) return GIVEN_UP
+export function* visit<Result>(segment: Segment, steps: Coroutine<Result>): Coroutine<Result | typeof CANCELLED> {
+  if (segment.isReleased) return CANCELLED
   let isGone = false
   let seenSize = segment.writtenSize
   const visitor: Recipient = {
@@ -25,7 +25,7 @@ export function* visit<Result>(segment: Segment, steps: Steps<Result>): Steps<Re
   segment.addRecipient(visitor)
   segment.pin()
   try {
-    return yield* asLongAs(isThere, steps)
+    return yield* cancellable(isThere, steps)
   } finally {
     segment.removeRecipient(visitor)
     segment.unpin()

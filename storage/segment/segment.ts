@@ -8,8 +8,8 @@
 // FileRecords.
 
 import { DiskError, type DiskFile } from '../../host/disk.ts'
-import { hold, letGoOfAll } from '../../host/slab.ts'
-import { atOnce, type Steps } from '../../host/slices.ts'
+import { releaseAll, retain } from '../../host/memory/slab.ts'
+import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { join, LOG_SUFFIX, segmentFileName } from '../file-names.ts'
 import { syncOfFile } from '../sync-files.ts'
@@ -167,12 +167,12 @@ export class Segment {
 
   /** Of all batches in the segment; -1 when none has one. */
   get maxTimestamp(): number {
-    if (this.#maxTimestamp === UNKNOWN) atOnce(this.loadMaxTimestamp())
+    if (this.#maxTimestamp === UNKNOWN) runBlocking(this.loadMaxTimestamp())
     return this.#maxTimestamp
   }
 
   get offsetOfMaxTimestamp(): number {
-    if (this.#maxTimestamp === UNKNOWN) atOnce(this.loadMaxTimestamp())
+    if (this.#maxTimestamp === UNKNOWN) runBlocking(this.loadMaxTimestamp())
     return this.#offsetOfMaxTimestamp
   }
 
@@ -191,7 +191,7 @@ export class Segment {
 
   /** Queues the bytes, and holds them until they are written; `note` follows for each batch in them. */
   append(bytes: Uint8Array): void {
-    hold(bytes)
+    retain(bytes)
     if (this.#pendingSize === 0) this.#pending = [bytes]
     else this.#pending.push(bytes)
     this.#pendingSize += bytes.length
@@ -243,7 +243,7 @@ export class Segment {
     this.#pendingSize = 0
     this.pin()
     file.write(chunks, position, (error) => {
-      letGoOfAll(chunks)
+      releaseAll(chunks)
       this.#inPool = null
       const isOvertaken = this.#inPoolSize === 0
       if (error !== null && !isOvertaken) this.#isTorn = true
@@ -276,7 +276,7 @@ export class Segment {
   }
 
   #forgetPending(): void {
-    letGoOfAll(this.#pending)
+    releaseAll(this.#pending)
     this.#pending = NO_CHUNKS
     this.#pendingSize = 0
   }
@@ -294,7 +294,7 @@ export class Segment {
     this.#size = this.writtenSize
     this.#inPoolSize = 0
     this.#forgetPending()
-    if (this.#isTorn) atOnce(this.#cut())
+    if (this.#isTorn) runBlocking(this.#cut())
     this.#isTorn = false
   }
 
@@ -302,7 +302,7 @@ export class Segment {
    * Synced at once: otherwise a crash could bring parts of the old end back among what is appended next, each with a
    * checksum that is right.
    */
-  *#cut(): Steps {
+  *#cut(): Coroutine {
     const file = this.file()
     if (file.size() <= this.#size) return
     this.cutRecipients(this.#size)
@@ -450,7 +450,7 @@ export class Segment {
     }
     scanner.close()
     this.#size = position
-    atOnce(this.#cut())
+    runBlocking(this.#cut())
     this.forgetFrom(offset)
     // Between batches `offset` itself is the end, also where compaction has left a gap before it.
     return isCut ? next : offset
@@ -477,7 +477,7 @@ export class Segment {
     this.#readPositions = null
   }
 
-  *cutFile(size: number): Steps {
+  *cutFile(size: number): Coroutine {
     this.#size = size
     yield* this.#cut()
   }
@@ -509,7 +509,7 @@ export class Segment {
    * From the time index, then from the batches after the last entry of the offset index: with that entry the time index
    * was told of all before it, by Kafka too. An empty time index tells nothing: it may have been lost.
    */
-  *loadMaxTimestamp(): Steps {
+  *loadMaxTimestamp(): Coroutine {
     if (this.#maxTimestamp !== UNKNOWN) return
     const { size, indexes } = this
     yield* indexes.time.load('last')

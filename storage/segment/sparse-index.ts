@@ -11,7 +11,7 @@
 // Whoever looks at an entry that is on disk only waits for it, unless it has had the pool `load` it before.
 
 import type { Disk } from '../../host/disk.ts'
-import { atOnce, type Steps } from '../../host/slices.ts'
+import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
 import type { IndexMemory } from '../shared/index-memory.ts'
 
 const EMPTY = new Uint8Array(0)
@@ -48,7 +48,7 @@ export abstract class SparseIndex {
   }
 
   get count(): number {
-    if (!this.#opened) atOnce(this.#open())
+    if (!this.#opened) runBlocking(this.#open())
     return this.#count
   }
 
@@ -63,22 +63,22 @@ export abstract class SparseIndex {
   }
 
   /** Brings entries into memory. It may grow or be unloaded between two steps, not be cut. Throws DiskError. */
-  *load(entries: 'all' | 'last'): Steps {
+  *load(entries: 'all' | 'last'): Coroutine {
     if (!this.#opened) yield* this.#open()
     yield* this.#load(entries === 'all' ? 0 : Math.max(0, this.#count - 1))
   }
 
   /** The position in `view` of an entry; loads what is only on disk. */
   protected at(index: number): number {
-    if (!this.#opened) atOnce(this.#open())
+    if (!this.#opened) runBlocking(this.#open())
     // A start asks for the last entry alone.
-    if (index < this.#bufferStart) atOnce(this.#load(index === this.#count - 1 ? index : 0))
+    if (index < this.#bufferStart) runBlocking(this.#load(index === this.#count - 1 ? index : 0))
     return (index - this.#bufferStart) * this.entrySize
   }
 
   /** Room for one more entry; the caller fills it in `view` at the position returned. */
   protected grow(): number {
-    if (!this.#opened) atOnce(this.#open())
+    if (!this.#opened) runBlocking(this.#open())
     const position = (this.#count - this.#bufferStart) * this.entrySize
     if (position + this.entrySize > this.#buffer.length) {
       const capacity = Math.max(INITIAL_ENTRIES * this.entrySize, this.#buffer.length * 2)
@@ -106,7 +106,7 @@ export abstract class SparseIndex {
 
   protected cut(count: number): void {
     if (count >= this.count) return
-    if (count < this.#bufferStart) atOnce(this.#load(0))
+    if (count < this.#bufferStart) runBlocking(this.#load(0))
     this.#count = count
     if (this.#persisted > count) {
       this.#persisted = count
@@ -125,7 +125,7 @@ export abstract class SparseIndex {
 
   /** Brings the file up to date: exactly the entries there are, also when there are none. */
   flush(sync: boolean): void {
-    if (!this.#opened) atOnce(this.#open())
+    if (!this.#opened) runBlocking(this.#open())
     const file = this.#disk.open(this.#path, 'write')
     try {
       const from = this.#persisted
@@ -160,7 +160,7 @@ export abstract class SparseIndex {
     this.#path = path
   }
 
-  *#open(): Steps {
+  *#open(): Coroutine {
     const size = this.#fileSize()
     let low = 0
     let count = Math.floor(size / this.entrySize)
@@ -187,7 +187,7 @@ export abstract class SparseIndex {
   }
 
   /** Brings the entries from `from` on into memory. */
-  *#load(from: number): Steps {
+  *#load(from: number): Coroutine {
     while (from < this.#bufferStart) {
       const to = this.#bufferStart
       const loaded = yield* this.#read(from, to)
@@ -197,7 +197,7 @@ export abstract class SparseIndex {
   }
 
   /** It keeps no handle between two steps: the file may be removed meanwhile. */
-  *#read(from: number, to: number): Steps<Uint8Array> {
+  *#read(from: number, to: number): Coroutine<Uint8Array> {
     const entries = new Uint8Array((to - from) * this.entrySize)
     const position = from * this.entrySize
     const file = this.#disk.open(this.#path, 'read')

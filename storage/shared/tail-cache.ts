@@ -12,7 +12,7 @@
 // The queue holds a tail once for each chunk. Those of a tail that was emptied are stale: skipped when they come to the
 // head, swept out when they are as many as the others.
 
-import { isPooled, keep, letGoOfKept } from '../../host/slab.ts'
+import { isPooled, keep, releaseCached } from '../../host/memory/slab.ts'
 
 /** Drained heads are cut off the arrays in pieces of this many. */
 const COMPACT_AT = 64
@@ -118,7 +118,7 @@ export class Tail {
     const { count } = this
     if (count === 0) return
     for (let index = this.#head; index < this.#chunks.length; index++) {
-      this.#cache.removed(letGoOfKept(this.#chunks[index]!))
+      this.#cache.removed(releaseCached(this.#chunks[index]!))
     }
     this.#chunks = NO_CHUNKS
     this.#baseOffsets = NO_OFFSETS
@@ -140,7 +140,7 @@ export class Tail {
   dropOldest(): number {
     const chunk = this.#chunks[this.#head]
     if (chunk === undefined) throw new Error('assertion: a tail without a chunk is asked to drop one')
-    const size = letGoOfKept(chunk)
+    const size = releaseCached(chunk)
     // The array is cut later, and memory of the collector's must not wait for that.
     this.#chunks[this.#head] = NOTHING
     this.#head++

@@ -311,8 +311,8 @@ t.test('groups keep what they have when their topic gets more partitions', async
   const { world, client } = await ready(t)
   const groups = Array.from({ length: 8 }, (_, index) => `readers-${index}`)
   const offsets = async () => {
-    const answers = groups.map((groupId) => ({ groupId, topics: null, memberId: null, memberEpoch: -1 }))
-    const { groups: told } = await client.request('OffsetFetch', 9, { groups: answers, requireStable: false })
+    const responses = groups.map((groupId) => ({ groupId, topics: null, memberId: null, memberEpoch: -1 }))
+    const { groups: told } = await client.request('OffsetFetch', 9, { groups: responses, requireStable: false })
     return told.map(({ topics }) => topics[0]?.partitions[0]?.committedOffset)
   }
   await client.request('FindCoordinator', 4, { keyType: 0, coordinatorKeys: groups })

@@ -113,8 +113,8 @@ t.test('a million records with a wrong type of timestamp are not blamed one by o
   const { client } = await ready(t, { 'message.timestamp.type': 'LogAppendTime' })
   const batch = batchOf(['x'.repeat(10_000)], { logAppendTime: 1, compression: 'gzip' })
   const topicData = [{ name: TOPIC, partitionData: [{ index: 0, records: counted(batch, 1_000_000, 999_999) }] }]
-  const answer = await client.request('Produce', 9, { acks: -1, timeoutMs: 1000, topicData })
-  const partition = answer.responses[0]!.partitionResponses[0]!
+  const response = await client.request('Produce', 9, { acks: -1, timeoutMs: 1000, topicData })
+  const partition = response.responses[0]!.partitionResponses[0]!
   t.equal(partition.errorCode, ErrorCode.INVALID_TIMESTAMP)
   t.ok(partition.recordErrors.length <= 100)
 })
@@ -124,10 +124,10 @@ t.test('a few bytes that ask for kilobytes, again and again, do not take all mem
   const group = { groupId: 'g', memberId: '', generationIdOrMemberEpoch: -1 }
   const committed = { partitionIndex: 0, committedOffset: 1n, committedMetadata: 'm'.repeat(4096) }
   const { simulation } = world
-  for (let answer = ErrorCode.NOT_COORDINATOR as number; answer !== ErrorCode.NONE; await simulation.run(100)) {
+  for (let response = ErrorCode.NOT_COORDINATOR as number; response !== ErrorCode.NONE; await simulation.run(100)) {
     await client.request('FindCoordinator', 4, { keyType: 0, coordinatorKeys: ['g'] })
     const topics = [{ name: TOPIC, partitions: [committed] }]
-    answer = (await client.request('OffsetCommit', 8, { ...group, topics })).topics[0]!.partitions[0]!.errorCode
+    response = (await client.request('OffsetCommit', 8, { ...group, topics })).topics[0]!.partitions[0]!.errorCode
   }
   const greedy = await world.connect()
   const topics = [{ name: TOPIC, partitionIndexes: Array.from({ length: 100_000 }, () => 0) }]

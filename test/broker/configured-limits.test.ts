@@ -48,7 +48,7 @@ t.test('share sessions beyond group.share.max.share.sessions are refused until a
   const { simulation } = world
   t.equal((await simulation.complete(one.fetch())).acquired.length, 1)
   const refused = await simulation.complete(two.fetch({ maxWaitMs: 10 }))
-  t.equal(refused.answer.errorCode, ErrorCode.SHARE_SESSION_LIMIT_REACHED)
+  t.equal(refused.response.errorCode, ErrorCode.SHARE_SESSION_LIMIT_REACHED)
   const renewed = one.acknowledge(topicId, 0, [batch(0, 1, RENEW)], { isRenewAck: true })
   t.equal(await simulation.complete(renewed), ErrorCode.INVALID_RECORD_STATE, 'no renewals')
   t.equal(await simulation.complete(one.acknowledge(topicId, 0, [batch(0, 1, RELEASE)])), ErrorCode.NONE)

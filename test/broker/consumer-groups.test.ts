@@ -78,10 +78,10 @@ t.test('a topic that grows, and one that a regular expression finds, reach the m
   let epoch = 1
   const owned = async (): Promise<number> => {
     await world.simulation.run(1_100)
-    const answer = await client.request('ConsumerGroupHeartbeat', 1, join('a', { ...silent, memberEpoch: epoch }))
-    t.equal(answer.errorCode, 0)
-    epoch = answer.memberEpoch
-    return (answer.assignment?.topicPartitions ?? []).reduce((sum, { partitions }) => sum + partitions.length, 0)
+    const response = await client.request('ConsumerGroupHeartbeat', 1, join('a', { ...silent, memberEpoch: epoch }))
+    t.equal(response.errorCode, 0)
+    epoch = response.memberEpoch
+    return (response.assignment?.topicPartitions ?? []).reduce((sum, { partitions }) => sum + partitions.length, 0)
   }
   t.equal(await owned(), 2)
   const topics = [{ name: TOPIC, count: 3, assignments: null }]
@@ -96,8 +96,8 @@ t.test('a topic that grows, and one that a regular expression finds, reach the m
 
 t.test('without the protocol among those that are served, clients are told to take the classic one', async (t) => {
   const { world, client } = await ready(t, { 'group.coordinator.rebalance.protocols': 'classic' })
-  const answer = await client.request('ConsumerGroupHeartbeat', 1, join('a'))
-  t.equal(answer.errorCode, ErrorCode.UNSUPPORTED_VERSION)
+  const response = await client.request('ConsumerGroupHeartbeat', 1, join('a'))
+  t.equal(response.errorCode, ErrorCode.UNSUPPORTED_VERSION)
   const asked = { groupIds: [GROUP], includeAuthorizedOperations: false }
   const { groups } = await client.request('ConsumerGroupDescribe', 1, asked)
   t.match(groups, [{ groupId: GROUP, errorCode: ErrorCode.UNSUPPORTED_VERSION }])
@@ -122,8 +122,8 @@ t.test('offsets of an empty consumer group expire, and the group with them; memb
   }
   const offset = async () => {
     const groups = [{ groupId: GROUP, memberId: null, memberEpoch: -1, topics: null }]
-    const answer = await client.request('OffsetFetch', 9, { groups, requireStable: false })
-    return answer.groups?.[0]?.topics[0]?.partitions[0]?.committedOffset
+    const response = await client.request('OffsetFetch', 9, { groups, requireStable: false })
+    return response.groups?.[0]?.topics[0]?.partitions[0]?.committedOffset
   }
   t.equal(await offset(), 7n, 'a member is subscribed')
   await client.request('ConsumerGroupHeartbeat', 1, join('a', { ...silent, memberEpoch: -1 }))

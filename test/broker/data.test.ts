@@ -29,19 +29,19 @@ t.test('what every version of Produce writes, every version of Fetch reads', asy
   const expected: string[] = []
   for (let version = 3; version <= 13; version++) {
     const value = `produced by v${version}`
-    const answer = await client.request('Produce', version, {
+    const response = await client.request('Produce', version, {
       acks: version % 2 === 0 ? -1 : 1,
       timeoutMs: 10_000,
       topicData: [{ name: TOPIC, topicId, partitionData: [{ index: 0, records: batchOf([value]) }] }],
     })
-    const partition = answer.responses[0]!.partitionResponses[0]!
+    const partition = response.responses[0]!.partitionResponses[0]!
     t.equal(partition.errorCode, ErrorCode.NONE, `v${version}`)
     t.equal(partition.baseOffset, BigInt(expected.length))
     t.equal(partition.logAppendTimeMs, -1n)
     expected.push(value)
   }
   for (let version = 4; version <= 18; version++) {
-    const answer = await client.request('Fetch', version, {
+    const response = await client.request('Fetch', version, {
       maxWaitMs: 100,
       minBytes: 1,
       isolationLevel: 0,
@@ -49,11 +49,11 @@ t.test('what every version of Produce writes, every version of Fetch reads', asy
       forgottenTopicsData: [],
       rackId: '',
     })
-    const partition = answer.responses[0]!.partitions[0]!
+    const partition = response.responses[0]!.partitions[0]!
     t.equal(partition.highWatermark, 11n, `v${version}`)
     t.ok(partition.records instanceof Uint8Array && partition.records.length > 0)
-    t.equal(answer.responses[0]!.topic, version <= 12 ? TOPIC : '')
-    t.equal(answer.responses[0]!.topicId, version <= 12 ? ZERO_UUID : topicId)
+    t.equal(response.responses[0]!.topic, version <= 12 ? TOPIC : '')
+    t.equal(response.responses[0]!.topicId, version <= 12 ? ZERO_UUID : topicId)
   }
   t.same(values((await client.fetch(TOPIC, 0)).read), expected)
   await world.stop()
@@ -106,9 +106,9 @@ t.test('trap 8: a batch that is wrong is refused whole, with the code of its fau
     ['too large a batch', batchOf(['x'.repeat(1_100_000)]), ErrorCode.MESSAGE_TOO_LARGE],
   ]
   for (const [name, records, errorCode] of cases) {
-    const answer = await client.produce(TOPIC, records)
-    t.equal(answer.errorCode, errorCode, name)
-    t.equal(answer.baseOffset, -1n)
+    const response = await client.produce(TOPIC, records)
+    t.equal(response.errorCode, errorCode, name)
+    t.equal(response.baseOffset, -1n)
   }
   t.equal((await client.fetch(TOPIC, 0)).highWatermark, 0n)
   const cut = new Uint8Array(Buffer.concat([batchOf(['fine']), batchOf(['cut']).subarray(0, 40)]))
@@ -130,10 +130,10 @@ t.test('trap 8: zstd is refused below Produce v7', async (t) => {
 
 t.test('trap 8: a record without key on a compacted topic is refused with its index', async (t) => {
   const { world, client } = await ready(t, { 'cleanup.policy': 'compact' })
-  const answer = await client.produce(TOPIC, batchOf(['keyless']))
-  t.equal(answer.errorCode, ErrorCode.INVALID_RECORD)
+  const response = await client.produce(TOPIC, batchOf(['keyless']))
+  t.equal(response.errorCode, ErrorCode.INVALID_RECORD)
   t.same(
-    answer.recordErrors.map(({ batchIndex }) => batchIndex),
+    response.recordErrors.map(({ batchIndex }) => batchIndex),
     [0],
   )
   await world.stop()
@@ -141,10 +141,10 @@ t.test('trap 8: a record without key on a compacted topic is refused with its in
 
 t.test('trap 10: LogAppendTime stamps the batch and tells the client', async (t) => {
   const { world, client } = await ready(t, { 'message.timestamp.type': 'LogAppendTime' })
-  const answer = await client.produce(TOPIC, batchOf(['stamped']))
-  t.ok(answer.logAppendTimeMs > 0n)
+  const response = await client.produce(TOPIC, batchOf(['stamped']))
+  t.ok(response.logAppendTimeMs > 0n)
   const { read } = await client.fetch(TOPIC, 0)
-  t.equal(read[0]?.timestamp, Number(answer.logAppendTimeMs))
+  t.equal(read[0]?.timestamp, Number(response.logAppendTimeMs))
   await world.stop()
 })
 
@@ -158,8 +158,8 @@ t.test('trap 9: an idempotent producer is held to its sequence', async (t) => {
   const batch = (baseSequence: number, producerEpoch = 0): Uint8Array =>
     batchOf([`sequence ${baseSequence}`], { producerId, producerEpoch, baseSequence })
   const send = async (baseSequence: number, producerEpoch = 0) => {
-    const answer = await client.produce(TOPIC, batch(baseSequence, producerEpoch))
-    return [answer.errorCode, Number(answer.baseOffset)]
+    const response = await client.produce(TOPIC, batch(baseSequence, producerEpoch))
+    return [response.errorCode, Number(response.baseOffset)]
   }
   for (let sequence = 0; sequence < 6; sequence++) t.same(await send(sequence), [ErrorCode.NONE, sequence])
   t.same(await send(5), [ErrorCode.NONE, 5], 'a duplicate gets the offset of the first copy')
@@ -172,8 +172,8 @@ t.test('trap 9: an idempotent producer is held to its sequence', async (t) => {
   world.node.kill()
   await world.restart()
   const again = await world.connect()
-  const answer = await again.produce(TOPIC, batch(0, 1))
-  t.equal(answer.baseOffset, 6n, 'the state outlives a kill')
+  const response = await again.produce(TOPIC, batch(0, 1))
+  t.equal(response.baseOffset, 6n, 'the state outlives a kill')
   await world.stop()
 })
 
@@ -195,7 +195,7 @@ t.test('trap 14: topics that are not there: by name, by id, by partition', async
   t.equal((await client.produce(TOPIC, batchOf(['x']), { index: 7 })).errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   t.equal((await client.fetch('missing', 0)).errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   const byId = async (id: string, partition: number) => {
-    const answer = await client.request('Fetch', 13, {
+    const response = await client.request('Fetch', 13, {
       maxWaitMs: 10,
       minBytes: 1,
       isolationLevel: 0,
@@ -203,7 +203,7 @@ t.test('trap 14: topics that are not there: by name, by id, by partition', async
       forgottenTopicsData: [],
       rackId: '',
     })
-    return answer.responses[0]!.partitions[0]!.errorCode
+    return response.responses[0]!.partitions[0]!.errorCode
   }
   t.equal(await byId('XXXXXXXXXXXXXXXXXXXXXQ', 0), ErrorCode.UNKNOWN_TOPIC_ID)
   t.equal(await byId(ZERO_UUID, 0), ErrorCode.UNKNOWN_TOPIC_ID)
@@ -274,9 +274,9 @@ t.test('trap 16: a long poll wakes when its topic is deleted', async (t) => {
   const waiting = client.fetch(TOPIC, 0, { maxWaitMs: 60_000 })
   await world.simulation.run(100)
   await admin.request('DeleteTopics', 6, { topics: [{ name: TOPIC, topicId: ZERO_UUID }], timeoutMs: 1000 })
-  const answer = await waiting
-  t.equal(answer.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-  t.equal(answer.highWatermark, -1n)
+  const response = await waiting
+  t.equal(response.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+  t.equal(response.highWatermark, -1n)
   await world.stop()
 })
 
@@ -322,11 +322,11 @@ t.test('a session by topic ids tells whether a topic is gone, or another one of 
     const partitions = [0, 1].map((partition) => ({ partition, fetchOffset: 0n, partitionMaxBytes: 1000 }))
     const topics = sessionEpoch === 0 ? [{ topicId, partitions }] : []
     const limits = { maxWaitMs: 0, minBytes: 0, isolationLevel: 0, rackId: '' }
-    const answer = await client.request('Fetch', 13, {
+    const response = await client.request('Fetch', 13, {
       ...{ ...limits, sessionId, sessionEpoch: sessionEpoch++, topics, forgottenTopicsData: [] },
     })
-    sessionId = answer.sessionId
-    return answer.responses.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode))
+    sessionId = response.sessionId
+    return response.responses.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode))
   }
   const { NONE, UNKNOWN_TOPIC_OR_PARTITION, INCONSISTENT_TOPIC_ID } = ErrorCode
   t.same(await errors(), [NONE, UNKNOWN_TOPIC_OR_PARTITION])
@@ -415,9 +415,9 @@ t.test('records are deleted from a topic without a cleanup policy, not from one 
   for (const policy of ['', 'compact', 'compact,delete']) {
     const { world, client } = await ready(t, { 'cleanup.policy': policy })
     const topics = [{ name: TOPIC, partitions: [{ partitionIndex: 0, offset: -1n }] }]
-    const answer = await client.request('DeleteRecords', 2, { topics, timeoutMs: 1000 })
+    const response = await client.request('DeleteRecords', 2, { topics, timeoutMs: 1000 })
     const expected = policy === 'compact' ? ErrorCode.POLICY_VIOLATION : ErrorCode.NONE
-    t.equal(answer.topics[0]!.partitions[0]!.errorCode, expected, policy)
+    t.equal(response.topics[0]!.partitions[0]!.errorCode, expected, policy)
     await world.stop()
   }
 })

@@ -24,8 +24,8 @@ t.test('it answers while the time of the test stands still', async (t) => {
   try {
     const partitionData = [{ index: 0, records: batchOf(['a letter']) }]
     const body = { acks: -1, timeoutMs: 10_000, topicData: [{ name: topic.name, partitionData }] }
-    const answer = await client.send('Produce', 9, body)
-    t.equal(answer?.responses[0]?.partitionResponses[0]?.errorCode, ErrorCode.NONE)
+    const response = await client.send('Produce', 9, body)
+    t.equal(response?.responses[0]?.partitionResponses[0]?.errorCode, ErrorCode.NONE)
     const partitions = [{ partition: 0, fetchOffset: 1n, partitionMaxBytes: 1000 }]
     const limits = { maxWaitMs: 10_000, minBytes: 1, isolationLevel: 0, forgottenTopicsData: [], rackId: '' }
     const waiting = client.send('Fetch', 12, {

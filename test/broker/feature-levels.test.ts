@@ -13,8 +13,8 @@ import { add, committed, complete, end, init, produce, ready, stateOf, texts } f
 
 async function lower(client: Client, feature: string, level: number): Promise<void> {
   const featureUpdates = [{ feature, maxVersionLevel: level, upgradeType: 2 }]
-  const answer = await client.request('UpdateFeatures', 2, { featureUpdates, validateOnly: false })
-  if (answer.errorCode !== ErrorCode.NONE) throw new Error(`${feature}: ${answer.errorMessage}`)
+  const response = await client.request('UpdateFeatures', 2, { featureUpdates, validateOnly: false })
+  if (response.errorCode !== ErrorCode.NONE) throw new Error(`${feature}: ${response.errorMessage}`)
 }
 
 for (const level of [1, 0]) {
@@ -98,8 +98,8 @@ t.test('below 3.7-IV2 a start writes nothing about log directories, which its re
       if (host !== null) await client.createTopic('t', 100)
       await simulation.run(5000)
       const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
-      const answer = await client.request('DescribeQuorum', 2, { topics })
-      ends.push(Number(answer.topics[0]?.partitions[0]?.highWatermark))
+      const response = await client.request('DescribeQuorum', 2, { topics })
+      ends.push(Number(response.topics[0]?.partitions[0]?.highWatermark))
       await simulation.complete(broker.stop())
     }
     // A leader epoch for each, and what tells of the broker.

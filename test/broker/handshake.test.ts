@@ -17,15 +17,15 @@ t.test('KAFKA-18659, KAFKA-17011: every version of ApiVersions is answered with 
   const world = await World.start(t, WITH_TELEMETRY)
   const client = await world.connect()
   for (let version = 0; version <= 5; version++) {
-    const answer = await client.request('ApiVersions', version, software)
-    t.equal(answer.errorCode, ErrorCode.NONE)
+    const response = await client.request('ApiVersions', version, software)
+    t.equal(response.errorCode, ErrorCode.NONE)
     t.same(
-      answer.apiKeys.map(({ apiKey }) => apiKey).sort((a, b) => a - b),
+      response.apiKeys.map(({ apiKey }) => apiKey).sort((a, b) => a - b),
       handlers.map(({ name }) => apis[name].key).sort((a, b) => a - b),
     )
-    const produce = answer.apiKeys.find(({ apiKey }) => apiKey === 0)
+    const produce = response.apiKeys.find(({ apiKey }) => apiKey === 0)
     t.same(produce, { apiKey: 0, minVersion: 0, maxVersion: 13 }, 'Produce is listed from 0 for old librdkafka')
-    const zero = answer.supportedFeatures.filter(({ minVersion }) => minVersion === 0)
+    const zero = response.supportedFeatures.filter(({ minVersion }) => minVersion === 0)
     t.equal(zero.length > 0, version >= 4, `v${version} lists features of level 0`)
   }
   await world.stop()
@@ -48,12 +48,12 @@ t.test(
     ] as const) {
       const connection = await world.simulation.complete(network.connect({ host: 'broker', port }))
       const client = new WireClient(connection, 'test')
-      const answer = await world.simulation.complete(client.send('ApiVersions', 4, software))
+      const response = await world.simulation.complete(client.send('ApiVersions', 4, software))
       const left = listener === 'BROKER' ? OF_SECURITY : new Set([...OF_SECURITY, ...OF_CLUSTERS])
       const expected = advertisedByKafka(listener).filter(({ apiKey }) => !left.has(apiKey))
       t.ok(expected.length > 20)
       t.same(
-        answer?.apiKeys.toSorted((a, b) => a.apiKey - b.apiKey),
+        response?.apiKeys.toSorted((a, b) => a.apiKey - b.apiKey),
         expected,
         listener,
       )
@@ -74,8 +74,8 @@ t.test('trap 3: a client that names its software badly is told so in the body', 
   const world = await World.start(t)
   const client = await world.connect()
   for (const name of ['', '-x', 'a b', 'x.', 'ü']) {
-    const answer = await client.request('ApiVersions', 3, { clientSoftwareName: name, clientSoftwareVersion: '1' })
-    t.equal(answer.errorCode, ErrorCode.INVALID_REQUEST, `'${name}'`)
+    const response = await client.request('ApiVersions', 3, { clientSoftwareName: name, clientSoftwareVersion: '1' })
+    t.equal(response.errorCode, ErrorCode.INVALID_REQUEST, `'${name}'`)
     const versioned = { clientSoftwareName: 'a', clientSoftwareVersion: name }
     const refused = await client.request('ApiVersions', 3, versioned)
     t.equal(refused.errorCode, ErrorCode.INVALID_REQUEST, `version '${name}'`)

@@ -75,9 +75,9 @@ export class Client extends WireClient {
     version: number,
     request: RequestInputOf<Name>,
   ): Promise<ResponseOf<Name>> {
-    const answer = await this.#simulation.complete(this.send(name, version, request))
-    if (answer === null) throw new Error(`the connection was closed on ${name} v${version}`)
-    return answer
+    const response = await this.#simulation.complete(this.send(name, version, request))
+    if (response === null) throw new Error(`the connection was closed on ${name} v${version}`)
+    return response
   }
 
   async createTopic(name: string, numPartitions = 1, configs: Record<string, string> = {}): Promise<string> {
@@ -105,18 +105,18 @@ export class Client extends WireClient {
     options: { acks?: number; version?: number; index?: number } = {},
   ) {
     const { acks = -1, version = 9, index = 0 } = options
-    const answer = await this.request('Produce', version, {
+    const response = await this.request('Produce', version, {
       acks,
       timeoutMs: 10_000,
       topicData: [{ name: topic, partitionData: [{ index, records }] }],
     })
-    return answer.responses[0]!.partitionResponses[0]!
+    return response.responses[0]!.partitionResponses[0]!
   }
 
   /** One partition's answer, with its records read. */
   async fetch(topic: string, fetchOffset: number, options: FetchOptions = {}) {
     const { maxBytes = 1 << 20, version = 11, isolationLevel = 0, maxWaitMs = 100, index = 0 } = options
-    const answer = await this.request('Fetch', version, {
+    const response = await this.request('Fetch', version, {
       maxWaitMs,
       minBytes: 1,
       maxBytes,
@@ -129,7 +129,7 @@ export class Client extends WireClient {
       sessionId: 0,
       sessionEpoch: -1,
     })
-    const partition = answer.responses[0]!.partitions[0]!
+    const partition = response.responses[0]!.partitions[0]!
     return { ...partition, read: readRecords(partition.records ?? new Uint8Array()) }
   }
 }

@@ -29,20 +29,20 @@ async function compare(t: Test, isClean: boolean): Promise<void> {
     t.equal(broker.clusterId, 'OExQfSewS4ukr3oz6vrcTg')
     const { network } = simulation.node(`client ${start}`).host
     const connection = await simulation.complete(network.connect({ host: 'broker', port: 9092 }))
-    const answers = await simulation.complete(served(new WireClient(connection, 'swap')))
+    const responses = await simulation.complete(served(new WireClient(connection, 'swap')))
     const topics = expectedTopics()
     t.same(
-      answers.topics.map(({ name }) => name),
+      responses.topics.map(({ name }) => name),
       topics.map(({ name }) => name).sort(),
     )
     for (const topic of topics)
       t.same(
-        answers.topics.find(({ name }) => name === topic.name),
+        responses.topics.find(({ name }) => name === topic.name),
         topic,
         topic.name,
       )
-    t.match(answers, state)
-    t.same(answers.offsets, expected.groupOffsets)
+    t.match(responses, state)
+    t.same(responses.offsets, expected.groupOffsets)
     if (start === 1) node.kill()
     else await simulation.complete(broker.stop())
   }

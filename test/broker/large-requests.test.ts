@@ -23,7 +23,7 @@ async function ready(t: Parameters<typeof World.start>[0]) {
     name: N,
     version: number,
     request: RequestInputOf<N>,
-    rows: (answer: ResponseOf<N>) => readonly { readonly errorCode: number; readonly errorMessage: string | null }[],
+    rows: (response: ResponseOf<N>) => readonly { readonly errorCode: number; readonly errorMessage: string | null }[],
   ) => {
     const answered = rows(await client.request(name, version, request))
     const [first] = answered
@@ -44,8 +44,8 @@ const metrics = (name: string, value: string) => {
 t.test('Jepsen, TigerBeetle: what can never be done is refused for good: more than a batch of metadata', async (t) => {
   const { client, codesOf } = await ready(t)
   const numbers = Array.from({ length: COUNT }, (_, index) => index)
-  const refused = (answer: readonly unknown[], count = COUNT) => {
-    t.match(answer, [count, ErrorCode.UNKNOWN_SERVER_ERROR, /of the metadata log, where a batch may have 8388608/])
+  const refused = (response: readonly unknown[], count = COUNT) => {
+    t.match(response, [count, ErrorCode.UNKNOWN_SERVER_ERROR, /of the metadata log, where a batch may have 8388608/])
   }
   const resources = numbers.map((index) => metrics(`m${index}`, LARGE))
   const alter = { resources, validateOnly: false }
@@ -124,8 +124,8 @@ t.test(
         entity: [{ entityType: 'user', entityName }],
         ops: [{ key: 'producer_byte_rate', value: 1000, remove: false }],
       }))
-      const answer = await client.request('AlterClientQuotas', 1, { entries, validateOnly: false })
-      t.ok(answer.entries.every(({ errorCode }) => errorCode === ErrorCode.NONE))
+      const response = await client.request('AlterClientQuotas', 1, { entries, validateOnly: false })
+      t.ok(response.entries.every(({ errorCode }) => errorCode === ErrorCode.NONE))
     }
     const asked = [users[0], users[599], users[0], 'nobody'].map((name) => ({ name: name! }))
     const { results } = await client.request('DescribeUserScramCredentials', 0, { users: asked })

@@ -19,7 +19,7 @@ t.test('trap 17: leader epochs: future ones are unknown, divergence is told', as
   const { world, client } = await ready(t)
   await client.produce(TOPIC, batchOf(['a']))
   const fetch = async (epochs: { currentLeaderEpoch?: number; lastFetchedEpoch?: number }, fetchOffset = 0n) => {
-    const answer = await client.request('Fetch', 12, {
+    const response = await client.request('Fetch', 12, {
       maxWaitMs: 10,
       minBytes: 1,
       isolationLevel: 0,
@@ -27,7 +27,7 @@ t.test('trap 17: leader epochs: future ones are unknown, divergence is told', as
       forgottenTopicsData: [],
       rackId: '',
     })
-    return answer.responses[0]!.partitions[0]!
+    return response.responses[0]!.partitions[0]!
   }
   t.equal((await fetch({ currentLeaderEpoch: 0 })).errorCode, ErrorCode.NONE)
   t.equal((await fetch({ currentLeaderEpoch: 9 })).errorCode, ErrorCode.UNKNOWN_LEADER_EPOCH)
@@ -55,11 +55,11 @@ t.test('trap 17: who knows the leader of before a restart alone is fenced, and t
   t.equal(errorCode, ErrorCode.NONE)
   const fetch = async (currentLeaderEpoch: number) => {
     const partition = { partition: 0, currentLeaderEpoch, fetchOffset: 0n, partitionMaxBytes: 1000 }
-    const answer = await again.request('Fetch', 16, {
+    const response = await again.request('Fetch', 16, {
       ...{ maxWaitMs: 60_000, minBytes: 1, isolationLevel: 0, forgottenTopicsData: [], rackId: '' },
       topics: [{ topicId, partitions: [partition] }],
     })
-    return { ...answer.responses[0]!.partitions[0]!, nodeEndpoints: answer.nodeEndpoints }
+    return { ...response.responses[0]!.partitions[0]!, nodeEndpoints: response.nodeEndpoints }
   }
   t.match(await fetch(0), {
     errorCode: ErrorCode.FENCED_LEADER_EPOCH,

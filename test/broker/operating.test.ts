@@ -127,8 +127,8 @@ t.test('producers that are idle for producer.id.expiration.ms are forgotten, whi
   const known = async () => {
     client = await world.connect()
     const topics = [{ name: 'a', partitionIndexes: [0] }]
-    const answer = await client.request('DescribeProducers', 0, { topics })
-    return answer.topics[0]!.partitions[0]!.activeProducers.length
+    const response = await client.request('DescribeProducers', 0, { topics })
+    return response.topics[0]!.partitions[0]!.activeProducers.length
   }
   t.equal((await send(0)).errorCode, ErrorCode.NONE)
   await world.simulation.run(3_600_000)

@@ -73,7 +73,7 @@ t.test('redpanda#3335: partitions come and go while they are written and read, a
       ...{ sessionId: 0, sessionEpoch: -1, topics: [{ topic: name, partitions }], forgottenTopicsData: [] },
     })
     await client.request('DeleteTopics', 6, { topics: [{ name, topicId: ZERO_UUID }], timeoutMs: 10_000 })
-    for (const answer of await world.simulation.complete(Promise.all(asked))) t.ok(answer)
+    for (const response of await world.simulation.complete(Promise.all(asked))) t.ok(response)
     t.ok(await world.simulation.complete(waiting))
   }
   t.equal((await client.produce(TOPIC, batchOf(['still there']))).errorCode, ErrorCode.NONE)
@@ -85,7 +85,7 @@ t.test('redpanda#3003: an offset that was read, or answered, names the same reco
   let current = client
   for (let round = 0; round < 8; round++) {
     const sent = [0, 1, 2, 3].map((part) => `round ${round}, ${part}`)
-    const under = sent.map((value) => ({ value, answer: current.send('Produce', 9, body(value)) }))
+    const under = sent.map((value) => ({ value, response: current.send('Produce', 9, body(value)) }))
     if (round % 2 === 0) await world.simulation.run(round / 2)
     for (const { offset, value } of (await current.fetch(TOPIC, 0)).read) {
       const text = Buffer.from(value!).toString()
@@ -93,8 +93,8 @@ t.test('redpanda#3003: an offset that was read, or answered, names the same reco
       known.set(Number(offset), text)
     }
     current = await crash(world)
-    for (const { value, answer } of under) {
-      const partition = (await world.simulation.complete(answer))?.responses[0]?.partitionResponses[0]
+    for (const { value, response } of under) {
+      const partition = (await world.simulation.complete(response))?.responses[0]?.partitionResponses[0]
       if (partition?.errorCode === ErrorCode.NONE) known.set(Number(partition.baseOffset), value)
     }
   }
@@ -114,10 +114,10 @@ t.test(
     const { world, client } = await ready(t)
     const [one, two] = [await init(world, client, 'one'), await init(world, client, 'two')]
     const read = async (offset = 0) => {
-      const answer = await client.fetch(TOPIC, offset, { isolationLevel: 1 })
-      const aborted = answer.abortedTransactions?.map(({ producerId, firstOffset }) => [producerId, firstOffset])
-      const { errorCode, highWatermark, lastStableOffset } = answer
-      return { errorCode, highWatermark, lastStableOffset, aborted, values: texts(texted(answer.read)) }
+      const response = await client.fetch(TOPIC, offset, { isolationLevel: 1 })
+      const aborted = response.abortedTransactions?.map(({ producerId, firstOffset }) => [producerId, firstOffset])
+      const { errorCode, highWatermark, lastStableOffset } = response
+      return { errorCode, highWatermark, lastStableOffset, aborted, values: texts(texted(response.read)) }
     }
     await client.produce(TOPIC, batchOf(['plain']))
     t.match(await read(), { lastStableOffset: 1n, highWatermark: 1n, values: ['plain'] })
@@ -340,8 +340,8 @@ t.test('Jepsen, Bufstream: where there is no offset none is told, least of all 0
   const offset = await early.request('OffsetFetch', 7, {
     ...{ groupId: GROUP, topics: [{ name: TOPIC, partitionIndexes: [0] }], requireStable: false },
   })
-  const isAnswered = offset.errorCode === ErrorCode.NONE
-  t.equal(isAnswered ? offset.topics[0]!.partitions[0]!.committedOffset : -1n, -1n)
+  const hasResponded = offset.errorCode === ErrorCode.NONE
+  t.equal(hasResponded ? offset.topics[0]!.partitions[0]!.committedOffset : -1n, -1n)
 })
 
 t.test(

@@ -5,7 +5,7 @@ import t from 'tap'
 import { LOGGERS } from '../../broker/config/loggers.ts'
 import { ALTER } from '../../broker/controller/configs.ts'
 import { RESOURCE } from '../../broker/metadata/image.ts'
-import { expectedAnswerSize } from '../../broker/served-call.ts'
+import { expectedResponseSize } from '../../broker/served-call.ts'
 import { apis } from '../../protocol/apis.ts'
 import { World } from './harness.ts'
 
@@ -41,7 +41,7 @@ t.test('the request log has a line for each request while its logger is at DEBUG
 
 t.test('memory for an answer as large as its request is taken for names, not for records', (t) => {
   const size = 2 * 1024 * 1024
-  t.ok(expectedAnswerSize(apis.DeleteTopics, size) > size)
-  t.same([expectedAnswerSize(apis.Produce, size), expectedAnswerSize(apis.DeleteTopics, 1000)], [0, 0])
+  t.ok(expectedResponseSize(apis.DeleteTopics, size) > size)
+  t.same([expectedResponseSize(apis.Produce, size), expectedResponseSize(apis.DeleteTopics, 1000)], [0, 0])
   t.end()
 })

@@ -118,8 +118,8 @@ export class Strangers {
     if (this.#hasLostTransactions) return
     for (const topic of [...TOPICS, '__consumer_offsets']) {
       const topics = [{ name: topic, partitionIndexes: [0, 1, 2, 3] }]
-      const answer = await this.#client.request('DescribeProducers', 0, { topics })
-      for (const { partitionIndex, activeProducers } of answer.topics[0]!.partitions) {
+      const response = await this.#client.request('DescribeProducers', 0, { topics })
+      for (const { partitionIndex, activeProducers } of response.topics[0]!.partitions) {
         for (const { producerId, producerEpoch, currentTxnStartOffset } of activeProducers) {
           if (currentTxnStartOffset < 0n) continue
           throw new Error(`${topic}-${partitionIndex}: the transaction of ${producerId}, ${producerEpoch} hangs`)
@@ -141,8 +141,8 @@ export class Strangers {
   async serve(): Promise<void> {
     const keys = { coordinatorKeys: ['new'] }
     const isMissing = async (keyType: number): Promise<boolean> => {
-      const answer = await this.#client.request('FindCoordinator', 4, { keyType, ...keys })
-      return answer.coordinators[0]!.errorCode !== 0
+      const response = await this.#client.request('FindCoordinator', 4, { keyType, ...keys })
+      return response.coordinators[0]!.errorCode !== 0
     }
     while ((await isMissing(0)) || (await isMissing(1))) await this.world.simulation.run(100)
     await this.world.simulation.run(1000)
@@ -195,14 +195,14 @@ export class Strangers {
     if (this.#client.isClosed) this.#client = await this.world.connect()
     const sent = this.#client.send(name, version, body as never)
     // Some answers wait for others.
-    let answer: unknown = 'none yet'
+    let response: unknown = 'none yet'
     void sent.then((one) => {
-      answer = one
+      response = one
       this.#learn(one)
       this.#meet(body, one)
     })
     await this.world.simulation.run(5)
-    if (answer === 'none yet' && this.#random.below(2) === 0) this.#client = await this.world.connect()
+    if (response === 'none yet' && this.#random.below(2) === 0) this.#client = await this.world.connect()
   }
 
   /** Fields that let more of the request come to be looked at. */
@@ -279,9 +279,9 @@ export class Strangers {
   }
 
   /** What answers tell is what the next requests name. */
-  #learn(answer: unknown): void {
-    if (typeof answer !== 'object' || answer === null) return
-    for (const [name, value] of Object.entries(answer)) {
+  #learn(response: unknown): void {
+    if (typeof response !== 'object' || response === null) return
+    for (const [name, value] of Object.entries(response)) {
       if (name === 'memberId' && typeof value === 'string' && value !== '') this.#remember('member', value)
       if (name === 'producerId' && typeof value === 'bigint') this.#remember('producerId', value)
       if (name === 'producerEpoch') this.#remember('producerEpoch', value)
@@ -295,9 +295,9 @@ export class Strangers {
   }
 
   /** A producer that the broker knows, for as long as it does. */
-  #meet({ transactionalId }: Record<string, unknown>, answer: unknown): void {
-    if (typeof transactionalId !== 'string' || typeof answer !== 'object' || answer === null) return
-    const { producerId, producerEpoch } = answer as { producerId?: bigint; producerEpoch?: number }
+  #meet({ transactionalId }: Record<string, unknown>, response: unknown): void {
+    if (typeof transactionalId !== 'string' || typeof response !== 'object' || response === null) return
+    const { producerId, producerEpoch } = response as { producerId?: bigint; producerEpoch?: number }
     if (producerId === undefined || producerEpoch === undefined || producerId < 0n) return
     this.#identities.push({ transactionalId, producerId, producerEpoch })
     if (this.#identities.length > 4) this.#identities.shift()

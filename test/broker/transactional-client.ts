@@ -54,8 +54,8 @@ export async function init(
 ): Promise<Identity> {
   let identity: Identity | null = null
   await until(world, async () => {
-    const answer = await client.request('InitProducerId', 4, { transactionalId, transactionTimeoutMs: timeoutMs })
-    const { errorCode, producerId, producerEpoch } = answer
+    const response = await client.request('InitProducerId', 4, { transactionalId, transactionTimeoutMs: timeoutMs })
+    const { errorCode, producerId, producerEpoch } = response
     if (errorCode === ErrorCode.NONE) identity = { transactionalId, producerId, producerEpoch }
     return errorCode === ErrorCode.NONE
   })
@@ -82,8 +82,8 @@ export async function produce(
   value: string,
   index = 0,
 ) {
-  const answer = await client.request('Produce', version, produceBody(identity, sequence, value, index))
-  return answer.responses[0]!.partitionResponses[0]!.errorCode
+  const response = await client.request('Produce', version, produceBody(identity, sequence, value, index))
+  return response.responses[0]!.partitionResponses[0]!.errorCode
 }
 
 export async function add(
@@ -92,13 +92,13 @@ export async function add(
   identity: Identity,
   ...partitions: number[]
 ): Promise<number> {
-  const answer = await client.request('AddPartitionsToTxn', version, {
+  const response = await client.request('AddPartitionsToTxn', version, {
     v3AndBelowTransactionalId: identity.transactionalId,
     v3AndBelowProducerId: identity.producerId,
     v3AndBelowProducerEpoch: identity.producerEpoch,
     v3AndBelowTopics: [{ name: TOPIC, partitions }],
   })
-  return answer.resultsByTopicV3AndBelow[0]!.resultsByPartition[0]!.partitionErrorCode
+  return response.resultsByTopicV3AndBelow[0]!.resultsByPartition[0]!.partitionErrorCode
 }
 
 export async function end(
@@ -112,8 +112,8 @@ export async function end(
 }
 
 export async function stateOf(client: Client, transactionalId: string): Promise<string> {
-  const answer = await client.request('DescribeTransactions', 0, { transactionalIds: [transactionalId] })
-  return answer.transactionStates[0]!.transactionState
+  const response = await client.request('DescribeTransactions', 0, { transactionalIds: [transactionalId] })
+  return response.transactionStates[0]!.transactionState
 }
 
 export function complete(world: World, client: Client, transactionalId: string): Promise<void> {
@@ -140,25 +140,25 @@ export async function commitOffset(
 ): Promise<number> {
   const partitions = [{ partitionIndex: 0, committedOffset: offset, committedMetadata: '' }]
   const topics = [{ name: TOPIC, partitions }]
-  const answer = await client.request('TxnOffsetCommit', version, { ...identity, groupId: GROUP, topics })
-  return answer.topics[0]!.partitions[0]!.errorCode
+  const response = await client.request('TxnOffsetCommit', version, { ...identity, groupId: GROUP, topics })
+  return response.topics[0]!.partitions[0]!.errorCode
 }
 
 export async function fetchOffset(client: Client, requireStable: boolean) {
   const topics = [{ name: TOPIC, partitionIndexes: [0] }]
-  const answer = await client.request('OffsetFetch', 7, { groupId: GROUP, topics, requireStable })
-  if (answer.errorCode !== ErrorCode.NONE) return { errorCode: answer.errorCode, committedOffset: -2n }
-  return answer.topics[0]!.partitions[0]!
+  const response = await client.request('OffsetFetch', 7, { groupId: GROUP, topics, requireStable })
+  if (response.errorCode !== ErrorCode.NONE) return { errorCode: response.errorCode, committedOffset: -2n }
+  return response.topics[0]!.partitions[0]!
 }
 
 export async function writeMarker(client: Client, { producerId, producerEpoch }: Identity): Promise<number> {
   const topics = [{ name: TOPIC, partitionIndexes: [0] }]
   const marker = { producerId, producerEpoch, transactionResult: false, topics, coordinatorEpoch: 0 }
-  const answer = await client.request('WriteTxnMarkers', 1, { markers: [marker] })
-  return answer.markers[0]!.topics[0]!.partitions[0]!.errorCode
+  const response = await client.request('WriteTxnMarkers', 1, { markers: [marker] })
+  return response.markers[0]!.topics[0]!.partitions[0]!.errorCode
 }
 
 export async function producersOf(client: Client) {
-  const answer = await client.request('DescribeProducers', 0, { topics: [{ name: TOPIC, partitionIndexes: [0] }] })
-  return { producers: answer.topics[0]!.partitions[0]!.activeProducers }
+  const response = await client.request('DescribeProducers', 0, { topics: [{ name: TOPIC, partitionIndexes: [0] }] })
+  return { producers: response.topics[0]!.partitions[0]!.activeProducers }
 }

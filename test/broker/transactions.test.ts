@@ -30,8 +30,8 @@ import {
 t.test('trap 24: a timeout of 0, or beyond transaction.max.timeout.ms, is refused', async (t) => {
   const { client } = await ready(t)
   for (const transactionTimeoutMs of [-1, 0, 900_001]) {
-    const answer = await client.request('InitProducerId', 4, { transactionalId: 'now', transactionTimeoutMs })
-    t.match(answer, { errorCode: ErrorCode.INVALID_TRANSACTION_TIMEOUT, producerId: -1n, producerEpoch: -1 })
+    const response = await client.request('InitProducerId', 4, { transactionalId: 'now', transactionTimeoutMs })
+    t.match(response, { errorCode: ErrorCode.INVALID_TRANSACTION_TIMEOUT, producerId: -1n, producerEpoch: -1 })
   }
 })
 
@@ -205,8 +205,8 @@ t.test("KAFKA-19999: under version 2 a marker of the records' own epoch is late,
       coordinatorEpoch: 0,
       transactionVersion: 2,
     }
-    const answer = await client.request('WriteTxnMarkers', 2, { markers: [marker] })
-    return answer.markers[0]!.topics[0]!.partitions[0]!.errorCode
+    const response = await client.request('WriteTxnMarkers', 2, { markers: [marker] })
+    return response.markers[0]!.topics[0]!.partitions[0]!.errorCode
   }
   t.equal(await write(now.producerEpoch), ErrorCode.INVALID_PRODUCER_EPOCH)
   t.equal((await end(client, 5, now, true)).errorCode, ErrorCode.NONE)
@@ -289,8 +289,8 @@ t.test('trap 32: the latest offset for readers of committed records is the last 
   const latest = async (isolationLevel: number, timestamp = -1n, partitionIndex = 0) => {
     const partitions = [{ partitionIndex, timestamp }]
     const topics = [{ name: TOPIC, partitions }]
-    const answer = await client.request('ListOffsets', 8, { replicaId: -1, isolationLevel, topics })
-    return answer.topics[0]?.partitions[0]?.offset
+    const response = await client.request('ListOffsets', 8, { replicaId: -1, isolationLevel, topics })
+    return response.topics[0]?.partitions[0]?.offset
   }
   const one = await init(world, client, 'one')
   await client.produce(TOPIC, batchOf(['of nobody']))
@@ -315,8 +315,8 @@ for (const minBytes of [1, 300])
     })
     const startedAt = world.node.host.clock.monotonic()
     await end(client, 5, one, true)
-    const answer = await world.simulation.complete(waiting)
-    t.ok((answer?.responses[0]?.partitions[0]?.records?.length ?? 0) > 0)
+    const response = await world.simulation.complete(waiting)
+    t.ok((response?.responses[0]?.partitions[0]?.records?.length ?? 0) > 0)
     t.ok(world.node.host.clock.monotonic() - startedAt < 1000)
   })
 
@@ -345,9 +345,9 @@ t.test('batches that are sent one behind the other stay in order, also while the
     const sent = [0, 1, 2, 3, 4].map((sequence) =>
       client.send('Produce', 12, produceBody(identity, sequence, `letter ${round}${sequence}`)),
     )
-    const answers = await world.simulation.complete(Promise.all(sent))
+    const results = await world.simulation.complete(Promise.all(sent))
     t.same(
-      answers.map((answer) => answer?.responses[0]?.partitionResponses[0]?.errorCode),
+      results.map((response) => response?.responses[0]?.partitionResponses[0]?.errorCode),
       [0, 0, 0, 0, 0],
     )
     now = await end(client, 5, identity, true)
@@ -428,9 +428,9 @@ t.test('a partition whose producers cannot be read has an error of its own', asy
   const { topicData, ...request } = produceBody(now, 0, 'a letter')
   const { records } = topicData[0]!.partitionData[0]!
   const partitionData = [0, 1].map((index) => ({ index, records: records.slice() }))
-  const answer = await again.request('Produce', 12, { ...request, topicData: [{ ...topicData[0]!, partitionData }] })
+  const response = await again.request('Produce', 12, { ...request, topicData: [{ ...topicData[0]!, partitionData }] })
   disk.fault = null
-  const codes = answer.responses[0]!.partitionResponses.map(({ errorCode }) => errorCode)
+  const codes = response.responses[0]!.partitionResponses.map(({ errorCode }) => errorCode)
   t.same(codes, [ErrorCode.KAFKA_STORAGE_ERROR, ErrorCode.NONE])
 })
 
@@ -464,7 +464,7 @@ t.test('a topic that is named twice is added with all its partitions', async (t)
 t.test('a topic that appears while the coordinator is asked takes no batch that the end would not reach', async (t) => {
   const { world, client } = await ready(t)
   const other = await world.connect()
-  const answers = new Set<number>()
+  const results = new Set<number>()
   let now = await init(world, client, 'now')
   for (let delayMs = 0; delayMs < 20; delayMs++) {
     const name = `late-${delayMs}`
@@ -475,14 +475,14 @@ t.test('a topic that appears while the coordinator is asked takes no batch that 
     const topicData = [...body.topicData, { ...body.topicData[0]!, name }]
     const { responses } = await client.request('Produce', 12, { ...body, topicData })
     const errorCode = responses[1]!.partitionResponses[0]!.errorCode
-    answers.add(errorCode)
+    results.add(errorCode)
     now = await end(client, 5, now, true)
     await complete(world, client, 'now')
     await world.simulation.complete(creating)
     const { highWatermark, lastStableOffset } = await client.fetch(name, 0, { isolationLevel: 1 })
     t.same([lastStableOffset, highWatermark], errorCode === ErrorCode.NONE ? [2n, 2n] : [0n, 0n], name)
   }
-  t.same(answers, new Set([ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NONE]), 'in between, and before')
+  t.same(results, new Set([ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NONE]), 'in between, and before')
 })
 
 t.test('a producer of newer rules that was shut out by one of older rules does not get its epoch', async (t) => {

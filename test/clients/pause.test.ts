@@ -51,9 +51,9 @@ async function ask<N extends ApiName>(
   version: number,
   body: RequestInputOf<N>,
 ): Promise<ResponseOf<N>> {
-  const answer = await peer.request(name, version, body)
-  if (answer.kind !== 'body') throw new Error(`${name}: ${answer.kind}`)
-  return answer.body
+  const response = await peer.request(name, version, body)
+  if (response.kind !== 'body') throw new Error(`${name}: ${response.kind}`)
+  return response.body
 }
 
 /** A group of one, as soon as its coordinator is there. */
@@ -78,7 +78,7 @@ async function produce(peer: Peer, value: string) {
   const records = buildBatch({ records: [{ key: null, value: Buffer.from(value) }] })
   const topicData = [{ name: TOPIC, partitionData: [{ index: 0, records }] }]
   const { responses } = await ask(peer, 'Produce', 9, { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData })
-  const answer = responses[0]?.partitionResponses[0]
-  if (answer === undefined) throw new Error('no answer')
-  return answer
+  const response = responses[0]?.partitionResponses[0]
+  if (response === undefined) throw new Error('no answer')
+  return response
 }

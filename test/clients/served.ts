@@ -41,9 +41,9 @@ const DYNAMIC_TOPIC = 1
 
 export async function served(client: WireClient): Promise<Served> {
   const ask: Ask = async (name, version, request) => {
-    const answer = await client.send(name, version, request)
-    if (answer === null) throw new Error(`the connection was closed on ${name} v${version}`)
-    return answer
+    const response = await client.send(name, version, request)
+    if (response === null) throw new Error(`the connection was closed on ${name} v${version}`)
+    return response
   }
   const topics = await readTopics(ask)
   const groups = await ask('ListGroups', 5, { statesFilter: [], typesFilter: [] })
@@ -108,8 +108,8 @@ async function readPartition(ask: Ask, topic: string, partition: number): Promis
   const offsetOf = async (timestamp: bigint, isolationLevel: number): Promise<number> => {
     const partitions = [{ partitionIndex: partition, timestamp }]
     const topics = [{ name: topic, partitions }]
-    const answer = await ask('ListOffsets', 7, { replicaId: -1, isolationLevel, topics })
-    return Number(answer.topics[0]!.partitions[0]!.offset)
+    const response = await ask('ListOffsets', 7, { replicaId: -1, isolationLevel, topics })
+    return Number(response.topics[0]!.partitions[0]!.offset)
   }
   const endOffset = await offsetOf(LATEST, 0)
   const beginningOffset = await offsetOf(EARLIEST, 0)
@@ -137,7 +137,7 @@ async function readRecords(ask: Ask, range: Range, isCommitted: boolean): Promis
   const cursor = new BatchCursor()
   let offset = range.beginningOffset
   while (offset < range.endOffset) {
-    const answer = await ask('Fetch', 12, {
+    const response = await ask('Fetch', 12, {
       maxWaitMs: 100,
       minBytes: 1,
       maxBytes: 1 << 20,
@@ -153,7 +153,7 @@ async function readRecords(ask: Ask, range: Range, isCommitted: boolean): Promis
       forgottenTopicsData: [],
       rackId: '',
     })
-    const { errorCode, records: bytes, abortedTransactions } = answer.responses[0]!.partitions[0]!
+    const { errorCode, records: bytes, abortedTransactions } = response.responses[0]!.partitions[0]!
     if (errorCode !== 0 || bytes === null) throw new Error(`fetch of ${range.topic} at ${offset}: error ${errorCode}`)
     const aborted = [...(abortedTransactions ?? [])].sort((a, b) => Number(a.firstOffset - b.firstOffset))
     const abortedNow = new Set<bigint>()

@@ -70,10 +70,10 @@ class Worker {
 
   async fetch(count: Count): Promise<void> {
     const start = performance.now()
-    const answer = await this.#member.fetchUnread({ acknowledge: this.#acknowledge })
+    const response = await this.#member.fetchUnread({ acknowledge: this.#acknowledge })
     count.latencies.push(performance.now() - start)
     count.fetches++
-    this.#acknowledge = acceptAll(answer, count)
+    this.#acknowledge = acceptAll(response, count)
     if (this.#acknowledge.length === 0) count.empty++
   }
 }

@@ -119,7 +119,7 @@ class SwappedMember extends LastingClient {
   }
 
   async #work(client: WireClient): Promise<void> {
-    const found = await this.answerOf(client, 'FindCoordinator', 4, { keyType: 0, coordinatorKeys: [GROUP] })
+    const found = await this.responseOf(client, 'FindCoordinator', 4, { keyType: 0, coordinatorKeys: [GROUP] })
     this.#check('FindCoordinator', found.coordinators[0]?.errorCode)
     this.#positions.clear()
     let heartbeatAt = 0
@@ -136,7 +136,7 @@ class SwappedMember extends LastingClient {
   async #heartbeat(client: WireClient): Promise<void> {
     const isJoining = this.#epoch === 0
     const topicPartitions = this.#wanted.length === 0 ? [] : [{ topicId: this.#topicId, partitions: [...this.#wanted] }]
-    const answer = await this.answerOf(client, 'ConsumerGroupHeartbeat', 1, {
+    const response = await this.responseOf(client, 'ConsumerGroupHeartbeat', 1, {
       groupId: GROUP,
       memberId: this.#memberId,
       memberEpoch: this.#epoch,
@@ -144,14 +144,14 @@ class SwappedMember extends LastingClient {
       subscribedTopicNames: isJoining ? [this.#group.topic] : null,
       topicPartitions: isJoining ? [] : topicPartitions,
     })
-    if (FENCED.has(answer.errorCode)) {
+    if (FENCED.has(response.errorCode)) {
       this.#epoch = 0
       this.#wanted = []
     }
-    this.#check('ConsumerGroupHeartbeat', answer.errorCode)
-    this.#epoch = answer.memberEpoch
-    if (answer.assignment === null) return
-    const [topic] = answer.assignment.topicPartitions
+    this.#check('ConsumerGroupHeartbeat', response.errorCode)
+    this.#epoch = response.memberEpoch
+    if (response.assignment === null) return
+    const [topic] = response.assignment.topicPartitions
     this.#topicId = topic?.topicId ?? this.#topicId
     this.#wanted = topic?.partitions ?? []
     for (const partition of this.#positions.keys())
@@ -162,11 +162,11 @@ class SwappedMember extends LastingClient {
     const offset = this.#positions.get(partition) ?? (await this.#committed(client, partition))
     this.#positions.set(partition, offset)
     const partitions = [{ partition, fetchOffset: BigInt(offset), partitionMaxBytes: 1 << 16 }]
-    const answer = await this.answerOf(client, 'Fetch', 11, {
+    const response = await this.responseOf(client, 'Fetch', 11, {
       ...{ maxWaitMs: 100, minBytes: 1, maxBytes: 1 << 16, isolationLevel: 0, sessionId: 0, sessionEpoch: -1 },
       ...{ forgottenTopicsData: [], rackId: '', topics: [{ topic: this.#group.topic, partitions }] },
     })
-    const result = answer.responses[0]?.partitions[0]
+    const result = response.responses[0]?.partitions[0]
     this.#check('Fetch', result?.errorCode)
     const records = fetchedRecords(result?.records).filter((record) => record.offset >= offset)
     if (records.length === 0) return
@@ -179,8 +179,8 @@ class SwappedMember extends LastingClient {
   async #committed(client: WireClient, partition: number): Promise<number> {
     const topics = [{ name: this.#group.topic, partitionIndexes: [partition] }]
     const asked = { groupId: GROUP, memberId: this.#memberId, memberEpoch: this.#epoch, topics }
-    const answer = await this.answerOf(client, 'OffsetFetch', 9, { groups: [asked], requireStable: true })
-    const group = answer.groups[0]
+    const response = await this.responseOf(client, 'OffsetFetch', 9, { groups: [asked], requireStable: true })
+    const group = response.groups[0]
     const found = group?.topics[0]?.partitions[0]
     this.#check('OffsetFetch', group?.errorCode || found?.errorCode)
     const offset = Math.max(0, Number(found?.committedOffset))
@@ -191,13 +191,13 @@ class SwappedMember extends LastingClient {
   async #commit(client: WireClient, partition: number, offset: number): Promise<void> {
     this.#group.noteSent(partition, offset)
     const partitions = [{ partitionIndex: partition, committedOffset: BigInt(offset), committedMetadata: '' }]
-    const answer = await this.answerOf(client, 'OffsetCommit', 9, {
+    const response = await this.responseOf(client, 'OffsetCommit', 9, {
       groupId: GROUP,
       memberId: this.#memberId,
       generationIdOrMemberEpoch: this.#epoch,
       topics: [{ name: this.#group.topic, partitions }],
     })
-    this.#check('OffsetCommit', answer.topics[0]?.partitions[0]?.errorCode)
+    this.#check('OffsetCommit', response.topics[0]?.partitions[0]?.errorCode)
     this.#group.noteAcknowledged(partition, offset)
   }
 

@@ -51,9 +51,9 @@ export class SwapLoad {
     version: number,
     request: RequestInputOf<Name>,
   ): Promise<ResponseOf<Name>> {
-    const answer = await this.#client.send(name, version, request)
-    assert(answer !== null, `the connection was closed on ${name} v${version}`)
-    return answer
+    const response = await this.#client.send(name, version, request)
+    assert(response !== null, `the connection was closed on ${name} v${version}`)
+    return response
   }
 
   /** A coordinator may still be loading, a topic still be made, an earlier transaction still be ending. */
@@ -61,13 +61,13 @@ export class SwapLoad {
     name: Name,
     version: number,
     request: RequestInputOf<Name>,
-    errorOf: (answer: ResponseOf<Name>) => number,
+    errorOf: (response: ResponseOf<Name>) => number,
   ): Promise<ResponseOf<Name>> {
     const until = performance.now() + patienceMs
     for (;;) {
-      const answer = await this.#ask(name, version, request)
-      const errorCode = errorOf(answer)
-      if (errorCode === 0) return answer
+      const response = await this.#ask(name, version, request)
+      const errorCode = errorOf(response)
+      if (errorCode === 0) return response
       assert(performance.now() < until, `${name}: error ${errorCode}`)
       await sleep(100)
     }
@@ -77,8 +77,8 @@ export class SwapLoad {
     const configs = [{ name: 'segment.bytes', value: '1048576' }]
     const topics = [{ name, numPartitions: 3, replicationFactor: 1, assignments: [], configs }]
     const request = { topics, timeoutMs: 10_000, validateOnly: false }
-    const answer = await this.#ask('CreateTopics', 7, request)
-    assert.equal(answer.topics[0]?.errorCode, 0)
+    const response = await this.#ask('CreateTopics', 7, request)
+    assert.equal(response.topics[0]?.errorCode, 0)
   }
 
   /**

@@ -145,12 +145,12 @@ export class SwapUnderLoad {
     const request = { stateFilters: ['PrepareCommit', 'PrepareAbort'], producerIdFilters: [] }
     const end = performance.now() + PATIENCE_MS
     for (;;) {
-      const answer = await client.send('ListTransactions', 0, request)
-      const open = answer?.transactionStates.map(({ transactionalId, transactionState }) => [
+      const response = await client.send('ListTransactions', 0, request)
+      const open = response?.transactionStates.map(({ transactionalId, transactionState }) => [
         transactionalId,
         transactionState,
       ])
-      if (answer?.errorCode === 0 && open?.length === 0) break
+      if (response?.errorCode === 0 && open?.length === 0) break
       assert.ok(performance.now() < end, `transactions that do not end: ${open}`)
       await sleep(50)
     }

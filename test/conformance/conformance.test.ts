@@ -7,9 +7,9 @@ import { Accepted } from './accepted.ts'
 import { casesOf } from './generated/cases.ts'
 import { differences, Normaliser } from './normalise.ts'
 
-const plain = (...answers: unknown[]) => {
+const plain = (...responses: unknown[]) => {
   const normaliser = new Normaliser('127.0.0.1:9092', '/some/where')
-  return answers.map((answer) => normaliser.plain(answer))
+  return responses.map((response) => normaliser.plain(response))
 }
 
 t.test('an id is named by where it appears first, and keeps its name', async (t) => {
@@ -32,12 +32,12 @@ t.test('structs are compared by their key, not by their place', async (t) => {
 })
 
 t.test("times of today, ports, directories and prose are the broker's own", async (t) => {
-  const answer = (at: number, port: number, dir: string, text: string) => ({
+  const response = (at: number, port: number, dir: string, text: string) => ({
     ...{ timestamp: BigInt(at), port, logDir: dir, errorMessage: text },
     value: `PLAINTEXT://127.0.0.1:${port}`,
   })
   const now = Date.now()
-  t.same(plain(answer(now, 1, '/x', 'so')), plain(answer(now - 9999, 2, '/y', 'and so')))
+  t.same(plain(response(now, 1, '/x', 'so')), plain(response(now - 9999, 2, '/y', 'and so')))
   t.not(differences(plain({ timestamp: 1n }), plain({ timestamp: 2n })).length, 0, 'other times are not')
   t.not(
     differences(plain({ errorMessage: null }), plain({ errorMessage: 'so' })).length,

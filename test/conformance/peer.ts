@@ -91,8 +91,8 @@ export class Peer {
     socket.write(Buffer.concat([sizeOf(size), frame]))
     let end = performance.now() + waitMs
     for (;;) {
-      const answer = this.#takeFrame()
-      if (answer !== undefined) return { kind: 'body', body: answer }
+      const response = this.#takeFrame()
+      if (response !== undefined) return { kind: 'body', body: response }
       if (this.#socket !== socket) return { kind: 'closed' }
       if (performance.now() >= end) {
         // When this process has stood still, its time is up before it has read what came meanwhile.

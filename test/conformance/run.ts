@@ -85,7 +85,7 @@ const settings = [
 ]
 
 /** Of walks: assignments are made at once, and not by and by. */
-const atOnce = ['consumer', 'share'].flatMap((kind) => [
+const runBlocking = ['consumer', 'share'].flatMap((kind) => [
   `group.${kind}.assignment.interval.ms=0`,
   `group.${kind}.assignor.offload.enable=false`,
 ])
@@ -126,7 +126,7 @@ function named(name: string, all: readonly string[]): readonly string[] {
 }
 
 async function runRound(scenarios: Readonly<Record<string, Scenario>>, names: readonly string[]): Promise<void> {
-  const more = scenarios === walkScenarios ? atOnce : []
+  const more = scenarios === walkScenarios ? runBlocking : []
   const kafka = await broker(process.env['KAFKA'], 'kafka', more)
   const ours = await broker(process.env['MILENA_BOOTSTRAP'], values.on === 'kafka' ? 'kafka' : 'milena', more).catch(
     async (error) => {
@@ -154,9 +154,9 @@ function broker(bootstrap: string | undefined, kind: 'kafka' | 'milena', more: r
 async function endpointsOf({ bootstrap, dataDir }: Broker): Promise<Endpoints> {
   const peer = new Peer(bootstrap)
   const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
-  const answer = await peer.request('DescribeQuorum', 2, { topics })
+  const response = await peer.request('DescribeQuorum', 2, { topics })
   peer.close()
-  const listener = answer.kind === 'body' ? answer.body.nodes[0]?.listeners[0] : undefined
+  const listener = response.kind === 'body' ? response.body.nodes[0]?.listeners[0] : undefined
   if (listener === undefined) throw new Error(`${bootstrap} has no listener for its controller`)
   return { bootstrap, controller: `${listener.host}:${listener.port}`, dataDir }
 }
@@ -196,14 +196,14 @@ async function play(scenario: Scenario, on: Endpoints): Promise<{ transcript: En
 
 function compare(scenario: string, expected: Entry, actual: Entry | undefined): void {
   const label = `${scenario} / ${expected.api}: ${expected.label}`
-  if (values.verbose) write(`    ${label}\n        ${JSON.stringify(expected.answer)}`)
+  if (values.verbose) write(`    ${label}\n        ${JSON.stringify(expected.response)}`)
   if (actual === undefined) {
     fail(label, ['not asked: an answer before it was not as expected'])
     return
   }
   // A row may be for the controller alone.
   const labels = scenario.startsWith(CONTROLLER) ? [expected.label, `${CONTROLLER}${expected.label}`] : [expected.label]
-  const wrong = differences(expected.answer, actual.answer).filter(
+  const wrong = differences(expected.response, actual.response).filter(
     ({ path }) => !labels.some((one) => accepted.has(`${expected.api}${path}`, one)),
   )
   const shown = (value: unknown) => JSON.stringify(value)?.slice(0, 200) ?? 'nothing'

@@ -20,7 +20,7 @@ export interface Endpoints {
 export interface Entry {
   readonly api: string
   readonly label: string
-  readonly answer: Plain
+  readonly response: Plain
 }
 
 /** Kafka, too, is slow on a machine that is. */
@@ -75,8 +75,8 @@ export class Session {
     body: RequestInputOf<N>,
     peer = this.#peer(name),
   ): Promise<ResponseOf<N> | undefined> {
-    const answer = await peer.request(name, version, body)
-    return this.#keep(`${label}, v${version}`, name, answer)
+    const response = await peer.request(name, version, body)
+    return this.#keep(`${label}, v${version}`, name, response)
   }
 
   /** Asks until it holds, since a broker may take its time to make a change known; keeps the last answer. */
@@ -89,9 +89,9 @@ export class Session {
   ): Promise<ResponseOf<N> | undefined> {
     const end = performance.now() + settleMs
     for (;;) {
-      const answer = await this.#peer(name).request(name, version, body)
-      if (performance.now() > end || answer.kind !== 'body' || holds(answer.body))
-        return this.#keep(`${label}, v${version}`, name, answer)
+      const response = await this.#peer(name).request(name, version, body)
+      if (performance.now() > end || response.kind !== 'body' || holds(response.body))
+        return this.#keep(`${label}, v${version}`, name, response)
       await new Promise((resolve) => setTimeout(resolve, 25))
     }
   }
@@ -99,16 +99,16 @@ export class Session {
   /** A request whose body is spelt out; after one that is not answered the connection is another. */
   async spelt(label: string, name: ApiName, version: number, body: Uint8Array): Promise<void> {
     const peer = this.#peer(name)
-    const answer = await peer.requestSpelt(name, version, body, 3000)
-    if (answer.kind !== 'body') peer.close()
-    this.#keep(`${label}, v${version}`, name, answer, this.#normaliser.fork())
+    const response = await peer.requestSpelt(name, version, body, 3000)
+    if (response.kind !== 'body') peer.close()
+    this.#keep(`${label}, v${version}`, name, response, this.#normaliser.fork())
   }
 
   /** Any bytes, with any size before them. */
   async raw(label: string, api: string, bytes: (peer: Peer) => Uint8Array, size?: number): Promise<void> {
     const peer = this.connection()
-    const answer = await peer.exchange(bytes(peer), size, 3000)
-    this.#keep(label, api, answer)
+    const response = await peer.exchange(bytes(peer), size, 3000)
+    this.#keep(label, api, response)
     peer.close()
   }
 
@@ -119,9 +119,9 @@ export class Session {
     body: RequestInputOf<N>,
     peer = this.#peer(name),
   ): Promise<ResponseOf<N>> {
-    const answer = await peer.request(name, version, body)
-    if (answer.kind !== 'body') throw new Error(`${name} v${version}: ${answer.kind}`)
-    return answer.body
+    const response = await peer.request(name, version, body)
+    if (response.kind !== 'body') throw new Error(`${name} v${version}: ${response.kind}`)
+    return response.body
   }
 
   /** An answer that came while others were asked for. */
@@ -132,15 +132,15 @@ export class Session {
   #keep<Body>(
     label: string,
     api: string,
-    answer: Answer<Body>,
+    response: Answer<Body>,
     normaliser: Normaliser = this.#normaliser,
   ): Body | undefined {
     const plain =
-      answer.kind === 'body'
-        ? normaliser.plain(answer.body)
-        : { [answer.kind]: 'reason' in answer ? answer.reason : true }
-    this.transcript.push({ api, label, answer: plain })
-    return answer.kind === 'body' ? answer.body : undefined
+      response.kind === 'body'
+        ? normaliser.plain(response.body)
+        : { [response.kind]: 'reason' in response ? response.reason : true }
+    this.transcript.push({ api, label, response: plain })
+    return response.kind === 'body' ? response.body : undefined
   }
 
   /** Creates a topic and waits until the broker leads its partitions; returns its id. */

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { jsonLogLine, logLine } from '../../host/log-line.ts'
+import { jsonLogLine, logLine } from '../../host/logging/log-line.ts'
 
 const timeMs = Date.UTC(2026, 10, 23, 4, 30, 0, 123)
 const fields = { topic: 'a b', partitions: 3, size: 2n ** 60n, list: [1, 2n], nothing: undefined, level: 'high' }

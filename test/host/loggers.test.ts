@@ -1,7 +1,7 @@
 // Loggers by name: who inherits from whom, what is dropped, how far the writer is opened.
 
 import t from 'tap'
-import { Loggers } from '../../host/loggers.ts'
+import { Loggers } from '../../host/logging/loggers.ts'
 import { realHost } from '../../host/real/host.ts'
 
 function make(...names: string[]) {

@@ -4,9 +4,9 @@ import t from 'tap'
 import { DiskError } from '../../host/disk.ts'
 import type { FilePart } from '../../host/file-part.ts'
 import type { Timers } from '../../host/host.ts'
+import { SlabPool } from '../../host/memory/slab.ts'
 import { type Connection, canonicalAddress, type Listener, type Network } from '../../host/network.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
-import { SlabPool } from '../../host/slab.ts'
 import { seed, subjects } from './implementations.ts'
 
 /** As much as both ends and the kernel between them hold and then some. */

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { randomUuid } from '../../host/random-uuid.ts'
+import { randomUuid } from '../../host/random/random-uuid.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
 
 t.test('a uuid of ours is one of Kafka', async (t) => {

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { RateLimitedLog } from '../../host/rate-limited-log.ts'
+import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
 
 function setUp() {

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { textKey } from '../../host/text-key.ts'
+import { textKey } from '../../host/memory/text-key.ts'
 
 t.test('the key of a text is the text, or of a long one what no other text has', async (t) => {
   t.equal(textKey('orders'), 'orders')

@@ -16,10 +16,10 @@ export interface CaseOptions {
 /** queued.max.request.bytes of every case, far below the default, so that it is reached. MiB. */
 const REQUEST_MEMORY = 64
 /** milena.queued.max.answer.bytes, and a quarter more (network/memory-budget.ts). MiB. */
-const ANSWER_MEMORY = 256 * 1.25
+const RESPONSE_MEMORY = 256 * 1.25
 /** storage/environment.ts: tailCacheSize. MiB. */
 const TAIL = 64
-/** Freed memory that is kept for later: of the 128 that host/slab.ts may keep, what these loads leave. MiB. */
+/** Freed memory that is kept for later: of the 128 that host/memory/slab.ts may keep, what these loads leave. MiB. */
 const FREE_SLABS = 32
 /** What a connection costs whose sockets and buffers are at rest. MiB. */
 const PER_CONNECTION = 0.016
@@ -37,7 +37,7 @@ export const PROPERTIES: Readonly<Record<string, string>> = {
 
 export interface Expected {
   /** Answers are held, not only made and sent. */
-  readonly answers?: boolean
+  readonly responses?: boolean
   readonly connections?: number
   /** Of load; what came after does not tell whether memory grows. */
   readonly seconds?: number
@@ -46,13 +46,13 @@ export interface Expected {
 /** Throws when the broker took more than it may; prints what it took. */
 export async function judge(
   broker: BrokerProcess,
-  { answers = false, connections = 0, seconds = Number.POSITIVE_INFINITY }: Expected,
+  { responses = false, connections = 0, seconds = Number.POSITIVE_INFINITY }: Expected,
   print: (line: string) => void,
 ): Promise<void> {
   const limit = Math.round(
     broker.idleSize +
       REQUEST_MEMORY +
-      (answers ? ANSWER_MEMORY : 0) +
+      (responses ? RESPONSE_MEMORY : 0) +
       TAIL +
       FREE_SLABS +
       connections * PER_CONNECTION +

@@ -3,15 +3,15 @@
 
 import { connect, type Socket } from 'node:net'
 import type { ApiName, RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
-import { decodeAnswer, encodeRequest } from '../frames.ts'
+import { decodeResponse, encodeRequest } from '../frames.ts'
 
 /** null: the connection is closed. */
-type OnAnswer = (frame: Buffer | null) => void
+type OnResponse = (frame: Buffer | null) => void
 
 export class LoadClient {
   readonly socket: Socket
   readonly #clientId: string
-  readonly #waiting: OnAnswer[] = []
+  readonly #waiting: OnResponse[] = []
   #sizeLength = 0
   #size = 0
   #frame: Buffer | null = null
@@ -24,7 +24,7 @@ export class LoadClient {
     socket.on('error', () => {}) // 'close' follows
     socket.on('close', () => {
       this.isClosed = true
-      for (const onAnswer of this.#waiting.splice(0)) onAnswer(null)
+      for (const onResponse of this.#waiting.splice(0)) onResponse(null)
     })
     socket.on('data', (bytes: Buffer) => this.#onBytes(bytes))
   }
@@ -45,12 +45,12 @@ export class LoadClient {
   }
 
   /** False: the broker does not read. */
-  send(frame: Uint8Array, onAnswer: OnAnswer): boolean {
+  send(frame: Uint8Array, onResponse: OnResponse): boolean {
     if (this.isClosed) {
-      onAnswer(null)
+      onResponse(null)
       return true
     }
-    this.#waiting.push(onAnswer)
+    this.#waiting.push(onResponse)
     return this.socket.write(frame)
   }
 
@@ -62,7 +62,7 @@ export class LoadClient {
   ): Promise<ResponseOf<Name> | null> {
     return new Promise((resolve) => {
       this.send(encodeRequest(name, version, request, this.#clientId), (frame) =>
-        resolve(frame === null ? null : decodeAnswer(name, version, frame)),
+        resolve(frame === null ? null : decodeResponse(name, version, frame)),
       )
     })
   }
@@ -89,9 +89,9 @@ export class LoadClient {
       this.#frame = null
       this.#sizeLength = 0
       this.#size = 0
-      const onAnswer = this.#waiting.shift()
-      if (onAnswer === undefined) throw new Error('an answer that nobody waits for')
-      onAnswer(frame)
+      const onResponse = this.#waiting.shift()
+      if (onResponse === undefined) throw new Error('an answer that nobody waits for')
+      onResponse(frame)
     }
   }
 }

@@ -23,9 +23,9 @@ t.test('frames that are announced and never sent keep nobody waiting for long', 
   const stalled = await Promise.all(Array.from({ length: 40 }, () => world.connect()))
   for (const client of stalled) client.write(begin)
   await world.simulation.run(1_000)
-  const answer = honest.produce('topic', batchOf(['a']))
+  const response = honest.produce('topic', batchOf(['a']))
   await world.simulation.run(9_000)
-  t.equal((await answer).errorCode, 0)
+  t.equal((await response).errorCode, 0)
   await world.simulation.run(60_000)
   t.equal(stalled.filter(({ isClosed }) => isClosed).length, 40)
   t.notOk(honest.isClosed)
@@ -93,8 +93,8 @@ t.test(
       await world.simulation.run(100)
     }
     const fetchSize = async (): Promise<number> => {
-      const answer = await honest.request('Fetch', 11, asked)
-      return answer.responses[0]?.partitions[0]?.records?.length ?? -1
+      const response = await honest.request('Fetch', 11, asked)
+      return response.responses[0]?.partitions[0]?.records?.length ?? -1
     }
     t.equal(await fetchSize(), 0)
     await world.simulation.run(15_000)
@@ -120,17 +120,17 @@ t.test('producers that send more than a slow disk takes wait, and lose nothing',
   const produce = async (client: WireClient, number: number, index: number): Promise<void> => {
     const partitionData = [{ index: number % 3, records: batchOf([`${number}-${index} ${'x'.repeat(10_000)}`]) }]
     const topicData = [{ name: 'topic', partitionData }]
-    const answer = await client.send('Produce', 9, { acks: number % 2 === 0 ? -1 : 1, timeoutMs: 30_000, topicData })
-    const told = answer?.responses[0]?.partitionResponses[0]
+    const response = await client.send('Produce', 9, { acks: number % 2 === 0 ? -1 : 1, timeoutMs: 30_000, topicData })
+    const told = response?.responses[0]?.partitionResponses[0]
     errorCodes.add(told?.errorCode ?? -1)
     offsets.add(`${number % 3} ${told?.baseOffset}`)
   }
-  const answers: Promise<void>[] = []
+  const responses: Promise<void>[] = []
   for (let number = 0; number < 12; number++) {
     const client = await connect()
-    for (let index = 0; index < 30; index++) answers.push(produce(client, number, index))
+    for (let index = 0; index < 30; index++) responses.push(produce(client, number, index))
   }
-  await simulation.complete(Promise.all(answers))
+  await simulation.complete(Promise.all(responses))
   t.same([...errorCodes], [0])
   t.equal(offsets.size, 12 * 30, 'each batch has an offset of its own')
 })

@@ -12,7 +12,7 @@ import { buildBatch } from '../../protocol/records/builder.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import { setInt64 } from '../../protocol/records/int64.ts'
 import * as at from '../../protocol/records/layout.ts'
-import { decodeAnswer, encodeRequest } from '../frames.ts'
+import { decodeResponse, encodeRequest } from '../frames.ts'
 import { LoadClient } from './load-client.ts'
 
 export const MAX_BATCHES = 1_000_000
@@ -113,9 +113,9 @@ export class LoadProducer {
 
   #send(frame: Buffer, index: number): void {
     const sentAt = performance.now()
-    this.#client.send(frame, (answer) => {
-      if (answer === null) return
-      const { responses } = decodeAnswer('Produce', VERSION, answer)
+    this.#client.send(frame, (response) => {
+      if (response === null) return
+      const { responses } = decodeResponse('Produce', VERSION, response)
       const { errorCode, baseOffset } = responses[0]!.partitionResponses[0]!
       this.ackMs.push(performance.now() - sentAt)
       if (errorCode === ErrorCode.REQUEST_TIMED_OUT) {

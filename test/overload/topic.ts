@@ -5,13 +5,13 @@ import { goOn, LoadProducer } from './producer.ts'
 
 export async function createTopic(port: number, name: string, numPartitions: number): Promise<void> {
   const client = await LoadClient.connect(port)
-  const answer = await client.request('CreateTopics', 7, {
+  const response = await client.request('CreateTopics', 7, {
     topics: [{ name, numPartitions, replicationFactor: 1, assignments: [], configs: [] }],
     timeoutMs: 10_000,
     validateOnly: false,
   })
   client.destroy()
-  if (answer?.topics[0]?.errorCode !== 0) throw new Error(`${name}: ${answer?.topics[0]?.errorMessage}`)
+  if (response?.topics[0]?.errorCode !== 0) throw new Error(`${name}: ${response?.topics[0]?.errorMessage}`)
   // The answer means committed; the broker that leads it follows within a moment.
   await new Promise((resolve) => setTimeout(resolve, 200))
 }

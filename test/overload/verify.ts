@@ -8,7 +8,7 @@ import { type LoadProducer, MAX_BATCHES } from './producer.ts'
 
 const FETCH_SIZE = 4 * 1024 * 1024
 /** Of answers without a record although more is there: the broker has no memory for more, for now. */
-const MAX_EMPTY_ANSWERS = 100
+const MAX_EMPTY_RESPONSES = 100
 
 export function fetchOf(topic: string, partition: number, offset: number, maxBytes: number) {
   const asked = { partition, fetchOffset: BigInt(offset), partitionMaxBytes: maxBytes }
@@ -34,9 +34,9 @@ export async function readLog(
 ): Promise<number> {
   const cursor = new BatchCursor()
   let next = 0
-  for (let emptyAnswers = 0; emptyAnswers < MAX_EMPTY_ANSWERS; ) {
-    const answer = await client.request('Fetch', 11, fetchOf(topic, partition, next, FETCH_SIZE))
-    const read = answer?.responses[0]?.partitions[0]
+  for (let emptyResponses = 0; emptyResponses < MAX_EMPTY_RESPONSES; ) {
+    const response = await client.request('Fetch', 11, fetchOf(topic, partition, next, FETCH_SIZE))
+    const read = response?.responses[0]?.partitions[0]
     if (read === undefined || read.errorCode !== 0) throw new Error(`${topic}-${partition}: ${read?.errorCode}`)
     const records = read.records ?? new Uint8Array()
     const view = new DataView(records.buffer, records.byteOffset, records.length)
@@ -49,7 +49,7 @@ export async function readLog(
       next = cursor.lastOffset + 1
     }
     if (next >= Number(read.highWatermark)) return next
-    emptyAnswers = records.length === 0 ? emptyAnswers + 1 : 0
+    emptyResponses = records.length === 0 ? emptyResponses + 1 : 0
   }
   throw new Error(`${topic}-${partition}: nothing comes after offset ${next}`)
 }

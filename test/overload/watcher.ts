@@ -17,8 +17,8 @@ parentPort?.postMessage('connected')
 
 setInterval(() => {
   const sentAt = performance.now()
-  client.request('ApiVersions', 0, {}).then((answer) => {
-    if (answer !== null) pingMs.push(performance.now() - sentAt)
+  client.request('ApiVersions', 0, {}).then((response) => {
+    if (response !== null) pingMs.push(performance.now() - sentAt)
   })
 }, PING_EVERY_MS)
 

@@ -22,13 +22,13 @@ const SETTINGS = [
   'milena.journal.after.syncs=0',
 ]
 
-interface Ending {
+interface ShutdownHook {
   readonly name: string
   readonly signal: NodeJS.Signals
   readonly afterwards?: (data: string) => void
 }
 
-const ENDINGS: readonly Ending[] = [
+const ENDINGS: readonly ShutdownHook[] = [
   { name: 'a clean stop', signal: 'SIGTERM' },
   { name: 'kill -9', signal: 'SIGKILL' },
   { name: 'a power failure that leaves records in the journal alone', signal: 'SIGKILL', afterwards: loseUnsynced },
@@ -45,7 +45,7 @@ try {
 process.stdout.write(`upgrade: ${report.passed} passed, ${report.failed} failed\n`)
 process.exitCode = report.failed === 0 ? 0 : 1
 
-async function upgrade(release: string, { signal, afterwards }: Ending): Promise<void> {
+async function upgrade(release: string, { signal, afterwards }: ShutdownHook): Promise<void> {
   const data = mkdtempSync(join(folder, 'data-'))
   const { sessions, written } = await withBroker(release, data, signal, async (client) => {
     return { sessions: await write(client), written: await read(client) }

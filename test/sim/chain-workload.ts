@@ -65,8 +65,8 @@ export class ChainWorkload {
       const numPartitions = name === INPUT ? 1 : OUTPUT_PARTITIONS
       return { name, numPartitions, replicationFactor: 1, assignments: [], configs: [] }
     })
-    const answer = await client.send('CreateTopics', 7, { topics, timeoutMs: 30_000, validateOnly: false })
-    for (const { errorCode } of answer?.topics ?? []) assert.equal(errorCode, ErrorCode.NONE, 'topics are created')
+    const response = await client.send('CreateTopics', 7, { topics, timeoutMs: 30_000, validateOnly: false })
+    for (const { errorCode } of response?.topics ?? []) assert.equal(errorCode, ErrorCode.NONE, 'topics are created')
     client.close()
     for (const one of this.#clients) one.start()
   }

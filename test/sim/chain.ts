@@ -114,8 +114,8 @@ export class LastingChain extends LastingClient {
       const sent = [index, index + size].flatMap((from) =>
         this.#write(client, offset + from, values.slice(from, from + size)),
       )
-      for (const answer of await Promise.all(sent)) {
-        this.#check('Produce', answer.responses[0]?.partitionResponses[0]?.errorCode)
+      for (const response of await Promise.all(sent)) {
+        this.#check('Produce', response.responses[0]?.partitionResponses[0]?.errorCode)
       }
       if (random.chance(0.03)) throw new Setback('it crashes amid a transaction')
     }
@@ -127,24 +127,24 @@ export class LastingChain extends LastingClient {
   }
 
   async #find(client: WireClient, keyType: number, key: string): Promise<void> {
-    const answer = await this.answerOf(client, 'FindCoordinator', 4, { keyType, coordinatorKeys: [key] })
-    this.#check('FindCoordinator', answer.coordinators[0]?.errorCode)
+    const response = await this.responseOf(client, 'FindCoordinator', 4, { keyType, coordinatorKeys: [key] })
+    this.#check('FindCoordinator', response.coordinators[0]?.errorCode)
   }
 
   async #begin(client: WireClient): Promise<void> {
     const { transactionalId } = this.#setting
     const transactionTimeoutMs = this.mayBeKafka ? TRANSACTION_TIMEOUT_OF_KAFKA_MS : TRANSACTION_TIMEOUT_MS
     for (;;) {
-      const answer = await this.#ending(() =>
-        this.answerOf(client, 'InitProducerId', 4, { transactionalId, transactionTimeoutMs }),
+      const response = await this.#ending(() =>
+        this.responseOf(client, 'InitProducerId', 4, { transactionalId, transactionTimeoutMs }),
       )
-      if (answer.errorCode === ErrorCode.CONCURRENT_TRANSACTIONS) {
+      if (response.errorCode === ErrorCode.CONCURRENT_TRANSACTIONS) {
         await this.#pause()
         continue
       }
-      this.#check('InitProducerId', answer.errorCode)
-      this.#producerId = answer.producerId
-      this.#producerEpoch = answer.producerEpoch
+      this.#check('InitProducerId', response.errorCode)
+      this.#producerId = response.producerId
+      this.#producerEpoch = response.producerEpoch
       this.#sequences = []
       return
     }
@@ -153,9 +153,9 @@ export class LastingChain extends LastingClient {
   async #committedOffset(client: WireClient): Promise<number> {
     for (;;) {
       const topics = [{ name: INPUT, partitionIndexes: [0] }]
-      const answer = await this.answerOf(client, 'OffsetFetch', 7, { groupId: GROUP, topics, requireStable: true })
-      this.#check('OffsetFetch', answer.errorCode)
-      const partition = answer.topics[0]!.partitions[0]!
+      const response = await this.responseOf(client, 'OffsetFetch', 7, { groupId: GROUP, topics, requireStable: true })
+      this.#check('OffsetFetch', response.errorCode)
+      const partition = response.topics[0]!.partitions[0]!
       if (partition.errorCode === ErrorCode.NONE) return Math.max(0, Number(partition.committedOffset))
       this.#expect('OffsetFetch', partition.errorCode)
       await this.#pause()
@@ -164,11 +164,11 @@ export class LastingChain extends LastingClient {
 
   async #read(client: WireClient, offset: number): Promise<string[]> {
     const partitions = [{ partition: 0, fetchOffset: BigInt(offset), partitionMaxBytes: 10_000 }]
-    const answer = await this.answerOf(client, 'Fetch', 11, {
+    const response = await this.responseOf(client, 'Fetch', 11, {
       ...{ maxWaitMs: 100, minBytes: 1, maxBytes: 10_000, isolationLevel: 1, sessionId: 0, sessionEpoch: -1 },
       ...{ forgottenTopicsData: [], rackId: '', topics: [{ topic: INPUT, partitions }] },
     })
-    const result = answer.responses[0]?.partitions[0]
+    const result = response.responses[0]?.partitions[0]
     this.#check('Fetch', result?.errorCode)
     const read = fetchedRecords(result?.records).filter((record) => record.offset >= offset)
     return read.map(({ value }) => Buffer.from(value ?? []).toString())
@@ -177,20 +177,20 @@ export class LastingChain extends LastingClient {
   async #addPartitions(client: WireClient): Promise<void> {
     const topics = [{ name: OUTPUT, partitions: [0, 1] }]
     for (;;) {
-      const answer = await this.answerOf(client, 'AddPartitionsToTxn', 3, {
+      const response = await this.responseOf(client, 'AddPartitionsToTxn', 3, {
         v3AndBelowTransactionalId: this.#setting.transactionalId,
         v3AndBelowProducerId: this.#producerId,
         v3AndBelowProducerEpoch: this.#producerEpoch,
         v3AndBelowTopics: topics,
       })
-      const errorCode = answer.resultsByTopicV3AndBelow[0]?.resultsByPartition[0]?.partitionErrorCode
+      const errorCode = response.resultsByTopicV3AndBelow[0]?.resultsByPartition[0]?.partitionErrorCode
       if (errorCode !== ErrorCode.CONCURRENT_TRANSACTIONS) {
         this.#check('AddPartitionsToTxn', errorCode)
         break
       }
       await this.#pause()
     }
-    const added = await this.answerOf(client, 'AddOffsetsToTxn', 3, { ...this.#identity, groupId: GROUP })
+    const added = await this.responseOf(client, 'AddOffsetsToTxn', 3, { ...this.#identity, groupId: GROUP })
     this.#check('AddOffsetsToTxn', added.errorCode)
   }
 
@@ -218,7 +218,7 @@ export class LastingChain extends LastingClient {
       records: values.map((value) => ({ key: null, value: Buffer.from(value) })),
     })
     const topicData = [{ name: OUTPUT, partitionData: [{ index: partition, records }] }]
-    return this.answerOf(client, 'Produce', isClassic ? 9 : 12, {
+    return this.responseOf(client, 'Produce', isClassic ? 9 : 12, {
       acks: -1,
       timeoutMs: 30_000,
       transactionalId,
@@ -228,26 +228,26 @@ export class LastingChain extends LastingClient {
 
   async #commitOffset(client: WireClient, offset: number): Promise<void> {
     const partitions = [{ partitionIndex: 0, committedOffset: BigInt(offset), committedMetadata: '' }]
-    const answer = await this.answerOf(client, 'TxnOffsetCommit', this.#setting.isClassic ? 3 : 5, {
+    const response = await this.responseOf(client, 'TxnOffsetCommit', this.#setting.isClassic ? 3 : 5, {
       ...this.#identity,
       groupId: GROUP,
       topics: [{ name: INPUT, partitions }],
     })
-    this.#check('TxnOffsetCommit', answer.topics[0]?.partitions[0]?.errorCode)
+    this.#check('TxnOffsetCommit', response.topics[0]?.partitions[0]?.errorCode)
   }
 
   async #end(client: WireClient, committed: boolean): Promise<void> {
     const { isClassic, isContended } = this.#setting
-    const answer = await this.#ending(() =>
-      this.answerOf(client, 'EndTxn', isClassic ? 3 : 5, { ...this.#identity, committed }),
+    const response = await this.#ending(() =>
+      this.responseOf(client, 'EndTxn', isClassic ? 3 : 5, { ...this.#identity, committed }),
     )
     // Kafka has no word for a producer that another one is just shutting out (docs/DIFFERENCES.md).
-    if (this.mayBeKafka && isContended && answer.errorCode === ErrorCode.UNKNOWN_SERVER_ERROR)
+    if (this.mayBeKafka && isContended && response.errorCode === ErrorCode.UNKNOWN_SERVER_ERROR)
       throw new Setback('it is being shut out')
-    this.#check('EndTxn', answer.errorCode)
+    this.#check('EndTxn', response.errorCode)
     if (isClassic) return
-    this.#producerId = answer.producerId
-    this.#producerEpoch = answer.producerEpoch
+    this.#producerId = response.producerId
+    this.#producerEpoch = response.producerEpoch
     this.#sequences = []
   }
 

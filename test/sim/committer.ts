@@ -26,9 +26,9 @@ export class LastingCommitter extends LastingClient {
   }
 
   protected onConnected(client: WireClient): void {
-    this.ask(client, 'FindCoordinator', 4, { keyType: 0, coordinatorKeys: [groupId] }, (answer) => {
-      if (answer === null) return this.reconnect(client)
-      if (answer.coordinators[0]?.errorCode === ErrorCode.NONE) this.#commit(client)
+    this.ask(client, 'FindCoordinator', 4, { keyType: 0, coordinatorKeys: [groupId] }, (response) => {
+      if (response === null) return this.reconnect(client)
+      if (response.coordinators[0]?.errorCode === ErrorCode.NONE) this.#commit(client)
       else this.reconnect(client)
     })
   }
@@ -44,8 +44,8 @@ export class LastingCommitter extends LastingClient {
       groupInstanceId: null,
       topics: [{ name: this.#topic, partitions }],
     }
-    this.ask(client, 'OffsetCommit', 8, request, (answer) => {
-      const errorCode = answer?.topics[0]?.partitions[0]?.errorCode
+    this.ask(client, 'OffsetCommit', 8, request, (response) => {
+      const errorCode = response?.topics[0]?.partitions[0]?.errorCode
       if (errorCode === ErrorCode.NONE) {
         this.#acknowledged = Number(committedOffset)
         this.later(() => this.#commit(client))
@@ -61,10 +61,10 @@ export class LastingCommitter extends LastingClient {
     for (;;) {
       const least = this.#acknowledged // it goes on while the answer is on its way
       const topics = [{ name: this.#topic, partitionIndexes: [0] }]
-      const answer = await client.send('OffsetFetch', 7, { groupId, topics, requireStable: false })
-      if (answer?.errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) continue
-      assert.equal(answer?.errorCode, ErrorCode.NONE, 'OffsetFetch')
-      const committed = Number(answer.topics[0]?.partitions[0]?.committedOffset)
+      const response = await client.send('OffsetFetch', 7, { groupId, topics, requireStable: false })
+      if (response?.errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) continue
+      assert.equal(response?.errorCode, ErrorCode.NONE, 'OffsetFetch')
+      const committed = Number(response.topics[0]?.partitions[0]?.committedOffset)
       const range = `${least} to ${this.#sent}`
       assert.ok(committed >= least && committed <= this.#sent, `committed is ${committed}, not ${range}`)
       return

@@ -80,7 +80,7 @@ export abstract class LastingClient {
     name: Name,
     version: number,
     request: RequestInputOf<Name>,
-    handle: (answer: ResponseOf<Name> | null) => void,
+    handle: (response: ResponseOf<Name> | null) => void,
   ): void {
     client
       .send(name, version, request)
@@ -91,15 +91,15 @@ export abstract class LastingClient {
   }
 
   /** The answer; a Setback when the connection is lost. */
-  protected async answerOf<Name extends ApiName>(
+  protected async responseOf<Name extends ApiName>(
     client: WireClient,
     name: Name,
     version: number,
     request: RequestInputOf<Name>,
   ): Promise<ResponseOf<Name>> {
-    const answer = await client.send(name, version, request)
-    if (answer === null) throw new Setback('the connection is lost')
-    return answer
+    const response = await client.send(name, version, request)
+    if (response === null) throw new Setback('the connection is lost')
+    return response
   }
 
   protected later(run: () => void): void {

@@ -38,8 +38,8 @@ export abstract class PartitionReader extends LastingClient {
       ...{ sessionId: 0, sessionEpoch: -1, forgottenTopicsData: [], rackId: '' },
       topics: [{ topic: this.#topic, partitions }],
     }
-    this.ask(client, 'Fetch', 11, request, (answer) => {
-      const fetched = answer?.responses[0]?.partitions[0]
+    this.ask(client, 'Fetch', 11, request, (response) => {
+      const fetched = response?.responses[0]?.partitions[0]
       if (fetched === undefined) return this.reconnect(client)
       if (fetched.errorCode !== ErrorCode.NONE) {
         const what = `${this.name}: fetch at ${this.nextOffset} answers ${fetched.errorCode}`

@@ -84,12 +84,13 @@ export class LastingProducer extends LastingClient {
       return
     }
     const request = { transactionalId: null, transactionTimeoutMs: 60_000, producerId: -1n, producerEpoch: -1 }
-    this.ask(client, 'InitProducerId', 4, request, (answer) => {
-      if (answer?.errorCode === ErrorCode.NONE) {
-        this.#producerId = answer.producerId
+    this.ask(client, 'InitProducerId', 4, request, (response) => {
+      if (response?.errorCode === ErrorCode.NONE) {
+        this.#producerId = response.producerId
         this.#send(client)
       } else {
-        if (answer !== null) assert.ok(retriable.includes(answer.errorCode), `InitProducerId: ${answer.errorCode}`)
+        if (response !== null)
+          assert.ok(retriable.includes(response.errorCode), `InitProducerId: ${response.errorCode}`)
         this.reconnect(client)
       }
     })
@@ -134,8 +135,8 @@ export class LastingProducer extends LastingClient {
         : undefined),
     })
     const topicData = [{ name: this.#topic, partitionData: [{ index: this.partition, records }] }]
-    this.ask(client, 'Produce', 9, { acks: -1, timeoutMs: 120_000, topicData }, (answer) => {
-      const result = answer?.responses[0]?.partitionResponses[0]
+    this.ask(client, 'Produce', 9, { acks: -1, timeoutMs: 120_000, topicData }, (response) => {
+      const result = response?.responses[0]?.partitionResponses[0]
       if (result?.errorCode === ErrorCode.NONE) this.#acknowledge(client, batch, Number(result.baseOffset))
       else this.#fail(client, batch, result?.errorCode ?? null)
     })

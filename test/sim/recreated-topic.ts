@@ -44,14 +44,14 @@ export class RecreatedTopic {
 
   async #create(client: WireClient): Promise<void> {
     const topics = [{ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }]
-    const answer = await client.send('CreateTopics', 7, { topics, timeoutMs: 30_000, validateOnly: false })
-    assert.equal(answer?.topics[0]?.errorCode, ErrorCode.NONE, `${name} is created`)
+    const response = await client.send('CreateTopics', 7, { topics, timeoutMs: 30_000, validateOnly: false })
+    assert.equal(response?.topics[0]?.errorCode, ErrorCode.NONE, `${name} is created`)
     this.#exists = true
   }
 
   async #delete(client: WireClient): Promise<void> {
-    const answer = await client.send('DeleteTopics', 5, { topicNames: [name], timeoutMs: 30_000 })
-    assert.equal(answer?.responses[0]?.errorCode, ErrorCode.NONE, `${name} is deleted`)
+    const response = await client.send('DeleteTopics', 5, { topicNames: [name], timeoutMs: 30_000 })
+    assert.equal(response?.responses[0]?.errorCode, ErrorCode.NONE, `${name} is deleted`)
     this.#exists = false
     this.#values = []
     this.#logStartOffset = 0
@@ -64,8 +64,8 @@ export class RecreatedTopic {
       records: [{ key: null, value: Buffer.from(value) }],
     })
     const topicData = [{ name, partitionData: [{ index: 0, records }] }]
-    const answer = await client.send('Produce', 9, { acks: -1, timeoutMs: 30_000, topicData })
-    const result = answer?.responses[0]?.partitionResponses[0]
+    const response = await client.send('Produce', 9, { acks: -1, timeoutMs: 30_000, topicData })
+    const result = response?.responses[0]?.partitionResponses[0]
     const expected = { errorCode: ErrorCode.NONE, baseOffset: BigInt(this.#values.length) }
     assert.deepEqual({ errorCode: result?.errorCode, baseOffset: result?.baseOffset }, expected, `${name}: ${value}`)
     this.#values.push(value)
@@ -74,8 +74,8 @@ export class RecreatedTopic {
   async #deleteRecords(client: WireClient): Promise<void> {
     const offset = this.#random.between(this.#logStartOffset, this.#values.length)
     const topics = [{ name, partitions: [{ partitionIndex: 0, offset: BigInt(offset) }] }]
-    const answer = await client.send('DeleteRecords', 2, { topics, timeoutMs: 30_000 })
-    assert.equal(answer?.topics[0]?.partitions[0]?.errorCode, ErrorCode.NONE, `${name}: records are deleted`)
+    const response = await client.send('DeleteRecords', 2, { topics, timeoutMs: 30_000 })
+    assert.equal(response?.topics[0]?.partitions[0]?.errorCode, ErrorCode.NONE, `${name}: records are deleted`)
     this.#logStartOffset = offset
   }
 
@@ -86,7 +86,7 @@ export class RecreatedTopic {
     const found: string[] = []
     let offset = this.#logStartOffset
     while (offset < this.#values.length) {
-      const answer = await client.send('Fetch', 11, {
+      const response = await client.send('Fetch', 11, {
         maxWaitMs: 100,
         isolationLevel: 0,
         minBytes: 1,
@@ -96,7 +96,7 @@ export class RecreatedTopic {
         forgottenTopicsData: [],
         rackId: '',
       })
-      const result = answer?.responses[0]?.partitions[0]
+      const result = response?.responses[0]?.partitions[0]
       assert.equal(result?.errorCode, ErrorCode.NONE, `${name}: fetch at ${offset} of ${this.#values.length}`)
       assert.equal(result.logStartOffset, BigInt(this.#logStartOffset), `${name}: log start offset`)
       for (const record of readRecords(result.records ?? new Uint8Array())) {

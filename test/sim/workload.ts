@@ -86,8 +86,8 @@ export class Workload {
   async createTopic(name: string, numPartitions: number): Promise<void> {
     const client = await this.#connect()
     const topics = [{ name, numPartitions, replicationFactor: 1, assignments: [], configs: [] }]
-    const answer = await client.send('CreateTopics', 7, { topics, timeoutMs: 30_000, validateOnly: false })
-    const created = answer?.topics[0]
+    const response = await client.send('CreateTopics', 7, { topics, timeoutMs: 30_000, validateOnly: false })
+    const created = response?.topics[0]
     assert.equal(created?.errorCode, ErrorCode.NONE, `${name} is created: ${created?.errorMessage}`)
     this.#createdTopics.push(name)
     client.close()
@@ -107,8 +107,8 @@ export class Workload {
       }
     }
     await this.#committer.verify(client)
-    const answer = await client.send('Metadata', 9, { topics: null, allowAutoTopicCreation: false })
-    const names = answer?.topics.map(({ name }) => name)
+    const response = await client.send('Metadata', 9, { topics: null, allowAutoTopicCreation: false })
+    const names = response?.topics.map(({ name }) => name)
     for (const name of this.#createdTopics) assert.ok(names?.includes(name), `${name} is gone; there are ${names}`)
     for (const one of [...this.#clients, client]) 'stop' in one ? one.stop() : one.close()
     const givenUp = this.#producers.filter((producer) => producer.hasGivenUp).length
@@ -145,7 +145,7 @@ async function readLog(client: WireClient, partition: number): Promise<string[]>
   const log: string[] = []
   for (;;) {
     const fetchOffset = BigInt(log.length)
-    const answer = await client.send('Fetch', 11, {
+    const response = await client.send('Fetch', 11, {
       maxWaitMs: 100,
       isolationLevel: 0,
       minBytes: 1,
@@ -153,7 +153,7 @@ async function readLog(client: WireClient, partition: number): Promise<string[]>
       forgottenTopicsData: [],
       rackId: '',
     })
-    const result = answer?.responses[0]?.partitions[0]
+    const result = response?.responses[0]?.partitions[0]
     assert.equal(result?.errorCode, ErrorCode.NONE, `fetch at ${log.length}`)
     for (const { offset, value } of fetchedRecords(result.records)) {
       if (offset < log.length) continue

@@ -189,7 +189,7 @@ t.test('DeleteRecords and ListOffsets by time answer KAFKA_STORAGE_ERROR', async
   w.node.disk.fault = (operation) => (operation === 'read' ? 'failed' : null)
   const partitions = [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp: 1n }]
   const list = { replicaId: -1, isolationLevel: 0, topics: [{ name: 'a', partitions }] }
-  const answer = await client.request('ListOffsets', 5, list)
-  t.match(answer.topics[0]?.partitions, [{ errorCode: ErrorCode.KAFKA_STORAGE_ERROR, offset: -1n }])
+  const response = await client.request('ListOffsets', 5, list)
+  t.match(response.topics[0]?.partitions, [{ errorCode: ErrorCode.KAFKA_STORAGE_ERROR, offset: -1n }])
   w.node.disk.fault = null
 })

@@ -2,16 +2,16 @@
 
 import t from 'tap'
 import { DiskError } from '../../host/disk.ts'
+import { releaseAll } from '../../host/memory/slab.ts'
+import { runBlocking, TimeBudget } from '../../host/scheduling/coroutines.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
-import { letGoOfAll } from '../../host/slab.ts'
-import { atOnce, Slices } from '../../host/slices.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
 import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import type { Log } from '../../storage/log/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../storage/log/log-config.ts'
-import { OVERTAKEN } from '../../storage/log/log-reader.ts'
+import { STALE_READ } from '../../storage/log/log-reader.ts'
 import { append, id, losePower, open, valuesOf } from './journal/journaled-logs.ts'
 import { openLog } from './logs.ts'
 
@@ -55,7 +55,7 @@ function recover(node: SimulatedNode, directory: LogDirectory): Promise<void> {
   function* opening() {
     yield* directory.openingLog('topic', id, 0, defaultLogConfig)
   }
-  return new Slices(node.host).run(opening())
+  return new TimeBudget(node.host).run(opening())
 }
 
 /** Three new logs; until they roll, what is durable of them is in the journal alone. */
@@ -181,7 +181,7 @@ async function coldLog(config: Partial<LogConfig> = {}) {
 function fetch(log: Log, offset: number): Promise<{ errorCode: number; nextOffset: number }> {
   return new Promise((resolve) => {
     log.read(offset, 1, log.logEndOffset, true, (errorCode, slices, _size, nextOffset) => {
-      letGoOfAll(slices)
+      releaseAll(slices)
       resolve({ errorCode, nextOffset })
     })
   })
@@ -194,8 +194,8 @@ t.test('fetches from the middle of a cold segment, whose index is read once for 
     if (operation === 'read' && path.endsWith('.index')) indexReads++
     return null
   }
-  const answers = await simulation.complete(Promise.all([70, 60, 80].map((offset) => fetch(log, offset))))
-  t.match(answers, [{ nextOffset: 71 }, { nextOffset: 61 }, { nextOffset: 81 }])
+  const responses = await simulation.complete(Promise.all([70, 60, 80].map((offset) => fetch(log, offset))))
+  t.match(responses, [{ nextOffset: 71 }, { nextOffset: 61 }, { nextOffset: 81 }])
   t.equal(indexReads, 2, 'its last entry, then all')
   t.same(read, [])
 })
@@ -214,7 +214,7 @@ t.test('a fetch whose log is cut while its index is read has to read again', asy
   const fetched = fetch(log, 70)
   await simulation.run(1.5)
   log.truncateTo(60)
-  t.same(await simulation.complete(fetched), { errorCode: ErrorCode.NONE, nextOffset: OVERTAKEN })
+  t.same(await simulation.complete(fetched), { errorCode: ErrorCode.NONE, nextOffset: STALE_READ })
   t.equal(log.segments[1]!.indexes.offset.lastOffset, 59)
 })
 
@@ -228,7 +228,7 @@ t.test('searches by time in cold segments', async (t) => {
 
 t.test('retention of cold segments', async (t) => {
   const { simulation, node, log, read } = await coldLog({ retentionMs: 100 })
-  await simulation.complete(new Slices(node.host).run(log.expire(1210)))
+  await simulation.complete(new TimeBudget(node.host).run(log.expire(1210)))
   t.equal(log.logStartOffset, 100)
   t.same(read, [])
 })
@@ -237,7 +237,7 @@ const disturbances: Record<string, [(log: Log) => void, number | null]> = {
   'its segment is deleted': [
     (log) => {
       log.deleteRecordsBefore(50)
-      atOnce(log.deleteExpired())
+      runBlocking(log.deleteExpired())
     },
     99,
   ],

@@ -21,8 +21,11 @@ export interface Import {
 const folders = ['host', 'protocol', 'storage', 'broker', 'cli', 'bench', 'test', 'docs', 'console']
 
 /** Files of the given endings in the source folders and the root, in order. */
-export function files(endings: readonly string[]): SourceFile[] {
-  const patterns = endings.flatMap((ending) => [`*.${ending}`, ...folders.map((folder) => `${folder}/**/*.${ending}`)])
+export function files(shutdownHooks: readonly string[]): SourceFile[] {
+  const patterns = shutdownHooks.flatMap((ending) => [
+    `*.${ending}`,
+    ...folders.map((folder) => `${folder}/**/*.${ending}`),
+  ])
   const paths = globSync(patterns, { cwd: root, exclude: ['**/node_modules/**', 'bench/results/**'] })
   return paths
     .map((path) => path.replaceAll('\\', '/'))

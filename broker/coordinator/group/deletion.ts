@@ -18,7 +18,7 @@ export interface DeleteOffsetsTopic {
   readonly partitions: readonly { readonly partitionIndex: number }[]
 }
 
-export interface DeleteOffsetsAnswer {
+export interface DeleteOffsetsResponse {
   readonly errorCode: number
   /** In the order of the request. */
   readonly topics: readonly (readonly number[])[]
@@ -29,7 +29,7 @@ export function deleteOffsets(
   machine: GroupMachine,
   groupId: string,
   topics: readonly DeleteOffsetsTopic[],
-  reply: Reply<DeleteOffsetsAnswer>,
+  reply: Reply<DeleteOffsetsResponse>,
 ): GroupOutcome {
   const group = machine.groups.get(groupId)
   const errorCode = group?.deleteOffsetsError() ?? ErrorCode.GROUP_ID_NOT_FOUND
@@ -40,7 +40,7 @@ export function deleteOffsets(
   const records: GroupRecord[] = []
   /** One tombstone for each partition, however often the request names it. */
   const deleted = new Set<string>()
-  const answers = topics.map(({ name, partitions }) => {
+  const responses = topics.map(({ name, partitions }) => {
     const isSubscribed = group.isSubscribedTo(name)
     return partitions.map(({ partitionIndex }) => {
       if (isSubscribed) return ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC
@@ -53,13 +53,13 @@ export function deleteOffsets(
       return ErrorCode.NONE
     })
   })
-  const answer = { errorCode: ErrorCode.NONE, topics: answers }
-  return { records, inPieces: true, applied: () => reply.send(answer), refused: (code) => reply.sendError(code) }
+  const response = { errorCode: ErrorCode.NONE, topics: responses }
+  return { records, inPieces: true, applied: () => reply.send(response), refused: (code) => reply.sendError(code) }
 }
 
-export type DeleteGroupAnswer = Refusal
+export type DeleteGroupResponse = Refusal
 
-export function deleteGroup(machine: GroupMachine, groupId: string, reply: Reply<DeleteGroupAnswer>): GroupOutcome {
+export function deleteGroup(machine: GroupMachine, groupId: string, reply: Reply<DeleteGroupResponse>): GroupOutcome {
   const group = machine.groups.get(groupId)
   const refusal = group === undefined ? MISSING : hasDeliveryState(group) ? NEW_STATE : group.deleteError()
   if (group === undefined || refusal !== null) {

@@ -18,8 +18,8 @@ import { type DescribedGroup, describeError, describeGroup } from './classic/des
 import { joinError } from './classic/join.ts'
 import { heartbeat, joinGroup, leaveGroup, syncGroup } from './classic-protocol.ts'
 import {
-  type DeleteGroupAnswer,
-  type DeleteOffsetsAnswer,
+  type DeleteGroupResponse,
+  type DeleteOffsetsResponse,
   deleteGroup,
   deleteOffsets,
   deleteOffsetsOfTopics,
@@ -32,7 +32,7 @@ import { type GroupRecord, groupRecordFormat } from './model/group-records.ts'
 import type { GroupShards } from './model/group-shards.ts'
 import { clientOf, type GroupRequestContext } from './model/request-context.ts'
 import type { TopicLookup } from './model/topic-lookup.ts'
-import { type CommitAnswer, commitError, commitOffsets } from './offsets/offset-commit.ts'
+import { type CommitResponse, commitError, commitOffsets } from './offsets/offset-commit.ts'
 import { assembleCommit, splitCommit } from './offsets/offset-commit-topics.ts'
 import { fetchOffsets } from './offsets/offset-fetch.ts'
 import { type FetchedGroup, fetchGroups, type GroupFetch } from './offsets/offset-fetch-groups.ts'
@@ -124,8 +124,8 @@ export class GroupCoordinator implements GroupShards {
   joinGroup(context: GroupRequestContext, request: RequestOf<'JoinGroup'>): Promise<ResponseInputOf<'JoinGroup'>> {
     const { apiVersion } = context
     // Null names no protocol from v7 on; before, an empty string does.
-    const word = (answer: ResponseInputOf<'JoinGroup'>): ResponseInputOf<'JoinGroup'> =>
-      apiVersion < 7 && answer.protocolName === null ? { ...answer, protocolName: '' } : answer
+    const word = (response: ResponseInputOf<'JoinGroup'>): ResponseInputOf<'JoinGroup'> =>
+      apiVersion < 7 && response.protocolName === null ? { ...response, protocolName: '' } : response
     const { groupId, memberId, sessionTimeoutMs } = request
     const { groupMinSessionTimeoutMs, groupMaxSessionTimeoutMs } = this.config
     if (groupId === '') return Promise.resolve(word(joinError(ErrorCode.INVALID_GROUP_ID, memberId)))
@@ -180,13 +180,13 @@ export class GroupCoordinator implements GroupShards {
     if (request.groupId === '') return { errorCode: ErrorCode.INVALID_GROUP_ID }
     const single = { memberId: request.memberId, groupInstanceId: null, reason: null }
     const leaving = context.apiVersion < 3 ? [single] : request.members
-    const answer = await this.run<ResponseInputOf<'LeaveGroup'>>(
+    const response = await this.run<ResponseInputOf<'LeaveGroup'>>(
       request.groupId,
       (machine, reply) => leaveGroup(machine, request.groupId, leaving, reply),
       (errorCode) => ({ errorCode, members: [] }),
     )
-    if (context.apiVersion >= 3 || answer.errorCode !== ErrorCode.NONE) return answer
-    return { errorCode: answer.members?.[0]?.errorCode ?? ErrorCode.NONE }
+    if (context.apiVersion >= 3 || response.errorCode !== ErrorCode.NONE) return response
+    return { errorCode: response.members?.[0]?.errorCode ?? ErrorCode.NONE }
   }
 
   async commitOffsets(
@@ -208,7 +208,7 @@ export class GroupCoordinator implements GroupShards {
     const codes =
       split.known.length === 0
         ? []
-        : await this.run<CommitAnswer>(
+        : await this.run<CommitResponse>(
             groupId,
             (machine, reply) => commitOffsets(machine, commit, reply),
             (errorCode) => commitError(split.known, errorCode),
@@ -242,17 +242,17 @@ export class GroupCoordinator implements GroupShards {
 
   async deleteOffsets(request: RequestOf<'OffsetDelete'>): Promise<ResponseInputOf<'OffsetDelete'>> {
     const { groupId, topics } = request
-    const answerWith = (errorCode: number) => ({ errorCode, throttleTimeMs: 0, topics: [] })
-    if (groupId === '') return answerWith(ErrorCode.INVALID_GROUP_ID)
-    const answer = await this.run<DeleteOffsetsAnswer>(
+    const respondWith = (errorCode: number) => ({ errorCode, throttleTimeMs: 0, topics: [] })
+    if (groupId === '') return respondWith(ErrorCode.INVALID_GROUP_ID)
+    const response = await this.run<DeleteOffsetsResponse>(
       groupId,
       (machine, reply) => deleteOffsets(machine, groupId, topics, reply),
       (errorCode) => ({ errorCode, topics: [] }),
     )
-    if (answer.errorCode !== ErrorCode.NONE) return answerWith(answer.errorCode)
-    const answered = topics.map(({ name, partitions }, index) => {
+    if (response.errorCode !== ErrorCode.NONE) return respondWith(response.errorCode)
+    const responded = topics.map(({ name, partitions }, index) => {
       const count = this.topics.partitionCount(name)
-      const codes = answer.topics[index] ?? []
+      const codes = response.topics[index] ?? []
       return {
         name,
         partitions: partitions.map(({ partitionIndex }, position) => ({
@@ -262,11 +262,11 @@ export class GroupCoordinator implements GroupShards {
         })),
       }
     })
-    return { errorCode: ErrorCode.NONE, throttleTimeMs: 0, topics: answered }
+    return { errorCode: ErrorCode.NONE, throttleTimeMs: 0, topics: responded }
   }
 
   async listGroups(request: RequestOf<'ListGroups'>): Promise<ResponseInputOf<'ListGroups'>> {
-    const answers = await this.#runtime.runOnAll<ListedGroup[] | number>(
+    const responses = await this.#runtime.runOnAll<ListedGroup[] | number>(
       (machine, reply) => {
         reply.send(listGroups(machine, request.statesFilter, request.typesFilter))
         return NOTHING
@@ -274,9 +274,9 @@ export class GroupCoordinator implements GroupShards {
       (errorCode) => (errorCode === ErrorCode.NOT_COORDINATOR ? [] : coordinatorErrorOf(errorCode)),
     )
     const groups: ListedGroup[] = []
-    for (const answer of answers) {
-      if (typeof answer === 'number') return { errorCode: answer, groups: [] }
-      for (const one of answer) groups.push(one)
+    for (const response of responses) {
+      if (typeof response === 'number') return { errorCode: response, groups: [] }
+      for (const one of response) groups.push(one)
     }
     return { errorCode: ErrorCode.NONE, groups }
   }
@@ -300,8 +300,8 @@ export class GroupCoordinator implements GroupShards {
     return partition !== undefined && this.#runtime.shard(partition)?.machine?.groups.get(groupId) instanceof ShareGroup
   }
 
-  deleteGroup(groupId: string): Promise<DeleteGroupAnswer> {
-    return this.run<DeleteGroupAnswer>(
+  deleteGroup(groupId: string): Promise<DeleteGroupResponse> {
+    return this.run<DeleteGroupResponse>(
       groupId,
       (machine, reply) => deleteGroup(machine, groupId, reply),
       (errorCode) => ({ errorCode, errorMessage: null }),

@@ -2,10 +2,10 @@
 
 import { RESOURCE } from '../../metadata/image.ts'
 import { GROUP_TOPIC } from '../../metadata/internal-topics.ts'
+import type { CoordinatorDependencies } from '../runtime/dependencies.ts'
 import type { CoordinatorTopic } from '../runtime/find-coordinator.ts'
 import { InternalTopic } from '../runtime/internal-topic.ts'
 import { ReplicaPartition } from '../runtime/replica-partition.ts'
-import type { CoordinatorSurroundings } from '../runtime/surroundings.ts'
 import { GroupCoordinator } from './group-coordinator.ts'
 import { ImageTopics } from './image-topics.ts'
 import { groupConfigOf } from './model/group-config.ts'
@@ -17,8 +17,8 @@ export interface GroupServices {
 }
 
 /** Before the replicas elect: who leads is heard from then on. */
-export function createGroupServices(surroundings: CoordinatorSurroundings): GroupServices {
-  const { host, config, metadata, replicas, createTopics } = surroundings
+export function createGroupServices(dependencies: CoordinatorDependencies): GroupServices {
+  const { host, config, metadata, replicas, createTopics } = dependencies
   const topics = new ImageTopics(() => metadata.image)
   const groups = new GroupCoordinator({
     host,

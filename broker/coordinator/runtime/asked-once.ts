@@ -3,12 +3,12 @@
  * sent.
  */
 export function askedOnce<T>(): (key: string, ask: () => Promise<T>) => Promise<T> {
-  const answers = new Map<string, Promise<T>>()
+  const responses = new Map<string, Promise<T>>()
   return (key, ask) => {
-    const known = answers.get(key)
+    const known = responses.get(key)
     if (known !== undefined) return known
-    const answer = ask()
-    answers.set(key, answer)
-    return answer
+    const response = ask()
+    responses.set(key, response)
+    return response
   }
 }

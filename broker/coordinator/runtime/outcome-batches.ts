@@ -12,14 +12,14 @@ export interface OutcomeBatch<R> {
   readonly records: readonly R[]
 }
 
-export interface BatchSurroundings<R> {
+export interface BatchDependencies<R> {
   readonly host: Host
   readonly format: RecordFormat<R>
   readonly compression: () => Codec
 }
 
 export function outcomeBatches<R>(
-  { host, format, compression }: BatchSurroundings<R>,
+  { host, format, compression }: BatchDependencies<R>,
   outcome: Outcome<R>,
   maxBatchSize: number,
 ): OutcomeBatch<R>[] {

@@ -5,25 +5,25 @@
 
 export class Reply<T> {
   readonly #owner: ReplyOwner
-  readonly #resolve: (answer: T) => void
+  readonly #resolve: (response: T) => void
   readonly #onError: (errorCode: number) => T
   /** Boxed: an answer may be undefined. */
-  #answer: { readonly value: T } | null = null
+  #response: { readonly value: T } | null = null
 
-  constructor(owner: ReplyOwner, resolve: (answer: T) => void, onError: (errorCode: number) => T) {
+  constructor(owner: ReplyOwner, resolve: (response: T) => void, onError: (errorCode: number) => T) {
     this.#owner = owner
     this.#resolve = resolve
     this.#onError = onError
   }
 
   get isSent(): boolean {
-    return this.#answer !== null
+    return this.#response !== null
   }
 
   /** The first answer counts; a second one is a bug. */
-  send(answer: T): void {
-    if (this.#answer !== null) throw new Error('assertion: a request was answered twice')
-    this.#answer = { value: answer }
+  send(response: T): void {
+    if (this.#response !== null) throw new Error('assertion: a request was answered twice')
+    this.#response = { value: response }
     this.#owner.onSent(this)
   }
 
@@ -33,8 +33,8 @@ export class Reply<T> {
 
   /** For the shard: the answer is safe to give. */
   deliver(): void {
-    if (this.#answer === null) throw new Error('assertion: an answer is delivered before it is given')
-    this.#resolve(this.#answer.value)
+    if (this.#response === null) throw new Error('assertion: an answer is delivered before it is given')
+    this.#resolve(this.#response.value)
   }
 
   /** For the shard: whatever the answer was to be, it is this error. */

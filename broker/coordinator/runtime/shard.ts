@@ -12,7 +12,7 @@
 // we load again instead.
 
 import type { Host } from '../../../host/host.ts'
-import { News } from '../../../host/news.ts'
+import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { type Codec, NO_PRODUCER_ID } from '../../../protocol/records/layout.ts'
 import type { CoordinatorPartition } from './coordinator-partition.ts'
@@ -60,7 +60,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
   readonly #options: ShardOptions<M, R>
   readonly #timers: TimerTable
   readonly #unknownTypes = new Set<string>()
-  readonly #news: News
+  readonly #logLimiter: LogRateLimiter
   #phase: Phase = 'loading'
   #machine: M
   /** Counts loads: whatever was started for an earlier one finds that nobody listens any more. */
@@ -82,7 +82,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
   constructor(options: ShardOptions<M, R>) {
     this.#options = options
     this.#timers = new TimerTable(options.host)
-    this.#news = new News(options.host.clock)
+    this.#logLimiter = new LogRateLimiter(options.host.clock)
     this.#machine = this.#createMachine()
     this.#load()
   }
@@ -200,7 +200,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
 
   #warn(what: string, errorCode: number): void {
     const { host, name } = this.#options
-    if (this.#news.take()) host.logger.warn(what, { partition: name, error: errorName(errorCode) })
+    if (this.#logLimiter.take()) host.logger.warn(what, { partition: name, error: errorName(errorCode) })
   }
 
   /** The event is over: its answers leave when the log is committed up to here. */

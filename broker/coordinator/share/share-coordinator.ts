@@ -23,12 +23,12 @@ import {
   failed,
   initializeState,
   type PartitionCheck,
-  type ReadAnswer,
+  type ReadResponse,
   readFailed,
   readState,
-  type StateAnswer,
+  type StateResponse,
   type StateWrite,
-  type SummaryAnswer,
+  type SummaryResponse,
   summariseState,
   summaryFailed,
   writeState,
@@ -105,35 +105,35 @@ export class ShareCoordinator {
 
   initialize(key: ShareKey, asked: { readonly stateEpoch: number; readonly startOffset: number }) {
     const { hasPartition } = this.#options
-    const event: Event<StateAnswer> = (machine, reply) => initializeState(machine, key, asked, hasPartition, reply)
+    const event: Event<StateResponse> = (machine, reply) => initializeState(machine, key, asked, hasPartition, reply)
     return this.#run(key, event, stateError)
   }
 
-  read(key: ShareKey, leaderEpoch: number): Promise<ReadAnswer> {
+  read(key: ShareKey, leaderEpoch: number): Promise<ReadResponse> {
     const { hasPartition } = this.#options
-    const event: Event<ReadAnswer> = (machine, reply) => readState(machine, key, leaderEpoch, hasPartition, reply)
+    const event: Event<ReadResponse> = (machine, reply) => readState(machine, key, leaderEpoch, hasPartition, reply)
     return this.#run(key, event, (errorCode) => readFailed(stateError(errorCode)))
   }
 
-  write(key: ShareKey, asked: StateWrite): Promise<StateAnswer> {
+  write(key: ShareKey, asked: StateWrite): Promise<StateResponse> {
     const { hasPartition } = this.#options
-    const event: Event<StateAnswer> = (machine, reply) => writeState(machine, key, asked, hasPartition, reply)
+    const event: Event<StateResponse> = (machine, reply) => writeState(machine, key, asked, hasPartition, reply)
     return this.#run(key, event, stateError)
   }
 
-  summarise(key: ShareKey): Promise<SummaryAnswer> {
+  summarise(key: ShareKey): Promise<SummaryResponse> {
     const { hasPartition } = this.#options
-    const event: Event<SummaryAnswer> = (machine, reply) => summariseState(machine, key, hasPartition, reply)
+    const event: Event<SummaryResponse> = (machine, reply) => summariseState(machine, key, hasPartition, reply)
     return this.#run(key, event, (errorCode) => summaryFailed(stateError(errorCode)))
   }
 
-  delete(key: ShareKey, lastEpoch: number): Promise<StateAnswer> {
+  delete(key: ShareKey, lastEpoch: number): Promise<StateResponse> {
     const { hasPartition } = this.#options
-    const event: Event<StateAnswer> = (machine, reply) => deleteState(machine, key, lastEpoch, hasPartition, reply)
+    const event: Event<StateResponse> = (machine, reply) => deleteState(machine, key, lastEpoch, hasPartition, reply)
     return this.#run(key, event, stateError)
   }
 
-  #run<T extends StateAnswer>(key: ShareKey, event: Event<T>, onError: (errorCode: number) => T): Promise<T> {
+  #run<T extends StateResponse>(key: ShareKey, event: Event<T>, onError: (errorCode: number) => T): Promise<T> {
     const index = this.partitionOf(coordinatorKey(key))
     return this.#runtime.run(index, event, (errorCode) => onError(coordinatorErrorOf(errorCode)))
   }
@@ -148,6 +148,6 @@ export function isCoordinatorKey(key: string): boolean {
   return /^.+:[A-Za-z0-9_-]{22}:-?\d{1,9}$/s.test(key)
 }
 
-export function stateError(errorCode: number): StateAnswer {
+export function stateError(errorCode: number): StateResponse {
   return failed(errorCode, coordinatorRefusal(errorCode).errorMessage)
 }

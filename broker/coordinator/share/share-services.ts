@@ -3,10 +3,10 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { CODECS } from '../../../protocol/records/layout.ts'
 import { SHARE_TOPIC } from '../../metadata/internal-topics.ts'
+import type { CoordinatorDependencies } from '../runtime/dependencies.ts'
 import type { CoordinatorTopic } from '../runtime/find-coordinator.ts'
 import { InternalTopic } from '../runtime/internal-topic.ts'
 import { ReplicaPartition } from '../runtime/replica-partition.ts'
-import type { CoordinatorSurroundings } from '../runtime/surroundings.ts'
 import { isCoordinatorKey, ShareCoordinator } from './share-coordinator.ts'
 import { ShareStateClient } from './share-state-client.ts'
 
@@ -17,8 +17,8 @@ export interface ShareStateServices {
 }
 
 /** Before the replicas elect: who leads is heard from then on. */
-export function createShareStateServices(surroundings: CoordinatorSurroundings): ShareStateServices {
-  const { host, config, metadata, replicas, router, createTopics } = surroundings
+export function createShareStateServices(dependencies: CoordinatorDependencies): ShareStateServices {
+  const { host, config, metadata, replicas, router, createTopics } = dependencies
   const topic = new InternalTopic(
     SHARE_TOPIC,
     host.logger,
@@ -61,7 +61,7 @@ export function createShareStateServices(surroundings: CoordinatorSurroundings):
   const prune = () => {
     const pruning = host.timers.after(config.get('share.coordinator.state.topic.prune.interval.ms'), prune)
     coordinator.onClose = () => pruning.cancel()
-    pruneStateLogs(surroundings, coordinator)
+    pruneStateLogs(dependencies, coordinator)
   }
   prune()
   const shareTopic: CoordinatorTopic = {
@@ -75,7 +75,7 @@ export function createShareStateServices(surroundings: CoordinatorSurroundings):
 }
 
 /** The topic is not compacted: what lies before the oldest snapshot that is needed is deleted. */
-function pruneStateLogs({ metadata, replicas }: CoordinatorSurroundings, coordinator: ShareCoordinator): void {
+function pruneStateLogs({ metadata, replicas }: CoordinatorDependencies, coordinator: ShareCoordinator): void {
   const count = metadata.image.topics.byName(SHARE_TOPIC)?.partitions.length ?? 0
   for (let index = 0; index < count; index++) {
     const offset = coordinator.firstNeededOffset(index)

@@ -8,11 +8,11 @@ import type { KeyedTopic, RoutedCall, Router } from '../../peers/router.ts'
 import { coordinatorKey, type ShareCoordinator, stateError } from './share-coordinator.ts'
 import { fromBatch, type ShareKey, toBatch } from './share-machine.ts'
 import {
-  type ReadAnswer,
+  type ReadResponse,
   readFailed,
-  type StateAnswer,
+  type StateResponse,
   type StateWrite,
-  type SummaryAnswer,
+  type SummaryResponse,
   summaryFailed,
 } from './share-state-events.ts'
 
@@ -45,12 +45,12 @@ export class ShareStateClient {
       api: 'InitializeShareGroupState',
       local: () => this.#options.coordinator.initialize(key, state),
       request: () => requestOf(key, { stateEpoch: state.stateEpoch, startOffset: BigInt(state.startOffset) }),
-      result: (response): StateAnswer => resultOf(response) ?? NO_RESULT,
+      result: (response): StateResponse => resultOf(response) ?? NO_RESULT,
       unavailable: () => UNAVAILABLE,
     })
   }
 
-  read(key: ShareKey, leaderEpoch: number): Promise<ReadAnswer> {
+  read(key: ShareKey, leaderEpoch: number): Promise<ReadResponse> {
     return this.#call(key, {
       api: 'ReadShareGroupState',
       local: () => this.#options.coordinator.read(key, leaderEpoch),
@@ -64,7 +64,7 @@ export class ShareStateClient {
     })
   }
 
-  write(key: ShareKey, change: StateWrite): Promise<StateAnswer> {
+  write(key: ShareKey, change: StateWrite): Promise<StateResponse> {
     return this.#call(key, {
       api: 'WriteShareGroupState',
       local: () => this.#options.coordinator.write(key, change),
@@ -77,7 +77,7 @@ export class ShareStateClient {
     })
   }
 
-  summarise(key: ShareKey): Promise<SummaryAnswer> {
+  summarise(key: ShareKey): Promise<SummaryResponse> {
     return this.#call(key, {
       api: 'ReadShareGroupStateSummary',
       local: () => this.#options.coordinator.summarise(key),
@@ -91,7 +91,7 @@ export class ShareStateClient {
   }
 
   /** A local coordinator keeps state that was initialised after `lastEpoch`; the request has no field for that. */
-  delete(key: ShareKey, lastEpoch: number): Promise<StateAnswer> {
+  delete(key: ShareKey, lastEpoch: number): Promise<StateResponse> {
     return this.#call(key, {
       api: 'DeleteShareGroupState',
       local: () => this.#options.coordinator.delete(key, lastEpoch),
@@ -102,7 +102,7 @@ export class ShareStateClient {
   }
 
   /** A write that timed out may take effect all the same; repeating it changes nothing. */
-  async #call<Name extends ApiName, Result extends StateAnswer>(key: ShareKey, call: RoutedCall<Name, Result>) {
+  async #call<Name extends ApiName, Result extends StateResponse>(key: ShareKey, call: RoutedCall<Name, Result>) {
     const { host, router, topic, coordinator } = this.#options
     const endMs = host.clock.monotonic() + RETRY_LIMIT_MS
     for (;;) {

@@ -15,18 +15,18 @@ import {
 } from './share-machine.ts'
 import { combine, type ShareState, type StateBatch } from './share-state.ts'
 
-export interface StateAnswer {
+export interface StateResponse {
   readonly errorCode: number
   readonly errorMessage: string | null
 }
 
-export interface ReadAnswer extends StateAnswer {
+export interface ReadResponse extends StateResponse {
   readonly stateEpoch: number
   readonly startOffset: number
   readonly batches: readonly StateBatch[]
 }
 
-export interface SummaryAnswer extends StateAnswer {
+export interface SummaryResponse extends StateResponse {
   readonly stateEpoch: number
   readonly leaderEpoch: number
   readonly startOffset: number
@@ -45,7 +45,7 @@ export interface StateWrite {
 export type PartitionCheck = (topicId: string, partition: number) => boolean
 
 const UNINITIALISED = -1
-const DONE: StateAnswer = { errorCode: ErrorCode.NONE, errorMessage: null }
+const DONE: StateResponse = { errorCode: ErrorCode.NONE, errorMessage: null }
 const UNKNOWN_PARTITION = failed(
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   'This server does not host this topic-partition.',
@@ -64,20 +64,20 @@ const NEGATIVE_STATE_EPOCH = invalid('The state epoch cannot be a negative numbe
 const UNINITIALISED_WRITE = invalid('Write operation on uninitialized share partition not allowed.')
 const UNINITIALISED_READ = invalid('Read operation on uninitialized share partition not allowed.')
 
-export function failed(errorCode: number, errorMessage: string | null): StateAnswer {
+export function failed(errorCode: number, errorMessage: string | null): StateResponse {
   return { errorCode, errorMessage }
 }
 
-function invalid(message: string): StateAnswer {
+function invalid(message: string): StateResponse {
   return failed(ErrorCode.INVALID_REQUEST, message)
 }
 
-export function readFailed(answer: StateAnswer): ReadAnswer {
-  return { ...answer, stateEpoch: 0, startOffset: 0, batches: [] }
+export function readFailed(response: StateResponse): ReadResponse {
+  return { ...response, stateEpoch: 0, startOffset: 0, batches: [] }
 }
 
-export function summaryFailed(answer: StateAnswer): SummaryAnswer {
-  return { ...answer, stateEpoch: 0, leaderEpoch: 0, startOffset: 0, deliveryCompleteCount: UNINITIALISED }
+export function summaryFailed(response: StateResponse): SummaryResponse {
+  return { ...response, stateEpoch: 0, leaderEpoch: 0, startOffset: 0, deliveryCompleteCount: UNINITIALISED }
 }
 
 export function initializeState(
@@ -85,7 +85,7 @@ export function initializeState(
   key: ShareKey,
   { stateEpoch, startOffset }: { readonly stateEpoch: number; readonly startOffset: number },
   hasPartition: PartitionCheck,
-  reply: Reply<StateAnswer>,
+  reply: Reply<StateResponse>,
 ): ShareOutcome {
   const state = machine.get(key)
   const fault =
@@ -121,7 +121,7 @@ export function readState(
   key: ShareKey,
   leaderEpoch: number,
   hasPartition: PartitionCheck,
-  reply: Reply<ReadAnswer>,
+  reply: Reply<ReadResponse>,
 ): ShareOutcome {
   const state = machine.get(key)
   const fault =
@@ -138,9 +138,9 @@ export function readState(
               : null
   if (fault !== null || state === undefined) return refuse(reply, readFailed(fault ?? UNINITIALISED_READ))
   const { stateEpoch, startOffset, batches } = state
-  const answer = { ...DONE, stateEpoch, startOffset, batches }
-  if (state.leaderEpoch === leaderEpoch) return refuse(reply, answer)
-  return write(reply, [changeRecord(machine, key, state, { ...state, leaderEpoch }, [])], answer)
+  const response = { ...DONE, stateEpoch, startOffset, batches }
+  if (state.leaderEpoch === leaderEpoch) return refuse(reply, response)
+  return write(reply, [changeRecord(machine, key, state, { ...state, leaderEpoch }, [])], response)
 }
 
 export function writeState(
@@ -148,7 +148,7 @@ export function writeState(
   key: ShareKey,
   asked: StateWrite,
   hasPartition: PartitionCheck,
-  reply: Reply<StateAnswer>,
+  reply: Reply<StateResponse>,
 ): ShareOutcome {
   const state = machine.get(key)
   const fault = writeFault(key, asked, state, hasPartition)
@@ -169,7 +169,7 @@ function writeFault(
   { leaderEpoch, stateEpoch }: StateWrite,
   state: ShareState | undefined,
   hasPartition: PartitionCheck,
-): StateAnswer | null {
+): StateResponse | null {
   if (key.partition < 0) return NEGATIVE_PARTITION
   if (leaderEpoch < 0) return NEGATIVE_LEADER_EPOCH
   if (stateEpoch < 0) return NEGATIVE_STATE_EPOCH
@@ -183,7 +183,7 @@ export function summariseState(
   machine: ShareMachine,
   key: ShareKey,
   hasPartition: PartitionCheck,
-  reply: Reply<SummaryAnswer>,
+  reply: Reply<SummaryResponse>,
 ): ShareOutcome {
   const fault =
     key.partition < 0 ? NEGATIVE_PARTITION : !hasPartition(key.topicId, key.partition) ? UNKNOWN_PARTITION : null
@@ -200,7 +200,7 @@ export function deleteState(
   key: ShareKey,
   lastEpoch: number,
   hasPartition: PartitionCheck,
-  reply: Reply<StateAnswer>,
+  reply: Reply<StateResponse>,
 ): ShareOutcome {
   if (key.partition < 0) return refuse(reply, NEGATIVE_PARTITION)
   const state = machine.get(key)
@@ -229,11 +229,11 @@ function changeRecord(
   return snapshotRecord(key, nextSnapshot(whole, machine.host.clock.now()))
 }
 
-function refuse<T>(reply: Reply<T>, answer: T): ShareOutcome {
-  reply.send(answer)
+function refuse<T>(reply: Reply<T>, response: T): ShareOutcome {
+  reply.send(response)
   return NOTHING
 }
 
-function write<T>(reply: Reply<T>, records: ShareOutcome['records'], answer: T): ShareOutcome {
-  return { records, applied: () => reply.send(answer), refused: (errorCode) => reply.sendError(errorCode) }
+function write<T>(reply: Reply<T>, records: ShareOutcome['records'], response: T): ShareOutcome {
+  return { records, applied: () => reply.send(response), refused: (errorCode) => reply.sendError(errorCode) }
 }

@@ -26,7 +26,7 @@ export function writeMarkers(machine: TransactionMachine, decided: Transaction, 
     coordinatorEpoch: machine.timers.leaderEpoch,
     transactionVersion: decided.clientVersion,
   }
-  machine.surroundings.writeMarker(marker, partitions).then(
+  machine.dependencies.writeMarker(marker, partitions).then(
     (left) => {
       machine.timers.post(() => {
         if (left.size === 0) return complete(machine, decided)

@@ -41,7 +41,7 @@ export interface EndRequest {
 }
 
 /** The producer's next id and epoch; -1 both where there are none to tell. */
-export interface ProducerAnswer {
+export interface ProducerResponse {
   readonly errorCode: number
   readonly producerId: bigint
   readonly producerEpoch: number
@@ -51,14 +51,14 @@ export interface ProducerAnswer {
 export const AWAITS_PRODUCER_ID = Symbol('awaits a producer id')
 export type AwaitsProducerId = typeof AWAITS_PRODUCER_ID
 
-export function failed(errorCode: number): ProducerAnswer {
+export function failed(errorCode: number): ProducerResponse {
   return { errorCode, producerId: NO_PRODUCER_ID, producerEpoch: NO_EPOCH }
 }
 
 export function endTransaction(
   machine: TransactionMachine,
   request: EndRequest,
-  reply: Reply<ProducerAnswer | AwaitsProducerId>,
+  reply: Reply<ProducerResponse | AwaitsProducerId>,
 ): TransactionOutcome {
   const { transactionalId, committed, clientVersion } = request
   const transaction = machine.transactions.get(transactionalId)
@@ -69,7 +69,7 @@ export function endTransaction(
   const verdictOf = clientVersion >= EPOCH_BUMP_VERSION ? bumpingVerdict : classicVerdict
   const verdict = verdictOf(transaction, request)
   if (verdict !== 'end') {
-    reply.send(verdict === 'done' ? doneAnswer(transaction, clientVersion) : failed(verdict))
+    reply.send(verdict === 'done' ? doneResponse(transaction, clientVersion) : failed(verdict))
     return NOTHING
   }
   const decided = decide(machine, transaction, committed, clientVersion)
@@ -79,7 +79,7 @@ export function endTransaction(
   }
   return {
     ...decision(machine, decided),
-    applied: () => reply.send(doneAnswer(decided, clientVersion)),
+    applied: () => reply.send(doneResponse(decided, clientVersion)),
     refused: (errorCode) => reply.sendError(errorCode),
   }
 }
@@ -135,7 +135,7 @@ function isSameEnd({ state }: Transaction, committed: boolean): boolean {
 }
 
 /** The transaction as its client is to go on with it; below v5 it is told nothing. */
-function doneAnswer(transaction: Transaction, clientVersion: number): ProducerAnswer {
+function doneResponse(transaction: Transaction, clientVersion: number): ProducerResponse {
   if (clientVersion < EPOCH_BUMP_VERSION) return failed(ErrorCode.NONE)
   const { nextProducerId, producerId, producerEpoch } = transaction
   return nextProducerId === NO_PRODUCER_ID
@@ -164,7 +164,7 @@ function raiseEpoch(machine: TransactionMachine, decided: Transaction): Transact
   const lastProducerEpoch = decided.producerEpoch
   const producerEpoch = Math.min(decided.producerEpoch + 1, MAX_EPOCH)
   if (!isExhausted(decided.producerEpoch)) return { ...decided, producerEpoch, lastProducerEpoch }
-  const nextProducerId = machine.surroundings.takeProducerId()
+  const nextProducerId = machine.dependencies.takeProducerId()
   if (nextProducerId === undefined) return AWAITS_PRODUCER_ID
   return { ...decided, producerEpoch, lastProducerEpoch, nextProducerId }
 }

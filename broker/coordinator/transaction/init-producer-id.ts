@@ -13,7 +13,7 @@ import {
   decision,
   failed,
   fence,
-  type ProducerAnswer,
+  type ProducerResponse,
 } from './end-transaction.ts'
 import { isExhausted, isNextIdentity, NO_EPOCH, NO_PARTITIONS, step, type Transaction } from './transaction.ts'
 import type { TransactionMachine, TransactionOutcome } from './transaction-machine.ts'
@@ -28,7 +28,7 @@ export interface InitRequest {
 export function initProducerId(
   machine: TransactionMachine,
   request: InitRequest,
-  reply: Reply<ProducerAnswer | AwaitsProducerId>,
+  reply: Reply<ProducerResponse | AwaitsProducerId>,
 ): TransactionOutcome {
   const { transactionalId, current } = request
   const transaction = machine.transactions.get(transactionalId) ?? create(machine, request)
@@ -68,7 +68,7 @@ export function initProducerId(
 }
 
 function create(machine: TransactionMachine, { transactionalId, timeoutMs }: InitRequest): Transaction | undefined {
-  const producerId = machine.surroundings.takeProducerId()
+  const producerId = machine.dependencies.takeProducerId()
   if (producerId === undefined) return undefined
   return {
     transactionalId,
@@ -108,7 +108,7 @@ function begin(
   machine: TransactionMachine,
   transaction: Transaction,
   { transactionalId, timeoutMs, current }: InitRequest,
-  reply: Reply<ProducerAnswer | AwaitsProducerId>,
+  reply: Reply<ProducerResponse | AwaitsProducerId>,
 ): TransactionOutcome {
   const producer = nextProducer(machine, transaction, current)
   if (producer === AWAITS_PRODUCER_ID || producer === 'fenced') {
@@ -140,7 +140,7 @@ function nextProducer(
 ): Partial<Transaction> | AwaitsProducerId | 'fenced' {
   const isCurrent = current === null || producerEpoch === NO_EPOCH || current.producerEpoch === producerEpoch
   if (isCurrent && isExhausted(producerEpoch)) {
-    const producerId = machine.surroundings.takeProducerId()
+    const producerId = machine.dependencies.takeProducerId()
     if (producerId === undefined) return AWAITS_PRODUCER_ID
     return { producerId, producerEpoch: 0, lastProducerEpoch: current === null ? NO_EPOCH : producerEpoch }
   }

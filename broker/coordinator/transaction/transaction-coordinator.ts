@@ -16,7 +16,7 @@ import {
   type EndRequest,
   endTransaction,
   failed,
-  type ProducerAnswer,
+  type ProducerResponse,
 } from './end-transaction.ts'
 import { type InitRequest, initProducerId } from './init-producer-id.ts'
 import {
@@ -51,7 +51,7 @@ export class TransactionCoordinator {
   constructor(options: TransactionCoordinatorOptions) {
     this.#options = options
     const { host, config, producerIds, markers, partitionCount } = options
-    const surroundings = {
+    const dependencies = {
       host,
       config,
       takeProducerId: () => takeProducerId(host, producerIds),
@@ -62,7 +62,7 @@ export class TransactionCoordinator {
       host,
       topic: TRANSACTION_TOPIC,
       format: transactionRecordFormat(() => config.transactionVersion),
-      createMachine: (timers) => new TransactionStateMachine(surroundings, timers),
+      createMachine: (timers) => new TransactionStateMachine(dependencies, timers),
       partitionCount,
       commitTimeoutMs: () => config.commitTimeoutMs,
       compression: () => 'none',
@@ -96,14 +96,14 @@ export class TransactionCoordinator {
     this.#runtime.close()
   }
 
-  async initProducerId(request: InitRequest): Promise<ProducerAnswer> {
+  async initProducerId(request: InitRequest): Promise<ProducerResponse> {
     const { transactionalId, timeoutMs } = request
     if (transactionalId === '') return failed(ErrorCode.INVALID_REQUEST)
     if (timeoutMs <= 0 || timeoutMs > this.config.maxTimeoutMs) return failed(ErrorCode.INVALID_TRANSACTION_TIMEOUT)
     return this.#withProducerIds(transactionalId, (machine, reply) => initProducerId(machine, request, reply))
   }
 
-  async endTransaction(request: EndRequest): Promise<ProducerAnswer> {
+  async endTransaction(request: EndRequest): Promise<ProducerResponse> {
     const { transactionalId } = request
     if (transactionalId === '') return failed(ErrorCode.INVALID_REQUEST)
     return this.#withProducerIds(transactionalId, (machine, reply) => endTransaction(machine, request, reply))
@@ -112,11 +112,11 @@ export class TransactionCoordinator {
   /** Runs an event that may want a producer id, again once there are some. */
   async #withProducerIds(
     transactionalId: string,
-    event: (machine: TransactionMachine, reply: Reply<ProducerAnswer | AwaitsProducerId>) => TransactionOutcome,
-  ): Promise<ProducerAnswer> {
+    event: (machine: TransactionMachine, reply: Reply<ProducerResponse | AwaitsProducerId>) => TransactionOutcome,
+  ): Promise<ProducerResponse> {
     for (;;) {
-      const answer = await this.#run<ProducerAnswer | AwaitsProducerId>(transactionalId, event, failed)
-      if (answer !== AWAITS_PRODUCER_ID) return answer
+      const response = await this.#run<ProducerResponse | AwaitsProducerId>(transactionalId, event, failed)
+      if (response !== AWAITS_PRODUCER_ID) return response
       const errorCode = await this.#options.producerIds.replenish()
       // Kafka hides the controller's reason: the coordinator is loading, try again.
       if (errorCode !== ErrorCode.NONE) return failed(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
@@ -181,7 +181,7 @@ export class TransactionCoordinator {
   }
 
   async list(filter: ListFilter): Promise<{ errorCode: number; transactions: readonly ListedTransaction[] }> {
-    const answers = await this.#runtime.runOnAll<readonly ListedTransaction[] | number>(
+    const responses = await this.#runtime.runOnAll<readonly ListedTransaction[] | number>(
       (machine, reply) => {
         reply.send(listTransactions(machine, filter))
         return NOTHING
@@ -189,9 +189,9 @@ export class TransactionCoordinator {
       (errorCode) => (errorCode === ErrorCode.NOT_COORDINATOR ? [] : coordinatorErrorOf(errorCode)),
     )
     const transactions: ListedTransaction[] = []
-    for (const answer of answers) {
-      if (typeof answer === 'number') return { errorCode: answer, transactions: [] }
-      for (const one of answer) transactions.push(one)
+    for (const response of responses) {
+      if (typeof response === 'number') return { errorCode: response, transactions: [] }
+      for (const one of response) transactions.push(one)
     }
     return { errorCode: ErrorCode.NONE, transactions }
   }

@@ -16,7 +16,7 @@ export interface Marker extends TransactionEnd {
   readonly transactionVersion: number
 }
 
-export interface MachineSurroundings {
+export interface MachineDependencies {
   readonly host: Host
   readonly config: TransactionConfig
   /** undefined: none at hand, more are on their way. */
@@ -29,7 +29,7 @@ export interface MachineSurroundings {
 }
 
 export interface TransactionMachine {
-  readonly surroundings: MachineSurroundings
+  readonly dependencies: MachineDependencies
   readonly host: Host
   readonly config: TransactionConfig
   readonly timers: ShardTimers<TransactionRecord>

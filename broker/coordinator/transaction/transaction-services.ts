@@ -4,10 +4,10 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import { GROUP_TOPIC, TRANSACTION_TOPIC } from '../../metadata/internal-topics.ts'
 import type { GroupCoordinator } from '../group/group-coordinator.ts'
 import { endGroupTransaction } from '../group/offsets/transactional-commit.ts'
+import type { CoordinatorDependencies } from '../runtime/dependencies.ts'
 import type { CoordinatorTopic } from '../runtime/find-coordinator.ts'
 import { InternalTopic } from '../runtime/internal-topic.ts'
 import { ReplicaPartition } from '../runtime/replica-partition.ts'
-import type { CoordinatorSurroundings } from '../runtime/surroundings.ts'
 import { MarkerSender } from './marker-sender.ts'
 import { MarkerWriter } from './marker-writer.ts'
 import { type AllocateBlock, ProducerIds } from './producer-ids.ts'
@@ -26,7 +26,7 @@ export interface TransactionServices {
 
 /** Before the replicas elect: who leads is heard from then on. */
 export function createTransactionServices(
-  { host, config, metadata, replicas, router, createTopics }: CoordinatorSurroundings,
+  { host, config, metadata, replicas, router, createTopics }: CoordinatorDependencies,
   groups: GroupCoordinator,
   allocateBlock: AllocateBlock,
 ): TransactionServices {

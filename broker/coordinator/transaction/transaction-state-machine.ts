@@ -9,27 +9,27 @@ import { writeMarkers } from './completion.ts'
 import { scheduleExpiry, scheduleTimeouts } from './expiry.ts'
 import { isDeciding, type Transaction } from './transaction.ts'
 import type { TransactionConfig } from './transaction-config.ts'
-import type { MachineSurroundings, TransactionMachine, TransactionOutcome } from './transaction-machine.ts'
+import type { MachineDependencies, TransactionMachine, TransactionOutcome } from './transaction-machine.ts'
 import type { TransactionRecord } from './transaction-records.ts'
 
 export class TransactionStateMachine implements TransactionMachine, StateMachine<TransactionRecord> {
-  readonly surroundings: MachineSurroundings
+  readonly dependencies: MachineDependencies
   readonly timers: ShardTimers<TransactionRecord>
   readonly transactions = new Map<string, Transaction>()
   /** Batches that wait for the transaction before their own to be complete, by transactional id. */
   readonly #idleWaiters = new Map<string, Set<() => void>>()
 
-  constructor(surroundings: MachineSurroundings, timers: ShardTimers<TransactionRecord>) {
-    this.surroundings = surroundings
+  constructor(dependencies: MachineDependencies, timers: ShardTimers<TransactionRecord>) {
+    this.dependencies = dependencies
     this.timers = timers
   }
 
   get host(): Host {
-    return this.surroundings.host
+    return this.dependencies.host
   }
 
   get config(): TransactionConfig {
-    return this.surroundings.config
+    return this.dependencies.config
   }
 
   now(): number {

@@ -5,9 +5,9 @@
 import type { Fault } from '../../controller/decision.ts'
 import { forwarded } from '../topics/controller-request.ts'
 
-const unanswered = (_request: object, fault: Fault) => ({ throttleTimeMs: 0, ...fault })
+const onNoResponse = (_request: object, fault: Fault) => ({ throttleTimeMs: 0, ...fault })
 
 export const describeQuorum = forwarded('DescribeQuorum', (_request, fault) => ({ ...fault, topics: [], nodes: [] }))
-export const addRaftVoter = forwarded('AddRaftVoter', unanswered)
-export const removeRaftVoter = forwarded('RemoveRaftVoter', unanswered)
-export const unregisterController = forwarded('UnregisterController', unanswered)
+export const addRaftVoter = forwarded('AddRaftVoter', onNoResponse)
+export const removeRaftVoter = forwarded('RemoveRaftVoter', onNoResponse)
+export const unregisterController = forwarded('UnregisterController', onNoResponse)

@@ -2,11 +2,11 @@
 
 import { controlHandler } from '../handler.ts'
 import { askController } from '../topics/controller-request.ts'
-import { answerEach, kindFault, preliminaryFaults } from './resources.ts'
+import { kindFault, preliminaryFaults, respondToEach } from './resources.ts'
 
 export const alterConfigs = controlHandler('AlterConfigs', (services, request, client) => {
   const faults = preliminaryFaults(request.resources, (resource) => kindFault(resource, services, client))
-  return answerEach(request.resources, faults, (resources, unanswered) =>
-    askController(services, 'AlterConfigs', { ...request, resources }, unanswered, { client }),
+  return respondToEach(request.resources, faults, (resources, onNoResponse) =>
+    askController(services, 'AlterConfigs', { ...request, resources }, onNoResponse, { client }),
   )
 })

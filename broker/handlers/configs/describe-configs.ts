@@ -2,7 +2,7 @@
 // KIP-714, of groups KIP-848. Null keys are all, and so are no keys. What is shown of each kind of resource is told by
 // config/describe.ts; documentation is Milena's own.
 
-import type { NamedLogger } from '../../../host/loggers.ts'
+import type { NamedLogger } from '../../../host/logging/loggers.ts'
 import type { ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import {

@@ -7,7 +7,7 @@ import { RESOURCE } from '../../metadata/image.ts'
 import { controlHandler } from '../handler.ts'
 import { askController } from '../topics/controller-request.ts'
 import { alterLoggers } from './loggers.ts'
-import { answerEach, kindFault, preliminaryFaults } from './resources.ts'
+import { kindFault, preliminaryFaults, respondToEach } from './resources.ts'
 
 export const incrementalAlterConfigs = controlHandler('IncrementalAlterConfigs', (services, request, client) => {
   const { nodeId, loggers } = services
@@ -16,7 +16,7 @@ export const incrementalAlterConfigs = controlHandler('IncrementalAlterConfigs',
       ? alterLoggers(resource, nodeId, loggers, request.validateOnly)
       : kindFault(resource, services, client),
   )
-  return answerEach(request.resources, faults, (resources, unanswered) =>
-    askController(services, 'IncrementalAlterConfigs', { ...request, resources }, unanswered, { client }),
+  return respondToEach(request.resources, faults, (resources, onNoResponse) =>
+    askController(services, 'IncrementalAlterConfigs', { ...request, resources }, onNoResponse, { client }),
   )
 })

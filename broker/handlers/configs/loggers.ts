@@ -2,7 +2,7 @@
 // Source: RuntimeLoggerManager.
 
 import type { LogLevel } from '../../../host/host.ts'
-import { type Loggers, ROOT } from '../../../host/loggers.ts'
+import { type Loggers, ROOT } from '../../../host/logging/loggers.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { LEVEL_NAMES, levelOfName } from '../../config/loggers.ts'
 import { ALTER } from '../../controller/configs.ts'

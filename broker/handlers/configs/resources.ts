@@ -46,29 +46,29 @@ export function preliminaryFaults<R extends AlteredResource>(
   }
   for (const resource of resources) {
     if (faults.has(resource)) continue
-    const answer = valuesFault(resource) ?? check(resource)
-    if (answer !== null) faults.set(resource, answer)
+    const response = valuesFault(resource) ?? check(resource)
+    if (response !== null) faults.set(resource, response)
   }
   return faults
 }
 
-type AlterAnswer = ResponseInputOf<'AlterConfigs'>
+type AlterResponse = ResponseInputOf<'AlterConfigs'>
 
 /** `ask` has the controller decide on the resources without a fault, where there are any. */
-export async function answerEach<R extends AlteredResource>(
+export async function respondToEach<R extends AlteredResource>(
   resources: readonly R[],
   faults: ReadonlyMap<R, Fault>,
-  ask: (passed: R[], unanswered: (fault: Fault) => AlterAnswer) => Promise<AlterAnswer>,
-): Promise<AlterAnswer> {
+  ask: (passed: R[], onNoResponse: (fault: Fault) => AlterResponse) => Promise<AlterResponse>,
+): Promise<AlterResponse> {
   const nothing = { throttleTimeMs: 0, responses: [] }
   let missing: Fault = TIMED_OUT
-  const unanswered = (fault: Fault) => {
+  const onNoResponse = (fault: Fault) => {
     missing = fault
     return nothing
   }
   const passed = resources.filter((resource) => !faults.has(resource))
-  const answer = passed.length === 0 ? nothing : await ask(passed, unanswered)
-  const decided = new Map(answer.responses.map((one) => [keyOf(one), one]))
+  const response = passed.length === 0 ? nothing : await ask(passed, onNoResponse)
+  const decided = new Map(response.responses.map((one) => [keyOf(one), one]))
   const responses = resources.map((resource) => {
     const { errorCode, errorMessage } = faults.get(resource) ?? decided.get(keyOf(resource)) ?? missing
     const { resourceType, resourceName } = resource

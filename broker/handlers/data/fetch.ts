@@ -27,7 +27,7 @@ const NOTHING: readonly never[] = []
 export const fetch = deferredHandler('Fetch', (services, request, call) => {
   const context = services.fetchSessions.resolve(request, call.apiVersion >= TOPIC_IDS_SINCE)
   if (context.errorCode !== ErrorCode.NONE) {
-    call.answer({ throttleTimeMs: NOT_THROTTLED, errorCode: context.errorCode, sessionId: 0, responses: [] })
+    call.respond({ throttleTimeMs: NOT_THROTTLED, errorCode: context.errorCode, sessionId: 0, responses: [] })
     return
   }
   const { targets } = context
@@ -45,12 +45,12 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
     readCommitted: follower === null && request.isolationLevel === READ_COMMITTED,
   }
   const delayed = services.fetches.prepare(targets, limits, follower, () => {
-    if (quotas.isActive && follower === null && answeredAsBeyondQuota(services, context, call)) return
+    if (quotas.isActive && follower === null && respondIfThrottled(services, context, call)) return
     const told = context.tell()
     let hasFailed = false
     for (let index = 0; index < told.length; index++) {
       const target = told[index]!
-      tellAborted(target, limits.readCommitted)
+      setAbortedTransactions(target, limits.readCommitted)
       if (target.partition !== null && follower === null) target.partition.bytesOut += target.recordsSize
       if (target.errorCode !== ErrorCode.NONE && !USUAL_FETCH_ERRORS.has(target.errorCode)) hasFailed = true
       // Clients as old as that would take it for the end.
@@ -59,7 +59,7 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
       }
     }
     if (hasFailed) services.requestMetrics.failedFetches++
-    call.answer({
+    call.respond({
       throttleTimeMs: NOT_THROTTLED,
       errorCode: ErrorCode.NONE,
       sessionId: context.sessionId,
@@ -79,7 +79,7 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
  * Beyond a quota nothing is given, and nothing counted: the client asks again when it has kept still. A session is not
  * told of, for its client does not yet know what it would begin with.
  */
-function answeredAsBeyondQuota(services: Services, context: FetchContext, call: Call<'Fetch'>): boolean {
+function respondIfThrottled(services: Services, context: FetchContext, call: Call<'Fetch'>): boolean {
   const quota = services.quotas.fetch
   let size = 0
   for (const { recordsSize } of context.targets) size += recordsSize
@@ -89,7 +89,7 @@ function answeredAsBeyondQuota(services: Services, context: FetchContext, call: 
   for (const target of context.targets) dropRecords(target)
   const sessionId = context.isFull ? 0 : context.sessionId
   if (context.isFull) services.fetchSessions.close(context)
-  call.answer({ throttleTimeMs, errorCode: ErrorCode.NONE, sessionId, responses: [] })
+  call.respond({ throttleTimeMs, errorCode: ErrorCode.NONE, sessionId, responses: [] })
   context.end()
   return true
 }
@@ -107,36 +107,36 @@ function consumerKind({ replicaId, replicaState, rackId }: FetchRequest): FetchR
 }
 
 /** Partitions that follow each other in one topic share its entry. */
-function byTopic(targets: readonly FetchTarget[]): readonly ToldTopic[] {
+function byTopic(targets: readonly FetchTarget[]): readonly ResponseTopic[] {
   if (targets.length === 0) return NOTHING
-  let last = toldTopic(targets[0]!)
+  let last = responseTopic(targets[0]!)
   const responses = [last]
   for (let index = 1; index < targets.length; index++) {
     const target = targets[index]!
     if (last.topic === target.topic && last.topicId === target.topicId) {
       last.partitions.push(target)
     } else {
-      last = toldTopic(target)
+      last = responseTopic(target)
       responses.push(last)
     }
   }
   return responses
 }
 
-interface ToldTopic {
+interface ResponseTopic {
   readonly topic: string
   readonly topicId: string
   readonly partitions: FetchTarget[]
 }
 
-const toldTopic = (first: FetchTarget): ToldTopic => ({
+const responseTopic = (first: FetchTarget): ResponseTopic => ({
   topic: first.topic,
   topicId: first.topicId,
   partitions: [first],
 })
 
 /** Null where nobody asked, or where a partition that is here has an error; but empty for one that is not here. */
-function tellAborted(target: FetchTarget, readCommitted: boolean): void {
+function setAbortedTransactions(target: FetchTarget, readCommitted: boolean): void {
   if (target.partition === null) target.abortedTransactions = []
   else if (!readCommitted || target.errorCode !== ErrorCode.NONE) target.abortedTransactions = null
   else target.abortedTransactions ??= []

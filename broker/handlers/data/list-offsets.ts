@@ -4,7 +4,7 @@
 // There is no tiered storage: the local log is the whole log, and nothing is tiered or pending.
 
 import { DiskError } from '../../../host/disk.ts'
-import { Slices } from '../../../host/slices.ts'
+import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { handler } from '../handler.ts'
@@ -47,7 +47,7 @@ export const listOffsets = handler('ListOffsets', async (services, request, { ap
       seen.add(key)
     }
   }
-  const answer = async (name: string, index: number, epoch: number, timestamp: number) => {
+  const response = async (name: string, index: number, epoch: number, timestamp: number) => {
     const blank = { partitionIndex: index, errorCode: ErrorCode.NONE, timestamp: -1n, offset: -1n, leaderEpoch: -1 }
     if (duplicates.has(`${name}-${index}`)) return { ...blank, errorCode: ErrorCode.INVALID_REQUEST }
     if ((SINCE[timestamp] ?? 0) > apiVersion || timestamp < EARLIEST_PENDING_UPLOAD) {
@@ -72,10 +72,10 @@ export const listOffsets = handler('ListOffsets', async (services, request, { ap
       leaderEpoch: found.leaderEpoch,
     }
   }
-  type Row = Awaited<ReturnType<typeof answer>>
+  type Row = Awaited<ReturnType<typeof response>>
   const rows = new Map<string, Map<number, Row>>()
   // Of thousands of partitions, if somebody asks for them.
-  const slices = new Slices(services.host)
+  const slices = new TimeBudget(services.host)
   for (const { name, partitions } of request.topics) {
     const ofTopic = rows.get(name) ?? new Map<number, Row>()
     rows.set(name, ofTopic)
@@ -83,7 +83,7 @@ export const listOffsets = handler('ListOffsets', async (services, request, { ap
       // One row each, also for what was asked twice.
       if (ofTopic.has(partitionIndex)) continue
       if (slices.isOver) await slices.next()
-      ofTopic.set(partitionIndex, await answer(name, partitionIndex, currentLeaderEpoch, Number(timestamp)))
+      ofTopic.set(partitionIndex, await response(name, partitionIndex, currentLeaderEpoch, Number(timestamp)))
     }
   }
   return { topics: Array.from(rows, ([name, ofTopic]) => ({ name, partitions: [...ofTopic.values()] })) }

@@ -38,11 +38,11 @@ class ProduceCall extends Produce {
     const throttleTimeMs = quota === null ? NOT_THROTTLED : quota.record(this.#call.quotaClient, this.#call.requestSize)
     if (this.acks === 0) {
       if (throttleTimeMs > 0) this.#call.mute(throttleTimeMs)
-      if (isFine) this.#call.answerNothing()
+      if (isFine) this.#call.respondWithNothing()
       else this.#call.close()
     } else {
       const nodeEndpoints = isFine ? NOWHERE : nameLeaders(responses, this.#services, this.#call)
-      this.#call.answer({ responses, throttleTimeMs, nodeEndpoints })
+      this.#call.respond({ responses, throttleTimeMs, nodeEndpoints })
     }
   }
 }
@@ -55,10 +55,10 @@ export const produce = deferredHandler('Produce', (services, request, call) => {
 function nameLeaders(responses: readonly ProducedTopic[], services: Services, { listener }: Call<'Produce'>) {
   const leaderIds = new Set<number>()
   for (const { name, topicId, partitionResponses } of responses) {
-    for (const answer of partitionResponses) {
-      if (answer.errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER) continue
-      answer.currentLeader = currentLeader(services, name, topicId, answer.index)
-      leaderIds.add(answer.currentLeader.leaderId)
+    for (const response of partitionResponses) {
+      if (response.errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER) continue
+      response.currentLeader = currentLeader(services, name, topicId, response.index)
+      leaderIds.add(response.currentLeader.leaderId)
     }
   }
   return leaderEndpoints(services, listener, leaderIds)

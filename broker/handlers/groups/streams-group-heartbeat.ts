@@ -5,7 +5,7 @@
 import type { RequestOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { topicNameFault } from '../../controller/topic-names.ts'
-import { heartbeatError } from '../../coordinator/group/streams/heartbeat-answer.ts'
+import { heartbeatError } from '../../coordinator/group/streams/heartbeat-response.ts'
 import { STATUS } from '../../coordinator/group/streams/partition-counts.ts'
 import { streamsGroupHeartbeat as heartbeat } from '../../coordinator/group/streams/requests.ts'
 import { streamsConfig } from '../../coordinator/group/streams/streams-config.ts'

@@ -72,12 +72,12 @@ function create(
     configs: topicConfigs.map(({ key, value }) => ({ name: key, value })),
   }))
   const request = { topics: creatable, timeoutMs: TIMEOUT_MS, validateOnly: false }
-  const unanswered = (fault: Fault) => {
+  const onNoResponse = (fault: Fault) => {
     // Without an answer they may be there by the next heartbeat.
     if (fault !== TIMED_OUT) for (const { name } of topics) fail(name, fault.errorMessage ?? errorName(fault.errorCode))
     return { throttleTimeMs: 0, topics: [] }
   }
-  askController(services, 'CreateTopics', request, unanswered, { client: creatingClient(context) })
+  askController(services, 'CreateTopics', request, onNoResponse, { client: creatingClient(context) })
     .then((response) => {
       for (const { name, errorCode, errorMessage } of response.topics) {
         if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) continue

@@ -3,7 +3,7 @@
 // topics null: all. A log directory that has failed is listed with its error and without topics.
 
 import { DiskError } from '../../../host/disk.ts'
-import { Slices } from '../../../host/slices.ts'
+import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
 import type { Services } from '../../services.ts'
@@ -17,7 +17,7 @@ export const describeLogDirs = handler('DescribeLogDirs', async (services, reque
       : partitionsByTopic(request.topics.map(({ topic, partitions }) => [topic, partitions]))
   const { replicas, config } = services
   const online = replicas.directories.filter(({ isOffline }) => !isOffline)
-  const slices = new Slices(services.host)
+  const slices = new TimeBudget(services.host)
   const results = []
   for (const directory of online) {
     results.push({
@@ -38,7 +38,7 @@ export const describeLogDirs = handler('DescribeLogDirs', async (services, reque
 
 type Wanted = ReadonlyMap<string, ReadonlySet<number>> | null
 
-async function topicsIn({ replicas }: Services, directory: LogDirectory, wanted: Wanted, slices: Slices) {
+async function topicsIn({ replicas }: Services, directory: LogDirectory, wanted: Wanted, slices: TimeBudget) {
   const byTopic = new Map<string, ReturnType<typeof describe>[]>()
   const isWanted = (topic: string, partition: number) => wanted === null || wanted.get(topic)?.has(partition) === true
   const add = (topic: string, described: ReturnType<typeof describe>): void => {

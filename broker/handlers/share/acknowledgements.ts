@@ -59,32 +59,32 @@ export function acknowledgeAll(
   member: { readonly groupId: string; readonly memberId: string },
   topics: readonly AskedTopic[],
   options: { readonly mayRenew: boolean; readonly isRenewal: boolean },
-  done: (answers: readonly AcknowledgedPartition[]) => void,
+  done: (responses: readonly AcknowledgedPartition[]) => void,
 ): void {
-  const answers: AcknowledgedPartition[] = []
+  const responses: AcknowledgedPartition[] = []
   // One more than there are, so that it is not over before all have been asked.
   let open = 1
   const end = () => {
-    if (--open === 0) done(answers)
+    if (--open === 0) done(responses)
   }
   for (const { topicId, partitions } of topics) {
     const isKnown = services.metadata.image.topics.byId(topicId) !== undefined
     for (const { partitionIndex, acknowledgementBatches } of partitions) {
       if (acknowledgementBatches.length === 0) continue
-      const index = answers.length
-      const answer = (errorCode: number, errorMessage: string | null = null) => {
-        answers[index] = { topicId, partitionIndex, errorCode, errorMessage }
+      const index = responses.length
+      const response = (errorCode: number, errorMessage: string | null = null) => {
+        responses[index] = { topicId, partitionIndex, errorCode, errorMessage }
       }
-      answer(ErrorCode.NONE)
+      response(ErrorCode.NONE)
       const acknowledgements = checked(acknowledgementBatches, options.mayRenew, options.isRenewal)
       const share = shares.find(member.groupId, topicId, partitionIndex)
-      if (!isKnown) answer(ErrorCode.UNKNOWN_TOPIC_ID)
-      else if (acknowledgements === null) answer(ErrorCode.INVALID_REQUEST)
-      else if (share === undefined) answer(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+      if (!isKnown) response(ErrorCode.UNKNOWN_TOPIC_ID)
+      else if (acknowledgements === null) response(ErrorCode.INVALID_REQUEST)
+      else if (share === undefined) response(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
       else {
         open++
         share.acknowledge(member.memberId, acknowledgements, (errorCode, errorMessage) => {
-          answer(errorCode, errorMessage)
+          response(errorCode, errorMessage)
           end()
         })
       }

@@ -22,12 +22,12 @@ export async function deleteShareState(
   const codes = new Map<string, number>()
   if (refusal !== null) return { refusal, codes }
   for (const [topicId, { partitions }] of topics) {
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       [...partitions].map((partition) => shareState.delete({ groupId, topicId, partition }, groupEpoch)),
     )
     for (const partition of partitions) shares.onStateReplaced(groupId, topicId, partition)
     // With a topic its state has gone.
-    const failed = answers.find(({ errorCode }) => errorCode !== ErrorCode.NONE && errorCode !== NO_TOPIC)
+    const failed = responses.find(({ errorCode }) => errorCode !== ErrorCode.NONE && errorCode !== NO_TOPIC)
     codes.set(topicId, failed?.errorCode ?? ErrorCode.NONE)
   }
   const done = [...codes].flatMap(([topicId, errorCode]) => (errorCode === ErrorCode.NONE ? [topicId] : []))

@@ -5,14 +5,14 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { FINAL_EPOCH, INITIAL_EPOCH } from '../../fetch/session-epochs.ts'
 import { deferredHandler, NOT_THROTTLED } from '../handler.ts'
 import { acknowledgeAll, isMemberId, RENEWAL_SINCE } from './acknowledgements.ts'
-import { byTopic, NO_LEADER, nameLeaders } from './answer.ts'
 import { hasShareGroups } from './enabled.ts'
+import { byTopic, NO_LEADER, nameLeaders } from './response.ts'
 
 export const shareAcknowledge = deferredHandler('ShareAcknowledge', (services, request, call) => {
   const { shares } = services
   const { groupId, memberId, shareSessionEpoch: epoch } = request
   const refuse = (errorCode: number) => {
-    call.answer({
+    call.respond({
       throttleTimeMs: NOT_THROTTLED,
       errorCode,
       errorMessage: null,
@@ -27,11 +27,11 @@ export const shareAcknowledge = deferredHandler('ShareAcknowledge', (services, r
   const session = shares.sessions.resolve(groupId, memberId, epoch)
   if (typeof session === 'number') return refuse(session)
   const options = { mayRenew: call.apiVersion >= RENEWAL_SINCE, isRenewal: request.isRenewAck }
-  acknowledgeAll(services, shares, session, request.topics, options, (answers) => {
+  acknowledgeAll(services, shares, session, request.topics, options, (responses) => {
     const tell = () => {
-      const told = answers.map((one) => ({ ...one, currentLeader: NO_LEADER }))
+      const told = responses.map((one) => ({ ...one, currentLeader: NO_LEADER }))
       const nodeEndpoints = nameLeaders(services, call.listener, told)
-      call.answer({
+      call.respond({
         throttleTimeMs: NOT_THROTTLED,
         errorCode: ErrorCode.NONE,
         errorMessage: null,

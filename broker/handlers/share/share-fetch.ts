@@ -11,8 +11,8 @@ import { ShareFetch, ShareFetchTarget } from '../../share/share-fetch.ts'
 import type { ShareSession } from '../../share/share-sessions.ts'
 import { type Call, deferredHandler, NOT_THROTTLED } from '../handler.ts'
 import { type AcknowledgedPartition, acknowledgeAll, isMemberId, RENEWAL_SINCE } from './acknowledgements.ts'
-import { byTopic, NO_LEADER, nameLeaders } from './answer.ts'
 import { hasShareGroups } from './enabled.ts'
+import { byTopic, NO_LEADER, nameLeaders } from './response.ts'
 
 type Request = Parameters<Parameters<typeof deferredHandler<'ShareFetch'>>[1]>[1]
 
@@ -23,7 +23,7 @@ const NO_TARGETS: readonly ShareFetchTarget[] = []
 export const shareFetch = deferredHandler('ShareFetch', (services, request, call) => {
   const { groupId, memberId } = request
   const refuse = (errorCode: number, errorMessage: string | null = null) => {
-    call.answer({
+    call.respond({
       throttleTimeMs: NOT_THROTTLED,
       errorCode,
       errorMessage,
@@ -88,22 +88,22 @@ function serve(services: Services, request: Request, call: Call<'ShareFetch'>, s
   let acknowledged: readonly AcknowledgedPartition[] | null = null
   let fetched: readonly ShareFetchTarget[] | null = null
   let reading: ShareFetch | null = null
-  const answer = () => {
+  const response = () => {
     if (acknowledged === null || fetched === null) return
     reading?.release()
-    const [targets, answers] = [fetched, acknowledged]
-    const end = () => tell(services, request, call, session, targets, answers)
+    const [targets, responses] = [fetched, acknowledged]
+    const end = () => tell(services, request, call, session, targets, responses)
     if (isFinal) shares.sessions.close(session, end)
     else end()
   }
   const options = { mayRenew: call.apiVersion >= RENEWAL_SINCE, isRenewal: request.isRenewAck }
-  acknowledgeAll(services, shares, session, request.topics, options, (answers) => {
-    acknowledged = answers
-    answer()
+  acknowledgeAll(services, shares, session, request.topics, options, (responses) => {
+    acknowledged = responses
+    response()
   })
   if (isFinal || request.isRenewAck) {
     fetched = NO_TARGETS
-    answer()
+    response()
     return
   }
   // Acknowledgements alone: their answer is not kept waiting for records, nor is anything acquired.
@@ -126,9 +126,9 @@ function serve(services: Services, request: Request, call: Call<'ShareFetch'>, s
     isRecordLimit: request.shareAcquireMode === RECORD_LIMIT,
   }
   const now = () => host.clock.monotonic()
-  const fetch = new ShareFetch(targets, limits, replicas.deadlines, services.answerMemory, now, () => {
+  const fetch = new ShareFetch(targets, limits, replicas.deadlines, services.responseMemory, now, () => {
     fetched = targets
-    answer()
+    response()
   })
   reading = fetch
   call.onDisconnect(() => fetch.cancel())
@@ -173,7 +173,7 @@ function tell(
     if (partition !== undefined) partition.bytesOut += recordsSize
     size += recordsSize
   }
-  call.answer({
+  call.respond({
     // Beyond its quota the client is given the records all the same, and then kept waiting: they are acquired.
     throttleTimeMs: services.quotas.fetch?.record(call.quotaClient, size) ?? NOT_THROTTLED,
     errorCode: ErrorCode.NONE,

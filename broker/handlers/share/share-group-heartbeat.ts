@@ -3,12 +3,12 @@
 // next heartbeat as in Apache Kafka.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { shareHeartbeatError } from '../../coordinator/group/share/heartbeat-answer.ts'
+import { shareHeartbeatError } from '../../coordinator/group/share/heartbeat-response.ts'
 import { shareGroupHeartbeat as heartbeat } from '../../coordinator/group/share/requests.ts'
 import { handler } from '../handler.ts'
 import { hasShareGroups } from './enabled.ts'
 
 export const shareGroupHeartbeat = handler('ShareGroupHeartbeat', (services, request, context) => {
-  if (!hasShareGroups(services)) return shareHeartbeatError(ErrorCode.UNSUPPORTED_VERSION).answer
+  if (!hasShareGroups(services)) return shareHeartbeatError(ErrorCode.UNSUPPORTED_VERSION).response
   return heartbeat(services.groups, services.shareState, context, request)
 })

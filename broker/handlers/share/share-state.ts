@@ -46,9 +46,9 @@ export const initializeShareGroupState = handler('InitializeShareGroupState', as
 export const readShareGroupState = handler('ReadShareGroupState', async ({ shareCoordinator }, request) => {
   const { groupId } = request
   const results = await forEach(request, async (topicId, { partition, leaderEpoch }) => {
-    const answer = await shareCoordinator.read({ groupId, topicId, partition }, leaderEpoch)
-    const { errorCode, errorMessage, stateEpoch, batches } = answer
-    const startOffset = BigInt(answer.startOffset)
+    const response = await shareCoordinator.read({ groupId, topicId, partition }, leaderEpoch)
+    const { errorCode, errorMessage, stateEpoch, batches } = response
+    const startOffset = BigInt(response.startOffset)
     return { partition, errorCode, errorMessage, stateEpoch, startOffset, stateBatches: batches.map(fromBatch) }
   })
   return { results }
@@ -87,8 +87,8 @@ export const readShareGroupStateSummary = handler(
   async ({ shareCoordinator }, request) => {
     const { groupId } = request
     const results = await forEach(request, async (topicId, { partition }) => {
-      const answer = await shareCoordinator.summarise({ groupId, topicId, partition })
-      return { partition, ...answer, startOffset: BigInt(answer.startOffset) }
+      const response = await shareCoordinator.summarise({ groupId, topicId, partition })
+      return { partition, ...response, startOffset: BigInt(response.startOffset) }
     })
     return { results }
   },

@@ -3,7 +3,7 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
-import type { Asker } from '../../telemetry/client-telemetry.ts'
+import type { ClientInfo } from '../../telemetry/client-telemetry.ts'
 import { handler, type RequestContext } from '../handler.ts'
 
 /** Most wanted first: zstd, lz4, gzip, snappy. */
@@ -40,7 +40,7 @@ export const pushTelemetry = handler('PushTelemetry', (services, request, contex
   errorCode: services.telemetry.push(request, askerOf(context)),
 }))
 
-function askerOf(context: RequestContext): Asker {
+function askerOf(context: RequestContext): ClientInfo {
   return {
     client_id: context.clientId ?? '',
     client_software_name: context.clientSoftwareName,

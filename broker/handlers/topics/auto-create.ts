@@ -46,8 +46,8 @@ async function create(services: Services, names: readonly string[], context: Req
   // Its partitions count against the client that has named it, who is not told: it will ask again.
   const mutations = services.quotas.mutations?.forRequest(context.quotaClient, true)
   const request = { topics, timeoutMs: TIMEOUT_MS, validateOnly: false }
-  const unanswered = () => ({ throttleTimeMs: 0, topics: [] })
-  const response = await askController(services, 'CreateTopics', request, unanswered, {
+  const onNoResponse = () => ({ throttleTimeMs: 0, topics: [] })
+  const response = await askController(services, 'CreateTopics', request, onNoResponse, {
     client: creatingClient(context),
     mutations,
   })

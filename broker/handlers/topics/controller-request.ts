@@ -26,20 +26,20 @@ export async function askController<Name extends ControllerApi>(
   services: ControlServices,
   name: Name,
   request: RequestOf<Name>,
-  unanswered: (fault: Fault) => ResponseInputOf<Name>,
+  onNoResponse: (fault: Fault) => ResponseInputOf<Name>,
   options: Omit<ControllerSendOptions, 'timeoutMs'>,
 ): Promise<ResponseInputOf<Name>> {
-  if (isLate(name, request)) return unanswered(TIMED_OUT)
+  if (isLate(name, request)) return onNoResponse(TIMED_OUT)
   try {
     const response = await services.controller.send(name, request, { ...options, timeoutMs: timeoutOf(request) })
     await services.metadata.catchUp(CATCH_UP_MS)
     return response
   } catch (error) {
-    if (error instanceof TooManyRecords) return unanswered(fault(ErrorCode.UNKNOWN_SERVER_ERROR, error.message))
-    if (error instanceof EnvelopeRefused) return unanswered(refusalOf(error))
+    if (error instanceof TooManyRecords) return onNoResponse(fault(ErrorCode.UNKNOWN_SERVER_ERROR, error.message))
+    if (error instanceof EnvelopeRefused) return onNoResponse(refusalOf(error))
     if (!(error instanceof NotCommitted)) throw error
     services.host.logger.warn('the controller did not answer', { api: name, error: error.message })
-    return unanswered(TIMED_OUT)
+    return onNoResponse(TIMED_OUT)
   }
 }
 
@@ -73,10 +73,10 @@ export const TIMED_OUT = fault(ErrorCode.REQUEST_TIMED_OUT, null)
 /** An API that is the controller's alone. */
 export function forwarded<Name extends ControllerApi & ApiName>(
   name: Name,
-  unanswered: (request: RequestOf<Name>, fault: Fault) => ResponseInputOf<Name>,
+  onNoResponse: (request: RequestOf<Name>, fault: Fault) => ResponseInputOf<Name>,
 ): HandlerRow<ControlServices> {
   const handle = (services: ControlServices, request: RequestOf<Name>, client: RequestContext) =>
-    askController(services, name, request, (one) => unanswered(request, one), { client })
+    askController(services, name, request, (one) => onNoResponse(request, one), { client })
   return { name, handle }
 }
 

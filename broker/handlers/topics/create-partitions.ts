@@ -10,8 +10,8 @@ const STRICT_SINCE = 3
 export const createPartitions = controlHandler('CreatePartitions', (services, request, client) => {
   const { apiVersion, quotaClient } = client
   const mutations = services.quotas.mutations?.forRequest(quotaClient, apiVersion >= STRICT_SINCE)
-  const unanswered = (fault: Fault) => {
+  const onNoResponse = (fault: Fault) => {
     return { throttleTimeMs: 0, results: request.topics.map(({ name }) => ({ name, ...fault })) }
   }
-  return askController(services, 'CreatePartitions', request, unanswered, { client, mutations })
+  return askController(services, 'CreatePartitions', request, onNoResponse, { client, mutations })
 })

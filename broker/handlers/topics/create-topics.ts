@@ -20,8 +20,8 @@ function refused(name: string, { errorCode, errorMessage }: Fault): Result {
 export const createTopics = controlHandler('CreateTopics', (services, request, client) => {
   const { apiVersion, quotaClient } = client
   const mutations = services.quotas.mutations?.forRequest(quotaClient, apiVersion >= STRICT_SINCE)
-  const unanswered = (fault: Fault) => {
+  const onNoResponse = (fault: Fault) => {
     return { throttleTimeMs: 0, topics: request.topics.map(({ name }) => refused(name, fault)) }
   }
-  return askController(services, 'CreateTopics', request, unanswered, { client, mutations })
+  return askController(services, 'CreateTopics', request, onNoResponse, { client, mutations })
 })

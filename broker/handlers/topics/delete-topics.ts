@@ -15,11 +15,11 @@ const STRICT_SINCE = 5
 export const deleteTopics = controlHandler('DeleteTopics', async (services, request, client) => {
   const { apiVersion, quotaClient } = client
   const mutations = services.quotas.mutations?.forRequest(quotaClient, apiVersion >= STRICT_SINCE)
-  const unanswered = (fault: Fault) => {
+  const onNoResponse = (fault: Fault) => {
     const asked = [...request.topics, ...request.topicNames.map((name) => ({ name, topicId: ZERO_UUID }))]
     return { throttleTimeMs: 0, responses: asked.map((topic) => ({ ...topic, ...fault })) }
   }
-  const response = await askController(services, 'DeleteTopics', request, unanswered, { client, mutations })
+  const response = await askController(services, 'DeleteTopics', request, onNoResponse, { client, mutations })
   if (apiVersion >= DISABLED_SINCE) return response
   const { throttleTimeMs, responses } = response
   return {

@@ -7,7 +7,7 @@ import { handler } from '../handler.ts'
 const FENCED_SINCE = 2
 
 export const endTxn = handler('EndTxn', async ({ transactions }, request, { apiVersion }) => {
-  const answer = await transactions.endTransaction({ ...request, clientVersion: clientVersionOfEnd(apiVersion) })
-  const isOld = apiVersion < FENCED_SINCE && answer.errorCode === ErrorCode.PRODUCER_FENCED
-  return isOld ? { ...answer, errorCode: ErrorCode.INVALID_PRODUCER_EPOCH } : answer
+  const response = await transactions.endTransaction({ ...request, clientVersion: clientVersionOfEnd(apiVersion) })
+  const isOld = apiVersion < FENCED_SINCE && response.errorCode === ErrorCode.PRODUCER_FENCED
+  return isOld ? { ...response, errorCode: ErrorCode.INVALID_PRODUCER_EPOCH } : response
 })

@@ -16,9 +16,9 @@ export const initProducerId = handler('InitProducerId', async (services, request
   if (transactionalId !== null) {
     const current = producerId === -1n ? null : { producerId, producerEpoch }
     const init = { transactionalId, timeoutMs: transactionTimeoutMs, current }
-    const answer = await services.transactions.initProducerId(init)
-    const isOld = apiVersion < FENCED_SINCE && answer.errorCode === ErrorCode.PRODUCER_FENCED
-    return isOld ? { ...answer, errorCode: ErrorCode.INVALID_PRODUCER_EPOCH } : answer
+    const response = await services.transactions.initProducerId(init)
+    const isOld = apiVersion < FENCED_SINCE && response.errorCode === ErrorCode.PRODUCER_FENCED
+    return isOld ? { ...response, errorCode: ErrorCode.INVALID_PRODUCER_EPOCH } : response
   }
   const next = await services.producerIds.next()
   if (typeof next === 'number') {

@@ -1,7 +1,7 @@
 // ListTransactions (66), v0–2. KIP-664, KIP-994 (duration, v1), KIP-1152 (a pattern, v2). Of this broker's own
 // partitions.
 
-import { Slices } from '../../../host/slices.ts'
+import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { loadRegexEngine, regexFault, regexMatcher } from '../../coordinator/group/consumer/regex.ts'
 import { TRANSACTION_STATES } from '../../coordinator/transaction/transaction.ts'
@@ -24,7 +24,7 @@ export const listTransactions = handler('ListTransactions', async ({ transaction
   if (pattern === null || pattern === '') return { errorCode, unknownStateFilters, transactionStates: [...listed] }
   const matches = regexMatcher(pattern)
   const transactionStates: (typeof listed)[number][] = []
-  const slices = new Slices(host)
+  const slices = new TimeBudget(host)
   for (const transaction of listed) {
     // Of a pattern that is built to be slow a single id takes 0.1 s.
     if (slices.isOver) await slices.next()

@@ -16,10 +16,10 @@ const ADDS_SINCE = 5
 
 export const txnOffsetCommit = handler('TxnOffsetCommit', async (services, request, { apiVersion }) => {
   const { admit, isOpen } = verification(services, request, apiVersion)
-  const answer = await commitTransactionalOffsets(services.groups, request, apiVersion, admit, isOpen)
-  if (apiVersion >= LOADING_SINCE) return answer
+  const response = await commitTransactionalOffsets(services.groups, request, apiVersion, admit, isOpen)
+  if (apiVersion >= LOADING_SINCE) return response
   return {
-    topics: answer.topics.map((topic) => ({
+    topics: response.topics.map((topic) => ({
       ...topic,
       partitions: topic.partitions.map((partition) =>
         partition.errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS

@@ -8,7 +8,7 @@ import { setBaseOffset, viewOf } from '../../../protocol/records/batch.ts'
 
 const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 2 ** 31))
 
-function answer(cutSize = 0): Buffer {
+function response(cutSize = 0): Buffer {
   const records = (baseOffset: number) => {
     const batch = readyBatch({ recordSize: 100, count: 3, codec: 'none' })
     setBaseOffset(viewOf(batch), 0, baseOffset)
@@ -41,7 +41,7 @@ function scanned(bytes: Buffer, cut: () => number): string[] {
   const seen: string[] = []
   const scanner = new FetchScanner({
     onBatch: ({ partition, lastOffset, recordCount }) => seen.push(`${partition}: ${recordCount} to ${lastOffset}`),
-    onAnswer: () => seen.push('answer'),
+    onResponse: () => seen.push('answer'),
   })
   for (let position = 0; position < bytes.length; ) {
     const end = position + cut()
@@ -59,7 +59,7 @@ t.test(`every batch is seen, however the answer is cut (SEED=${seed})`, async (t
     state = (Math.imul(state, 1103515245) + 12345) >>> 0
     return 1 + ((state >>> 8) % below)
   }
-  const bytes = Buffer.concat([answer(), answer()])
+  const bytes = Buffer.concat([response(), response()])
   t.same(
     scanned(bytes, () => bytes.length),
     [...whole, ...whole],
@@ -78,7 +78,7 @@ t.test(`every batch is seen, however the answer is cut (SEED=${seed})`, async (t
 t.test('a batch that the broker has cut is stepped over', async (t) => {
   for (const size of [1, 50, 300])
     t.same(
-      scanned(answer(size), () => 7),
+      scanned(response(size), () => 7),
       [whole[0], whole[2], whole[3]],
     )
 })

@@ -3,7 +3,7 @@ import { produceVersion } from '../../../bench/load/frames.ts'
 import { checkProduced, correlationIdOf } from '../../../bench/load/produce-answer.ts'
 import { apis } from '../../../protocol/apis.ts'
 
-function answer(errorCodes: readonly number[]): Buffer {
+function response(errorCodes: readonly number[]): Buffer {
   const partitionResponses = errorCodes.map((errorCode, index) => ({
     index,
     errorCode,
@@ -15,12 +15,12 @@ function answer(errorCodes: readonly number[]): Buffer {
 }
 
 t.test('an answer without errors passes', async (t) => {
-  t.doesNotThrow(() => checkProduced(answer([0])))
-  t.doesNotThrow(() => checkProduced(answer(Array.from({ length: 12 }, () => 0))))
-  t.equal(correlationIdOf(answer([0])), 258)
+  t.doesNotThrow(() => checkProduced(response([0])))
+  t.doesNotThrow(() => checkProduced(response(Array.from({ length: 12 }, () => 0))))
+  t.equal(correlationIdOf(response([0])), 258)
 })
 
 t.test('one refused partition among many is named', async (t) => {
-  t.throws(() => checkProduced(answer([0, 0, 6, 0])), /partition 2 is refused: error 6/)
-  t.throws(() => checkProduced(answer([87])), /partition 0 is refused: error 87/)
+  t.throws(() => checkProduced(response([0, 0, 6, 0])), /partition 2 is refused: error 6/)
+  t.throws(() => checkProduced(response([87])), /partition 0 is refused: error 87/)
 })

@@ -57,9 +57,9 @@ t.test('a topic that is created is in the broker image, and after a restart agai
 t.test('of two requests for one topic at once the second finds it there', async (t) => {
   const { complete, send } = await started(2)
   const create = () => send('CreateTopics', createTopicsRequest(topicOf('orders')))
-  const answers = await complete(Promise.all([create(), create()]))
+  const responses = await complete(Promise.all([create(), create()]))
   t.same(
-    answers.map(({ topics }) => topics[0]?.errorCode),
+    responses.map(({ topics }) => topics[0]?.errorCode),
     [ErrorCode.NONE, ErrorCode.TOPIC_ALREADY_EXISTS],
   )
 })
@@ -96,9 +96,9 @@ t.test('topics that cannot be are refused one by one', async (t) => {
 t.test('a request for more partitions than there may be at once creates none of them', async (t) => {
   const { running, complete, send } = await started(3)
   const topics = ['a', 'b'].map((name) => topicOf(name, { numPartitions: 6_000 }))
-  const answer = await complete(send('CreateTopics', createTopicsRequest(...topics)))
+  const response = await complete(send('CreateTopics', createTopicsRequest(...topics)))
   t.same(
-    answer.topics.map(({ errorCode }) => errorCode),
+    response.topics.map(({ errorCode }) => errorCode),
     [ErrorCode.POLICY_VIOLATION, ErrorCode.POLICY_VIOLATION],
   )
   t.equal(running.controller.image.topics.size, 0)
@@ -264,9 +264,9 @@ t.test('no producer id is given out twice, over restarts too', async (t) => {
     const allocate = (epoch: bigint) =>
       machine.simulation.complete(running.channel.send('AllocateProducerIds', { brokerId: 1, brokerEpoch: epoch }))
     for (let block = 0; block < 2; block++) {
-      const answer = await allocate(brokerEpoch)
-      t.equal(answer.producerIdLen, 1000)
-      starts.push(answer.producerIdStart)
+      const response = await allocate(brokerEpoch)
+      t.equal(response.producerIdLen, 1000)
+      starts.push(response.producerIdStart)
     }
     t.equal((await allocate(brokerEpoch - 1n)).errorCode, ErrorCode.STALE_BROKER_EPOCH)
     machine.node.crash()

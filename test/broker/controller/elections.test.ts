@@ -6,8 +6,8 @@ import { after, imageOf, partitionOf, stateOf } from './replicated.ts'
 
 function elect(image: MetadataImage, electionType: number) {
   const topicPartitions = [{ topic: 'a', partitions: [0] }]
-  const { records, answer } = electLeaders(stateOf(image), { electionType, topicPartitions, timeoutMs: 1000 })
-  const result = answer.replicaElectionResults[0]?.partitionResult[0]
+  const { records, response } = electLeaders(stateOf(image), { electionType, topicPartitions, timeoutMs: 1000 })
+  const result = response.replicaElectionResults[0]?.partitionResult[0]
   return { errorCode: result?.errorCode, partition: partitionOf(after(image, records)) }
 }
 

@@ -18,7 +18,7 @@ t.test('a feature asks for what it rests on; metadata goes down only where nothi
         ...{ timeoutMs: 1000, validateOnly: false },
         featureUpdates: [{ feature, maxVersionLevel, allowDowngrade: false, upgradeType }],
       },
-    ).answer.errorCode
+    ).response.errorCode
   const refused = ErrorCode.INVALID_UPDATE_VERSION
   t.equal(update(22, ELR, 1), refused)
   t.equal(update(23, ELR, 1), 0)

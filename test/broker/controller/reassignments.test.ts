@@ -7,8 +7,8 @@ import { after, DIRECTORY, imageOf, partitionOf, stateOf } from './replicated.ts
 function reassign(image: MetadataImage, replicas: number[] | null, allowReplicationFactorChange = true) {
   const topics = [{ name: 'a', partitions: [{ partitionIndex: 0, replicas }] }]
   const request = { timeoutMs: 1000, allowReplicationFactorChange, topics }
-  const { records, answer } = alterReassignments(stateOf(image), request)
-  return { errorCode: answer.responses[0]?.partitions[0]?.errorCode, image: after(image, records) }
+  const { records, response } = alterReassignments(stateOf(image), request)
+  return { errorCode: response.responses[0]?.partitions[0]?.errorCode, image: after(image, records) }
 }
 
 t.test('fewer replicas, or others first, are taken at once, and the leader moves if it must', async (t) => {
@@ -32,7 +32,7 @@ t.test('a new replica is added before the old one goes; it is listed meanwhile, 
   })
   const listed = listReassignments(stateOf(begun.image), { timeoutMs: 1000, topics: null })
   const moving = { partitionIndex: 0, replicas: [2, 1], addingReplicas: [2], removingReplicas: [1] }
-  t.match(listed.answer.topics, [{ name: 'a', partitions: [moving] }])
+  t.match(listed.response.topics, [{ name: 'a', partitions: [moving] }])
   const ended = reassign(begun.image, null)
   t.equal(ended.errorCode, 0)
   t.match(partitionOf(ended.image), {

@@ -17,8 +17,8 @@ t.test('of a SCRAM credential the keys of RFC 5802 are kept, and never the salte
   const saltedPassword = pbkdf2Sync('pencil', salt, 4096, 64, 'sha512')
   const upsertion = { name: 'u', mechanism: 2, iterations: 4096, salt, saltedPassword }
   const request = { deletions: [], upsertions: [upsertion] }
-  const answer = await machine.simulation.complete(running.channel.send('AlterUserScramCredentials', request))
-  t.match(answer.results, [{ user: 'u', errorCode: 0 }])
+  const response = await machine.simulation.complete(running.channel.send('AlterUserScramCredentials', request))
+  t.match(response.results, [{ user: 'u', errorCode: 0 }])
   await machine.stop(running)
   running = await machine.start()
   const [kept] = credentialsOf(running.metadata.image)
@@ -32,9 +32,9 @@ t.test('of a SCRAM credential the keys of RFC 5802 are kept, and never the salte
 t.test('a cluster whose metadata has no room for credentials keeps none', async (t) => {
   const state = { image: { metadataVersion: 10 } } as ControllerState
   const deletions = [{ name: 'u', mechanism: 1 }]
-  const { records, answer } = alterScramCredentials(state, { deletions, upsertions: [] })
+  const { records, response } = alterScramCredentials(state, { deletions, upsertions: [] })
   t.same(records, [])
-  t.match(answer.results, [{ user: 'u', errorCode: ErrorCode.UNSUPPORTED_VERSION }])
+  t.match(response.results, [{ user: 'u', errorCode: ErrorCode.UNSUPPORTED_VERSION }])
 })
 
 t.test('more credentials than a batch of records holds are refused before any is worked out', async (t) => {

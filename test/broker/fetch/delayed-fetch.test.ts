@@ -38,7 +38,7 @@ async function world(_t: Test, ...sizes: readonly (readonly number[])[]) {
     const targets = partitions.map((partition) => {
       return Object.assign(new FetchTarget('t', '', partition.index), { partition, fetchOffset: 0, maxSize })
     })
-    const answer: { sizes: number[] | null; errorCodes: number[] } = { sizes: null, errorCodes: [] }
+    const response: { sizes: number[] | null; errorCodes: number[] } = { sizes: null, errorCodes: [] }
     const limits: FetchLimits = {
       reader: 'consumer',
       minSize,
@@ -47,39 +47,39 @@ async function world(_t: Test, ...sizes: readonly (readonly number[])[]) {
       readCommitted: false,
     }
     new DelayedFetch(targets, limits, deadlines, plenty, () => {
-      answer.sizes = targets.map(({ recordsSize }) => recordsSize)
-      answer.errorCodes = targets.map(({ errorCode }) => errorCode)
+      response.sizes = targets.map(({ recordsSize }) => recordsSize)
+      response.errorCodes = targets.map(({ errorCode }) => errorCode)
     }).start()
-    return answer
+    return response
   }
   return { logs, simulation, node, partitions, fetch }
 }
 
 t.test('a first batch larger than its limit takes nothing away from what there is', async (t) => {
   const { simulation, fetch } = await world(t, [1500, 1500], [300])
-  const answer = fetch(1800, 1000)
+  const response = fetch(1800, 1000)
   await simulation.run(100)
-  t.same(answer.sizes, [sizeOf(1500), sizeOf(300)])
+  t.same(response.sizes, [sizeOf(1500), sizeOf(300)])
 })
 
 t.test('a batch that did not fit in counts for a fetch that waits for more', async (t) => {
   const { simulation, partitions, fetch } = await world(t, [600, 600], [])
-  const answer = fetch(1500, 1000)
+  const response = fetch(1500, 1000)
   await simulation.run(100)
-  t.equal(answer.sizes, null)
+  t.equal(response.sizes, null)
   partitions[1]!.appendAsLeader(batch('x'.repeat(600)), 'client', 1)
   await simulation.run(100)
   await simulation.run(100)
-  t.same(answer.sizes, [sizeOf(600), sizeOf(600)])
+  t.same(response.sizes, [sizeOf(600), sizeOf(600)])
 })
 
 t.test('a read that a failed write overtakes is done again', async (t) => {
   const { simulation, node, partitions, fetch } = await world(t, [600])
-  const answer = fetch(1, 1000)
+  const response = fetch(1, 1000)
   node.disk.fault = (operation) => (operation === 'write' ? 'full' : null)
   partitions[0]!.appendAsLeader(batch('lost'), 'client', 1)
   await simulation.run(1000)
-  t.same(answer.sizes, [sizeOf(600)])
+  t.same(response.sizes, [sizeOf(600)])
   t.equal(partitions[0]!.log.logEndOffset, 1)
 })
 
@@ -88,17 +88,17 @@ t.test('trap 12: a fetch that a limit stops does not go on with what fits in of 
   logs[0]!.roll()
   partitions[0]!.appendAsLeader(batch('x'), 'client', 1)
   await simulation.run(100)
-  const answer = fetch(5000, 1000)
+  const response = fetch(5000, 1000)
   await simulation.run(100)
-  t.same(answer.sizes, [sizeOf(600)])
+  t.same(response.sizes, [sizeOf(600)])
 })
 
 t.test('trap 16: a fetch that waits is told that the partition is led elsewhere', async (t) => {
   const { simulation, partitions, fetch } = await world(t, [])
-  const answer = fetch(1, 1000)
+  const response = fetch(1, 1000)
   await simulation.run(100)
-  t.equal(answer.sizes, null)
+  t.equal(response.sizes, null)
   resign(partitions[0]!)
   await simulation.run(100)
-  t.same(answer.errorCodes, [ErrorCode.NOT_LEADER_OR_FOLLOWER])
+  t.same(response.errorCodes, [ErrorCode.NOT_LEADER_OR_FOLLOWER])
 })

@@ -33,7 +33,7 @@ function sessions(maxSessions = 10, maxTargets?: number) {
 }
 
 /** As a fetch fills its targets: with nothing new, but for the changes of some. */
-function answer(targets: readonly FetchTarget[], changes: Record<number, Partial<FetchTarget>> = {}): void {
+function response(targets: readonly FetchTarget[], changes: Record<number, Partial<FetchTarget>> = {}): void {
   const nothing = { errorCode: ErrorCode.NONE, recordsSize: 0, highWatermark: 10, logStartOffset: 0, partition: null }
   for (const target of targets) Object.assign(target, nothing, changes[target.partitionIndex])
 }
@@ -50,30 +50,30 @@ const offsets = (targets: readonly FetchTarget[]) => targets.map(({ fetchOffset 
 t.test('a session remembers its partitions and tells what is new', async (t) => {
   const { resolve } = sessions()
   const full = resolve(0, 0, [asked(0), asked(1)])
-  answer(full.targets)
+  response(full.targets)
   const { sessionId } = full
   t.equal(sessionId, 101)
   t.equal(tellAndEnd(full).length, 2, 'the first answer tells all')
 
   const quiet = resolve(sessionId, 1)
   t.same(indexes(quiet.targets), [0, 1])
-  answer(quiet.targets)
+  response(quiet.targets)
   t.same(tellAndEnd(quiet), [])
 
   const moved = resolve(sessionId, 2, [asked(1, 7)])
   t.same(offsets(moved.targets), [0, 7])
-  answer(moved.targets, { 1: { highWatermark: 11 } })
+  response(moved.targets, { 1: { highWatermark: 11 } })
   t.same(indexes(tellAndEnd(moved)), [1])
 })
 
 t.test('an error is told again until it is gone, and then its end is told', async (t) => {
   const { resolve } = sessions()
   const first = resolve(0, 0, [asked(0)])
-  answer(first.targets)
+  response(first.targets)
   tellAndEnd(first)
   const tell = (sessionEpoch: number, changes: Partial<FetchTarget>) => {
     const next = resolve(first.sessionId, sessionEpoch)
-    answer(next.targets, { 0: changes })
+    response(next.targets, { 0: changes })
     return tellAndEnd(next)
   }
   t.equal(tell(1, { errorCode: ErrorCode.OFFSET_OUT_OF_RANGE }).length, 1)
@@ -85,11 +85,11 @@ t.test('an error is told again until it is gone, and then its end is told', asyn
 t.test('partitions with records go to the end of the order', async (t) => {
   const { resolve } = sessions()
   const full = resolve(0, 0, [asked(0), asked(1), asked(2)])
-  answer(full.targets, { 0: { recordsSize: 5 } })
+  response(full.targets, { 0: { recordsSize: 5 } })
   tellAndEnd(full)
   const next = resolve(full.sessionId, 1)
   t.same(indexes(next.targets), [0, 1, 2], 'but for those of a full fetch')
-  answer(next.targets, { 0: { recordsSize: 5 } })
+  response(next.targets, { 0: { recordsSize: 5 } })
   tellAndEnd(next)
   t.same(indexes(resolve(full.sessionId, 2).targets), [1, 2, 0])
 })
@@ -114,9 +114,9 @@ t.test('a fetch that begins before the last one of its session has ended has tar
   const second = resolve(first.sessionId, 1, [asked(1, 7)], [0])
   t.same(offsets(second.targets), [7])
   t.same(offsets(first.targets), [0, 0])
-  answer(first.targets, { 0: { recordsSize: 5 } })
+  response(first.targets, { 0: { recordsSize: 5 } })
   t.equal(tellAndEnd(first).length, 2)
-  answer(second.targets)
+  response(second.targets)
   t.same(indexes(tellAndEnd(second)), [1])
   first.end()
   const third = resolve(first.sessionId, 2)

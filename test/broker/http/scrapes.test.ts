@@ -1,7 +1,7 @@
 import t from 'tap'
 import { Scrapes } from '../../../broker/http/scrapes.ts'
 import { type Family, family } from '../../../broker/metrics/exposition.ts'
-import { RateLimitedLog } from '../../../host/rate-limited-log.ts'
+import { RateLimitedLog } from '../../../host/logging/rate-limited-log.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 
 const MAX_SIZE = 200_000

@@ -93,8 +93,8 @@ t.test('a partition whose records are all deleted moves, also when that happens 
     await setRate(client, '5000')
     const deleteAll = async (): Promise<void> => {
       const topics = [{ name: 't', partitions: [{ partitionIndex: 0, offset: -1n }] }]
-      const answer = await client.request('DeleteRecords', 2, { topics, timeoutMs: 1000 })
-      t.match(answer.topics[0]?.partitions, [{ errorCode: ErrorCode.NONE }])
+      const response = await client.request('DeleteRecords', 2, { topics, timeoutMs: 1000 })
+      t.match(response.topics[0]?.partitions, [{ errorCode: ErrorCode.NONE }])
     }
     if (!isMeanwhile) await deleteAll()
     t.equal(await move(client, 't', 0, to), ErrorCode.NONE)

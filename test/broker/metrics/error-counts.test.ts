@@ -3,9 +3,9 @@ import { compileErrorCount, ErrorCounts } from '../../../broker/metrics/error-co
 import { type Api, type ApiName, apis } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 
-function counted(name: ApiName, version: number, answer: object): [number, number][] {
+function counted(name: ApiName, version: number, response: object): [number, number][] {
   const counts = new ErrorCounts()
-  compileErrorCount(apis[name].response, version)(answer, counts)
+  compileErrorCount(apis[name].response, version)(response, counts)
   return [...counts]
 }
 

@@ -1,14 +1,14 @@
 import t from 'tap'
 import { ClientConnection } from '../../../broker/network/connection.ts'
-import type { Answer, AnswerSlot, Dispatcher } from '../../../broker/network/dispatcher.ts'
+import type { Dispatcher, Reply, ResponseSlot } from '../../../broker/network/dispatcher.ts'
 import { FrameAssembler } from '../../../broker/network/frame-assembler.ts'
 import { LargeRequests } from '../../../broker/network/large-requests.ts'
 import { MemoryBudget } from '../../../broker/network/memory-budget.ts'
 import { FlushQueue } from '../../../broker/network/slot.ts'
 import { type Chunk, dropChunks, isPart, MAX_PIECE_SIZE } from '../../../host/file-part.ts'
+import { release, releaseAll, SlabPool } from '../../../host/memory/slab.ts'
 import type { Connection, ConnectionEvents } from '../../../host/network.ts'
 import { SeededRandom } from '../../../host/simulated/random.ts'
-import { letGo, letGoOfAll, SlabPool } from '../../../host/slab.ts'
 import { seed } from '../../host/implementations.ts'
 
 function frame(...bytes: number[]): Uint8Array {
@@ -68,19 +68,19 @@ class FakeConnection implements Connection {
 /** Keeps requests until the test answers them. A frame that begins with 0 may overlap. */
 class HeldDispatcher implements Dispatcher {
   /** Size of its answer, of each request from now on; -1: they are held. */
-  answersAtOnce = -1
-  readonly held: { frame: Uint8Array; reply: (answer: Answer) => void }[] = []
+  responsesAtOnce = -1
+  readonly held: { frame: Uint8Array; reply: (response: Reply) => void }[] = []
   mayOverlap(frame: Uint8Array): boolean {
     return frame[0] === 0
   }
-  dispatch(frame: Uint8Array, _peer: unknown, slot: AnswerSlot): void {
-    this.held.push({ frame: frame.slice(), reply: (answer) => slot.reply(answer) })
-    if (this.answersAtOnce >= 0) slot.reply([new Uint8Array(this.answersAtOnce)])
+  dispatch(frame: Uint8Array, _peer: unknown, slot: ResponseSlot): void {
+    this.held.push({ frame: frame.slice(), reply: (response) => slot.reply(response) })
+    if (this.responsesAtOnce >= 0) slot.reply([new Uint8Array(this.responsesAtOnce)])
   }
   forget(): void {}
 }
 
-function open(budget = new MemoryBudget(1000), answers = new MemoryBudget(1000), maxFrameSize = 100) {
+function open(budget = new MemoryBudget(1000), responses = new MemoryBudget(1000), maxFrameSize = 100) {
   const connection = new FakeConnection()
   const dispatcher = new HeldDispatcher()
   const closed: (string | null)[] = []
@@ -92,10 +92,13 @@ function open(budget = new MemoryBudget(1000), answers = new MemoryBudget(1000),
     {
       dispatcher,
       requests: budget,
-      answers,
+      responses,
       slabs,
       flushes: new FlushQueue(),
-      largeRequests: new LargeRequests(budget, answers, { endOfTurn: queueMicrotask, after: () => ({ cancel() {} }) }),
+      largeRequests: new LargeRequests(budget, responses, {
+        endOfTurn: queueMicrotask,
+        after: () => ({ cancel() {} }),
+      }),
       maxFrameSize,
       now: () => time.now,
       after: () => ({ cancel() {} }),
@@ -105,7 +108,7 @@ function open(budget = new MemoryBudget(1000), answers = new MemoryBudget(1000),
   client.start()
   const receive = (bytes: Uint8Array): void => connection.events?.onBytes(bytes)
   const settle = (): Promise<void> => Promise.resolve()
-  return { connection, dispatcher, closed, client, receive, settle, budget, answers, slabs, time }
+  return { connection, dispatcher, closed, client, receive, settle, budget, responses, slabs, time }
 }
 
 t.test('frames come out whole however the bytes are cut', async (t) => {
@@ -158,7 +161,7 @@ t.test('a large frame arrives whole wherever the reads are cut, in its own memor
     receive(cut, stream.length)
     const whole = frames.length === 3 && frames.every((frame, index) => sent[index]?.equals(frame))
     if (!whole || inPlaceSize < 100_000) t.fail(`cut at ${cut}, seed ${seed}: ${inPlaceSize} bytes in place`)
-    letGoOfAll(frames)
+    releaseAll(frames)
   }
 })
 
@@ -180,7 +183,7 @@ t.test('a frame that is long in coming keeps nothing but its own memory', async 
   const slabs = new SlabPool()
   const assembler = new FrameAssembler(100_000, slabs)
   assembler.push(concat(prefixOf(50_000), new Uint8Array(100)), { onFrame: () => t.fail('a frame') })
-  for (let count = 0; count < 10; count++) letGo(slabs.cut(200_000))
+  for (let count = 0; count < 10; count++) release(slabs.cut(200_000))
   const { freeSize } = slabs
   assembler.moveOut()
   t.equal(slabs.freeSize, freeSize + 1024 * 1024)
@@ -316,15 +319,15 @@ t.test('who neither produces nor holds a part of the memory is read from though 
 })
 
 t.test('answers of pipelined requests are charged before the next is handled', async (t) => {
-  const { connection, dispatcher, receive, answers, settle } = open()
+  const { connection, dispatcher, receive, responses, settle } = open()
   receive(concat(...Array.from({ length: 9 }, (_, number) => frame(9, number))))
   connection.takes = false
   // From here on each is answered as it starts.
-  dispatcher.answersAtOnce = 100_000
+  dispatcher.responsesAtOnce = 100_000
   dispatcher.held[0]?.reply([new Uint8Array(100_000)])
   await settle()
   t.equal(dispatcher.held.length, 3)
-  t.equal(answers.used, 300_000)
+  t.equal(responses.used, 300_000)
 })
 
 t.test('a slow peer is alive as long as it takes a part of its answers', async (t) => {
@@ -333,7 +336,7 @@ t.test('a slow peer is alive as long as it takes a part of its answers', async (
   connection.takes = false
   dispatcher.held[0]?.reply([new Uint8Array(100)])
   await settle()
-  t.ok(client.isHoldingAnswers)
+  t.ok(client.isHoldingResponses)
   time.now = 1000
   client.lookAtProgress()
   t.equal(client.lastActive, 0)
@@ -407,16 +410,16 @@ t.test('a frame is let go of when it is dispatched', async (t) => {
 
 t.test('a connection that is lost lets go of frames and answers, each once', async (t) => {
   const { connection, dispatcher, receive, slabs, settle } = open(new MemoryBudget(1_000_000), undefined, 400_000)
-  const answer = (): Uint8Array[] => [prefixOf(100_000), slabs.take(100_000)]
+  const response = (): Uint8Array[] => [prefixOf(100_000), slabs.take(100_000)]
   const size = 128 * 1024
   receive(concat(frame(0, 1), frame(0, 2), frame(0, 3), frame(9, 4)))
   receive(concat(prefixOf(300_000), new Uint8Array(300_000), prefixOf(300_000), new Uint8Array(200_000)))
-  dispatcher.held[1]?.reply(answer())
+  dispatcher.held[1]?.reply(response())
   await settle()
   t.equal(slabs.freeSize, 0)
   connection.destroy()
   t.equal(slabs.freeSize, size + 2 * 512 * 1024, 'the answer that was not due, the waiting frame, the half frame')
-  dispatcher.held[0]?.reply(answer())
+  dispatcher.held[0]?.reply(response())
   t.equal(slabs.freeSize, size + 2 * 512 * 1024, 'what comes later is as free as it was')
   dispatcher.held[2]?.reply({ close: null })
   t.equal(connection.writes.length, 0)
@@ -447,14 +450,14 @@ t.test('a half-received frame that we do not read on, for want of memory, is not
 })
 
 t.test('of parts of files what is in memory counts, and whoever takes as much is not slow', async (t) => {
-  const { connection, dispatcher, client, receive, settle, answers, time } = open()
+  const { connection, dispatcher, client, receive, settle, responses, time } = open()
   connection.takes = false
   receive(frame(1))
   const length = 50 * MAX_PIECE_SIZE
   dispatcher.held[0]?.reply([{ length, byteLength: length, leftSize: length, take: () => null, drop() {} }])
   await settle()
   const charge = 2 * MAX_PIECE_SIZE
-  t.equal(answers.used, charge)
+  t.equal(responses.used, charge)
   time.now = 10_000
   connection.takenSize = charge - 1
   client.lookAtProgress()

@@ -59,8 +59,8 @@ class Misuser {
     }
     const client = this.#client
     if (random.chance(0.1)) await this.#askInVain(client)
-    const answers: Promise<unknown>[] = []
-    for (let count = random.below(5); count >= 0; count--) answers.push(this.#ask(client))
+    const responses: Promise<unknown>[] = []
+    for (let count = random.below(5); count >= 0; count--) responses.push(this.#ask(client))
     if (random.chance(0.2)) {
       await this.#pause(random.below(50))
       if (random.chance(0.5)) client.write(random.fill(new Uint8Array(random.below(100))))
@@ -71,7 +71,7 @@ class Misuser {
       await this.#pause(random.below(20))
       client.close()
     }
-    await Promise.all(answers)
+    await Promise.all(responses)
   }
 
   /** Takes no answers, and goes in the end. */
@@ -171,11 +171,11 @@ class Misuser {
     const isNew = this.#session.id === 0 || random.chance(0.1)
     const session = isNew ? { id: this.#session.id, epoch: random.below(2) - 1 } : this.#session
     this.#session = { id: session.id, epoch: session.epoch + 1 }
-    const answer = await client.send('Fetch', 11, this.#fetched(session))
-    if (answer === null) return
-    if (isNew && session.epoch === 0) this.#session = { id: answer.sessionId, epoch: 1 }
-    if (answer.errorCode !== 0) this.#session = { id: 0, epoch: 0 }
-    for (const { partitions } of answer.responses) {
+    const response = await client.send('Fetch', 11, this.#fetched(session))
+    if (response === null) return
+    if (isNew && session.epoch === 0) this.#session = { id: response.sessionId, epoch: 1 }
+    if (response.errorCode !== 0) this.#session = { id: 0, epoch: 0 }
+    for (const { partitions } of response.responses) {
       for (const { records } of partitions) {
         for (const { value } of readRecords(records ?? new Uint8Array())) {
           const bytes = Buffer.from(value ?? [0])

@@ -29,8 +29,8 @@ function start(requestLimit = 1000) {
     return { cancel: () => void timers.delete(run) }
   }
   const requests = new MemoryBudget(requestLimit)
-  const answers = new MemoryBudget(1000)
-  const large = new LargeRequests(requests, answers, { endOfTurn: (run) => void turns.push(run), after })
+  const responses = new MemoryBudget(1000)
+  const large = new LargeRequests(requests, responses, { endOfTurn: (run) => void turns.push(run), after })
   const turn = (): void => {
     for (const run of turns.splice(0)) run()
   }
@@ -44,7 +44,7 @@ function start(requestLimit = 1000) {
   const owners = Array.from({ length: 4 }, () => new Owner(large))
   const started = (): boolean[] => owners.map(({ isStarted }) => isStarted)
   for (const owner of owners) owner.flushLater()
-  return { requests, answers, large, turn, turns, wait, timers, owners, started }
+  return { requests, responses, large, turn, turns, wait, timers, owners, started }
 }
 
 t.test('one a turn, in the order in which they came', async (t) => {
@@ -62,36 +62,36 @@ t.test('one a turn, in the order in which they came', async (t) => {
 })
 
 t.test('none while answers have no memory left; when they have, the next', async (t) => {
-  const { answers, turn, turns, started } = start()
-  answers.charge(1000)
+  const { responses, turn, turns, started } = start()
+  responses.charge(1000)
   turn()
   turn()
   t.same(started(), [true, false, false, false])
   t.equal(turns.length, 0, 'nobody asks again and again')
-  answers.release(600)
+  responses.release(600)
   turn()
   t.same(started(), [true, true, false, false])
-  answers.charge(600)
+  responses.charge(600)
   turn()
   turn()
   t.same(started(), [true, true, false, false])
-  answers.release(1000)
+  responses.release(1000)
   turn()
   turn()
   t.same(started(), [true, true, true, true])
 })
 
 t.test('one a second while slow clients have all the memory for answers for good, up to half of it more', async (t) => {
-  const { answers, turn, wait, timers, large, owners, started } = start()
-  answers.charge(1000)
+  const { responses, turn, wait, timers, large, owners, started } = start()
+  responses.charge(1000)
   turn()
   wait()
   t.same(started(), [true, true, false, false])
   // Its answer, of which its client takes nothing.
-  answers.charge(401)
+  responses.charge(401)
   wait()
   t.same(started(), [true, true, false, false])
-  answers.release(1)
+  responses.release(1)
   wait()
   t.same(started(), [true, true, true, false])
   large.forget(owners[3]!)
@@ -118,9 +118,9 @@ t.test('a connection that is gone, or cannot start now, holds nobody up', async 
 })
 
 t.test('the memory of those that wait comes back by itself: no others may go over the limit meanwhile', async (t) => {
-  const { requests, answers, turn } = start(3 * SIZE)
+  const { requests, responses, turn } = start(3 * SIZE)
   requests.charge(3 * SIZE)
-  answers.charge(1000)
+  responses.charge(1000)
   const waiter: BudgetWaiter = {
     isMidFrame: true,
     missingSize: 1,
@@ -133,7 +133,7 @@ t.test('the memory of those that wait comes back by itself: no others may go ove
   requests.relieve()
   requests.relieve()
   requests.forget(waiter)
-  answers.release(1000)
+  responses.release(1000)
   for (let count = 0; count < 4; count++) turn()
   t.equal(requests.isStuck, true)
 })

@@ -1,5 +1,5 @@
 import t, { type Test } from 'tap'
-import type { Answer, Dispatcher } from '../../../broker/network/dispatcher.ts'
+import type { Dispatcher, Reply } from '../../../broker/network/dispatcher.ts'
 import { MemoryBudget } from '../../../broker/network/memory-budget.ts'
 import { type ConnectionAdmission, Server, type ServerLimits } from '../../../broker/network/server.ts'
 import type { Connection, NetworkError } from '../../../host/network.ts'
@@ -45,13 +45,13 @@ class Client {
   }
 }
 
-const atOnce: ConnectionAdmission = { admit: () => ({ waitMs: 0, isRefused: false }) }
+const runBlocking: ConnectionAdmission = { admit: () => ({ waitMs: 0, isRefused: false }) }
 
 async function world(
   _t: Test,
   limits: Partial<ServerLimits>,
   dispatcher: Dispatcher = echo,
-  admission: ConnectionAdmission = atOnce,
+  admission: ConnectionAdmission = runBlocking,
 ) {
   const simulation = simulate(seed)
   const broker = simulation.node('broker')
@@ -64,7 +64,7 @@ async function world(
     slabs,
     logger,
     requests: new MemoryBudget(10_000),
-    answers: new MemoryBudget(10_000),
+    responses: new MemoryBudget(10_000),
     limits: current,
     admission,
   })
@@ -236,11 +236,11 @@ t.test('close ends every connection and stops accepting', async (t) => {
 })
 
 t.test('a stop answers what is under way, and waits for nothing else', async (t) => {
-  const held = new Map<number, (answer: Answer) => void>()
+  const held = new Map<number, (response: Reply) => void>()
   const { simulation, server, connect } = await world(
     t,
     {},
-    { ...echo, dispatch: (frame, _peer, slot) => held.set(frame[0] ?? 0, (answer) => slot.reply(answer)) },
+    { ...echo, dispatch: (frame, _peer, slot) => held.set(frame[0] ?? 0, (response) => slot.reply(response)) },
   )
   const [busy, idle, hopeless] = [await connect(), await connect(), await connect()]
   busy.connection.write([Uint8Array.of(0, 0, 0, 1, 7)])

@@ -43,7 +43,7 @@ async function connect(broker: Broker): Promise<Client> {
 async function readAll(client: Client, index: number, count: () => number): Promise<Uint8Array[]> {
   const values: Uint8Array[] = []
   while (values.length < count()) {
-    const answer = await client.send('Fetch', 11, {
+    const response = await client.send('Fetch', 11, {
       maxWaitMs: 100,
       minBytes: 1,
       maxBytes: 4_000_000,
@@ -59,7 +59,7 @@ async function readAll(client: Client, index: number, count: () => number): Prom
       sessionId: 0,
       sessionEpoch: -1,
     })
-    const { records } = answer!.responses[0]!.partitions[0]!
+    const { records } = response!.responses[0]!.partitions[0]!
     for (const { offset, value } of readRecords(records ?? new Uint8Array())) {
       if (Number(offset) === values.length) values.push(new Uint8Array(value ?? []))
     }
@@ -80,11 +80,11 @@ t.test(`what is produced is what is read while it is written, and after a restar
   const sent: Uint8Array[][] = Array.from({ length: PARTITIONS }, () => [])
   const produceAll = async (index: number): Promise<void> => {
     const client = await connect(broker)
-    const answers: Promise<unknown>[] = []
+    const responses: Promise<unknown>[] = []
     for (let round = 0; round < ROUNDS; round++) {
       const value = random.fill(new Uint8Array(1 + random.below(SIZES[random.below(SIZES.length)]!)))
       sent[index]?.push(value)
-      const answer = client.send('Produce', 9, {
+      const response = client.send('Produce', 9, {
         acks: round % 2 === 0 ? -1 : 1,
         timeoutMs: 10_000,
         topicData: [
@@ -99,10 +99,10 @@ t.test(`what is produced is what is read while it is written, and after a restar
           },
         ],
       })
-      answers.push(answer.then((answer) => t.equal(answer?.responses[0]?.partitionResponses[0]?.errorCode, 0)))
-      if (round % 4 === 3) await Promise.all(answers.splice(0))
+      responses.push(response.then((response) => t.equal(response?.responses[0]?.partitionResponses[0]?.errorCode, 0)))
+      if (round % 4 === 3) await Promise.all(responses.splice(0))
     }
-    await Promise.all(answers)
+    await Promise.all(responses)
   }
   const check = (index: number, read: readonly Uint8Array[]): void => {
     const wrong = sent[index]!.findIndex(

@@ -1,6 +1,6 @@
 import t from 'tap'
 import { PeerClient } from '../../../broker/peers/client.ts'
-import { letGo } from '../../../host/slab.ts'
+import { release } from '../../../host/memory/slab.ts'
 import { readRecords } from '../../../protocol/records/record.ts'
 import { batchOf, World } from '../harness.ts'
 
@@ -33,7 +33,7 @@ t.test('receives a large response into pooled memory', async (t) => {
   const { response, frame } = await world.simulation.complete(clientOf(world).sendPooled('Fetch', fetchOf(topicId, 0)))
   const [record] = readRecords(response.responses[0]!.partitions[0]!.records!)
   t.ok(Buffer.from(record!.value!).toString() === value)
-  letGo(frame)
+  release(frame)
 })
 
 t.test('long polls beyond the limit queue, and hold up no other API', async (t) => {

@@ -22,10 +22,10 @@ async function ready(t: Parameters<typeof World.start>[0], compression: string) 
 /** The pool takes a millisecond less for each that is asked of it. */
 function slowPool({ node }: World, delayMs = 20): { callCount: number } {
   const pool = { callCount: 0 }
-  const offload: Host['offload'] = async (_inPool, atOnce) => {
+  const offload: Host['offload'] = async (_inPool, runBlocking) => {
     pool.callCount++
     await new Promise<void>((resolve) => node.host.timers.after(delayMs--, resolve))
-    return atOnce()
+    return runBlocking()
   }
   Object.assign(node.host, { offload })
   return pool
@@ -51,11 +51,11 @@ t.test('batches that are compressed at the same time are appended in the order o
     slowPool(world)
     const producer = { producerId: 7n, producerEpoch: 0 }
     const values = ['a', 'b', 'c', 'd'].map((letter, index) => letter.repeat(index === 2 ? 1 : LARGE))
-    const answers = values.map((value, baseSequence) =>
+    const responses = values.map((value, baseSequence) =>
       client.send('Produce', 9, request(batchOf([value], { ...producer, baseSequence }), acks)),
     )
-    const partitions = (await world.simulation.complete(Promise.all(answers))).map(
-      (answer) => answer?.responses[0]?.partitionResponses[0],
+    const partitions = (await world.simulation.complete(Promise.all(responses))).map(
+      (response) => response?.responses[0]?.partitionResponses[0],
     )
     t.same(
       partitions.map((partition) => [partition?.errorCode, partition?.baseOffset]),
@@ -75,8 +75,8 @@ t.test('a batch that has the codec waits for those before it', async (t) => {
   const { world, client } = await ready(t, 'zstd')
   slowPool(world)
   const batches = [batchOf(['a'.repeat(LARGE)]), batchOf(['b'], { compression: 'zstd' })]
-  const answers = batches.map((batch) => client.send('Produce', 9, request(batch, -1)))
-  await world.simulation.complete(Promise.all(answers))
+  const responses = batches.map((batch) => client.send('Produce', 9, request(batch, -1)))
+  await world.simulation.complete(Promise.all(responses))
   const { read } = await client.fetch(TOPIC, 0)
   t.same(
     read.map(({ value }) => value?.length),
@@ -189,9 +189,9 @@ t.test('a request whose batches take long to look into goes on in later turns, i
   const topicData = [{ name: TOPIC, partitionData }]
   const slow = client.send('Produce', 9, { acks: -1, timeoutMs: 10_000, topicData })
   const next = client.send('Produce', 9, request(batchOf(['next']), -1))
-  const [answer] = await world.simulation.complete(Promise.all([slow, next]))
+  const [response] = await world.simulation.complete(Promise.all([slow, next]))
   t.same(
-    answer?.responses[0]?.partitionResponses.map(({ errorCode, baseOffset }) => [errorCode, baseOffset]),
+    response?.responses[0]?.partitionResponses.map(({ errorCode, baseOffset }) => [errorCode, baseOffset]),
     values.map((_, index) => [ErrorCode.NONE, BigInt(index)]),
   )
   const { read } = await client.fetch(TOPIC, 0)
@@ -208,9 +208,9 @@ t.test('damage is told, and harms nothing behind it', async (t) => {
   const wrongChecksum = batchOf(['a'.repeat(LARGE)])
   wrongChecksum[LARGE]! ^= 1
   const batches = [wrongChecksum, batchOf(['b'.repeat(LARGE)])]
-  const answers = batches.map((batch) => client.send('Produce', 9, request(batch, -1)))
-  const errors = (await world.simulation.complete(Promise.all(answers))).map(
-    (answer) => answer?.responses[0]?.partitionResponses[0]?.errorCode,
+  const responses = batches.map((batch) => client.send('Produce', 9, request(batch, -1)))
+  const errors = (await world.simulation.complete(Promise.all(responses))).map(
+    (response) => response?.responses[0]?.partitionResponses[0]?.errorCode,
   )
   t.same(errors, [ErrorCode.CORRUPT_MESSAGE, ErrorCode.NONE])
   await world.stop()

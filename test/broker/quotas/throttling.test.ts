@@ -45,19 +45,19 @@ t.test('trap 34: a producer beyond its quota is answered at once and its connect
   const { simulation } = world
   const records = batchOf(['x'.repeat(10_900)])
   const startedAt = world.node.host.clock.monotonic()
-  const answer = await producer.request('Produce', 9, produceRequest(records))
+  const response = await producer.request('Produce', 9, produceRequest(records))
   t.ok(world.node.host.clock.monotonic() - startedAt < 500, 'before the time is over')
-  const { throttleTimeMs } = answer
+  const { throttleTimeMs } = response
   t.ok(throttleTimeMs > 900 && throttleTimeMs < 1200, `${throttleTimeMs}`)
-  let isAnswered = false
+  let hasResponded = false
   const next = producer.send('Produce', 9, produceRequest(batchOf(['y']))).then((one) => {
-    isAnswered = true
+    hasResponded = true
     return one
   })
   await simulation.run(throttleTimeMs - 200)
-  t.notOk(isAnswered, 'what comes meanwhile waits')
+  t.notOk(hasResponded, 'what comes meanwhile waits')
   await simulation.run(400)
-  t.ok(isAnswered)
+  t.ok(hasResponded)
   t.equal((await next)?.responses[0]?.partitionResponses[0]?.baseOffset, 1n)
   const other = await world.connect('other')
   t.equal((await other.request('Produce', 9, produceRequest(records))).throttleTimeMs, 0, 'others are not')
@@ -94,12 +94,12 @@ t.test('a producer that asks for no answers is muted too', async (t) => {
   const producer = await world.connect('p')
   producer.write(producer.frame('Produce', 9, produceRequest(batchOf(['x'.repeat(20_000)]), 0), 1))
   await world.simulation.run(50)
-  let isAnswered = false
+  let hasResponded = false
   const versions = producer.send('Metadata', 9, { topics: null }).then(() => {
-    isAnswered = true
+    hasResponded = true
   })
   await world.simulation.run(9000)
-  t.notOk(isAnswered)
+  t.notOk(hasResponded)
   await world.simulation.complete(versions)
   await world.stop()
 })
@@ -114,13 +114,13 @@ t.test('a consumer beyond its quota gets an empty answer, and all records once i
   let offset = 0n
   let empty = 0
   for (let round = 0; round < 40 && offset < 30n; round++) {
-    const answer = await consumer.request('Fetch', 11, fetchRequest(offset))
-    t.equal(answer.errorCode, ErrorCode.NONE)
-    if (answer.throttleTimeMs > 0) {
-      t.equal(answer.responses.length, 0)
+    const response = await consumer.request('Fetch', 11, fetchRequest(offset))
+    t.equal(response.errorCode, ErrorCode.NONE)
+    if (response.throttleTimeMs > 0) {
+      t.equal(response.responses.length, 0)
       empty++
     }
-    const records = answer.responses[0]?.partitions[0]?.records ?? null
+    const records = response.responses[0]?.partitions[0]?.records ?? null
     if (records === null || records.length === 0) continue
     t.ok(records.length <= 10_000, 'no more than fits into ten windows at once')
     offset = nextOffset(records)
@@ -268,8 +268,8 @@ t.test('who takes more of the thread than its share is told so by every answer t
   const ops = [{ key: 'request_percentage', value: 1e-9, remove: false }]
   await admin.send('AlterClientQuotas', 1, { entries: [{ entity, ops }], validateOnly: false })
   const busy = await connect('busy')
-  const answer = await busy.send('Metadata', 9, { topics: null })
-  t.equal(answer?.throttleTimeMs, 1000, 'no longer than a window, as in Kafka')
+  const response = await busy.send('Metadata', 9, { topics: null })
+  t.equal(response?.throttleTimeMs, 1000, 'no longer than a window, as in Kafka')
   const other = await connect('other')
   t.equal((await other.send('Metadata', 9, { topics: null }))?.throttleTimeMs, 0)
   for (const client of [admin, busy, other]) client.close()

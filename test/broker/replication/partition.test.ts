@@ -6,8 +6,8 @@ import { DelayedProduce, ProducedPartition } from '../../../broker/produce/delay
 import { Deadlines } from '../../../broker/replication/deadlines.ts'
 import type { Partition } from '../../../broker/replication/partition.ts'
 import { areInMemory } from '../../../host/file-part.ts'
+import { release, releaseAll, type SlabPool } from '../../../host/memory/slab.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
-import { letGo, letGoOfAll, type SlabPool } from '../../../host/slab.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { createStorageEnvironment } from '../../../storage/environment.ts'
@@ -18,12 +18,12 @@ import { lead, soleReplica } from './sole-replica.ts'
 
 /** Keeps the error codes of its answer. */
 class Produce extends DelayedProduce {
-  readonly #answers: number[][]
+  readonly #responses: number[][]
   readonly #produced: ProducedPartition[] = []
 
-  constructor(deadlines: Deadlines, answers: number[][]) {
+  constructor(deadlines: Deadlines, responses: number[][]) {
     super(deadlines)
-    this.#answers = answers
+    this.#responses = responses
     this.responses = [{ name: 't', topicId: '', partitionResponses: this.#produced }]
   }
 
@@ -34,7 +34,7 @@ class Produce extends DelayedProduce {
   }
 
   protected override onDone(): void {
-    this.#answers.push(this.#produced.map(({ errorCode }) => errorCode))
+    this.#responses.push(this.#produced.map(({ errorCode }) => errorCode))
   }
 }
 
@@ -133,23 +133,23 @@ t.test('with the sync switched off, acks=all trusts the page cache', async (t) =
 
 t.test('a produce answers once: when all is committed, or when its time is up', async (t) => {
   const { simulation, partition, append, deadlines } = world(t)
-  const answers: number[][] = []
-  const request = () => new Produce(deadlines, answers)
+  const responses: number[][] = []
+  const request = () => new Produce(deadlines, responses)
   const delayed = request()
   for (let index = 0; index < 2; index++) delayed.wait(partition, append(1, -1))
-  delayed.answerWhenDone(30_000)
-  t.same(answers, [])
+  delayed.respondWhenDone(30_000)
+  t.same(responses, [])
   await simulation.run(60_000)
-  t.same(answers, [[ErrorCode.NONE, ErrorCode.NONE]])
+  t.same(responses, [[ErrorCode.NONE, ErrorCode.NONE]])
 
   const hopeless = request()
   hopeless.wait(partition, append(1, -1))
   hopeless.wait(partition, 1000)
-  hopeless.answerWhenDone(100)
+  hopeless.respondWhenDone(100)
   await simulation.run(1000)
-  t.same(answers.slice(1), [[ErrorCode.NONE, ErrorCode.REQUEST_TIMED_OUT]])
+  t.same(responses.slice(1), [[ErrorCode.NONE, ErrorCode.REQUEST_TIMED_OUT]])
   partition.close(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-  t.equal(answers.length, 2, 'what is refused later is told to nobody')
+  t.equal(responses.length, 2, 'what is refused later is told to nobody')
 })
 
 t.test('what was written before a failed write is not refused with it', async (t) => {
@@ -229,10 +229,10 @@ t.test('a fetch of several partitions wakes for one, and tells of all', async (t
   const { simulation, partition, append, deadlines } = world(t)
   const [other, gone] = [world(t), world(t)]
   const targets = [target(other.partition, 0), target(partition, 0), target(gone.partition, 0)]
-  const answers: object[] = []
+  const responses: object[] = []
   const fetch = (maxWaitMs: number) =>
     new DelayedFetch(targets, { ...limits, maxWaitMs }, deadlines, plenty, () =>
-      answers.push(
+      responses.push(
         targets.map(({ errorCode, highWatermark, recordsSize }) => ({
           ...{ errorCode, highWatermark, hasRecords: recordsSize > 0 },
         })),
@@ -242,21 +242,21 @@ t.test('a fetch of several partitions wakes for one, and tells of all', async (t
   fetch(500)
   append(2, 1)
   await simulation.run(100)
-  t.same(answers, [[nothing, { errorCode: ErrorCode.NONE, highWatermark: 2, hasRecords: true }, nothing]])
+  t.same(responses, [[nothing, { errorCode: ErrorCode.NONE, highWatermark: 2, hasRecords: true }, nothing]])
 
   targets[1]!.fetchOffset = 2
   const nothingNew = { errorCode: ErrorCode.NONE, highWatermark: 2, hasRecords: false }
   fetch(500)
   await simulation.run(1000)
-  t.same(answers[1], [nothing, nothingNew, nothing], 'when its time is up')
+  t.same(responses[1], [nothing, nothingNew, nothing], 'when its time is up')
 
   fetch(500)
   gone.partition.close(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   await simulation.run(1)
   const error = { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, highWatermark: -1, hasRecords: false }
-  t.same(answers[2], [nothing, nothingNew, error])
+  t.same(responses[2], [nothing, nothingNew, error])
   await simulation.run(1000)
-  t.equal(answers.length, 3)
+  t.equal(responses.length, 3)
 })
 
 t.test('what changes in one callback wakes a fetch once, and is answered together', async (t) => {
@@ -417,7 +417,7 @@ function appendPooled(partition: Partition, slabs: SlabPool): void {
   const bytes = slabs.take(batch.length)
   bytes.set(batch)
   partition.appendAsLeader(bytes, 'client', 1)
-  letGo(bytes)
+  release(bytes)
 }
 
 t.test(
@@ -428,10 +428,10 @@ t.test(
     appendPooled(partition, slabs)
     await simulation.run(10)
     const patient = { ...limits, minSize: 3 * log.size, maxWaitMs: 10_000 }
-    const answers: (readonly Uint8Array[])[] = []
+    const responses: (readonly Uint8Array[])[] = []
     const asked = target(partition, 0)
     new DelayedFetch([asked], patient, deadlines, plenty, () => {
-      if (areInMemory(asked.records)) answers.push(asked.records)
+      if (areInMemory(asked.records)) responses.push(asked.records)
     }).start()
     const lost = target(partition, 0)
     const cancelled = new DelayedFetch([lost], patient, deadlines, plenty, () => t.fail('nobody is there'))
@@ -443,13 +443,13 @@ t.test(
     appendPooled(partition, slabs)
     await simulation.run(10)
     t.same(asked.records, [], 'given away')
-    const [answer = []] = answers
-    const bytes = Buffer.concat(answer)
+    const [response = []] = responses
+    const bytes = Buffer.concat(response)
     t.equal(bytes.length, patient.minSize)
     log.close()
     t.equal(slabs.freeSize, 0)
-    t.same(Buffer.concat(answer), bytes, 'the log has dropped them, the answer has not')
-    letGoOfAll(answer)
+    t.same(Buffer.concat(response), bytes, 'the log has dropped them, the answer has not')
+    releaseAll(response)
     const slab = slabs.take(1).buffer.byteLength
     t.equal(slabs.freeSize, 2 * slab, 'nobody else holds any of the three')
   },
@@ -477,11 +477,11 @@ t.test('where the producers of a log cannot be read, a fetch is told so, and a l
   const { simulation, node, log, partition, append, deadlines } = world(t)
   append(3, -1)
   await simulation.run(100)
-  const answers: number[][] = []
+  const responses: number[][] = []
   const fetch = (): void => {
     // The first record is too little: when the time is up, all is read once more.
     const targets = [target(partition, 3), target(partition, 0)]
-    const done = () => answers.push(targets.flatMap((each) => [each.errorCode, each.lastStableOffset]))
+    const done = () => responses.push(targets.flatMap((each) => [each.errorCode, each.lastStableOffset]))
     new DelayedFetch(targets, { ...limits, minSize: 100_000 }, deadlines, plenty, done).start()
   }
   fetch()
@@ -493,11 +493,11 @@ t.test('where the producers of a log cannot be read, a fetch is told so, and a l
   node.disk.fault = (_operation, path) => (path.endsWith('.snapshot') ? 'failed' : null)
   const failed = [ErrorCode.KAFKA_STORAGE_ERROR, -1]
   await simulation.run(1000)
-  t.same(answers, [[...failed, ...failed]], 'one that was waiting')
+  t.same(responses, [[...failed, ...failed]], 'one that was waiting')
   fetch()
-  t.same(answers.slice(1), [[...failed, ...failed]], 'one that comes later, at once')
+  t.same(responses.slice(1), [[...failed, ...failed]], 'one that comes later, at once')
   node.disk.fault = null
   fetch()
   await simulation.run(1000)
-  t.same(answers.slice(2), [[ErrorCode.NONE, 3, ErrorCode.NONE, 3]])
+  t.same(responses.slice(2), [[ErrorCode.NONE, 3, ErrorCode.NONE, 3]])
 })

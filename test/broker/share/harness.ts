@@ -23,7 +23,7 @@ export interface Delivered {
 }
 
 export interface Fetched {
-  readonly answer: ResponseOf<'ShareFetch'>
+  readonly response: ResponseOf<'ShareFetch'>
   readonly acquired: readonly Acquired[]
   readonly records: readonly Delivered[]
 }
@@ -53,16 +53,16 @@ export class ShareMember {
   }
 
   async heartbeat(topics: readonly string[] | null = null): Promise<ResponseOf<'ShareGroupHeartbeat'>> {
-    const answer = await this.#send('ShareGroupHeartbeat', 1, {
+    const response = await this.#send('ShareGroupHeartbeat', 1, {
       groupId: this.groupId,
       memberId: this.memberId,
       memberEpoch: this.memberEpoch,
       rackId: null,
       subscribedTopicNames: topics,
     })
-    if (answer.errorCode === 0) this.memberEpoch = answer.memberEpoch
-    if (answer.assignment !== null) this.assigned = answer.assignment.topicPartitions.map((one) => ({ ...one }))
-    return answer
+    if (response.errorCode === 0) this.memberEpoch = response.memberEpoch
+    if (response.assignment !== null) this.assigned = response.assignment.topicPartitions.map((one) => ({ ...one }))
+    return response
   }
 
   async leave(): Promise<void> {
@@ -95,7 +95,7 @@ export class ShareMember {
         of.set(partitionIndex, acknowledgementBatches)
       topics.set(topicId, of)
     }
-    const answer = await this.#send('ShareFetch', version, {
+    const response = await this.#send('ShareFetch', version, {
       groupId: this.groupId,
       memberId: this.memberId,
       shareSessionEpoch: this.epoch,
@@ -115,11 +115,11 @@ export class ShareMember {
         }),
       })),
     })
-    if (answer.errorCode === 0) {
+    if (response.errorCode === 0) {
       this.epoch++
       this.#inSession = wanted
     }
-    return answer
+    return response
   }
 
   /** One batch of one partition. */
@@ -129,14 +129,14 @@ export class ShareMember {
     batches: readonly ReturnType<typeof batch>[],
     options: { readonly isRenewAck?: boolean; readonly epoch?: number } = {},
   ): Promise<number> {
-    const answer = await this.#send('ShareAcknowledge', 2, {
+    const response = await this.#send('ShareAcknowledge', 2, {
       groupId: this.groupId,
       memberId: this.memberId,
       shareSessionEpoch: options.epoch ?? this.epoch++,
       isRenewAck: options.isRenewAck ?? false,
       topics: [{ topicId, partitions: [{ partitionIndex, acknowledgementBatches: [...batches] }] }],
     })
-    return answer.errorCode || (answer.responses[0]?.partitions[0]?.errorCode ?? 0)
+    return response.errorCode || (response.responses[0]?.partitions[0]?.errorCode ?? 0)
   }
 
   async #send<Name extends 'ShareGroupHeartbeat' | 'ShareFetch' | 'ShareAcknowledge'>(
@@ -144,16 +144,16 @@ export class ShareMember {
     version: number,
     request: RequestInputOf<Name>,
   ): Promise<ResponseOf<Name>> {
-    const answer = await this.#client.send(name, version, request)
-    if (answer === null) throw new Error(`the connection was closed on ${name}`)
-    return answer
+    const response = await this.#client.send(name, version, request)
+    if (response === null) throw new Error(`the connection was closed on ${name}`)
+    return response
   }
 }
 
-function read(answer: ResponseOf<'ShareFetch'>): Fetched {
+function read(response: ResponseOf<'ShareFetch'>): Fetched {
   const acquired: Acquired[] = []
   const records: Delivered[] = []
-  for (const { topicId, partitions } of answer.responses) {
+  for (const { topicId, partitions } of response.responses) {
     for (const { partitionIndex: partition, acquiredRecords, records: bytes } of partitions) {
       const inOrder = fetchedRecords(bytes)
       for (const { firstOffset, lastOffset, deliveryCount } of acquiredRecords) {
@@ -166,7 +166,7 @@ function read(answer: ResponseOf<'ShareFetch'>): Fetched {
       }
     }
   }
-  return { answer, acquired, records }
+  return { response, acquired, records }
 }
 
 /** Coordinators are found before members ask them, as clients do it; the group begins with the oldest record. */
@@ -205,8 +205,8 @@ export async function joined(
   topics: readonly string[],
 ): Promise<ShareMember> {
   const member = new ShareMember(client, groupId, memberId)
-  const answer = await world.simulation.complete(member.heartbeat(topics))
-  if (answer.errorCode !== 0) throw new Error(`${memberId}: ${answer.errorCode} ${answer.errorMessage}`)
+  const response = await world.simulation.complete(member.heartbeat(topics))
+  if (response.errorCode !== 0) throw new Error(`${memberId}: ${response.errorCode} ${response.errorMessage}`)
   return member
 }
 

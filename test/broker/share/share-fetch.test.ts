@@ -52,7 +52,7 @@ class Share implements FetchedShare {
     },
   }
   isReading = false
-  hurry(): void {}
+  requestFlush(): void {}
   recordSize = 100
   readableEnd: number
 

@@ -1,7 +1,7 @@
 // What becomes of records whose acknowledgement cannot be kept: the write fails, and time has gone by meanwhile.
 
 import t from 'tap'
-import type { StateAnswer } from '../../../broker/coordinator/share/share-state-events.ts'
+import type { StateResponse } from '../../../broker/coordinator/share/share-state-events.ts'
 import type { Partition } from '../../../broker/replication/partition.ts'
 import type { DeadLetter, DeadLetters } from '../../../broker/share/dead-letters.ts'
 import { ACCEPT } from '../../../broker/share/record-state.ts'
@@ -17,14 +17,14 @@ const SETTINGS = {
   hasDeadLetters: false,
   readCommitted: false,
 }
-const LOST: StateAnswer = { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage: null }
-const KEPT: StateAnswer = { errorCode: ErrorCode.NONE, errorMessage: null }
+const LOST: StateResponse = { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage: null }
+const KEPT: StateResponse = { errorCode: ErrorCode.NONE, errorMessage: null }
 
 /** A share partition whose writes end when the test says so. */
 async function begin(settings: Partial<typeof SETTINGS> = {}) {
   const simulation = simulate(1)
   const { host } = simulation.node('a')
-  const writes: ((answer: StateAnswer) => void)[] = []
+  const writes: ((response: StateResponse) => void)[] = []
   const buried: number[] = []
   const log = { logStartOffset: 0, highWatermark: 100, lastStableOffset: 100 }
   const partition = { topic: 'topic', index: 0, leaderEpoch: 1, log } as unknown as Partition

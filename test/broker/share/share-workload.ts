@@ -107,12 +107,12 @@ export class ShareWorkload {
         const values = Array.from({ length: size }, (_, index) => `v${this.#recordCount + index}`)
         const index = Math.floor(this.#recordCount / RECORDS_A_BATCH) % PARTITIONS
         const records = batchOf(values, { timestamp: this.#host.clock.now() }) // old ones would be deleted meanwhile
-        const answer = await client.send('Produce', 9, {
+        const response = await client.send('Produce', 9, {
           acks: -1,
           timeoutMs: 120_000,
           topicData: [{ name: TOPIC, partitionData: [{ index, records }] }],
         })
-        const errorCode = answer?.responses[0]?.partitionResponses[0]?.errorCode
+        const errorCode = response?.responses[0]?.partitionResponses[0]?.errorCode
         if (errorCode !== ErrorCode.NONE) throw new Error(`not produced: ${errorCode}`)
         this.#recordCount += size
       }
@@ -166,8 +166,8 @@ export class ShareWorkload {
     let nextHeartbeat = 0
     for (let topics: string[] | null = [TOPIC]; !this.#isOver; topics = null) {
       if (clock.monotonic() >= nextHeartbeat) {
-        const answer = await member.heartbeat(topics)
-        if (answer.errorCode !== ErrorCode.NONE) throw new Error(`heartbeat: ${answer.errorCode}`)
+        const response = await member.heartbeat(topics)
+        if (response.errorCode !== ErrorCode.NONE) throw new Error(`heartbeat: ${response.errorCode}`)
         nextHeartbeat = clock.monotonic() + HEARTBEAT_MS
         if (member.assigned.length === 0) {
           await this.#pause(500)
@@ -175,8 +175,8 @@ export class ShareWorkload {
           continue
         }
       }
-      const { answer, records } = await member.fetch({ maxRecords: 60, batchSize: 20, maxWaitMs: 300 })
-      if (answer.errorCode !== ErrorCode.NONE) throw new Error(`fetch: ${answer.errorCode}`)
+      const { response, records } = await member.fetch({ maxRecords: 60, batchSize: 20, maxWaitMs: 300 })
+      if (response.errorCode !== ErrorCode.NONE) throw new Error(`fetch: ${response.errorCode}`)
       this.#deliveries += records.length
       for (const { value, deliveryCount } of records) {
         if (this.#accepted.has(value)) this.#faults.push(`${value} came again, ${deliveryCount}, after it was accepted`)
@@ -222,8 +222,8 @@ export class ShareWorkload {
   /** Null: it cannot be told now. */
   async #lag(): Promise<number | null> {
     const asked = { groups: [{ groupId: GROUP, topics: null }] }
-    const answer = await this.#withClient((client) => client.send('DescribeShareGroupOffsets', 1, asked))
-    const lags = answer?.groups[0]?.topics[0]?.partitions.map(({ lag }) => Number(lag)) ?? []
+    const response = await this.#withClient((client) => client.send('DescribeShareGroupOffsets', 1, asked))
+    const lags = response?.groups[0]?.topics[0]?.partitions.map(({ lag }) => Number(lag)) ?? []
     if (lags.length < PARTITIONS || lags.some((lag) => lag < 0)) return null
     return lags.reduce((sum, lag) => sum + lag, 0)
   }
@@ -233,7 +233,7 @@ export class ShareWorkload {
     await this.#withClient(async (client) => {
       for (let next = 0; ; ) {
         const partition = { partition: 0, fetchOffset: BigInt(next), partitionMaxBytes: 1 << 22 }
-        const answer = await client.send('Fetch', 11, {
+        const response = await client.send('Fetch', 11, {
           maxWaitMs: 0,
           minBytes: 0,
           maxBytes: 1 << 22,
@@ -244,7 +244,7 @@ export class ShareWorkload {
           sessionId: 0,
           sessionEpoch: -1,
         })
-        const records = fetchedRecords(answer?.responses[0]?.partitions[0]?.records)
+        const records = fetchedRecords(response?.responses[0]?.partitions[0]?.records)
         if (records.length === 0) return
         for (const { value } of records) {
           const text = String(value && Buffer.from(value))

@@ -127,13 +127,13 @@ class ConnectSuite {
   /** null: it does not answer yet, or refuses for now. */
   async #ask(method: string, path: string, body?: object): Promise<unknown> {
     try {
-      const answer = await fetch(`http://127.0.0.1:${this.#port}${path}`, {
+      const response = await fetch(`http://127.0.0.1:${this.#port}${path}`, {
         method,
         headers: { 'content-type': 'application/json' },
         ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       })
-      if (!answer.ok) return null
-      const text = await answer.text()
+      if (!response.ok) return null
+      const text = await response.text()
       return text === '' ? {} : JSON.parse(text)
     } catch {
       return null

@@ -39,9 +39,9 @@ async function read({ topic, groupId = unique('reader'), count, seekTo, config }
 }
 
 /** The name of the error that the broker answered with, be it one for all or one of several topics. */
-async function failureOf(answer: Promise<unknown>): Promise<string> {
+async function failureOf(response: Promise<unknown>): Promise<string> {
   try {
-    await answer
+    await response
     return 'none'
   } catch (error) {
     return nameOf(error)

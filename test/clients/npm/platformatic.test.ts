@@ -60,9 +60,9 @@ const texts = (messages: readonly Text[]) => messages.map((message) => message.v
 const numbered = (from: number, to: number) => Array.from({ length: to - from }, (_, index) => String(from + index))
 
 /** The broker's error codes, as the client nests them. */
-async function failureOf(answer: Promise<unknown>): Promise<string> {
+async function failureOf(response: Promise<unknown>): Promise<string> {
   try {
-    await answer
+    await response
     return 'none'
   } catch (error) {
     return namesOf(error).join(' ')

@@ -71,14 +71,14 @@ export async function admin(s: Session, seed: number): Promise<void> {
       .map((one) => `${one.name.slice(-1)} of ${one.numPartitions} × ${one.replicationFactor} ${told(one.configs)}`)
       .join(' and ')
     const body = { topics: made, validateOnly, timeoutMs: 10_000 }
-    const answer = await walk.ask(
+    const response = await walk.ask(
       `create ${label}${validateOnly ? ', if it may be' : ''}`,
       'CreateTopics',
       version,
       body,
     )
     if (validateOnly) return
-    for (const { name, errorCode } of answer?.topics ?? []) {
+    for (const { name, errorCode } of response?.topics ?? []) {
       if (errorCode !== ErrorCode.NONE) continue
       const { numPartitions, assignments } = made.find((one) => one.name === name)!
       topics.set(name, assignments.length > 0 ? assignments.length : Math.abs(numPartitions))
@@ -93,13 +93,13 @@ export async function admin(s: Session, seed: number): Promise<void> {
     const assignments = random.chance(0.3) ? Array.from({ length: more }, () => ({ brokerIds: [NODE] })) : null
     const validateOnly = random.chance(0.2)
     const label = `grow ${name.slice(-1)} to ${count}, ${assignments?.length ?? 'none'} assigned`
-    const answer = await walk.ask(
+    const response = await walk.ask(
       `${label}${validateOnly ? ', if it may be' : ''}`,
       'CreatePartitions',
       walk.version('CreatePartitions'),
       { topics: [{ name, count, assignments }], validateOnly, timeoutMs: 10_000 },
     )
-    if (validateOnly || answer?.results[0]?.errorCode !== ErrorCode.NONE) return
+    if (validateOnly || response?.results[0]?.errorCode !== ErrorCode.NONE) return
     topics.set(name, count)
     await settle()
   }
@@ -107,8 +107,8 @@ export async function admin(s: Session, seed: number): Promise<void> {
     const name = random.pick(names)
     const version = walk.version('DeleteTopics')
     const body = { topicNames: [name], topics: [{ name, topicId: ZERO_UUID }], timeoutMs: 10_000 }
-    const answer = await walk.ask(`delete ${name.slice(-1)}`, 'DeleteTopics', version, body)
-    if (answer?.responses[0]?.errorCode === ErrorCode.NONE) topics.delete(name)
+    const response = await walk.ask(`delete ${name.slice(-1)}`, 'DeleteTopics', version, body)
+    if (response?.responses[0]?.errorCode === ErrorCode.NONE) topics.delete(name)
     await settle()
   }
   const alter = async () => {

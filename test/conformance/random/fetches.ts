@@ -71,7 +71,7 @@ export async function fetches(s: Session, seed: number): Promise<void> {
     const told = rows.flatMap(({ topic, partitions }) =>
       partitions.map(({ partition, fetchOffset }) => `${topic.slice(-1)}-${partition} from ${fetchOffset}`),
     )
-    const answer = await walk.ask(
+    const response = await walk.ask(
       `consumer ${who} ${opens ? 'opens' : 'goes on'} at ${sessionEpoch}, ${maxBytes} bytes: ${told}`,
       'Fetch',
       version,
@@ -80,8 +80,9 @@ export async function fetches(s: Session, seed: number): Promise<void> {
         ...{ sessionId, sessionEpoch, topics: rows, forgottenTopicsData },
       },
     )
-    if (answer?.errorCode !== ErrorCode.NONE) return
-    consumers[who] = answer.sessionId === 0 ? null : { version, sessionId: answer.sessionId, epoch: sessionEpoch + 1 }
+    if (response?.errorCode !== ErrorCode.NONE) return
+    consumers[who] =
+      response.sessionId === 0 ? null : { version, sessionId: response.sessionId, epoch: sessionEpoch + 1 }
   }
 
   await walk.steps(200, [

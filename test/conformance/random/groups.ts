@@ -74,7 +74,7 @@ export async function groups(s: Session, seed: number): Promise<void> {
     // One that asks for the place of its own once more has it: a row of docs/DIFFERENCES.md.
     const isRepeated = joins && instanceId !== null && members.get(groupId)!.some((one) => one.memberId === memberId)
     if (isRepeated) return
-    const answer = await walk.ask(
+    const response = await walk.ask(
       `${groupId.slice(-1)}: ${isNew ? memberId : 'one of them'} (${instanceId}) at ${memberEpoch}`,
       'ConsumerGroupHeartbeat',
       1,
@@ -85,11 +85,11 @@ export async function groups(s: Session, seed: number): Promise<void> {
         serverAssignor: joins ? assignor : null,
       },
     )
-    if (answer?.errorCode !== ErrorCode.NONE) return
+    if (response?.errorCode !== ErrorCode.NONE) return
     if (memberEpoch === -1) forget(groupId, { memberId, groupInstanceId: instanceId })
     else if (memberEpoch >= 0) {
       const reads = subscribedTopicNames?.[0] ?? known.reads
-      learn(groupId, { memberId, groupInstanceId: instanceId, epoch: answer.memberEpoch, reads })
+      learn(groupId, { memberId, groupInstanceId: instanceId, epoch: response.memberEpoch, reads })
     }
   }
 
@@ -124,11 +124,11 @@ export async function groups(s: Session, seed: number): Promise<void> {
       body,
     )
     const again = first?.errorCode === ErrorCode.MEMBER_ID_REQUIRED
-    const answer = again
+    const response = again
       ? await walk.ask('join with its id', 'JoinGroup', version, { ...body, memberId: first.memberId })
       : first
-    if (answer?.errorCode !== ErrorCode.NONE) return
-    learn(groupId, { memberId: answer.memberId, groupInstanceId, epoch: answer.generationId, reads: topicOfIt })
+    if (response?.errorCode !== ErrorCode.NONE) return
+    learn(groupId, { memberId: response.memberId, groupInstanceId, epoch: response.generationId, reads: topicOfIt })
   }
 
   const sync = async () => {
@@ -150,8 +150,8 @@ export async function groups(s: Session, seed: number): Promise<void> {
     const { memberId, groupInstanceId } = pick(groupId)
     const byInstance = groupInstanceId !== null && random.chance(0.5)
     const body = { groupId, members: [{ memberId: byInstance ? '' : memberId, groupInstanceId }] }
-    const answer = await walk.ask(`${groupId.slice(-1)}: leave`, 'LeaveGroup', walk.version('LeaveGroup', 3), body)
-    if (answer?.members[0]?.errorCode === ErrorCode.NONE) forget(groupId, { memberId, groupInstanceId })
+    const response = await walk.ask(`${groupId.slice(-1)}: leave`, 'LeaveGroup', walk.version('LeaveGroup', 3), body)
+    if (response?.members[0]?.errorCode === ErrorCode.NONE) forget(groupId, { memberId, groupInstanceId })
   }
 
   const commit = async () => {

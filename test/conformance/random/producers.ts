@@ -71,8 +71,13 @@ export async function producers(s: Session, seed: number): Promise<void> {
     const goesOn = version >= 3 && own !== undefined && random.chance(0.5) && !(await isZombieOfOpen(own))
     const { producerId, producerEpoch } = goesOn ? own : { producerId: -1n, producerEpoch: -1 }
     const body = { transactionalId, transactionTimeoutMs: 60_000, producerId, producerEpoch }
-    const answer = await walk.ask(`init ${goesOn ? `from ${producerEpoch}` : 'anew'}`, 'InitProducerId', version, body)
-    if (answer?.errorCode === ErrorCode.NONE) learn({ transactionalId, ...answer })
+    const response = await walk.ask(
+      `init ${goesOn ? `from ${producerEpoch}` : 'anew'}`,
+      'InitProducerId',
+      version,
+      body,
+    )
+    if (response?.errorCode === ErrorCode.NONE) learn({ transactionalId, ...response })
     await settle(transactionalId)
   }
   const produce = async () => {
@@ -91,8 +96,8 @@ export async function producers(s: Session, seed: number): Promise<void> {
     const kind = transactional ? '' : ', plain'
     const label = `produce ${count} from ${baseSequence} in ${index}, epoch ${producerEpoch}${kind}`
     const body = topic.produceBody(records, { transactionalId: transactional ? transactionalId : null }, index)
-    const answer = await walk.ask(label, 'Produce', version, body)
-    const isStored = answer?.responses[0]?.partitionResponses[0]?.errorCode === ErrorCode.NONE
+    const response = await walk.ask(label, 'Produce', version, body)
+    const isStored = response?.responses[0]?.partitionResponses[0]?.errorCode === ErrorCode.NONE
     if (isStored && baseSequence === next) sequences.set(key, next + count)
   }
   const add = async () => {
@@ -128,8 +133,9 @@ export async function producers(s: Session, seed: number): Promise<void> {
     const version = walk.version('EndTxn')
     const committed = random.chance(0.6) && !(version >= 5 && (await isAborted(one)))
     const label = `${committed ? 'commit' : 'abort'}, epoch ${one.producerEpoch}`
-    const answer = await walk.ask(label, 'EndTxn', version, { ...one, committed })
-    if (version >= 5 && answer?.errorCode === ErrorCode.NONE && answer.producerId >= 0n) learn({ ...one, ...answer })
+    const response = await walk.ask(label, 'EndTxn', version, { ...one, committed })
+    if (version >= 5 && response?.errorCode === ErrorCode.NONE && response.producerId >= 0n)
+      learn({ ...one, ...response })
     await settle(one.transactionalId)
   }
   const look = () => observe(walk, topic, groupId, transactionalIds)

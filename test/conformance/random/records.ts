@@ -37,8 +37,8 @@ export async function records(s: Session, seed: number): Promise<void> {
     const key = random.chance(0.1) ? { key: null } : {}
     const records = batch(count, { compression, timestamp, value, ...key })
     const label = `produce ${count} at ${timestamp - TIME}, ${compression}`
-    const answer = await topic.produce(`${walk.next()} ${label}`, walk.version('Produce', 7), records)
-    const row = answer?.responses[0]?.partitionResponses[0]
+    const response = await topic.produce(`${walk.next()} ${label}`, walk.version('Produce', 7), records)
+    const row = response?.responses[0]?.partitionResponses[0]
     if (row?.errorCode === 0) end = Number(row.baseOffset) + count
   }
   const list = async () => {

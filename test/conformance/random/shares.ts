@@ -43,8 +43,8 @@ export async function shares(s: Session, seed: number): Promise<void> {
     const next = epochs.get(one) ?? 0
     return random.chance(0.95) ? next : next + random.pick([-1, 1, 5])
   }
-  const learn = (one: string, epoch: number, answer: ResponseOf<'ShareFetch'> | ResponseOf<'ShareAcknowledge'>) => {
-    if (answer.errorCode !== ErrorCode.NONE) return
+  const learn = (one: string, epoch: number, response: ResponseOf<'ShareFetch'> | ResponseOf<'ShareAcknowledge'>) => {
+    if (response.errorCode !== ErrorCode.NONE) return
     if (epoch <= 0) acquired.set(one, [])
     if (epoch === -1) epochs.delete(one)
     else epochs.set(one, epoch + 1)
@@ -86,10 +86,10 @@ export async function shares(s: Session, seed: number): Promise<void> {
       : { maxWaitMs: MOMENT_MS, maxRecords: random.pick([1, 5, 20, 100]), batchSize: random.pick([1, 5, 100]) }
     const label = `${one} fetches ${isRenewAck ? 0 : limits.maxRecords} at ${epoch}, ${told(batches)}`
     const body = fetchBody(name, one, epoch, { ...limits, isRenewAck, topics: topics(batches) })
-    const answer = await walk.ask(label, 'ShareFetch', 2, body)
-    if (answer === undefined) return
-    learn(one, epoch, answer)
-    const rows = answer.responses[0]?.partitions[0]?.acquiredRecords ?? []
+    const response = await walk.ask(label, 'ShareFetch', 2, body)
+    if (response === undefined) return
+    learn(one, epoch, response)
+    const rows = response.responses[0]?.partitions[0]?.acquiredRecords ?? []
     for (const { firstOffset, lastOffset } of rows)
       acquired.get(one)!.push({ first: Number(firstOffset), last: Number(lastOffset) })
   }
@@ -99,15 +99,15 @@ export async function shares(s: Session, seed: number): Promise<void> {
     const batches = acknowledgements(one)
     const isRenewAck = renews(batches) && random.chance(0.9)
     const body = { groupId: name, memberId: one, shareSessionEpoch: epoch, isRenewAck, topics: topics(batches) }
-    const answer = await walk.ask(`${one} acknowledges at ${epoch}, ${told(batches)}`, 'ShareAcknowledge', 2, body)
-    if (answer !== undefined) learn(one, epoch, answer)
+    const response = await walk.ask(`${one} acknowledges at ${epoch}, ${told(batches)}`, 'ShareAcknowledge', 2, body)
+    if (response !== undefined) learn(one, epoch, response)
   }
   const leave = async () => {
     const one = random.pick(MEMBERS)
     const batches = acknowledgements(one)
     const body = { groupId: name, memberId: one, shareSessionEpoch: -1, topics: topics(batches) }
-    const answer = await walk.ask(`${one} ends, ${told(batches)}`, 'ShareAcknowledge', 2, body)
-    if (answer !== undefined) learn(one, -1, answer)
+    const response = await walk.ask(`${one} ends, ${told(batches)}`, 'ShareAcknowledge', 2, body)
+    if (response !== undefined) learn(one, -1, response)
     await pause(SETTLE_MS)
   }
   const look = async () => {

@@ -43,9 +43,9 @@ export async function streams(s: Session, seed: number): Promise<void> {
     subtopologies: [part('0', { sourceTopics: [inputOf(groupId)] }), part('1', { sourceTopics: [other] })],
   }
 
-  const learn = (memberId: string, instanceId: string | null, answer: ResponseOf<typeof API>) => {
-    const tasks = answer.activeTasks ?? threads.get(memberId)?.tasks ?? []
-    threads.set(memberId, { epoch: answer.memberEpoch, instanceId, tasks })
+  const learn = (memberId: string, instanceId: string | null, response: ResponseOf<typeof API>) => {
+    const tasks = response.activeTasks ?? threads.get(memberId)?.tasks ?? []
+    threads.set(memberId, { epoch: response.memberEpoch, instanceId, tasks })
   }
   const join = async () => {
     const { name, instanceId, processId } = random.pick(SEATS)
@@ -54,10 +54,10 @@ export async function streams(s: Session, seed: number): Promise<void> {
     if (known !== undefined && instanceId !== null) return
     const memberId = known ?? `${name}-${walk.taken}`
     const label = `${memberId} joins`
-    const answer = await walk.ask(label, API, 1, body(groupId, { memberId, instanceId, processId, topology }))
-    if (answer?.errorCode !== ErrorCode.NONE) return
+    const response = await walk.ask(label, API, 1, body(groupId, { memberId, instanceId, processId, topology }))
+    if (response?.errorCode !== ErrorCode.NONE) return
     for (const [id, thread] of threads) if (instanceId !== null && thread.instanceId === instanceId) threads.delete(id)
-    learn(memberId, instanceId, answer)
+    learn(memberId, instanceId, response)
   }
   const beat = async () => {
     if (threads.size === 0) return
@@ -67,8 +67,8 @@ export async function streams(s: Session, seed: number): Promise<void> {
     const tells = random.chance(0.7)
     const owned = tells ? { activeTasks: tasks, standbyTasks: [], warmupTasks: [] } : {}
     const label = `${memberId} at ${memberEpoch}${tells ? `, has ${JSON.stringify(tasks)}` : ''}`
-    const answer = await walk.ask(label, API, 1, body(groupId, { memberId, memberEpoch, instanceId, ...owned }))
-    if (answer?.errorCode === ErrorCode.NONE) learn(memberId, instanceId, answer)
+    const response = await walk.ask(label, API, 1, body(groupId, { memberId, memberEpoch, instanceId, ...owned }))
+    if (response?.errorCode === ErrorCode.NONE) learn(memberId, instanceId, response)
   }
   const leave = async () => {
     if (threads.size === 0) return
@@ -76,8 +76,8 @@ export async function streams(s: Session, seed: number): Promise<void> {
     const { instanceId } = threads.get(memberId)!
     const memberEpoch = random.pick([-1, -1, -2])
     const label = `${memberId} leaves with ${memberEpoch}`
-    const answer = await walk.ask(label, API, 1, body(groupId, { memberId, memberEpoch, instanceId }))
-    if (answer?.errorCode === ErrorCode.NONE) threads.delete(memberId)
+    const response = await walk.ask(label, API, 1, body(groupId, { memberId, memberEpoch, instanceId }))
+    if (response?.errorCode === ErrorCode.NONE) threads.delete(memberId)
   }
   const commit = async () => {
     const [memberId, epoch] = random.pick([...[...threads].map(([id, one]) => [id, one.epoch] as const), ['', -1]])

@@ -38,9 +38,9 @@ function beat(groupId: string, memberId: string, memberEpoch: number, changes: P
 }
 
 const owns = (
-  answer: { assignment: { topicPartitions: Partitions } | null } | undefined,
+  response: { assignment: { topicPartitions: Partitions } | null } | undefined,
 ): Heartbeat['topicPartitions'] =>
-  (answer?.assignment?.topicPartitions ?? []).map(({ topicId, partitions }) => ({
+  (response?.assignment?.topicPartitions ?? []).map(({ topicId, partitions }) => ({
     topicId,
     partitions: [...partitions],
   }))

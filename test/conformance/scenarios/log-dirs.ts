@@ -68,8 +68,8 @@ async function compaction(s: Session): Promise<void> {
 
 async function produce(s: Session, records: Uint8Array): Promise<void> {
   const topicData = [{ name: 'compacted', partitionData: [{ index: 0, records }] }]
-  const answer = await s.get('Produce', 9, { acks: -1, timeoutMs: 30_000, topicData })
-  const code = answer.responses[0]?.partitionResponses[0]?.errorCode
+  const response = await s.get('Produce', 9, { acks: -1, timeoutMs: 30_000, topicData })
+  const code = response.responses[0]?.partitionResponses[0]?.errorCode
   if (code !== ErrorCode.NONE) throw new Error(`producing: error code ${code}`)
 }
 

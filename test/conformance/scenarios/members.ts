@@ -21,8 +21,8 @@ async function twoMembers(s: Session): Promise<void> {
       joinBody(groupId, { memberId, protocols: names.map((name) => ({ name, metadata: bytes(`${name} ${names}`) })) })
     const enter = async (peer: Peer, ...names: string[]): Promise<string> => {
       if (version < 4) return ''
-      const answer = await s.get('JoinGroup', version, body('', ...names), peer)
-      return answer.memberId
+      const response = await s.get('JoinGroup', version, body('', ...names), peer)
+      return response.memberId
     }
     const syncVersion = Math.min(version, 5)
     const named = { protocolType: 'consumer', protocolName: 'b' }
@@ -41,7 +41,7 @@ async function twoMembers(s: Session): Promise<void> {
         'Heartbeat',
         3,
         { groupId, generationId, memberId: a },
-        (answer) => answer.errorCode !== 0,
+        (response) => response.errorCode !== 0,
       )
     await told('the first is told', 1)
     await s.ask('the first joins again', 'JoinGroup', version, body(a, 'a', 'b'), one)
@@ -82,7 +82,7 @@ async function twoInstances(s: Session): Promise<void> {
     const a = (await s.ask('the first', 'JoinGroup', version, body('a'), one))?.memberId ?? ''
     const joining = s.get('JoinGroup', version, body('b'), two)
     const beat = { groupId, generationId: 1, memberId: a, groupInstanceId: 'a' }
-    await s.settled(`told, group of v${version}`, 'Heartbeat', 3, beat, (answer) => answer.errorCode !== 0)
+    await s.settled(`told, group of v${version}`, 'Heartbeat', 3, beat, (response) => response.errorCode !== 0)
     await s.ask('the first again', 'JoinGroup', version, body('a', a), one)
     const b = (await joining).memberId
     const waiting = s.get('SyncGroup', 5, sync('b', b, 2, []), two)

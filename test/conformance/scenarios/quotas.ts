@@ -194,8 +194,8 @@ async function mutateThrottled(s: Session, set: (key: string, value: number | nu
   const into = await s.get('CreateTopics', 7, topicsOf('throttled-a', 3), s.connection())
   s.note('into debt', 'CreateTopics', 7, { ...into, ...told(into) })
   for (const version of [5, 6, 7]) {
-    const answer = await s.get('CreateTopics', version, topicsOf(`throttled-v${version}`, 1), s.connection())
-    s.note('in debt', 'CreateTopics', version, { ...answer, ...told(answer) })
+    const response = await s.get('CreateTopics', version, topicsOf(`throttled-v${version}`, 1), s.connection())
+    s.note('in debt', 'CreateTopics', version, { ...response, ...told(response) })
   }
   for (const version of [2, 3]) {
     const request = {
@@ -203,17 +203,17 @@ async function mutateThrottled(s: Session, set: (key: string, value: number | nu
       timeoutMs: 120_000,
       validateOnly: false,
     }
-    const answer = await s.get('CreatePartitions', version, request, s.connection())
-    s.note('in debt', 'CreatePartitions', version, { ...answer, ...told(answer) })
+    const response = await s.get('CreatePartitions', version, request, s.connection())
+    s.note('in debt', 'CreatePartitions', version, { ...response, ...told(response) })
   }
   for (const version of [5, 4]) {
-    const answer = await s.get(
+    const response = await s.get(
       'DeleteTopics',
       version,
       { topicNames: ['throttled-a'], timeoutMs: 120_000 },
       s.connection(),
     )
-    s.note('in debt', 'DeleteTopics', version, { ...answer, ...told(answer) })
+    s.note('in debt', 'DeleteTopics', version, { ...response, ...told(response) })
   }
   await set('controller_mutation_rate', null)
 }

@@ -32,13 +32,13 @@ export async function configure(s: Session, groupId: string, configs: Record<str
 /** Joins and waits until it has `count` partitions; returns the member's epoch. */
 export async function member(s: Session, groupId: string, memberId: string, topic: string, count = 1): Promise<number> {
   const body = heartbeatBody(groupId, { memberId, subscribedTopicNames: [topic] })
-  let answer = await s.get('ShareGroupHeartbeat', 1, body)
+  let response = await s.get('ShareGroupHeartbeat', 1, body)
   for (let round = 0; round < 100; round++) {
-    const assigned = answer.assignment?.topicPartitions.flatMap(({ partitions }) => partitions) ?? []
-    if (assigned.length >= count) return answer.memberEpoch
+    const assigned = response.assignment?.topicPartitions.flatMap(({ partitions }) => partitions) ?? []
+    if (assigned.length >= count) return response.memberEpoch
     await pause(100)
-    const { memberEpoch } = answer
-    answer = await s.get('ShareGroupHeartbeat', 1, { ...body, memberEpoch, subscribedTopicNames: [topic] })
+    const { memberEpoch } = response
+    response = await s.get('ShareGroupHeartbeat', 1, { ...body, memberEpoch, subscribedTopicNames: [topic] })
   }
   throw new Error(`${groupId}: ${memberId} gets nothing`)
 }

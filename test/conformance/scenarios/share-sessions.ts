@@ -86,9 +86,9 @@ class Scene {
     await this.fetch(`${label}: the other ends`, 'other', { shareSessionEpoch: -1 })
   }
 
-  #kept<Body extends { errorCode: number }>(memberId: string, epoch: number, answer: Body | undefined) {
-    if (answer?.errorCode === 0) this.#epochs.set(memberId, epoch === -1 ? 0 : epoch + 1)
-    return answer
+  #kept<Body extends { errorCode: number }>(memberId: string, epoch: number, response: Body | undefined) {
+    if (response?.errorCode === 0) this.#epochs.set(memberId, epoch === -1 ? 0 : epoch + 1)
+    return response
   }
 }
 

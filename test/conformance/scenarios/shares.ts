@@ -245,9 +245,9 @@ async function fetching(s: Session): Promise<void> {
     version = 2,
   ): Promise<ResponseOf<'ShareFetch'> | undefined> => {
     const epoch = extra.shareSessionEpoch ?? epochs.get(memberId) ?? 0
-    const answer = await s.ask(label, 'ShareFetch', version, fetchBody(groupId, memberId, epoch, extra))
-    if (answer?.errorCode === 0) epochs.set(memberId, epoch + 1)
-    return answer
+    const response = await s.ask(label, 'ShareFetch', version, fetchBody(groupId, memberId, epoch, extra))
+    if (response?.errorCode === 0) epochs.set(memberId, epoch + 1)
+    return response
   }
   const acknowledge = async (
     label: string,
@@ -257,14 +257,14 @@ async function fetching(s: Session): Promise<void> {
     version = 2,
   ) => {
     const epoch = extra.shareSessionEpoch ?? epochs.get(memberId) ?? 0
-    const answer = await s.ask(label, 'ShareAcknowledge', version, {
+    const response = await s.ask(label, 'ShareAcknowledge', version, {
       groupId,
       memberId,
       shareSessionEpoch: epoch,
       topics: topics(batches),
       ...extra,
     })
-    if (answer?.errorCode === 0) epochs.set(memberId, epoch + 1)
+    if (response?.errorCode === 0) epochs.set(memberId, epoch + 1)
   }
 
   await fetch('no group id', 'a', { groupId: null })

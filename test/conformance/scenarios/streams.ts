@@ -265,8 +265,8 @@ async function topologies(s: Session): Promise<void> {
   await learnt()
   const ready = ({ groups }: { groups: readonly { groupState: string }[] }) => groups[0]?.groupState === 'Stable'
   for (let round = 0; round < 50; round++) {
-    const answer = await s.get(API, 1, { ...request, memberEpoch: -1 })
-    if (answer.errorCode === 0) break
+    const response = await s.get(API, 1, { ...request, memberEpoch: -1 })
+    if (response.errorCode === 0) break
   }
   await s.get(API, 1, { ...body(groupId), topology })
   await s.settled(

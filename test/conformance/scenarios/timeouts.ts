@@ -36,9 +36,9 @@ async function begin(s: Session, name: string, version: number) {
   const topic = await created(s, name, 2)
   const producer = new Producer(s, name)
   const asked = { transactionalId: name, transactionTimeoutMs: 1000 }
-  const answer = await s.settled(`the first, ${name}`, 'InitProducerId', 5, asked, ({ errorCode }) => errorCode === 0)
-  producer.producerId = answer?.producerId ?? -1n
-  producer.producerEpoch = answer?.producerEpoch ?? -1
+  const response = await s.settled(`the first, ${name}`, 'InitProducerId', 5, asked, ({ errorCode }) => errorCode === 0)
+  producer.producerId = response?.producerId ?? -1n
+  producer.producerEpoch = response?.producerEpoch ?? -1
   if (version < 12) await producer.add(`open, ${name}`, 3, [{ name, partitions: [0] }])
   await producer.produce(`open, ${name}`, version, topic, 0)
   return { producer, topic, version, name }

@@ -29,9 +29,9 @@ export class Producer {
   /** Until it is let in: the coordinator may be loading, or an earlier transaction being ended. */
   async init(label: string): Promise<this> {
     const body = { transactionalId: this.transactionalId, transactionTimeoutMs: TIMEOUT_MS }
-    const answer = await this.#session.settled(label, 'InitProducerId', 5, body, ({ errorCode }) => errorCode === 0)
-    this.producerId = answer?.producerId ?? -1n
-    this.producerEpoch = answer?.producerEpoch ?? -1
+    const response = await this.#session.settled(label, 'InitProducerId', 5, body, ({ errorCode }) => errorCode === 0)
+    this.producerId = response?.producerId ?? -1n
+    this.producerEpoch = response?.producerEpoch ?? -1
     return this
   }
 
@@ -55,10 +55,10 @@ export class Producer {
 
   /** Takes on what the answer of v5 says. */
   async endAndGoOn(label: string, committed: boolean): Promise<void> {
-    const answer = await this.end(label, 5, committed)
-    if (answer?.errorCode !== ErrorCode.NONE) return
-    this.producerId = answer.producerId
-    this.producerEpoch = answer.producerEpoch
+    const response = await this.end(label, 5, committed)
+    if (response?.errorCode !== ErrorCode.NONE) return
+    this.producerId = response.producerId
+    this.producerEpoch = response.producerEpoch
   }
 
   produce(
@@ -128,9 +128,9 @@ async function initialisation(s: Session): Promise<void> {
     await init('the longest timeout', { transactionTimeoutMs: 900_000 })
     await init('a timeout that is too long', { transactionTimeoutMs: 900_001 })
     await new Producer(s, transactionalId).init(`the first, before v${version}`)
-    const answer = await init('the next', {})
+    const response = await init('the next', {})
     if (version < 3) continue
-    const { producerId = -1n, producerEpoch = -1 } = answer ?? {}
+    const { producerId = -1n, producerEpoch = -1 } = response ?? {}
     await init('going on', { producerId, producerEpoch })
     await init('going on, again', { producerId, producerEpoch })
     await init('going on from long ago', { producerId, producerEpoch: producerEpoch - 1 })
@@ -455,11 +455,11 @@ async function listing(s: Session): Promise<void> {
     const producerIdFilters = [empty, open, done].map(({ producerId }) => producerId)
     const list = async (label: string, filter: Partial<RequestInputOf<'ListTransactions'>>) => {
       const body = { stateFilters: [], producerIdFilters, ...filter }
-      const answer = await s.get('ListTransactions', version, body)
-      const transactionStates = answer.transactionStates.toSorted((a, b) =>
+      const response = await s.get('ListTransactions', version, body)
+      const transactionStates = response.transactionStates.toSorted((a, b) =>
         a.transactionalId < b.transactionalId ? -1 : 1,
       )
-      s.note(label, 'ListTransactions', version, { ...answer, transactionStates })
+      s.note(label, 'ListTransactions', version, { ...response, transactionStates })
     }
     await list('of three producers', {})
     await list('open ones', { stateFilters: ['Ongoing'] })

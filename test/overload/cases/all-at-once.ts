@@ -38,7 +38,7 @@ export const allAtOnce: Case = async ({ minutes, print }) => {
     for (const client of [...consumers, ...frames]) client.destroy()
     tellProduced(producers, seconds + HEAD_START_SECONDS, print)
     await sleep(1_000)
-    await judge(broker, { answers: true, connections: VISITORS + FRAMES + CONSUMERS }, print)
+    await judge(broker, { responses: true, connections: VISITORS + FRAMES + CONSUMERS }, print)
     await broker.kill()
     await broker.start()
     print(`${await verifyProduced(broker.port, producers)} batches are there`)

@@ -83,19 +83,19 @@ function visitOnce(port: number, from: string, greeting: Uint8Array, endsInOrder
   return new Promise((resolve) => {
     const socket = connect({ host: '127.0.0.1', port, localAddress: from })
     let received = Buffer.alloc(0)
-    let isAnswered = false
+    let hasResponded = false
     let reason = 'closed by the broker'
     // 'close' follows.
     socket.on('error', (error) => {
       reason = `${error.message} after ${received.length} bytes`
     })
     socket.setTimeout(VISIT_MS, () => socket.destroy(new Error('no answer')))
-    socket.on('close', () => resolve(isAnswered ? null : reason))
+    socket.on('close', () => resolve(hasResponded ? null : reason))
     socket.on('data', (bytes) => {
       received = Buffer.concat([received, bytes])
-      isAnswered = frameCount(received) === 2
-      if (isAnswered && endsInOrder) socket.end()
-      else if (isAnswered) socket.resetAndDestroy()
+      hasResponded = frameCount(received) === 2
+      if (hasResponded && endsInOrder) socket.end()
+      else if (hasResponded) socket.resetAndDestroy()
     })
     socket.write(greeting)
   })

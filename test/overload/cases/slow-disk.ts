@@ -64,9 +64,9 @@ export function tellProduced(producers: readonly LoadProducer[], seconds: number
     const timedOut = those.reduce((sum, { timedOutCount }) => sum + timedOutCount, 0)
     const rate = (acknowledged / MIB / seconds).toFixed(0)
     const gap = Math.max(...those.map(({ longestGapMs }) => longestGapMs)).toFixed(0)
-    const answers = quantiles(those.flatMap(({ ackMs }) => ackMs))
+    const responses = quantiles(those.flatMap(({ ackMs }) => ackMs))
     print(
-      `acks=${isIdempotent ? 'all' : '1'}: ${rate} MiB/s, ${answers}; ${timedOut} timed out, longest silence ${gap} ms`,
+      `acks=${isIdempotent ? 'all' : '1'}: ${rate} MiB/s, ${responses}; ${timedOut} timed out, longest silence ${gap} ms`,
     )
   }
   const errors = new Set(producers.flatMap((producer) => [...producer.errors]))

@@ -12,7 +12,7 @@ import { createTopic, fillTopic } from '../topic.ts'
 import { fetchOf, readLog } from '../verify.ts'
 
 const CONSUMERS = 200
-const ANSWER_SIZE = 50 * MIB
+const RESPONSE_SIZE = 50 * MIB
 const PARTITIONS = 4
 const PARTITION_SIZE = 64 * MIB
 /** The largest that a topic takes by default, nearly. */
@@ -53,9 +53,9 @@ export const stalledConsumers: Case = async ({ print }) => {
     const left = broker.socketCount() - socketsBefore - 1
     print(`stalled connections left after ${((performance.now() - startedAt) / 1000).toFixed(0)} s: ${left}`)
     assert.ok(left <= 0, `${left} stalled consumers are not cut off`)
-    assert.ok((await wholeAnswer(broker.port)) > 0.9 * ANSWER_SIZE, 'the memory of answers is free again')
+    assert.ok((await wholeResponse(broker.port)) > 0.9 * RESPONSE_SIZE, 'the memory of answers is free again')
     for (const consumer of consumers) consumer.destroy()
-    await judge(broker, { answers: true, connections: CONSUMERS }, print)
+    await judge(broker, { responses: true, connections: CONSUMERS }, print)
   })
 }
 
@@ -69,7 +69,7 @@ export async function stall(port: number, topic: string, partitions: number, cou
       readSize += bytes.length
       if (readSize >= READ_SIZE) client.socket.pause()
     })
-    const request = encodeRequest('Fetch', 11, fetchOf(topic, number % partitions, 0, ANSWER_SIZE), 'overload')
+    const request = encodeRequest('Fetch', 11, fetchOf(topic, number % partitions, 0, RESPONSE_SIZE), 'overload')
     const requests = number % 4 === 3 ? REQUESTS_AHEAD : 1
     for (let count = 0; count < requests; count++) client.send(request, () => {})
     consumers.push(client)
@@ -78,9 +78,9 @@ export async function stall(port: number, topic: string, partitions: number, cou
 }
 
 /** Bytes in the answer to who asks for ANSWER_SIZE. */
-async function wholeAnswer(port: number): Promise<number> {
+async function wholeResponse(port: number): Promise<number> {
   const client = await LoadClient.connect(port)
-  const answer = await client.request('Fetch', 11, fetchOf('cold', 0, 0, ANSWER_SIZE))
+  const response = await client.request('Fetch', 11, fetchOf('cold', 0, 0, RESPONSE_SIZE))
   client.destroy()
-  return answer?.responses[0]?.partitions[0]?.records?.length ?? 0
+  return response?.responses[0]?.partitions[0]?.records?.length ?? 0
 }

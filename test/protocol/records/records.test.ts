@@ -152,9 +152,9 @@ t.test('a batch goes from any codec to any other and is the same batch', async (
   for (const from of at.CODECS) {
     const bytes = buildBatch({ ...options, compression: from })
     for (const to of at.CODECS) {
-      const atOnce = recompressBatch(bytes, batch.viewOf(bytes), 0, to)
+      const runBlocking = recompressBatch(bytes, batch.viewOf(bytes), 0, to)
       const pooled = await recompressInPool(bytes, batch.viewOf(bytes), 0, to)
-      for (const changed of [atOnce, pooled]) {
+      for (const changed of [runBlocking, pooled]) {
         t.equal(batch.batchFault(changed, batch.viewOf(changed), 0, changed.length), null)
         const back = recompressBatch(changed, batch.viewOf(changed), 0, 'none')
         t.ok(Buffer.from(back).equals(plain), `${from} to ${to}`)

@@ -1,7 +1,7 @@
 import t from 'tap'
 import type { Timer, Timers } from '../../../host/host.ts'
 import { GroupCommit, type Syncable } from '../../../storage/commit/group-commit.ts'
-import { TurnWriter } from '../../../storage/commit/turn-writer.ts'
+import { WriteCoalescer } from '../../../storage/commit/write-coalescer.ts'
 
 /** Ends a turn when it is told to. */
 class Turns implements Timers {
@@ -128,7 +128,7 @@ const writable = { writeTurn: () => {}, startInPool: () => false }
 
 t.test('logs that are written at the end of a turn are in the round that begins then', async (t) => {
   const { turns, events, taken, commits } = setUp(8)
-  const writer = new TurnWriter(
+  const writer = new WriteCoalescer(
     commits,
     { now: () => 0, monotonic: () => 0 },
     { slowWriteMs: 10, poolWriteFromSize: 1 },
@@ -185,7 +185,7 @@ t.test('syncs that nobody waits for run beside the rounds, two at once', async (
   turns.end()
   t.same(taken(), ['a is told', 'a starts'], 'the rounds go on')
   u.isAwaited = true
-  commits.hurry(u)
+  commits.requestFlush(u)
   a.end()
   turns.end()
   t.same(taken(), ['a is told', 'u starts'], 'somebody has come to wait for it')

@@ -1,6 +1,6 @@
 import t from 'tap'
+import { runBlocking } from '../../../host/scheduling/coroutines.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
-import { atOnce } from '../../../host/slices.ts'
 import { readCheckpoint, writeFile } from '../../../storage/checkpoint.ts'
 import { LeaderEpochCache } from '../../../storage/log/leader-epoch-cache.ts'
 
@@ -23,7 +23,7 @@ t.test('leader epochs answer where an epoch ended', async (t) => {
     [9, 10, 19, 20].map((offset) => cache.epochForOffset(offset)),
     [-1, 2, 2, 7],
   )
-  atOnce(cache.flush(50))
+  runBlocking(cache.flush(50))
   t.same(readCheckpoint(host.disk, '/data/leader-epoch-checkpoint'), ['2 10', '7 20'])
   cache.truncateFromStart(15)
   t.same(cache.entries[0], { epoch: 2, startOffset: 15 })

@@ -1,8 +1,8 @@
 // The log by itself, on a simulated machine: appending, reading, rolling, truncating, deleting, writing and syncing.
 
 import t from 'tap'
+import { runBlocking } from '../../../host/scheduling/coroutines.ts'
 import { type Simulation, simulate } from '../../../host/simulated/simulation.ts'
-import { atOnce } from '../../../host/slices.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import {
   batchBaseOffset,
@@ -338,18 +338,18 @@ t.test('a cold read that a truncation or a deletion overtakes answers with nothi
     for (let index = 0; index < 30; index++) log.append(records(names(2, index * 2)), 0, 'client')
     await simulation.run(10)
     log.updateHighWatermark(60)
-    const answers: [number, number][] = []
-    log.read(0, 1 << 20, 60, true, (code, _slices, size) => answers.push([code, size]))
+    const responses: [number, number][] = []
+    log.read(0, 1 << 20, 60, true, (code, _slices, size) => responses.push([code, size]))
     if (overtake === 'truncate') log.truncateTo(1)
     else if (overtake === 'delete') {
       log.deleteRecordsBefore(40)
-      atOnce(log.deleteExpired())
+      runBlocking(log.deleteExpired())
     } else log.abandon()
-    t.same(answers, [])
+    t.same(responses, [])
     await simulation.run(10)
-    t.equal(answers.length, 1, overtake)
-    t.equal(answers[0]![0], ErrorCode.NONE)
-    if (overtake === 'truncate') t.equal(answers[0]![1], 0)
+    t.equal(responses.length, 1, overtake)
+    t.equal(responses[0]![0], ErrorCode.NONE)
+    if (overtake === 'truncate') t.equal(responses[0]![1], 0)
   }
 })
 

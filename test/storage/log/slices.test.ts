@@ -2,8 +2,8 @@
 // until he lets go. The simulated machine overwrites what nobody holds.
 
 import t from 'tap'
+import { release, releaseAll } from '../../../host/memory/slab.ts'
 import { type Simulation, simulate } from '../../../host/simulated/simulation.ts'
-import { letGo, letGoOfAll } from '../../../host/slab.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { readRecords } from '../../../protocol/records/record.ts'
 import { createStorageEnvironment } from '../../../storage/environment.ts'
@@ -28,7 +28,7 @@ function produce({ host, log }: Opened, value: number): number {
   const bytes = host.slabs.cut(built.length)
   bytes.set(built)
   const { errorCode } = log.append(bytes, 0, 'client')
-  letGo(bytes)
+  release(bytes)
   return errorCode
 }
 
@@ -36,7 +36,7 @@ function produce({ host, log }: Opened, value: number): number {
 function overwrite({ host }: Opened): void {
   const taken = Array.from({ length: 20 }, () => host.slabs.take(1 << 20))
   for (const bytes of taken) bytes.fill(0xee)
-  letGoOfAll(taken)
+  releaseAll(taken)
 }
 
 function read(simulation: Simulation, log: Log, offset: number, maxSize: number): Promise<Uint8Array[]> {
@@ -80,10 +80,10 @@ for (const tailCacheSize of [0, 10_000, 1 << 20]) {
     await simulation.run(1)
     overwrite(opened)
     t.same(values(first), numbers(10))
-    letGoOfAll(first)
+    releaseAll(first)
     overwrite(opened)
     t.same(values(second), numbers(3))
-    letGoOfAll(second)
+    releaseAll(second)
     t.same(values(await read(simulation, opened.log, 0, 1 << 20)), numbers(10, 100))
   })
 }
@@ -95,8 +95,8 @@ t.test('memory comes back when everybody has let go', async (t) => {
   for (let round = 0; round < 100; round++) {
     for (let index = 0; index < 100; index++) produce(opened, index)
     await simulation.run(1)
-    letGoOfAll(await read(simulation, log, round * 100 + 50, 20_000))
-    letGoOfAll(await read(simulation, log, 0, 20_000))
+    releaseAll(await read(simulation, log, round * 100 + 50, 20_000))
+    releaseAll(await read(simulation, log, 0, 20_000))
   }
   log.close()
   // 10 MB went through: a slab that is being filled, one that is being emptied, one of a cold read.

@@ -1,6 +1,6 @@
 import t from 'tap'
+import { runBlocking } from '../../../host/scheduling/coroutines.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
-import { atOnce } from '../../../host/slices.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { writeFile } from '../../../storage/checkpoint.ts'
 import { createStorageEnvironment } from '../../../storage/environment.ts'
@@ -41,7 +41,7 @@ t.test('a compaction that was interrupted is completed or forgotten', async (t) 
     host.disk.makeDirectory('/data/t-0')
     for (const file of before)
       writeFile(host.disk, `/data/t-0/${file}`, file.includes('.log') ? batch(Number(file.slice(0, 20))) : '')
-    t.same(atOnce(completeSwaps(createStorageEnvironment(host), '/data/t-0')).names, after, name)
+    t.same(runBlocking(completeSwaps(createStorageEnvironment(host), '/data/t-0')).names, after, name)
     t.same(
       host.disk.list('/data/t-0').map((entry) => entry.name),
       after,

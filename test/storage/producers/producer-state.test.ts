@@ -238,10 +238,10 @@ t.test(
       const log = openLog(node, config, { cleanShutdown: true, recoveryPoint: 25 })
       t.match(log.append(sent(2n, 12), 0, 'client'), { errorCode: 0, baseOffset: 25, duplicate: false })
       for (const [index, sequence] of [2, 4, 6, 8, 10].entries()) {
-        const answer = { errorCode: 0, duplicate: true, baseOffset: 4 + index * 4 }
+        const response = { errorCode: 0, duplicate: true, baseOffset: 4 + index * 4 }
         t.match(
           log.append(sent(1n, sequence), 0, 'client'),
-          answer,
+          response,
           `sequence ${sequence}, segments of ${segmentBytes}`,
         )
       }

@@ -1,8 +1,8 @@
 import t from 'tap'
 import { type FilePart, isPart, MAX_PIECE_SIZE } from '../../../host/file-part.ts'
+import { release, releaseAll } from '../../../host/memory/slab.ts'
+import { runBlocking } from '../../../host/scheduling/coroutines.ts'
 import { type Simulation, simulate } from '../../../host/simulated/simulation.ts'
-import { letGo, letGoOfAll } from '../../../host/slab.ts'
-import { atOnce } from '../../../host/slices.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { readRecords } from '../../../protocol/records/record.ts'
@@ -26,7 +26,7 @@ async function world(config: Partial<LogConfig> = {}) {
     log.append(buildBatch({ records: [{ key: null, value: new Uint8Array(VALUE_SIZE).fill(index) }] }), 0, 'client')
   }
   await simulation.run(100)
-  letGoOfAll(await read(simulation, log, 0, 1))
+  releaseAll(await read(simulation, log, 0, 1))
   return { simulation, node, log, reads: environment.reads }
 }
 
@@ -55,7 +55,7 @@ async function takeAll(simulation: Simulation, part: FilePart): Promise<Buffer> 
       const piece = part.take(resolve)
       if (piece === null) return
       pieces.push(new Uint8Array(piece))
-      letGo(piece)
+      release(piece)
       isReady = true
     })
     if (!isReady) await simulation.complete(onReady)
@@ -97,7 +97,7 @@ t.test('of a segment that is deleted the rest comes into memory before its file 
   log.updateHighWatermark(log.logEndOffset)
   log.deleteRecordsBefore(log.segments[1]!.baseOffset)
   await simulation.run(1000)
-  atOnce(log.deleteExpired())
+  runBlocking(log.deleteExpired())
   t.equal(log.segments[0]!.baseOffset, log.logStartOffset)
   await simulation.run(log.config.fileDeleteDelayMs + 60_000)
   t.notOk(node.host.disk.exists(`${log.directory}/00000000000000000000.log`))

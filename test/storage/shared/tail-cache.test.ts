@@ -1,5 +1,5 @@
 import t from 'tap'
-import { letGo, SlabPool } from '../../../host/slab.ts'
+import { release, SlabPool } from '../../../host/memory/slab.ts'
 import { Tail, TailCache } from '../../../storage/shared/tail-cache.ts'
 
 t.test('the tail keeps no more alive than it counts', async (t) => {
@@ -22,7 +22,7 @@ t.test('a slice of a slab counts with all the memory that it keeps', async (t) =
   const append = (tail: Tail, size: number, offset: number) => {
     const bytes = slabs.cut(size)
     tail.append(bytes, offset, offset + 1)
-    letGo(bytes)
+    release(bytes)
   }
   for (let offset = 0; offset < 50; offset++) {
     append(quiet, 100, offset)
@@ -44,11 +44,11 @@ t.test('memory that others hold a piece of when the tail lets go of it is known'
     const bytes = slabs.cut(100_000)
     tail.append(bytes, offset, offset + 1)
     if (offset % 10 === 0) held.push(bytes)
-    else letGo(bytes)
+    else release(bytes)
   }
   t.ok(tail.count >= 70 && tail.count <= 80, `${tail.count} chunks are left`)
   t.equal(slabs.pinnedSize, 33 * MIB)
-  for (const bytes of held) letGo(bytes)
+  for (const bytes of held) release(bytes)
   t.equal(slabs.pinnedSize, 0)
 })
 

@@ -21,7 +21,7 @@ import {
   endSession,
   extendSession,
   groupRecord,
-  joinAnswer,
+  joinResponse,
   membersForLeader,
   prepareRebalance,
   rebalanceOrCompleteJoin,
@@ -170,7 +170,7 @@ function rejoin(machine: GroupMachine, group: ClassicGroup, request: JoinRequest
   // Nothing new: it may have missed the answer. But a leader that joins a stable group again wants to assign again.
   const isRepeat = member.matches(protocols) && !(group.state === 'Stable' && group.leaderId === memberId)
   if (isRepeat && group.state !== 'PreparingRebalance') {
-    reply.send(joinAnswer(group, member))
+    reply.send(joinResponse(group, member))
     return NOTHING
   }
   updateMember(group, member, request, reply)
@@ -207,10 +207,10 @@ function replaceStaticMember(
   member.sessionTimeoutMs = request.sessionTimeoutMs
   extendSession(machine, group, memberId)
   if (group.state === 'Stable' && group.selectProtocol() === group.protocolName) {
-    const answer = (): void => reply.send(replacedAnswer(group, member, request.canSkipAssignment, leaderBefore))
+    const response = (): void => reply.send(replacedResponse(group, member, request.canSkipAssignment, leaderBefore))
     // Too large a record, perhaps: nobody else's business.
     const refused = (errorCode: number): void => reply.send(joinError(coordinatorErrorOf(errorCode), ''))
-    return { records: [groupRecord(group)], applied: answer, refused }
+    return { records: [groupRecord(group)], applied: response, refused }
   }
   group.park(member, reply)
   const reason = `instance ${request.groupInstanceId} comes back as ${memberId}`
@@ -224,7 +224,7 @@ function replaceStaticMember(
  * under its old id), so that it does not assign; from v9 on it learns the members, to watch their topics, and is told
  * to skip.
  */
-function replacedAnswer(
+function replacedResponse(
   group: ClassicGroup,
   member: ClassicMember,
   canSkipAssignment: boolean,
@@ -232,7 +232,7 @@ function replacedAnswer(
 ): ResponseInputOf<'JoinGroup'> {
   const isLeader = group.leaderId === member.memberId
   return {
-    ...joinAnswer(group, member),
+    ...joinResponse(group, member),
     leader: (canSkipAssignment ? group.leaderId : leaderBefore) ?? '',
     skipAssignment: canSkipAssignment && isLeader,
     members: canSkipAssignment && isLeader ? membersForLeader(group) : [],

@@ -9,8 +9,8 @@ import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import type { ClassicGroup } from './classic-group.ts'
 import { completeJoinIfAllJoined, endSession, rebalanceOrCompleteJoin, removeMember } from './rebalance.ts'
 
-export type LeaveAnswer = ResponseInputOf<'LeaveGroup'>
-export type LeaveReply = Reply<LeaveAnswer>
+export type LeaveResponse = ResponseInputOf<'LeaveGroup'>
+export type LeaveReply = Reply<LeaveResponse>
 export type Leaving = RequestOf<'LeaveGroup'>['members'][number]
 
 export function leaveClassic(

@@ -149,7 +149,7 @@ function completeJoin(machine: GroupMachine, group: ClassicGroup): GroupOutcome 
     return { records: [groupRecord(group)] }
   }
   for (const member of group.members.values()) {
-    member.join?.send(joinAnswer(group, member))
+    member.join?.send(joinResponse(group, member))
     group.park(member, null)
     member.isNew = false
     extendSession(machine, group, member.memberId)
@@ -161,7 +161,7 @@ function completeJoin(machine: GroupMachine, group: ClassicGroup): GroupOutcome 
 }
 
 /** The leader learns who the members are and what they want; the others get an empty list. */
-export function joinAnswer(group: ClassicGroup, member: ClassicMember): ResponseInputOf<'JoinGroup'> {
+export function joinResponse(group: ClassicGroup, member: ClassicMember): ResponseInputOf<'JoinGroup'> {
   const { memberId } = member
   return {
     errorCode: ErrorCode.NONE,
@@ -185,17 +185,17 @@ export function membersForLeader(group: ClassicGroup): ResponseInputOf<'JoinGrou
 }
 
 /** Hands every member that waits its assignment, or an error. */
-export function answerSyncs(machine: GroupMachine, group: ClassicGroup, errorCode: number): void {
+export function respondToSyncs(machine: GroupMachine, group: ClassicGroup, errorCode: number): void {
   for (const member of group.members.values()) {
     if (member.sync === null) continue
-    member.sync.send(syncAnswer(group, member, errorCode))
+    member.sync.send(syncResponse(group, member, errorCode))
     member.sync = null
     // Its session could not expire while it waited.
     extendSession(machine, group, member.memberId)
   }
 }
 
-export function syncAnswer(
+export function syncResponse(
   group: ClassicGroup,
   member: ClassicMember,
   errorCode: number,
@@ -207,7 +207,7 @@ export function syncAnswer(
 
 export function resetAssignments(machine: GroupMachine, group: ClassicGroup, errorCode: number): void {
   for (const member of group.members.values()) member.assignment = EMPTY_BYTES
-  answerSyncs(machine, group, errorCode)
+  respondToSyncs(machine, group, errorCode)
 }
 
 /** The member has asked for its assignment. */

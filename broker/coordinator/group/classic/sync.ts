@@ -8,7 +8,7 @@ import { NOTHING } from '../../runtime/state-machine.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import type { ClassicGroup } from './classic-group.ts'
 import { type ClassicMember, EMPTY_BYTES, type SyncReply } from './classic-member.ts'
-import { answerSyncs, groupRecord, noteSync, prepareRebalance, resetAssignments, syncAnswer } from './rebalance.ts'
+import { groupRecord, noteSync, prepareRebalance, resetAssignments, respondToSyncs, syncResponse } from './rebalance.ts'
 
 type SyncRequest = RequestOf<'SyncGroup'>
 
@@ -28,7 +28,7 @@ export function syncClassic(
   if (member === undefined || errorCode !== ErrorCode.NONE) return refuseSync(reply, errorCode)
   noteSync(machine, group, member.memberId)
   if (group.state === 'Stable') {
-    reply.send(syncAnswer(group, member, ErrorCode.NONE))
+    reply.send(syncResponse(group, member, ErrorCode.NONE))
     return NOTHING
   }
   // Its connection broke while the first request was parked: nobody reads that answer any more.
@@ -59,7 +59,7 @@ function assign(machine: GroupMachine, group: ClassicGroup, { assignments }: Syn
   return {
     records: [groupRecord(group, assignmentOf)],
     applied: () => {
-      answerSyncs(machine, group, ErrorCode.NONE)
+      respondToSyncs(machine, group, ErrorCode.NONE)
       const { groupId, generationId, members, protocolName } = group
       machine.host.logger.info('group: stable', {
         group: groupId,

@@ -2,7 +2,7 @@
 // assigned already. A join is a heartbeat that is answered at once; the assignment comes with SyncGroup; and when the
 // member has another step to take, its heartbeats tell it to join again. Generation = member epoch.
 
-import { randomUuid } from '../../../../host/random-uuid.ts'
+import { randomUuid } from '../../../../host/random/random-uuid.ts'
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { NOTHING } from '../../runtime/state-machine.ts'
@@ -20,8 +20,8 @@ import { type ClassicMemberMetadata, type ConsumerMember, MEMBER_STATE } from '.
 import { canDowngradeReplacing, downgrade } from './downgrade.ts'
 import { CONSUMER_PROTOCOL, readSubscription, withIds, writeAssignment } from './embedded-protocol.ts'
 import { enterMember } from './enter.ts'
+import type { MemberUpdate } from './member-update.ts'
 import { approach, isTargetDue, subscribe, targetOf } from './progress.ts'
-import type { Speaker } from './speaker.ts'
 import { awaitJoin, awaitSync, endJoin, endSync, extendSession } from './timers.ts'
 
 type Subscription = NonNullable<ReturnType<typeof readSubscription>>
@@ -56,7 +56,7 @@ export function joinConsumers(
   if (isRefusal(entered)) return refuse(entered.errorCode)
   const subscription = readSubscription(protocols[0]!.metadata)
   if (subscription === null) return refuse(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
-  const speaker: Speaker = { group, ...entered, after: joined(entered.before, request, subscription) }
+  const speaker: MemberUpdate = { group, ...entered, after: joined(entered.before, request, subscription) }
   const member = take(machine, speaker, subscription, draft)
   if (typeof member === 'number') return refuse(member)
   return {
@@ -70,7 +70,7 @@ export function joinConsumers(
         extendSession(machine, group.groupId, member)
         awaitSync(machine, group.groupId, member.memberId, request.rebalanceTimeoutMs)
       }
-      reply.send(joinAnswer(member))
+      reply.send(joinResponse(member))
     },
     refused: (errorCode) => reply.sendError(errorCode),
   }
@@ -79,7 +79,7 @@ export function joinConsumers(
 /** The member after its step, or as it joins the classic group that follows; a number: why it may not. */
 function take(
   machine: GroupMachine,
-  speaker: Speaker,
+  speaker: MemberUpdate,
   subscription: Subscription,
   draft: Draft,
 ): ConsumerMember | number {
@@ -121,7 +121,7 @@ function joined(member: ConsumerMember, request: JoinRequest, { topics, rackId }
 }
 
 /** Nobody leads, so that nobody assigns. */
-function joinAnswer({ memberId, memberEpoch, classic }: ConsumerMember): ResponseInputOf<'JoinGroup'> {
+function joinResponse({ memberId, memberEpoch, classic }: ConsumerMember): ResponseInputOf<'JoinGroup'> {
   return {
     errorCode: ErrorCode.NONE,
     generationId: memberEpoch,
@@ -156,11 +156,11 @@ export function syncConsumers(
   request: RequestOf<'SyncGroup'>,
   reply: SyncReply,
 ): GroupOutcome {
-  reply.send(syncAnswer(machine, group, request))
+  reply.send(syncResponse(machine, group, request))
   return NOTHING
 }
 
-function syncAnswer(
+function syncResponse(
   machine: GroupMachine,
   group: ConsumerGroup,
   request: RequestOf<'SyncGroup'>,

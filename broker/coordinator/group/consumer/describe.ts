@@ -8,7 +8,7 @@ import type { TopicLookup } from '../model/topic-lookup.ts'
 import { type Assignment, toNamedPartitions } from '../modern/assignment.ts'
 import { consumerGroup } from './consumer-group.ts'
 import type { ConsumerMember } from './consumer-member.ts'
-import { defaultAssignor } from './speaker.ts'
+import { defaultAssignor } from './member-update.ts'
 
 export type DescribedConsumerGroup = ResponseInputOf<'ConsumerGroupDescribe'>['groups'][number]
 type DescribedMember = DescribedConsumerGroup['members'][number]

@@ -2,7 +2,7 @@
 // under its instance id before, when that has said that it is away, or when one of the two speaks the classic
 // protocol; and its own once more.
 
-import { randomUuid } from '../../../../host/random-uuid.ts'
+import { randomUuid } from '../../../../host/random/random-uuid.ts'
 import { ClassicGroup } from '../classic/classic-group.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
 import { forgetMember } from '../model/member-timers.ts'

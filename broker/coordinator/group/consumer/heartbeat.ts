@@ -13,14 +13,14 @@ import { inPiecesByTarget } from '../modern/target-pieces.ts'
 import { type ConsumerMember, equalEpochAssignments } from './consumer-member.ts'
 import { enterGroup, enterMember, findGroup } from './enter.ts'
 import {
-  type HeartbeatAnswer,
   type HeartbeatReply,
   type HeartbeatRequest,
+  type HeartbeatResponse,
   refuseHeartbeat,
-} from './heartbeat-answer.ts'
+} from './heartbeat-response.ts'
 import { leaveConsumerGroup } from './leave.ts'
+import type { MemberUpdate } from './member-update.ts'
 import { approach, subscribe, targetOf } from './progress.ts'
-import type { Speaker } from './speaker.ts'
 import { extendSession } from './timers.ts'
 
 export function heartbeat(machine: GroupMachine, request: HeartbeatRequest, reply: HeartbeatReply): GroupOutcome {
@@ -35,7 +35,7 @@ export function heartbeat(machine: GroupMachine, request: HeartbeatRequest, repl
   if (isRefusal(group)) return refuseHeartbeat(reply, group)
   const entered = enterMember(machine, group, { ...request, owned: request.topicPartitions, isClassic: false }, draft)
   if (isRefusal(entered)) return refuseHeartbeat(reply, entered)
-  const speaker: Speaker = { group, ...entered, after: told(entered.before, request) }
+  const speaker: MemberUpdate = { group, ...entered, after: told(entered.before, request) }
   const subscribed = subscribe(machine, speaker, draft, false)
   if (isRefusal(subscribed)) return refuseHeartbeat(reply, subscribed)
   const target = targetOf(machine, speaker, subscribed, draft)
@@ -48,7 +48,7 @@ export function heartbeat(machine: GroupMachine, request: HeartbeatRequest, repl
     applied: () => {
       runAll(draft)
       extendSession(machine, groupId, member)
-      reply.send(answerFor(machine, request, speaker.before, member))
+      reply.send(responseFor(machine, request, speaker.before, member))
     },
     refused: (errorCode) => reply.sendError(errorCode),
   }
@@ -77,12 +77,12 @@ function told(member: ConsumerMember, request: HeartbeatRequest): ConsumerMember
   }
 }
 
-function answerFor(
+function responseFor(
   machine: GroupMachine,
   request: HeartbeatRequest,
   before: ConsumerMember,
   member: ConsumerMember,
-): HeartbeatAnswer {
+): HeartbeatResponse {
   const { memberEpoch, rebalanceTimeoutMs, subscribedTopicNames, subscribedTopicRegex, topicPartitions } = request
   const hasSubscription = subscribedTopicNames !== null || subscribedTopicRegex !== null
   const isFull = rebalanceTimeoutMs !== -1 && hasSubscription && topicPartitions !== null

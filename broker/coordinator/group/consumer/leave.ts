@@ -4,15 +4,15 @@ import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { LeaveReply } from '../classic/leave.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
-import { answered } from '../modern/answered.ts'
 import { withEpochZero } from '../modern/assignment.ts'
 import { fencedInstance, notAMember, unknownInstance } from '../modern/entry.ts'
 import { LEAVE_STATIC_EPOCH } from '../modern/modern-group.ts'
+import { responded } from '../modern/responding-group.ts'
 import type { ConsumerGroup } from './consumer-group.ts'
 import { type ConsumerMember, NOTHING_ASSIGNED } from './consumer-member.ts'
 import { currentAssignmentRecord } from './consumer-records.ts'
 import { fenceMembers } from './fence.ts'
-import { type HeartbeatReply, type HeartbeatRequest, heartbeatError, refuseHeartbeat } from './heartbeat-answer.ts'
+import { type HeartbeatReply, type HeartbeatRequest, heartbeatError, refuseHeartbeat } from './heartbeat-response.ts'
 
 /** ConsumerGroupHeartbeat with epoch -1 or -2. */
 export function leaveConsumerGroup(
@@ -28,12 +28,12 @@ export function leaveConsumerGroup(
   }
   const fenced = instanceId === null ? null : fencedInstance(member, memberId, instanceId)
   if (fenced !== null) return refuseHeartbeat(reply, fenced)
-  const answer = { ...heartbeatError(ErrorCode.NONE), memberId: member.memberId, memberEpoch }
+  const response = { ...heartbeatError(ErrorCode.NONE), memberId: member.memberId, memberEpoch }
   const outcome =
     instanceId !== null && memberEpoch === LEAVE_STATIC_EPOCH
       ? goAway(group, member)
       : fenceMembers(machine, group, [member])
-  return answered(outcome, reply, answer)
+  return responded(outcome, reply, response)
 }
 
 /** Its session goes on, and with it everything that it has. */
@@ -65,5 +65,5 @@ export function leaveConsumers(
     return { memberId, groupInstanceId, errorCode }
   })
   const outcome: GroupOutcome = valid.size === 0 ? { records: [] } : fenceMembers(machine, group, [...valid])
-  return answered(outcome, reply, { errorCode: ErrorCode.NONE, members })
+  return responded(outcome, reply, { errorCode: ErrorCode.NONE, members })
 }

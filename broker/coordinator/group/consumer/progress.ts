@@ -21,10 +21,10 @@ import {
   partitionMetadataTombstone,
   regexTombstone,
 } from './consumer-records.ts'
+import { hasAssignorChanged, type MemberUpdate, type Subscribed } from './member-update.ts'
 import { reconcile } from './reconcile.ts'
 import { regexFault } from './regex.ts'
 import { refreshRegexes } from './regex-refresh.ts'
-import { hasAssignorChanged, type Speaker, type Subscribed } from './speaker.ts'
 import { isHomogeneous, retarget } from './target.ts'
 import { awaitRevocation, endRevocation } from './timers.ts'
 
@@ -33,7 +33,7 @@ type RegexChange = 'none' | 'updated' | 'updated and resolved'
 /** Stores what the member asks for; the group epoch grows if that, or the topics behind it, have changed. */
 export function subscribe(
   machine: GroupMachine,
-  speaker: Speaker,
+  speaker: MemberUpdate,
   draft: Draft,
   isClassic: boolean,
 ): Subscribed | Refusal {
@@ -66,11 +66,11 @@ export function subscribe(
 }
 
 /** A static member comes back under the id of another member: what that one had must go to somebody. */
-function takesTwoPlaces({ group, after, replaces }: Speaker): boolean {
+function takesTwoPlaces({ group, after, replaces }: MemberUpdate): boolean {
   return replaces !== null && replaces.memberId !== after.memberId && group.members.has(after.memberId)
 }
 
-function changeRegex(machine: GroupMachine, speaker: Speaker, draft: Draft): RegexChange | Refusal {
+function changeRegex(machine: GroupMachine, speaker: MemberUpdate, draft: Draft): RegexChange | Refusal {
   const { group, before, after } = speaker
   const [old, next] = [regexOf(before), regexOf(after)]
   let change: RegexChange = 'none'
@@ -99,7 +99,7 @@ function changeRegex(machine: GroupMachine, speaker: Speaker, draft: Draft): Reg
 
 function refreshMetadata(
   machine: GroupMachine,
-  { group, before, after }: Speaker,
+  { group, before, after }: MemberUpdate,
   { records, whenApplied }: Draft,
   bump: boolean,
   memberCount: number,
@@ -141,7 +141,7 @@ export function isTargetDue(machine: GroupMachine, group: ConsumerGroup, groupEp
 }
 
 /** The target that the speaker is to go for: a new one, if one is due and the last one is not too young. */
-export function targetOf(machine: GroupMachine, speaker: Speaker, subscribed: Subscribed, draft: Draft): Target {
+export function targetOf(machine: GroupMachine, speaker: MemberUpdate, subscribed: Subscribed, draft: Draft): Target {
   const { group, after, replaces } = speaker
   const last = { epoch: group.assignmentEpoch, target: group.targetOf(replaces?.memberId ?? after.memberId) }
   if (!isTargetDue(machine, group, subscribed.groupEpoch)) return last
@@ -152,7 +152,7 @@ export function targetOf(machine: GroupMachine, speaker: Speaker, subscribed: Su
 /** The speaker's next step; null: it must be fenced. */
 export function approach(
   machine: GroupMachine,
-  { group, after }: Speaker,
+  { group, after }: MemberUpdate,
   { epoch, target }: Target,
   hasSubscriptionChanged: boolean,
   owned: readonly TopicPartitions[] | null,

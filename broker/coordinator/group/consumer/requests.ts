@@ -10,19 +10,19 @@ import { clientOf, type GroupRequestContext, isBlank } from '../model/request-co
 import { LEAVE_EPOCH, LEAVE_STATIC_EPOCH } from '../modern/modern-group.ts'
 import { type DescribedConsumerGroup, describeConsumerGroup, describeConsumerGroupError } from './describe.ts'
 import { heartbeat } from './heartbeat.ts'
-import { type HeartbeatAnswer, heartbeatError } from './heartbeat-answer.ts'
+import { type HeartbeatResponse, heartbeatError } from './heartbeat-response.ts'
 import { loadRegexEngine } from './regex.ts'
 
 export async function consumerGroupHeartbeat(
   groups: GroupShards,
   context: GroupRequestContext,
   request: RequestOf<'ConsumerGroupHeartbeat'>,
-): Promise<HeartbeatAnswer> {
+): Promise<HeartbeatResponse> {
   const fault = heartbeatFault(groups.config, context.apiVersion, request)
   if (fault !== null) return heartbeatError(fault.errorCode, fault.errorMessage)
   if (request.subscribedTopicRegex !== null && request.subscribedTopicRegex !== '') await loadRegexEngine()
   const told = { ...request, ...clientOf(context) }
-  return groups.run<HeartbeatAnswer>(
+  return groups.run<HeartbeatResponse>(
     request.groupId,
     (machine, reply) => heartbeat(machine, told, reply),
     (errorCode) => heartbeatError(errorCode),

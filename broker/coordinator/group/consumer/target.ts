@@ -9,7 +9,7 @@ import { assignUniform } from './assignors/uniform.ts'
 import type { Subscription } from './consumer-group.ts'
 import { type ConsumerMember, regexOf } from './consumer-member.ts'
 import { targetEpochRecord, targetRecord } from './consumer-records.ts'
-import { preferredAssignor, type Speaker, type Subscribed } from './speaker.ts'
+import { type MemberUpdate, preferredAssignor, type Subscribed } from './member-update.ts'
 
 export const ASSIGNORS: Readonly<Record<string, Assign>> = { uniform: assignUniform, range: assignRange }
 
@@ -28,7 +28,7 @@ export function isHomogeneous(
 /** The new targets of all members, by member id. */
 export function retarget(
   machine: GroupMachine,
-  speaker: Speaker,
+  speaker: MemberUpdate,
   subscribed: Subscribed,
   { records }: Draft,
 ): ReadonlyMap<string, Assignment> {
@@ -82,7 +82,7 @@ function withoutNonsense(
   })
 }
 
-function assignedMembers(machine: GroupMachine, { group, after, replaces }: Speaker): AssignedMember[] {
+function assignedMembers(machine: GroupMachine, { group, after, replaces }: MemberUpdate): AssignedMember[] {
   const ids = new Map<string, string | undefined>()
   const idOf = (name: string): string | undefined => {
     if (!ids.has(name)) ids.set(name, machine.topics.idOf(name))

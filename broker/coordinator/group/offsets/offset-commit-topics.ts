@@ -6,7 +6,7 @@ import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
 import type { CommitTopic } from '../model/commit-request.ts'
 import type { TopicLookup } from '../model/topic-lookup.ts'
-import type { CommitAnswer } from './offset-commit.ts'
+import type { CommitResponse } from './offset-commit.ts'
 
 type RequestTopics = RequestOf<'OffsetCommit'>['topics']
 
@@ -44,7 +44,7 @@ export function splitCommit(topics: RequestTopics, lookup: TopicLookup, apiVersi
 export function assembleCommit(
   topics: RequestTopics,
   { sources }: SplitCommit,
-  codes: CommitAnswer,
+  codes: CommitResponse,
 ): ResponseInputOf<'OffsetCommit'>['topics'] {
   return topics.map(({ name, topicId, partitions }, index) => ({
     name,

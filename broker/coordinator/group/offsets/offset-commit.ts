@@ -11,13 +11,17 @@ import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import type { GroupRecord } from '../model/group-records.ts'
 
 /** Error codes in the order of the request's topics and partitions. */
-export type CommitAnswer = readonly (readonly number[])[]
+export type CommitResponse = readonly (readonly number[])[]
 
-export function commitError(topics: readonly CommitTopic[], errorCode: number): CommitAnswer {
+export function commitError(topics: readonly CommitTopic[], errorCode: number): CommitResponse {
   return topics.map(({ partitions }) => partitions.map(() => errorCode))
 }
 
-export function commitOffsets(machine: GroupMachine, request: CommitRequest, reply: Reply<CommitAnswer>): GroupOutcome {
+export function commitOffsets(
+  machine: GroupMachine,
+  request: CommitRequest,
+  reply: Reply<CommitResponse>,
+): GroupOutcome {
   const { producer } = request
   const isTransactional = producer !== undefined
   const group = machine.groups.get(request.groupId)
@@ -33,7 +37,7 @@ export function commitOffsets(machine: GroupMachine, request: CommitRequest, rep
     return NOTHING
   }
   const records: GroupRecord[] = []
-  const answer = request.topics.map((topic) =>
+  const response = request.topics.map((topic) =>
     topic.partitions.map((partition) => {
       const metadata = partition.committedMetadata ?? ''
       if (metadata.length > machine.config.offsetMetadataMaxBytes) return ErrorCode.OFFSET_METADATA_TOO_LARGE
@@ -44,7 +48,7 @@ export function commitOffsets(machine: GroupMachine, request: CommitRequest, rep
   return {
     records,
     ...(producer !== undefined && { producer }),
-    applied: () => reply.send(answer),
+    applied: () => reply.send(response),
     refused: (refusal) => reply.sendError(refusal),
   }
 }

@@ -28,7 +28,7 @@ export interface FetchedGroup {
   readonly topics: readonly FetchedTopic[]
 }
 
-interface AnsweredGroup extends FetchedGroup {
+interface RespondingGroup extends FetchedGroup {
   readonly groupId: string
 }
 
@@ -68,8 +68,8 @@ async function fetchSeveral(
   lookup: TopicLookup,
   fetch: FetchGroup,
 ): Promise<Response> {
-  const once = askedOnce<AnsweredGroup>()
-  const answer = async ({ groupId, topics, memberId, memberEpoch }: Request['groups'][number]) => {
+  const once = askedOnce<RespondingGroup>()
+  const response = async ({ groupId, topics, memberId, memberEpoch }: Request['groups'][number]) => {
     const named = topics === null ? null : nameTopics(apiVersion, topics, lookup)
     const { errorCode, topics: fetched } = await fetch({
       groupId,
@@ -79,12 +79,14 @@ async function fetchSeveral(
       memberEpoch,
     })
     if (errorCode !== ErrorCode.NONE) return { groupId, errorCode, topics: [] }
-    const answered = apiVersion >= 10 && named === null ? withIds(fetched, lookup) : fetched
-    return { groupId, errorCode, topics: named === null ? answered : answered.concat(named.unknown) }
+    const responded = apiVersion >= 10 && named === null ? withIds(fetched, lookup) : fetched
+    return { groupId, errorCode, topics: named === null ? responded : responded.concat(named.unknown) }
   }
   const groups = await mapInWindows(request.groups, (group) => {
     const { groupId, topics, memberId, memberEpoch } = group
-    return topics !== null ? answer(group) : once(JSON.stringify([memberEpoch, memberId, groupId]), () => answer(group))
+    return topics !== null
+      ? response(group)
+      : once(JSON.stringify([memberEpoch, memberId, groupId]), () => response(group))
   })
   return { groups }
 }

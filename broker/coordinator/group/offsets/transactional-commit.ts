@@ -6,7 +6,7 @@ import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { TransactionEnd } from '../../runtime/state-machine.ts'
 import type { GroupShards } from '../model/group-shards.ts'
-import { type CommitAnswer, commitError, commitOffsets } from './offset-commit.ts'
+import { type CommitResponse, commitError, commitOffsets } from './offset-commit.ts'
 import { assembleCommit, splitCommit } from './offset-commit-topics.ts'
 
 /** TxnOffsetCommit and OffsetCommit name topics by id from different versions on; below, by name. */
@@ -39,12 +39,12 @@ export async function commitTransactionalOffsets(
     apiVersion: apiVersion >= TOPIC_IDS_SINCE ? BY_ID : BY_NAME,
     producer: { producerId, producerEpoch },
   }
-  const answerWith = (codes: CommitAnswer) => ({ topics: assembleCommit(request.topics, split, codes) })
+  const respondWith = (codes: CommitResponse) => ({ topics: assembleCommit(request.topics, split, codes) })
   const refuse = (errorCode: number) => commitError(split.known, errorCode)
-  if (split.known.length === 0) return answerWith([])
+  if (split.known.length === 0) return respondWith([])
   const refusal = await admit()
-  if (refusal !== ErrorCode.NONE) return answerWith(refuse(refusal))
-  const codes = await groups.run<CommitAnswer>(
+  if (refusal !== ErrorCode.NONE) return respondWith(refuse(refusal))
+  const codes = await groups.run<CommitResponse>(
     groupId,
     (machine, reply) => {
       const errorCode = isOpen()
@@ -54,7 +54,7 @@ export async function commitTransactionalOffsets(
     },
     refuse,
   )
-  return answerWith(apiVersion >= TOPIC_IDS_SINCE ? codes : codes.map((partitions) => partitions.map(wording)))
+  return respondWith(apiVersion >= TOPIC_IDS_SINCE ? codes : codes.map((partitions) => partitions.map(wording)))
 }
 
 /** What clients of transactions before v6 understand. */

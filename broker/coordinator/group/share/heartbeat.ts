@@ -14,7 +14,7 @@ import { membershipConfig } from '../modern/membership-config.ts'
 import { metadataHash } from '../modern/metadata-hash.ts'
 import { LEAVE_EPOCH, METADATA_REFRESH_MS } from '../modern/modern-group.ts'
 import { inPiecesByTarget } from '../modern/target-pieces.ts'
-import { type ShareHeartbeat, type ShareHeartbeatAnswer, shareRefusal } from './heartbeat-answer.ts'
+import { type ShareHeartbeat, type ShareHeartbeatResponse, shareRefusal } from './heartbeat-response.ts'
 import { leaveShareGroup } from './leave.ts'
 import { newShareGroup, type ShareGroup, shareGroup } from './share-group.ts'
 import { newShareMember, type ShareMember } from './share-member.ts'
@@ -96,7 +96,7 @@ function progress(
       if (current !== undefined && toInitialize.length > 0) current.initializingSince = now
       if (current !== undefined && target.isNew) current.hasNewState = false
       extendSession(machine, groupId, after.memberId)
-      reply.send({ answer: answerFor(machine, request, before, after), toInitialize })
+      reply.send({ response: responseFor(machine, request, before, after), toInitialize })
     },
     refused: (errorCode) => reply.sendError(errorCode),
   }
@@ -214,12 +214,12 @@ function approach(group: ShareGroup, member: ShareMember, target: Target, record
   return after
 }
 
-function answerFor(
+function responseFor(
   machine: GroupMachine,
   request: ShareHeartbeatRequest,
   before: ShareMember,
   after: ShareMember,
-): ShareHeartbeatAnswer {
+): ShareHeartbeatResponse {
   const isFull = request.memberEpoch === 0 || request.rackId !== null || request.subscribedTopicNames !== null
   const isNews = isFull || !equalAssignments(before.assigned, after.assigned)
   return {

@@ -9,7 +9,7 @@ import { groupNotFound } from '../model/refusal.ts'
 import { notAMember } from '../modern/entry.ts'
 import { metadataHash } from '../modern/metadata-hash.ts'
 import { LEAVE_EPOCH } from '../modern/modern-group.ts'
-import { type ShareHeartbeat, shareRefusal } from './heartbeat-answer.ts'
+import { type ShareHeartbeat, shareRefusal } from './heartbeat-response.ts'
 import { type ShareGroup, shareGroup } from './share-group.ts'
 import type { ShareMember } from './share-member.ts'
 import { groupEpochRecord, removalRecords, targetEpochRecord } from './share-records.ts'
@@ -40,9 +40,9 @@ export function leaveShareGroup(
     records: removeMember(machine, group, member),
     applied: () => {
       forgetMember(machine, groupId, memberId)
-      const answer = { errorCode: ErrorCode.NONE, errorMessage: null, memberId, memberEpoch: LEAVE_EPOCH }
+      const response = { errorCode: ErrorCode.NONE, errorMessage: null, memberId, memberEpoch: LEAVE_EPOCH }
       reply.send({
-        answer: { ...answer, throttleTimeMs: 0, heartbeatIntervalMs: 0, assignment: null },
+        response: { ...response, throttleTimeMs: 0, heartbeatIntervalMs: 0, assignment: null },
         toInitialize: [],
       })
     },

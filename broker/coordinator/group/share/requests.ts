@@ -9,7 +9,7 @@ import { describeEach, type GroupShards } from '../model/group-shards.ts'
 import { clientOf, type GroupRequestContext, isBlank } from '../model/request-context.ts'
 import { type DescribedShareGroup, describeShareGroup, describeShareGroupError } from './describe.ts'
 import { shareHeartbeat } from './heartbeat.ts'
-import { type ShareHeartbeat, type ShareHeartbeatAnswer, shareHeartbeatError } from './heartbeat-answer.ts'
+import { type ShareHeartbeat, type ShareHeartbeatResponse, shareHeartbeatError } from './heartbeat-response.ts'
 import { stateInitialized } from './state-plans.ts'
 import type { StatePartitions } from './state-topics.ts'
 
@@ -22,13 +22,13 @@ export async function shareGroupHeartbeat(
   shareState: ShareStateClient,
   context: GroupRequestContext,
   request: RequestOf<'ShareGroupHeartbeat'>,
-): Promise<ShareHeartbeatAnswer> {
+): Promise<ShareHeartbeatResponse> {
   const { memberId } = request
   if (isBlank(memberId) || memberId.length > MAX_MEMBER_ID_LENGTH) {
-    return shareHeartbeatError(ErrorCode.INVALID_REQUEST).answer
+    return shareHeartbeatError(ErrorCode.INVALID_REQUEST).response
   }
   const fault = heartbeatFault(request)
-  if (fault !== null) return shareHeartbeatError(ErrorCode.INVALID_REQUEST, fault).answer
+  if (fault !== null) return shareHeartbeatError(ErrorCode.INVALID_REQUEST, fault).response
   const told = { ...request, ...clientOf(context) }
   const beat = (epoch: number) =>
     groups.run<ShareHeartbeat>(
@@ -36,15 +36,15 @@ export async function shareGroupHeartbeat(
       (machine, reply) => shareHeartbeat(machine, { ...told, memberEpoch: epoch }, reply),
       (errorCode) => shareHeartbeatError(errorCode),
     )
-  const { answer, toInitialize } = await beat(request.memberEpoch)
-  if (toInitialize.length === 0) return answer
+  const { response, toInitialize } = await beat(request.memberEpoch)
+  if (toInitialize.length === 0) return response
   // Kafka lets the member find out with its next heartbeat, which is five seconds away.
-  if (!(await initialize(groups, shareState, request.groupId, toInitialize))) return answer
-  const second = await beat(answer.memberEpoch)
+  if (!(await initialize(groups, shareState, request.groupId, toInitialize))) return response
+  const second = await beat(response.memberEpoch)
   // Of a topic that has come meanwhile; its partitions are told with the next heartbeat.
   if (second.toInitialize.length > 0) await initialize(groups, shareState, request.groupId, second.toInitialize)
-  if (second.answer.errorCode !== ErrorCode.NONE) return answer
-  return { ...second.answer, assignment: second.answer.assignment ?? answer.assignment ?? null }
+  if (second.response.errorCode !== ErrorCode.NONE) return response
+  return { ...second.response, assignment: second.response.assignment ?? response.assignment ?? null }
 }
 
 /** Resolves to whether all is done; if not, the next heartbeat tries again. */

@@ -3,8 +3,8 @@
 
 import type { TopicLookup } from '../model/topic-lookup.ts'
 import type { ConfiguredTopology } from './configured-topology.ts'
-import type { HeartbeatResponse } from './heartbeat-answer.ts'
-import type { Speaker } from './progress.ts'
+import type { HeartbeatResponse } from './heartbeat-response.ts'
+import type { MemberUpdate } from './progress.ts'
 import type { StreamsMember } from './streams-member.ts'
 import { sorted, type TaskPartitions } from './tasks.ts'
 
@@ -14,7 +14,7 @@ type TopicPartitions = NonNullable<EndpointPartitions['activePartitions']>[numbe
 /** Of all members that have an endpoint, the speaker last. */
 export function partitionsByEndpoint(
   topics: TopicLookup,
-  { group, replaces }: Speaker,
+  { group, replaces }: MemberUpdate,
   speaker: StreamsMember,
   configured: ConfiguredTopology,
 ): EndpointPartitions[] {

@@ -14,7 +14,7 @@ import {
   unreleasedInstance,
 } from '../modern/entry.ts'
 import { LEAVE_STATIC_EPOCH } from '../modern/modern-group.ts'
-import type { HeartbeatRequest } from './heartbeat-answer.ts'
+import type { HeartbeatRequest } from './heartbeat-response.ts'
 import { StreamsGroup, streamsGroup } from './streams-group.ts'
 import { newMember, type StreamsMember } from './streams-member.ts'
 import { currentAssignmentRecord, memberRecord, removalRecords, targetRecord } from './streams-records.ts'

@@ -15,14 +15,14 @@ import { partitionsByEndpoint } from './endpoints.ts'
 import { enterGroup, enterMember, findGroup } from './enter.ts'
 import { delayFirstTarget } from './first-target.ts'
 import {
-  type HeartbeatAnswer,
   type HeartbeatReply,
   type HeartbeatRequest,
+  type HeartbeatResult,
   refuseHeartbeat,
-} from './heartbeat-answer.ts'
+} from './heartbeat-response.ts'
 import { leaveStreamsGroup } from './leave.ts'
 import { STATUS, type TopicFault } from './partition-counts.ts'
-import { approach, type Prepared, prepare, type Speaker, type StreamsDraft, targetOf } from './progress.ts'
+import { approach, type MemberUpdate, type Prepared, prepare, type StreamsDraft, targetOf } from './progress.ts'
 import { assignmentConfigs, rackAwareTags, streamsConfig } from './streams-config.ts'
 import { type StreamsGroup, streamsGroup } from './streams-group.ts'
 import { equalEndpoints, type StreamsMember } from './streams-member.ts'
@@ -42,7 +42,7 @@ export function heartbeat(machine: GroupMachine, request: HeartbeatRequest, repl
   if (isRefusal(entered)) return refuseHeartbeat(reply, entered)
   const topology = topologyOf(group, request)
   if (isRefusal(topology)) return refuseHeartbeat(reply, topology)
-  const speaker: Speaker = { group, ...entered, after: told(entered.before, request), topology }
+  const speaker: MemberUpdate = { group, ...entered, after: told(entered.before, request), topology }
   tellStale(speaker, draft)
   const prepared = prepare(machine, speaker, draft)
   if (isRefusal(prepared)) return refuseHeartbeat(reply, prepared)
@@ -57,7 +57,7 @@ export function heartbeat(machine: GroupMachine, request: HeartbeatRequest, repl
   const wasEmpty = group.isEmpty
   const endpointEpoch = group.endpointEpoch + (hasEndpointChanged(speaker, member) ? 1 : 0)
   const isKnown = machine.groups.has(groupId)
-  const answer = answerFor(machine, request, speaker, member, prepared, { endpointEpoch, isKnown }, draft)
+  const response = responseFor(machine, request, speaker, member, prepared, { endpointEpoch, isKnown }, draft)
   return {
     records: draft.records,
     ...inPiecesByTarget(draft.records),
@@ -73,7 +73,7 @@ export function heartbeat(machine: GroupMachine, request: HeartbeatRequest, repl
       }
       runAll(draft)
       extendSession(machine, groupId, memberId)
-      reply.send(answer)
+      reply.send(response)
     },
     refused: (errorCode) => reply.sendError(errorCode),
   }
@@ -122,7 +122,7 @@ function told(member: StreamsMember, request: HeartbeatRequest): StreamsMember {
   }
 }
 
-function tellStale({ group, after }: Speaker, { status }: StreamsDraft): void {
+function tellStale({ group, after }: MemberUpdate, { status }: StreamsDraft): void {
   const epoch = group.topology?.epoch ?? -1
   if (after.topologyEpoch >= epoch) return
   const statusDetail =
@@ -152,20 +152,20 @@ function ownedBy({ activeTasks, standbyTasks, warmupTasks }: HeartbeatRequest): 
   return { active: owned(activeTasks), standby: owned(standbyTasks), warmup: owned(warmupTasks) }
 }
 
-function hasEndpointChanged({ before }: Speaker, member: StreamsMember): boolean {
+function hasEndpointChanged({ before }: MemberUpdate, member: StreamsMember): boolean {
   if (!equalEndpoints(before.userEndpoint, member.userEndpoint)) return true
   return member.userEndpoint !== null && !isSameHeld(before.assigned, member.assigned)
 }
 
-function answerFor(
+function responseFor(
   machine: GroupMachine,
   request: HeartbeatRequest,
-  speaker: Speaker,
+  speaker: MemberUpdate,
   member: StreamsMember,
   { configured }: Prepared,
   { endpointEpoch, isKnown }: { readonly endpointEpoch: number; readonly isKnown: boolean },
   { status }: StreamsDraft,
-): HeartbeatAnswer {
+): HeartbeatResult {
   const { groupId } = request
   const config = streamsConfig(machine.config, groupId)
   const { active, standby, warmup } = member.assigned

@@ -3,13 +3,13 @@
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import { isRefusal } from '../model/refusal.ts'
-import { answered } from '../modern/answered.ts'
 import { withEpochZero } from '../modern/assignment.ts'
 import { fencedInstance, notAMember, unknownInstance } from '../modern/entry.ts'
 import { LEAVE_STATIC_EPOCH } from '../modern/modern-group.ts'
+import { responded } from '../modern/responding-group.ts'
 import { findGroup } from './enter.ts'
 import { fenceMember } from './fence.ts'
-import { type HeartbeatReply, type HeartbeatRequest, heartbeatError, refuseHeartbeat } from './heartbeat-answer.ts'
+import { type HeartbeatReply, type HeartbeatRequest, heartbeatError, refuseHeartbeat } from './heartbeat-response.ts'
 import type { StreamsGroup } from './streams-group.ts'
 import type { StreamsMember } from './streams-member.ts'
 import { currentAssignmentRecord } from './streams-records.ts'
@@ -33,7 +33,7 @@ export function leaveStreamsGroup(
   const isAway = instanceId !== null && memberEpoch === LEAVE_STATIC_EPOCH
   const outcome = isAway ? goAway(group, member) : fenceMember(machine, group, member)
   const response = { ...heartbeatError(ErrorCode.NONE).response, memberId, memberEpoch, status: [] }
-  return answered(outcome, reply, { response, missingTopics: [] })
+  return responded(outcome, reply, { response, missingTopics: [] })
 }
 
 /** Its session goes on, and with it everything that it has. */

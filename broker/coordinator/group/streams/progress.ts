@@ -35,7 +35,7 @@ import { awaitRevocation, endRevocation } from './timers.ts'
 import type { Topology } from './topology.ts'
 
 /** A member that speaks: as it was before, and as it is now. */
-export interface Speaker {
+export interface MemberUpdate {
   readonly group: StreamsGroup
   readonly before: StreamsMember
   readonly after: StreamsMember
@@ -56,7 +56,7 @@ export interface Prepared {
 }
 
 /** Stores what the member asks for; the group epoch grows if that, or what a target depends on, has changed. */
-export function prepare(machine: GroupMachine, speaker: Speaker, draft: StreamsDraft): Prepared | Refusal {
+export function prepare(machine: GroupMachine, speaker: MemberUpdate, draft: StreamsDraft): Prepared | Refusal {
   const { group, before, after, topology } = speaker
   const { groupId } = group
   let bump = false
@@ -103,7 +103,12 @@ export interface Target {
 }
 
 /** The target that the speaker is to go for: a new one, if one is due and nothing holds it up. */
-export function targetOf(machine: GroupMachine, speaker: Speaker, prepared: Prepared, draft: StreamsDraft): Target {
+export function targetOf(
+  machine: GroupMachine,
+  speaker: MemberUpdate,
+  prepared: Prepared,
+  draft: StreamsDraft,
+): Target {
   const { group, after, replaces } = speaker
   const { initialRebalanceDelayMs, assignmentIntervalMs } = streamsConfig(machine.config, group.groupId)
   if (group.isDelayed || (group.isEmpty && initialRebalanceDelayMs > 0)) {
@@ -130,7 +135,7 @@ export function retarget(
   machine: GroupMachine,
   group: StreamsGroup,
   { groupEpoch, configured }: Prepared,
-  speaker: Speaker | null,
+  speaker: MemberUpdate | null,
   records: GroupRecord[],
 ): ReadonlyMap<string, TaskSets> {
   const { groupId } = group
@@ -162,7 +167,7 @@ export function retarget(
 /** The speaker's next step; null: it must be fenced. */
 export function approach(
   machine: GroupMachine,
-  { group, after }: Speaker,
+  { group, after }: MemberUpdate,
   { epoch, target }: Target,
   owned: TaskSets | null,
   draft: StreamsDraft,

@@ -9,7 +9,7 @@ import { clientOf, type GroupRequestContext, isBlank } from '../model/request-co
 import { LEAVE_STATIC_EPOCH } from '../modern/modern-group.ts'
 import { type DescribedStreamsGroup, describeStreamsGroup, describeStreamsGroupError } from './describe.ts'
 import { heartbeat } from './heartbeat.ts'
-import { type HeartbeatAnswer, heartbeatError } from './heartbeat-answer.ts'
+import { type HeartbeatResult, heartbeatError } from './heartbeat-response.ts'
 
 type Heartbeat = RequestOf<'StreamsGroupHeartbeat'>
 
@@ -17,11 +17,11 @@ export async function streamsGroupHeartbeat(
   groups: GroupShards,
   context: GroupRequestContext,
   request: Heartbeat,
-): Promise<HeartbeatAnswer> {
+): Promise<HeartbeatResult> {
   const fault = heartbeatFault(request)
   if (fault !== null) return heartbeatError(fault.errorCode, fault.errorMessage)
   const told = { ...request, apiVersion: context.apiVersion, ...clientOf(context) }
-  return groups.run<HeartbeatAnswer>(
+  return groups.run<HeartbeatResult>(
     request.groupId,
     (machine, reply) => heartbeat(machine, told, reply),
     (errorCode) => heartbeatError(errorCode),

@@ -32,9 +32,9 @@ function leave(world: World, members: readonly Member[]): Promise<ResponseInputO
 t.test('10,000 classic members leave at once, by one request', { timeout: 60_000 }, async (t) => {
   const world = await start()
   const members = await crowd(world, 10_000)
-  const answer = await world.complete(leave(world, members))
-  t.equal(answer.errorCode, ErrorCode.NONE)
-  t.ok(answer.members?.every(({ errorCode }) => errorCode === ErrorCode.NONE))
+  const response = await world.complete(leave(world, members))
+  t.equal(response.errorCode, ErrorCode.NONE)
+  t.ok(response.members?.every(({ errorCode }) => errorCode === ErrorCode.NONE))
   t.match(await world.describe('g'), { groupState: 'Empty', members: { length: 0 } })
 })
 
@@ -180,8 +180,8 @@ t.test('4,000 members of a stable classic group leave at once, by a request each
   const synced = await world.complete(Promise.all(members.map((member) => member.sendSync())))
   t.ok(synced.every(({ errorCode }) => errorCode === ErrorCode.NONE))
   t.equal(await world.stateOf('g'), 'Stable')
-  const answers = await world.complete(Promise.all(members.map((member) => leave(world, [member]))))
-  t.ok(answers.every((answer) => answer.members?.[0]?.errorCode === ErrorCode.NONE))
+  const responses = await world.complete(Promise.all(members.map((member) => leave(world, [member]))))
+  t.ok(responses.every((response) => response.members?.[0]?.errorCode === ErrorCode.NONE))
   t.match(await world.describe('g'), { groupState: 'Empty', members: { length: 0 } })
   world.crash()
   await world.ready()
@@ -230,13 +230,13 @@ t.test('a group with more offsets than a batch takes tombstones of is deleted al
       committedLeaderEpoch: -1,
       committedMetadata: null,
     }))
-    const answer = await world.complete(
+    const response = await world.complete(
       world.coordinator.commitOffsets(context(9), {
         ...{ groupId, generationIdOrMemberEpoch: -1, memberId: '', groupInstanceId: null, retentionTimeMs: -1n },
         topics: [{ name: 'orders', topicId: TOPIC_IDS.orders!, partitions }],
       }),
     )
-    t.ok(answer.topics[0]!.partitions.every(({ errorCode }) => errorCode === ErrorCode.NONE))
+    t.ok(response.topics[0]!.partitions.every(({ errorCode }) => errorCode === ErrorCode.NONE))
   }
   const { errorCode } = await world.complete(world.coordinator.deleteGroup(groupId))
   t.equal(errorCode, ErrorCode.NONE)

@@ -130,9 +130,9 @@ export class World {
 
   async fetch(groupId: string, topic = 'orders', partition = 0, requireStable = false): Promise<bigint> {
     const request = { groupId, topics: [{ name: topic, partitionIndexes: [partition] }], groups: [], requireStable }
-    const answer = await this.complete(this.coordinator.fetchOffsets(context(7), request))
-    if (answer.errorCode !== 0) throw new Error(`fetch of ${groupId}: error ${answer.errorCode}`)
-    return answer.topics?.[0]?.partitions[0]?.committedOffset ?? -2n
+    const response = await this.complete(this.coordinator.fetchOffsets(context(7), request))
+    if (response.errorCode !== 0) throw new Error(`fetch of ${groupId}: error ${response.errorCode}`)
+    return response.topics?.[0]?.partitions[0]?.committedOffset ?? -2n
   }
 
   async describe(groupId: string, apiVersion = 6): Promise<ResponseInputOf<'DescribeGroups'>['groups'][number]> {
@@ -174,8 +174,8 @@ export interface MemberOptions {
   readonly rebalanceTimeoutMs?: number
 }
 
-type JoinAnswer = ResponseInputOf<'JoinGroup'>
-type SyncAnswer = ResponseInputOf<'SyncGroup'>
+type JoinResponse = ResponseInputOf<'JoinGroup'>
+type SyncResponse = ResponseInputOf<'SyncGroup'>
 
 /** A client of the group protocol, as clients behave. */
 export class Member {
@@ -185,7 +185,7 @@ export class Member {
   memberId = ''
   generationId = -1
   leaderId = ''
-  lastJoin: JoinAnswer | null = null
+  lastJoin: JoinResponse | null = null
 
   constructor(world: World, groupId: string, options: MemberOptions) {
     this.world = world
@@ -203,7 +203,7 @@ export class Member {
   }
 
   /** One JoinGroup, as it stands. */
-  sendJoin(changes: Partial<RequestOf<'JoinGroup'>> = {}): Promise<JoinAnswer> {
+  sendJoin(changes: Partial<RequestOf<'JoinGroup'>> = {}): Promise<JoinResponse> {
     const { version, clientId, groupInstanceId, protocolType, protocols } = this.options
     const { sessionTimeoutMs, rebalanceTimeoutMs } = this.options
     const request = {
@@ -221,25 +221,25 @@ export class Member {
   }
 
   /** JoinGroup until the member is in a generation or refused. */
-  async join(): Promise<JoinAnswer> {
+  async join(): Promise<JoinResponse> {
     for (;;) {
-      const answer = await this.sendJoin()
-      this.lastJoin = answer
-      if (answer.errorCode === 79) {
-        this.memberId = answer.memberId
+      const response = await this.sendJoin()
+      this.lastJoin = response
+      if (response.errorCode === 79) {
+        this.memberId = response.memberId
         continue
       }
-      if (answer.errorCode === 0) {
-        this.memberId = answer.memberId
-        this.generationId = answer.generationId ?? -1
-        this.leaderId = answer.leader
+      if (response.errorCode === 0) {
+        this.memberId = response.memberId
+        this.generationId = response.generationId ?? -1
+        this.leaderId = response.leader
       }
-      return answer
+      return response
     }
   }
 
   /** The leader gives every member an assignment that names it. */
-  sendSync(changes: Partial<RequestOf<'SyncGroup'>> = {}): Promise<SyncAnswer> {
+  sendSync(changes: Partial<RequestOf<'SyncGroup'>> = {}): Promise<SyncResponse> {
     const isLeader = this.leaderId === this.memberId
     const members = this.lastJoin?.members ?? []
     const assignments = members.map(({ memberId }) => ({ memberId, assignment: Buffer.from(`for ${memberId}`) }))
@@ -255,9 +255,9 @@ export class Member {
     })
   }
 
-  async joinAndSync(): Promise<SyncAnswer> {
-    const answer = await this.join()
-    if (answer.errorCode !== 0) throw new Error(`join of ${this.groupId}: error ${answer.errorCode}`)
+  async joinAndSync(): Promise<SyncResponse> {
+    const response = await this.join()
+    if (response.errorCode !== 0) throw new Error(`join of ${this.groupId}: error ${response.errorCode}`)
     return this.sendSync()
   }
 
@@ -308,6 +308,6 @@ export interface CommitChanges extends Partial<Omit<RequestOf<'OffsetCommit'>, '
 }
 
 /** Has the members form the next generation of their group; all of them join and fetch their assignments. */
-export async function form(world: World, ...members: Member[]): Promise<SyncAnswer[]> {
+export async function form(world: World, ...members: Member[]): Promise<SyncResponse[]> {
   return world.complete(Promise.all(members.map((member) => member.joinAndSync())))
 }

@@ -149,9 +149,9 @@ t.test('who waits for an answer when the group changes kind is told to join agai
 t.test('an assignor that keeps data of its own in assignments keeps its group classic', async (t) => {
   const world = await start()
   const old = await classicGroup(world, Uint8Array.of(1))
-  const answer = await new Consumer(world, 'g', 'young').send()
-  t.equal(answer.errorCode, ErrorCode.GROUP_ID_NOT_FOUND)
-  t.match(answer.errorMessage, /unsupported custom assignor/)
+  const response = await new Consumer(world, 'g', 'young').send()
+  t.equal(response.errorCode, ErrorCode.GROUP_ID_NOT_FOUND)
+  t.match(response.errorMessage, /unsupported custom assignor/)
   t.equal(await old.heartbeat(), ErrorCode.NONE)
 })
 

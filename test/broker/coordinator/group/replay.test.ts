@@ -5,8 +5,8 @@ import { type ClassicGroup, classicGroup } from '../../../../broker/coordinator/
 import { type JoinRequest, joinError } from '../../../../broker/coordinator/group/classic/join.ts'
 import { heartbeat, joinGroup, leaveGroup, syncGroup } from '../../../../broker/coordinator/group/classic-protocol.ts'
 import {
-  type DeleteGroupAnswer,
-  type DeleteOffsetsAnswer,
+  type DeleteGroupResponse,
+  type DeleteOffsetsResponse,
   deleteGroup,
   deleteOffsets,
 } from '../../../../broker/coordinator/group/deletion.ts'
@@ -160,18 +160,18 @@ class Life {
         (machine, reply) => joinGroup(machine, request, reply),
         (code) => joinError(code, client.memberId),
       )
-      .then((answer) => {
+      .then((response) => {
         joining.isWaiting = false
-        if (answer.errorCode === ErrorCode.UNKNOWN_MEMBER_ID || answer.errorCode === ErrorCode.FENCED_INSTANCE_ID) {
+        if (response.errorCode === ErrorCode.UNKNOWN_MEMBER_ID || response.errorCode === ErrorCode.FENCED_INSTANCE_ID) {
           joining.memberId = ''
         }
-        if (answer.errorCode === ErrorCode.MEMBER_ID_REQUIRED) joining.memberId = answer.memberId
-        if (answer.errorCode !== ErrorCode.NONE) return
-        joining.memberId = answer.memberId
+        if (response.errorCode === ErrorCode.MEMBER_ID_REQUIRED) joining.memberId = response.memberId
+        if (response.errorCode !== ErrorCode.NONE) return
+        joining.memberId = response.memberId
         joining.isSynced = false
-        joining.generationId = answer.generationId ?? -1
-        joining.isLeader = answer.leader === answer.memberId
-        joining.members = answer.members.map(({ memberId }) => memberId)
+        joining.generationId = response.generationId ?? -1
+        joining.isLeader = response.leader === response.memberId
+        joining.members = response.members.map(({ memberId }) => memberId)
       })
   }
 
@@ -283,7 +283,7 @@ class Life {
 
   #deleteGroup(): void {
     const groupId = GROUPS[this.#random.below(GROUPS.length)]!
-    this.shard.run<DeleteGroupAnswer>(
+    this.shard.run<DeleteGroupResponse>(
       (machine, reply) => deleteGroup(machine, groupId, reply),
       (errorCode) => ({ errorCode, errorMessage: null }),
     )
@@ -292,7 +292,7 @@ class Life {
   #deleteOffset(): void {
     const groupId = GROUPS[this.#random.below(GROUPS.length)]!
     const topics = [{ name: 'payments', partitions: [{ partitionIndex: this.#random.below(3) }] }]
-    this.shard.run<DeleteOffsetsAnswer>(
+    this.shard.run<DeleteOffsetsResponse>(
       (machine, reply) => deleteOffsets(machine, groupId, topics, reply),
       (errorCode) => ({ errorCode, topics: [] }),
     )

@@ -22,7 +22,7 @@ function memory(partition = new MemoryPartition()) {
     const partitions = [
       { partitionIndex: 0, committedOffset: BigInt(offset), committedLeaderEpoch: -1, committedMetadata: null },
     ]
-    const answer = await coordinator.commitOffsets(context(9), {
+    const response = await coordinator.commitOffsets(context(9), {
       groupId,
       generationIdOrMemberEpoch: -1,
       memberId: '',
@@ -30,14 +30,14 @@ function memory(partition = new MemoryPartition()) {
       groupInstanceId: null,
       topics: [{ name: 'orders', topicId: '', partitions }],
     })
-    return answer.topics[0]!.partitions[0]!.errorCode
+    return response.topics[0]!.partitions[0]!.errorCode
   }
   const fetch = async (groupId: string): Promise<number> => {
     const topics = [{ name: 'orders', partitionIndexes: [0] }]
     const request = { groupId, topics, groups: [], requireStable: false }
-    const answer = await coordinator.fetchOffsets(context(7), request)
-    if (answer.errorCode !== ErrorCode.NONE) return -1000 - (answer.errorCode ?? 0)
-    return Number(answer.topics![0]!.partitions[0]!.committedOffset)
+    const response = await coordinator.fetchOffsets(context(7), request)
+    if (response.errorCode !== ErrorCode.NONE) return -1000 - (response.errorCode ?? 0)
+    return Number(response.topics![0]!.partitions[0]!.committedOffset)
   }
   const join = (groupId: string) =>
     coordinator.joinGroup(context(3), {
@@ -144,8 +144,8 @@ t.test('records that are too large are refused without harm to other groups', as
   const member = world.member('g')
   await world.complete(member.join())
   const assignments = [{ memberId: member.memberId, assignment: new Uint8Array(2_000_000) }]
-  const answer = await world.complete(member.sendSync({ assignments }))
-  t.equal(answer.errorCode, ErrorCode.UNKNOWN_SERVER_ERROR)
+  const response = await world.complete(member.sendSync({ assignments }))
+  t.equal(response.errorCode, ErrorCode.UNKNOWN_SERVER_ERROR)
   t.equal(await other.heartbeat(), ErrorCode.NONE)
   t.equal(await member.heartbeat(), ErrorCode.REBALANCE_IN_PROGRESS)
   await form(world, member)
@@ -256,7 +256,7 @@ t.test('a log that cannot be read is loaded when it can', async (t) => {
   await simulation.run(1)
   for (let offset = 0; offset < 3; offset++) await commit('g', offset)
   const again = new MemoryPartition(2, partition.batches)
-  again.readAnswers = new Array(6).fill(ErrorCode.KAFKA_STORAGE_ERROR)
+  again.readResponses = new Array(6).fill(ErrorCode.KAFKA_STORAGE_ERROR)
   coordinator.onElected(0, again)
   await simulation.run(1_000)
   t.equal(await fetch('g'), -1000 - ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
@@ -265,7 +265,7 @@ t.test('a log that cannot be read is loaded when it can', async (t) => {
   t.equal(node.logger.lines().filter((line) => line.includes('cannot be loaded yet')).length, 6)
 
   const other = new MemoryPartition(3, partition.batches)
-  other.readAnswers = [ErrorCode.KAFKA_STORAGE_ERROR]
+  other.readResponses = [ErrorCode.KAFKA_STORAGE_ERROR]
   coordinator.onElected(0, other)
   await simulation.run(50)
   coordinator.onResigned(0)
@@ -278,7 +278,7 @@ t.test('a read that finds nothing is no end of the log', async (t) => {
   await simulation.run(1)
   for (let offset = 0; offset < 3; offset++) await commit('g', offset)
   const again = new MemoryPartition(2, partition.batches)
-  again.readAnswers = [ErrorCode.NONE, ErrorCode.NONE]
+  again.readResponses = [ErrorCode.NONE, ErrorCode.NONE]
   coordinator.onElected(0, again)
   await simulation.run(100)
   t.equal(await fetch('g'), 2)

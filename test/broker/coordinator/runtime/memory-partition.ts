@@ -24,7 +24,7 @@ export class MemoryPartition implements CoordinatorPartition {
   /** How many appends are taken before `refusal` applies. */
   appendsLeft = 0
   /** What the next reads answer instead of batches: an error, or nothing. */
-  readAnswers: number[] = []
+  readResponses: number[] = []
   /** Whether appends are committed at once. */
   isEager = true
   #waiting: { endOffset: number; done: (errorCode: number) => void }[] = []
@@ -57,9 +57,9 @@ export class MemoryPartition implements CoordinatorPartition {
   }
 
   read(offset: number, _maxSize: number, done: (errorCode: number, chunks: readonly Uint8Array[]) => void): void {
-    const answer = this.readAnswers.shift()
-    if (answer !== undefined) {
-      done(answer, [])
+    const response = this.readResponses.shift()
+    if (response !== undefined) {
+      done(response, [])
       return
     }
     const batch = this.batches.find(({ lastOffset }) => lastOffset >= offset)

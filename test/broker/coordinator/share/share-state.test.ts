@@ -8,7 +8,7 @@ import {
 import { combine } from '../../../../broker/coordinator/share/share-state.ts'
 import {
   initializeState,
-  type StateAnswer,
+  type StateResponse,
   writeState,
 } from '../../../../broker/coordinator/share/share-state-events.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
@@ -75,9 +75,9 @@ function machineOf(updatesPerSnapshot: number) {
   }
   const log: { key: Uint8Array; value: Uint8Array | null }[] = []
   const machine = make()
-  const run = (event: (reply: never) => ShareOutcome): StateAnswer => {
-    let answer: StateAnswer | undefined
-    const reply = { send: (value: StateAnswer) => (answer = value), sendError: () => {} }
+  const run = (event: (reply: never) => ShareOutcome): StateResponse => {
+    let response: StateResponse | undefined
+    const reply = { send: (value: StateResponse) => (response = value), sendError: () => {} }
     const outcome = event(reply as never)
     for (const record of outcome.records) {
       const entry = shareRecordFormat.encode(record)
@@ -85,7 +85,7 @@ function machineOf(updatesPerSnapshot: number) {
       machine.replay(shareRecordFormat.decode(entry.key, entry.value)!, log.length - 1)
     }
     outcome.applied?.()
-    return answer!
+    return response!
   }
   const reloaded = (from: number) => {
     const again = make()

@@ -318,12 +318,12 @@ t.test('an answer waits until its record is committed, and markers do as well', 
   world.partition.isEager = false
   const { producerId, producerEpoch } = first
   const request = { transactionalId: ID, producerId, producerEpoch, committed: true, clientVersion: 2 }
-  let isAnswered = false
+  let hasResponded = false
   const ended = world.coordinator.endTransaction(request).then(() => {
-    isAnswered = true
+    hasResponded = true
   })
   await world.run(100)
-  t.notOk(isAnswered)
+  t.notOk(hasResponded)
   t.same(world.markers, [])
   world.partition.isEager = true
   world.partition.commit()

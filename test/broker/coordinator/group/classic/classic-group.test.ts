@@ -295,10 +295,10 @@ t.test('trap 19: a static member comes back without a rebalance, and its old sel
   const follower = a.leaderId === a.memberId ? b : a
   const leader = follower === a ? b : a
   const restarted = world.member('g', { groupInstanceId: follower.options.groupInstanceId })
-  const answer = await world.complete(restarted.joinAndSync())
+  const response = await world.complete(restarted.joinAndSync())
   t.equal(restarted.generationId, 1)
   t.not(restarted.memberId, follower.memberId)
-  t.equal(text(answer.assignment), `for ${follower.memberId}`, 'with the assignment that it had')
+  t.equal(text(response.assignment), `for ${follower.memberId}`, 'with the assignment that it had')
   t.equal(await leader.heartbeat(), ErrorCode.NONE, 'the other has not noticed')
 
   t.equal(await follower.heartbeat(), ErrorCode.FENCED_INSTANCE_ID)
@@ -332,10 +332,10 @@ t.test('trap 19: a static leader that comes back is told to skip the assignment 
     const leader = world.member('g', { groupInstanceId: 'a' })
     await form(world, leader)
     const restarted = world.member('g', { groupInstanceId: 'a', version })
-    const answer = await world.complete(restarted.sendJoin())
+    const response = await world.complete(restarted.sendJoin())
     const skips = version === 9
-    t.match(answer, { errorCode: 0, generationId: 1, skipAssignment: skips, members: { length: skips ? 1 : 0 } })
-    t.equal(answer.leader, skips ? answer.memberId : leader.memberId, 'before v9 it must not believe that it leads')
+    t.match(response, { errorCode: 0, generationId: 1, skipAssignment: skips, members: { length: skips ? 1 : 0 } })
+    t.equal(response.leader, skips ? response.memberId : leader.memberId, 'before v9 it must not believe that it leads')
   }
 })
 
@@ -382,7 +382,7 @@ t.test('trap 19: LeaveGroup takes several members from v3 on, by instance too, a
         }),
       }),
     )
-  const answer = await leave(5, {
+  const response = await leave(5, {
     members: [
       ['', 'a'],
       ['', 'b'],
@@ -390,10 +390,10 @@ t.test('trap 19: LeaveGroup takes several members from v3 on, by instance too, a
       [members[1]!.memberId, null],
     ],
   })
-  t.equal(answer.errorCode, 0)
+  t.equal(response.errorCode, 0)
   const { NONE, UNKNOWN_MEMBER_ID } = ErrorCode
   t.same(
-    answer.members?.map(({ errorCode }) => errorCode),
+    response.members?.map(({ errorCode }) => errorCode),
     [NONE, UNKNOWN_MEMBER_ID, UNKNOWN_MEMBER_ID, NONE],
   )
   t.equal(await members[2]!.heartbeat(), ErrorCode.REBALANCE_IN_PROGRESS)

@@ -14,9 +14,9 @@ const orders = (...partitions: number[]): string[] => partitions.map((one) => `o
 t.test('a member joins at epoch 0, gets a group epoch of 2, and everything there is', async (t) => {
   const world = await start()
   const consumer = new Consumer(world, 'g', 'a')
-  const answer = await consumer.send()
-  t.match(answer, { errorCode: 0, memberId: 'a', memberEpoch: 2, heartbeatIntervalMs: 5000 })
-  t.same(answer.assignment?.topicPartitions, [{ topicId: world.topics.idOf('orders'), partitions: [0, 1, 2, 3] }])
+  const response = await consumer.send()
+  t.match(response, { errorCode: 0, memberId: 'a', memberEpoch: 2, heartbeatIntervalMs: 5000 })
+  t.same(response.assignment?.topicPartitions, [{ topicId: world.topics.idOf('orders'), partitions: [0, 1, 2, 3] }])
   await consumer.heartbeat()
   t.match(await describeConsumers(world, 'g'), { groupState: 'Stable', groupEpoch: 2, assignmentEpoch: 2 })
 })
@@ -55,8 +55,8 @@ t.test('trap 23: epochs are fenced, but for the last one of a member that claims
   await new Consumer(world, 'g', 'b').heartbeat()
   await world.run(1_100)
   await a.heartbeat()
-  const answer = await a.send({ memberEpoch: 2 })
-  t.equal(answer.errorCode, 0, 'the answer with its new epoch may have been lost')
+  const response = await a.send({ memberEpoch: 2 })
+  t.equal(response.errorCode, 0, 'the answer with its new epoch may have been lost')
 })
 
 t.test(

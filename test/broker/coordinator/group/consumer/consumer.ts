@@ -76,11 +76,11 @@ export class Consumer {
 
   /** A heartbeat, and what it tells is done at once. The error code. */
   async heartbeat(): Promise<number> {
-    const answer = await this.send()
-    if (answer.errorCode !== 0) return answer.errorCode
+    const response = await this.send()
+    if (response.errorCode !== 0) return response.errorCode
     this.#isFull = false
-    this.epoch = answer.memberEpoch
-    if (answer.assignment) this.#own(answer.assignment.topicPartitions)
+    this.epoch = response.memberEpoch
+    if (response.assignment) this.#own(response.assignment.topicPartitions)
     return 0
   }
 

@@ -236,13 +236,13 @@ class Classic {
 
   async #enter(): Promise<void> {
     const member = this.#member
-    const answer = await member.join()
-    if (answer.errorCode !== ErrorCode.NONE) {
+    const response = await member.join()
+    if (response.errorCode !== ErrorCode.NONE) {
       this.#member = this.#create()
       return
     }
     const synced = await member.sendSync({
-      assignments: member.leaderId === member.memberId ? this.#assign(answer.members) : [],
+      assignments: member.leaderId === member.memberId ? this.#assign(response.members) : [],
     })
     if (synced.errorCode === ErrorCode.NONE) this.#state = 'stable'
     else if (synced.errorCode !== ErrorCode.REBALANCE_IN_PROGRESS) this.#member = this.#create()

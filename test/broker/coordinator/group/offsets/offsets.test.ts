@@ -59,9 +59,9 @@ t.test('trap 20: metadata may have 4096 characters, and null is empty', async (t
   t.equal(await simple.commit(3n, { metadata: null, partition: 1 }), ErrorCode.NONE)
   const topics = [{ name: 'orders', partitionIndexes: [0, 1] }]
   const request = { groupId: 'g', topics, groups: [], requireStable: false }
-  const answer = await world.complete(world.coordinator.fetchOffsets(context(5), request))
+  const response = await world.complete(world.coordinator.fetchOffsets(context(5), request))
   t.same(
-    answer.topics?.[0]?.partitions.map(({ metadata }) => metadata?.length),
+    response.topics?.[0]?.partitions.map(({ metadata }) => metadata?.length),
     [4096, 0],
   )
 })
@@ -146,8 +146,8 @@ t.test('trap 33: offsets of topics that the group is subscribed to cannot be del
   await member.commit(2n)
   const remove = async (groupId: string, name: string, partitionIndex = 0) => {
     const topics = [{ name, partitions: [{ partitionIndex }] }]
-    const answer = await world.complete(world.coordinator.deleteOffsets({ groupId, topics }))
-    return answer.errorCode === 0 ? answer.topics[0]?.partitions[0]?.errorCode : answer.errorCode
+    const response = await world.complete(world.coordinator.deleteOffsets({ groupId, topics }))
+    return response.errorCode === 0 ? response.topics[0]?.partitions[0]?.errorCode : response.errorCode
   }
   t.equal(await remove('g', 'orders'), ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC)
   t.equal(await remove('g', 'payments'), ErrorCode.NONE)
@@ -336,9 +336,9 @@ t.test(
     t.equal(await world.fetch('g', 'orders', 3, true), 40n)
     const topics = [{ name: 'orders', partitionIndexes: [2, 3] }]
     const request = { groupId: 'g', topics, groups: [], requireStable: true }
-    const answer = await world.complete(world.coordinator.fetchOffsets(context(7), request))
+    const response = await world.complete(world.coordinator.fetchOffsets(context(7), request))
     t.same(
-      answer.topics?.[0]?.partitions.map(({ errorCode }) => errorCode),
+      response.topics?.[0]?.partitions.map(({ errorCode }) => errorCode),
       [ErrorCode.UNSTABLE_OFFSET_COMMIT, 0],
     )
   },

@@ -5,7 +5,7 @@ import { shareHeartbeat } from '../../../../../broker/coordinator/group/share/he
 import {
   type ShareHeartbeat,
   shareHeartbeatError,
-} from '../../../../../broker/coordinator/group/share/heartbeat-answer.ts'
+} from '../../../../../broker/coordinator/group/share/heartbeat-response.ts'
 import { describeShareGroups } from '../../../../../broker/coordinator/group/share/requests.ts'
 import { stateInitialized } from '../../../../../broker/coordinator/group/share/state-plans.ts'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
@@ -26,7 +26,7 @@ class Crowd {
     const memberEpoch = this.#epochs.get(memberId) ?? 0
     const subscribedTopicNames = memberEpoch === 0 ? ['orders'] : null
     const client = { clientId: 'client', clientHost: '127.0.0.1' }
-    const { answer } = await this.#world.complete(
+    const { response } = await this.#world.complete(
       this.#world.coordinator.run<ShareHeartbeat>(
         GROUP,
         (machine, reply) =>
@@ -38,8 +38,8 @@ class Crowd {
         (errorCode) => shareHeartbeatError(errorCode),
       ),
     )
-    this.#epochs.set(memberId, answer.memberEpoch ?? memberEpoch)
-    return answer.errorCode ?? ErrorCode.NONE
+    this.#epochs.set(memberId, response.memberEpoch ?? memberEpoch)
+    return response.errorCode ?? ErrorCode.NONE
   }
 
   /** As the share coordinator has it done. */

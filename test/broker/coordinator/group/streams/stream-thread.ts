@@ -93,13 +93,13 @@ export class StreamThread {
 
   /** A heartbeat, and what it tells is done at once. The error code. */
   async heartbeat(changes: Partial<Request> = {}): Promise<number> {
-    const answer = await this.ask(changes)
-    this.last = answer
-    if (answer.errorCode !== 0) return answer.errorCode
-    this.epoch = answer.memberEpoch
-    this.endpointEpoch = answer.endpointInformationEpoch
-    if (answer.activeTasks) this.active = copy(answer.activeTasks)
-    if (answer.standbyTasks) this.standby = copy(answer.standbyTasks)
+    const response = await this.ask(changes)
+    this.last = response
+    if (response.errorCode !== 0) return response.errorCode
+    this.epoch = response.memberEpoch
+    this.endpointEpoch = response.endpointInformationEpoch
+    if (response.activeTasks) this.active = copy(response.activeTasks)
+    if (response.standbyTasks) this.standby = copy(response.standbyTasks)
     return 0
   }
 

@@ -6,7 +6,7 @@ import { type ConsumerGroup, mostWanted } from './consumer-group.ts'
 import type { ConsumerMember } from './consumer-member.ts'
 
 /** A member that speaks: as it was before, and as it is now. */
-export interface Speaker {
+export interface MemberUpdate {
   readonly group: ConsumerGroup
   readonly before: ConsumerMember
   readonly after: ConsumerMember
@@ -27,14 +27,14 @@ export function defaultAssignor(machine: GroupMachine): string {
 }
 
 /** With what the speaker asks for now. */
-export function preferredAssignor(machine: GroupMachine, { group, before, after }: Speaker): string {
+export function preferredAssignor(machine: GroupMachine, { group, before, after }: MemberUpdate): string {
   const counts = new Map(group.assignorCounts)
   if (before.serverAssignor !== null) count(counts, before.serverAssignor, -1)
   if (after.serverAssignor !== null) count(counts, after.serverAssignor, 1)
   return mostWanted(counts) ?? defaultAssignor(machine)
 }
 
-export function hasAssignorChanged(machine: GroupMachine, speaker: Speaker): boolean {
+export function hasAssignorChanged(machine: GroupMachine, speaker: MemberUpdate): boolean {
   const preferred = speaker.group.preferredAssignor ?? defaultAssignor(machine)
   return preferred !== preferredAssignor(machine, speaker)
 }

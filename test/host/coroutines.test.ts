@@ -1,12 +1,20 @@
 import t from 'tap'
+import {
+  CANCELLED,
+  type Coroutine,
+  CoroutineQueue,
+  cancellable,
+  type IoWait,
+  runBlocking,
+  TimeBudget,
+} from '../../host/scheduling/coroutines.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
-import { asLongAs, atOnce, GIVEN_UP, Slices, StepQueue, type Steps, type Wait } from '../../host/slices.ts'
 
 const { host } = simulate(1).node('a')
 
 /** Two waits, of which the second fails; `seen` is what happened. */
-function* work(seen: string[]): Steps {
-  const wait = (error: Error | null): Wait => ({
+function* work(seen: string[]): Coroutine {
+  const wait = (error: Error | null): IoWait => ({
     inLoop() {
       seen.push('loop')
       if (error !== null) throw error
@@ -28,31 +36,31 @@ function* work(seen: string[]): Steps {
 
 t.test('at once the loop waits, and an error comes where it was waited for', async (t) => {
   const seen: string[] = []
-  t.throws(() => atOnce(work(seen)), /the disk has failed/)
+  t.throws(() => runBlocking(work(seen)), /the disk has failed/)
   t.same(seen, ['loop', 'loop', 'tidied'])
 })
 
 t.test('in slices the pool does', async (t) => {
   const seen: string[] = []
-  await t.rejects(new Slices(host).run(work(seen)), /the disk has failed/)
+  await t.rejects(new TimeBudget(host).run(work(seen)), /the disk has failed/)
   t.same(seen, ['pool', 'pool', 'tidied'])
 })
 
 t.test('what is not wanted any more tidies up and does no more', async (t) => {
   const seen: string[] = []
-  t.equal(await new Slices(host).run(asLongAs(() => false, work(seen))), GIVEN_UP)
+  t.equal(await new TimeBudget(host).run(cancellable(() => false, work(seen))), CANCELLED)
   t.same(seen, ['pool', 'tidied'])
 })
 
 t.test('what is wanted is told of its errors', async (t) => {
   const seen: string[] = []
-  await t.rejects(new Slices(host).run(asLongAs(() => true, work(seen))), /the disk has failed/)
+  await t.rejects(new TimeBudget(host).run(cancellable(() => true, work(seen))), /the disk has failed/)
   t.same(seen, ['pool', 'pool', 'tidied'])
 })
 
 t.test('in a queue each begins when the one before has ended, also with an error', async (t) => {
   const seen: string[] = []
-  const queue = new StepQueue(host)
+  const queue = new CoroutineQueue(host)
   await Promise.all([1, 2].map(() => t.rejects(queue.run(work(seen)), /the disk has failed/)))
   t.same(seen, ['pool', 'pool', 'tidied', 'pool', 'pool', 'tidied'])
 })
@@ -61,12 +69,12 @@ t.test('a wait that cannot even begin is an error where it was yielded', async (
   const refuse = (): void => {
     throw new RangeError('no such position')
   }
-  function* catching(): Steps<unknown> {
+  function* catching(): Coroutine<unknown> {
     try {
       return yield { inLoop: refuse, inPool: refuse }
     } catch (error) {
       return error
     }
   }
-  t.type(await new Slices(host).run(catching()), RangeError)
+  t.type(await new TimeBudget(host).run(catching()), RangeError)
 })

@@ -3,7 +3,7 @@
 //   2026-11-23T04:30:00.123Z WARN  topic deleted topic=orders partitions=3 reason="by a client"
 //   {"time":"2026-11-23T04:30:00.123Z","level":"warn","message":"topic deleted","topic":"orders","partitions":3,…}
 
-import type { LogFields, LogLevel } from './host.ts'
+import type { LogFields, LogLevel } from '../host.ts'
 
 /** Longer values are cut: one field (a request's text, say) must not fill the log. */
 const maxValueLength = 2000

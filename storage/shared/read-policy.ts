@@ -26,7 +26,7 @@ const POOL_FOR_MS = 1000
 /** Of a turn: what clients commonly ask for of one partition, a quarter of a millisecond. */
 const MAX_TURN_SIZE = 1536 * 1024
 
-export class ReadPlace {
+export class ReadPolicy {
   readonly #clock: Clock
   readonly #timers: Timers
   /** Segments that were read as fast as memory. */

@@ -1,6 +1,6 @@
 // A loop that may take long gives way every few milliseconds: to requests, and to the syncs that others wait for.
 //
-//   const slices = new Slices(host)
+//   const slices = new TimeBudget(host)
 //   for (const each of many) {
 //     if (slices.isOver) await slices.next()
 //     …
@@ -12,19 +12,19 @@
 //   await slices.run(loading())    others have their turn, and the pool waits
 //   atOnce(loading())              nobody has, and the event loop waits
 
-import type { Host } from './host.ts'
+import type { Host } from '../host.ts'
 
 /** A wait for a device, in both ways. Its error is thrown where it was yielded. */
-export interface Wait {
+export interface IoWait {
   inLoop(): void
   inPool(done: (error: Error | null) => void): void
 }
 
 /** Work that may take long, and yields where its caller could give way. */
-export type Steps<Result = void> = Generator<Wait | undefined, Result, undefined>
+export type Coroutine<Result = void> = Generator<IoWait | undefined, Result, undefined>
 
 /** For a caller who cannot wait. */
-export function atOnce<Result>(steps: Steps<Result>): Result {
+export function runBlocking<Result>(steps: Coroutine<Result>): Result {
   let step = steps.next()
   while (step.done !== true) {
     try {
@@ -39,13 +39,13 @@ export function atOnce<Result>(steps: Steps<Result>): Result {
 }
 
 /** Instead of the result of steps that were not wanted any more. */
-export const GIVEN_UP = Symbol('given up')
+export const CANCELLED = Symbol('given up')
 
 /** `isWanted` is asked wherever others may have had their turn. Once it says no, only `finally` blocks run. */
-export function* asLongAs<Result>(
+export function* cancellable<Result>(
   isWanted: () => boolean,
-  steps: Steps<Result | typeof GIVEN_UP>,
-): Steps<Result | typeof GIVEN_UP> {
+  steps: Coroutine<Result | typeof CANCELLED>,
+): Coroutine<Result | typeof CANCELLED> {
   try {
     let step = steps.next()
     while (step.done !== true) {
@@ -55,18 +55,18 @@ export function* asLongAs<Result>(
       } catch (error) {
         failure = { error }
       }
-      if (!isWanted()) return GIVEN_UP
+      if (!isWanted()) return CANCELLED
       step = failure === null ? steps.next() : steps.throw(failure.error)
     }
     return step.value
   } finally {
-    steps.return(GIVEN_UP)
+    steps.return(CANCELLED)
   }
 }
 
 const SLICE_MS = 5
 
-export class Slices {
+export class TimeBudget {
   readonly #host: Pick<Host, 'clock' | 'timers'>
   readonly #sliceMs: number
   #endMs: number
@@ -81,7 +81,7 @@ export class Slices {
     return this.#host.clock.monotonic() >= this.#endMs
   }
 
-  async run<Result>(steps: Steps<Result>): Promise<Result> {
+  async run<Result>(steps: Coroutine<Result>): Promise<Result> {
     let step = steps.next()
     while (step.done !== true) {
       const error = step.value === undefined ? null : await this.#waitFor(step.value)
@@ -91,7 +91,7 @@ export class Slices {
     return step.value
   }
 
-  async #waitFor(wait: Wait): Promise<unknown> {
+  async #waitFor(wait: IoWait): Promise<unknown> {
     // What it throws at once is the steps' to hear of too: they have to tidy up.
     const error = await new Promise((resolve) => wait.inPool(resolve)).catch((thrown: unknown) => thrown)
     this.#endMs = this.#host.clock.monotonic() + this.#sliceMs
@@ -105,7 +105,7 @@ export class Slices {
 }
 
 /** For work that any number of clients may ask for, and that takes memory while it runs: one after the other. */
-export class StepQueue {
+export class CoroutineQueue {
   readonly #host: Pick<Host, 'clock' | 'timers'>
   #last: Promise<unknown> = Promise.resolve()
 
@@ -113,8 +113,8 @@ export class StepQueue {
     this.#host = host
   }
 
-  run<Result>(steps: Steps<Result>): Promise<Result> {
-    const start = () => new Slices(this.#host).run(steps)
+  run<Result>(steps: Coroutine<Result>): Promise<Result> {
+    const start = () => new TimeBudget(this.#host).run(steps)
     // Of an error its own caller is told.
     const result = this.#last.then(start, start)
     this.#last = result

@@ -7,7 +7,7 @@ import type { MetadataImage } from './image.ts'
 const TIERED = 'remote.storage.enable'
 
 /** The reason, with advice; null if everything can be served. */
-export function unserved({ features, configs }: MetadataImage): string | null {
+export function unsupportedFeature({ features, configs }: MetadataImage): string | null {
   for (const [name, level] of features) {
     const feature = FEATURES.find((one) => one.name === name)
     const range = feature === undefined ? 'does not know it' : `has ${feature.min} to ${feature.max}`

@@ -34,15 +34,15 @@ class Slab extends ArrayBuffer {
 }
 
 /** The bytes stay as they are until they are let go of once more. */
-export function hold(bytes: Uint8Array): void {
+export function retain(bytes: Uint8Array): void {
   const memory = bytes.buffer
   if (memory instanceof Slab) memory.holds++
 }
 
 /** The bytes are not looked at any more by the one who lets go of them. */
-export function letGo(bytes: Uint8Array): void {
+export function release(bytes: Uint8Array): void {
   const memory = bytes.buffer
-  if (memory instanceof Slab) letGoOf(memory)
+  if (memory instanceof Slab) releaseSlab(memory)
 }
 
 /** Holds bytes for long. Answers how much memory that takes: the first piece of a slab takes all of it. */
@@ -55,7 +55,7 @@ export function keep(bytes: Uint8Array): number {
 }
 
 /** Lets go of what `keep` holds. Answers how much memory that gives back, or leaves to others. */
-export function letGoOfKept(bytes: Uint8Array): number {
+export function releaseCached(bytes: Uint8Array): number {
   const memory = bytes.buffer
   if (!(memory instanceof Slab)) return bytes.length
   const size = --memory.keptCount === 0 ? memory.byteLength : 0
@@ -63,7 +63,7 @@ export function letGoOfKept(bytes: Uint8Array): number {
     memory.isPinned = true
     memory.home.pinnedSize += size
   }
-  letGoOf(memory)
+  releaseSlab(memory)
   return size
 }
 
@@ -78,11 +78,11 @@ export function isPooled(bytes: Uint8Array): boolean {
   return bytes.buffer instanceof Slab
 }
 
-export function letGoOfAll(chunks: readonly Uint8Array[]): void {
-  for (let index = 0; index < chunks.length; index++) letGo(chunks[index]!)
+export function releaseAll(chunks: readonly Uint8Array[]): void {
+  for (let index = 0; index < chunks.length; index++) release(chunks[index]!)
 }
 
-function letGoOf(slab: Slab): void {
+function releaseSlab(slab: Slab): void {
   slab.holds--
   if (slab.holds > 0) return
   if (slab.holds < 0) throw new Error(`assertion: bytes of a slab of ${slab.byteLength} are let go of twice`)
@@ -136,7 +136,7 @@ export class SlabPool {
     if (size > MAX_CUT_SIZE) return this.take(size)
     let slab = this.#current
     if (slab === null || size > SLAB_SIZE - this.#cutSize) {
-      if (slab !== null) letGoOf(slab)
+      if (slab !== null) releaseSlab(slab)
       slab = this.#slab(SLAB_SIZE)
       slab.holds = 1
       this.#current = slab
@@ -148,7 +148,7 @@ export class SlabPool {
     return Buffer.from(slab, start, size)
   }
 
-  /** For letGo alone. */
+  /** For release alone. */
   free(slab: Slab): void {
     if (this.#poisons) new Uint8Array(slab).fill(POISON)
     const size = slab.byteLength

@@ -4,9 +4,9 @@
 
 import type { Clock } from '../../host/host.ts'
 import type { GroupCommit } from './group-commit.ts'
-import { WritePlace, type WritePlaceOptions } from './write-place.ts'
+import { type WritePlaceOptions, WritePolicy } from './write-policy.ts'
 
-export interface TurnWritable {
+export interface CoalescedLog {
   writeTurn(): void
   /** False: nothing was started after all. Otherwise `wroteInPool` follows. */
   startInPool(): boolean
@@ -25,24 +25,24 @@ const MAX_UNDER_WAY = 12
 /** Of a turn. Then sockets have theirs: twelve batches of 1 MiB are 20 ms of copying into the page cache. */
 const MAX_TURN_MS = 2
 
-export class TurnWriter {
+export class WriteCoalescer {
   readonly memory: UnwrittenMemory
-  readonly place: WritePlace
+  readonly place: WritePolicy
   readonly #commits: GroupCommit
   readonly #clock: Clock
   #underWay = 0
-  #queued: TurnWritable[] = []
-  #waiting: TurnWritable[] = []
+  #queued: CoalescedLog[] = []
+  #waiting: CoalescedLog[] = []
 
   constructor(commits: GroupCommit, clock: Clock, options: WritePlaceOptions, memory: UnwrittenMemory = UNBOUNDED) {
     this.#commits = commits
     this.#clock = clock
-    this.place = new WritePlace(clock, options)
+    this.place = new WritePolicy(clock, options)
     this.memory = memory
   }
 
   /** The log calls this once a turn. */
-  add(log: TurnWritable): void {
+  add(log: CoalescedLog): void {
     this.#waiting.push(log)
     if (this.#waiting.length === 1) this.#commits.writeFirst(this.#run)
   }
@@ -50,7 +50,7 @@ export class TurnWriter {
   readonly #run = (): void => {
     const logs = this.#waiting
     this.#waiting = []
-    let nextTurn: TurnWritable[] | null = null
+    let nextTurn: CoalescedLog[] | null = null
     let count = 0
     const startMs = this.#clock.monotonic()
     for (let index = 0; index < logs.length; index++) {
@@ -71,12 +71,12 @@ export class TurnWriter {
   }
 
   /** It is started now, or when one of those under way has ended. */
-  queue(log: TurnWritable): void {
+  queue(log: CoalescedLog): void {
     if (this.#underWay < MAX_UNDER_WAY) this.#start(log)
     else this.#queued.push(log)
   }
 
-  #start(log: TurnWritable): void {
+  #start(log: CoalescedLog): void {
     this.#underWay++
     if (!log.startInPool()) this.#underWay--
   }

@@ -7,7 +7,7 @@
 //
 // What a level drops is dropped here; the writer below is opened as far as the finest needs it.
 
-import { type LogFields, type Logger, type LogLevel, logLevels } from './host.ts'
+import { type LogFields, type Logger, type LogLevel, logLevels } from '../host.ts'
 
 export const ROOT = 'root'
 

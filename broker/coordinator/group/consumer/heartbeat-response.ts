@@ -12,10 +12,10 @@ export interface HeartbeatRequest extends RequestOf<'ConsumerGroupHeartbeat'> {
 }
 
 /** Without the throttle time, which is the same for all APIs. */
-export type HeartbeatAnswer = Omit<ResponseInputOf<'ConsumerGroupHeartbeat'>, 'throttleTimeMs'>
-export type HeartbeatReply = Reply<HeartbeatAnswer>
+export type HeartbeatResponse = Omit<ResponseInputOf<'ConsumerGroupHeartbeat'>, 'throttleTimeMs'>
+export type HeartbeatReply = Reply<HeartbeatResponse>
 
-export function heartbeatError(errorCode: number, errorMessage: string | null = null): HeartbeatAnswer {
+export function heartbeatError(errorCode: number, errorMessage: string | null = null): HeartbeatResponse {
   return { errorCode, errorMessage, memberId: null, memberEpoch: 0, heartbeatIntervalMs: 0, assignment: null }
 }
 

@@ -1,6 +1,6 @@
 // Who writes to files: the event loop, or the host's pool. A write goes to the page cache, as fast as memory, until the
 // device cannot keep up: then whoever writes waits for it, and a loop that waits keeps everybody waiting. What that
-// depends on, the device, is common to all logs. (Reads: storage/shared/read-place.ts.)
+// depends on, the device, is common to all logs. (Reads: storage/shared/read-policy.ts.)
 
 import type { Clock } from '../../host/host.ts'
 
@@ -20,7 +20,7 @@ export interface WritePlaceOptions {
   readonly poolWriteFromSize: number
 }
 
-export class WritePlace {
+export class WritePolicy {
   readonly #clock: Clock
   readonly #options: WritePlaceOptions
   #lastSlowMs = Number.NEGATIVE_INFINITY

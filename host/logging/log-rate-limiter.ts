@@ -1,10 +1,10 @@
 // What goes wrong again and again, ten times a second on a full disk, is news once a minute.
 
-import type { Clock } from './host.ts'
+import type { Clock } from '../host.ts'
 
 const INTERVAL_MS = 60_000
 
-export class News {
+export class LogRateLimiter {
   readonly #clock: Clock
   #nextMs = Number.NEGATIVE_INFINITY
 

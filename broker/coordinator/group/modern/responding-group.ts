@@ -4,14 +4,14 @@ import type { Reply } from '../../runtime/reply.ts'
 import type { GroupOutcome } from '../model/group-machine.ts'
 
 /** The answer is given when the outcome is applied, whichever it comes to. */
-export function answered<T>(outcome: GroupOutcome, reply: Reply<T>, answer: T): GroupOutcome {
+export function responded<T>(outcome: GroupOutcome, reply: Reply<T>, response: T): GroupOutcome {
   const { otherwise } = outcome
   return {
     ...outcome,
-    ...(otherwise !== undefined && { otherwise: () => answered(otherwise(), reply, answer) }),
+    ...(otherwise !== undefined && { otherwise: () => responded(otherwise(), reply, response) }),
     applied: () => {
       outcome.applied?.()
-      reply.send(answer)
+      reply.send(response)
     },
     refused: (errorCode) => reply.sendError(errorCode),
   }

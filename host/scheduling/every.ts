@@ -1,6 +1,6 @@
 // Work that is done again and again.
 
-import type { Timer, Timers } from './host.ts'
+import type { Timer, Timers } from '../host.ts'
 
 /** Runs every so often, first after `firstMs`, until it is cancelled; never, when the interval is 0 ms or less. */
 export function every(timers: Timers, intervalMs: number, run: () => void, firstMs = intervalMs): Timer {

@@ -8,7 +8,7 @@ import type { Router } from '../../peers/router.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { CreateTopics } from './internal-topic.ts'
 
-export interface CoordinatorSurroundings {
+export interface CoordinatorDependencies {
   readonly host: Host
   readonly config: BrokerConfig
   readonly metadata: {

@@ -1,11 +1,11 @@
 import t from 'tap'
-import { ReadPlace } from '../../../storage/shared/read-place.ts'
+import { ReadPolicy } from '../../../storage/shared/read-policy.ts'
 
 /** With a clock that stands still until it is told, and turns that end when they are told. */
 function world() {
   let nowMs = 1000
   let ends: (() => void)[] = []
-  const place = new ReadPlace({
+  const place = new ReadPolicy({
     clock: { now: () => nowMs, monotonic: () => nowMs },
     timers: {
       after: () => ({ cancel: () => {} }),

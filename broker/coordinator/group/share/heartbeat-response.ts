@@ -7,16 +7,16 @@ import type { GroupOutcome } from '../model/group-machine.ts'
 import type { Refusal } from '../model/refusal.ts'
 import type { StatePartitions } from './state-topics.ts'
 
-export type ShareHeartbeatAnswer = ResponseInputOf<'ShareGroupHeartbeat'>
+export type ShareHeartbeatResponse = ResponseInputOf<'ShareGroupHeartbeat'>
 
 export interface ShareHeartbeat {
-  readonly answer: ShareHeartbeatAnswer
+  readonly response: ShareHeartbeatResponse
   readonly toInitialize: readonly StatePartitions[]
 }
 
 export function shareHeartbeatError(errorCode: number, errorMessage: string | null = null): ShareHeartbeat {
   return {
-    answer: {
+    response: {
       throttleTimeMs: 0,
       errorCode,
       errorMessage,

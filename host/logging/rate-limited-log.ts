@@ -3,7 +3,7 @@
 //
 //   … WARN  connection refused from=10.0.0.7:41928 limit=max.connections suppressed=4180
 
-import type { LogFields, Logger, Timer, Timers } from './host.ts'
+import type { LogFields, Logger, Timer, Timers } from '../host.ts'
 
 const INTERVAL_MS = 10_000
 const MAX_LINES_PER_INTERVAL = 10

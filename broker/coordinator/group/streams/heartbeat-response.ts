@@ -16,15 +16,15 @@ export interface HeartbeatRequest extends RequestOf<'StreamsGroupHeartbeat'> {
 /** Without the throttle time, which is the same for all APIs. */
 export type HeartbeatResponse = Omit<ResponseInputOf<'StreamsGroupHeartbeat'>, 'throttleTimeMs'>
 
-export interface HeartbeatAnswer {
+export interface HeartbeatResult {
   readonly response: HeartbeatResponse
   /** Internal topics that are to be made. */
   readonly missingTopics: readonly TopicInfo[]
 }
 
-export type HeartbeatReply = Reply<HeartbeatAnswer>
+export type HeartbeatReply = Reply<HeartbeatResult>
 
-export function heartbeatError(errorCode: number, errorMessage: string | null = null): HeartbeatAnswer {
+export function heartbeatError(errorCode: number, errorMessage: string | null = null): HeartbeatResult {
   const response = {
     errorCode,
     errorMessage,
