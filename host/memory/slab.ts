@@ -46,7 +46,7 @@ export function release(bytes: Uint8Array): void {
 }
 
 /** Holds bytes for long. Answers how much memory that takes: the first piece of a slab takes all of it. */
-export function keep(bytes: Uint8Array): number {
+export function retainCached(bytes: Uint8Array): number {
   const memory = bytes.buffer
   if (!(memory instanceof Slab)) return bytes.length
   memory.holds++

@@ -12,7 +12,7 @@
 // The queue holds a tail once for each chunk. Those of a tail that was emptied are stale: skipped when they come to the
 // head, swept out when they are as many as the others.
 
-import { isPooled, keep, releaseCached } from '../../host/memory/slab.ts'
+import { isPooled, releaseCached, retainCached } from '../../host/memory/slab.ts'
 
 /** Drained heads are cut off the arrays in pieces of this many. */
 const COMPACT_AT = 64
@@ -65,7 +65,7 @@ export class Tail {
       this.#chunks.push(bytes)
       this.#baseOffsets.push(baseOffset)
     }
-    this.#cache.added(this, keep(bytes))
+    this.#cache.added(this, retainCached(bytes))
   }
 
   /** The chunk that holds `offset`, which is not below startOffset; for use with chunkAt. */

@@ -1,13 +1,13 @@
 // The properties that bound connections, as a server reads them.
 
 import { test } from 'tap'
-import { BrokerConfig } from '../../broker/config/broker-config.ts'
-import { MetadataImage, RESOURCE } from '../../broker/metadata/image.ts'
-import { newRecord } from '../../broker/metadata/records.ts'
-import { MetadataReplay } from '../../broker/metadata/replay.ts'
-import { serverLimits } from '../../broker/server-limits.ts'
-import { type Network, NetworkError } from '../../host/network.ts'
-import { SimulatedLogger } from '../../host/simulated/logger.ts'
+import { BrokerConfig } from '../../../broker/config/broker-config.ts'
+import { MetadataImage, RESOURCE } from '../../../broker/metadata/image.ts'
+import { newRecord } from '../../../broker/metadata/records.ts'
+import { MetadataReplay } from '../../../broker/metadata/replay.ts'
+import { serverLimits } from '../../../broker/network/server-limits.ts'
+import { type Network, NetworkError } from '../../../host/network.ts'
+import { SimulatedLogger } from '../../../host/simulated/logger.ts'
 
 const name = 'max.connections.per.ip.overrides'
 

@@ -1,9 +1,9 @@
 // max.connections.per.ip.overrides: how many connections single hosts may have. They may be given by name, and are
 // known by their addresses, which are added as they are found; who is not known yet is looked up again, a minute later.
 
-import type { Host } from '../host/host.ts'
-import type { NetworkError } from '../host/network.ts'
-import { parsePairs } from './network/listeners.ts'
+import type { Host } from '../../host/host.ts'
+import type { NetworkError } from '../../host/network.ts'
+import { parsePairs } from './listeners.ts'
 
 const ASK_AGAIN_MS = 60_000
 

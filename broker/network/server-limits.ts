@@ -1,9 +1,9 @@
 // The server properties that bound connections and requests.
 
-import type { Host } from '../host/host.ts'
-import type { BrokerConfig } from './config/broker-config.ts'
+import type { Host } from '../../host/host.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
 import { HostCounts } from './host-counts.ts'
-import type { ServerLimits } from './network/server.ts'
+import type { ServerLimits } from './server.ts'
 
 /** queued.max.request.bytes 0 or less: Kafka has no limit then. Eight of the largest batches of 64 producers fit in. */
 const DEFAULT_REQUEST_MEMORY = 256 * 1024 * 1024
