@@ -3,7 +3,7 @@
 import type { Host } from '../host/host.ts'
 import type { Loggers, NamedLogger } from '../host/logging/loggers.ts'
 import type { ApiName } from '../protocol/apis.ts'
-import type { UnwrittenMemory } from '../storage/commit/write-coalescer.ts'
+import type { UnwrittenMemory } from '../storage/durability/commit/write-coalescer.ts'
 import type { BrokerConfig } from './config/broker-config.ts'
 import type { Controller } from './controller/controller.ts'
 import type { GroupCoordinator } from './coordinator/group/group-coordinator.ts'

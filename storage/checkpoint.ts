@@ -10,8 +10,8 @@
 
 import type { Disk } from '../host/disk.ts'
 import { type Coroutine, runBlocking } from '../host/scheduling/coroutines.ts'
+import { syncOfDirectory, syncOfFile } from './durability/sync-files.ts'
 import { StorageFault } from './storage-fault.ts'
-import { syncOfDirectory, syncOfFile } from './sync-files.ts'
 
 const VERSION = 0
 export const TMP_SUFFIX = '.tmp'

@@ -2,15 +2,15 @@
 
 import type { Host } from '../host/host.ts'
 import { CoroutineQueue } from '../host/scheduling/coroutines.ts'
-import { DirectorySyncs } from './commit/directory-syncs.ts'
-import { GroupCommit } from './commit/group-commit.ts'
-import { UNBOUNDED, type UnwrittenMemory, WriteCoalescer } from './commit/write-coalescer.ts'
-import { DiskSpace } from './shared/disk-space.ts'
-import { FileRemovals } from './shared/file-removal.ts'
-import { IndexMemory } from './shared/index-memory.ts'
-import { OpenFiles } from './shared/open-files.ts'
-import { ReadPolicy } from './shared/read-policy.ts'
-import { TailCache } from './shared/tail-cache.ts'
+import { DirectorySyncs } from './durability/commit/directory-syncs.ts'
+import { GroupCommit } from './durability/commit/group-commit.ts'
+import { UNBOUNDED, type UnwrittenMemory, WriteCoalescer } from './durability/commit/write-coalescer.ts'
+import { DiskSpace } from './limits/disk-space.ts'
+import { FileRemovals } from './limits/file-removal.ts'
+import { IndexMemory } from './limits/index-memory.ts'
+import { OpenFiles } from './limits/open-files.ts'
+import { ReadPolicy } from './read/read-policy.ts'
+import { TailCache } from './read/tail-cache.ts'
 
 export interface StorageOptions {
   /** Bytes of recently appended batches kept for consumers at the end of a log. */

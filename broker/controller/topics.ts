@@ -4,7 +4,7 @@
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
-import { JOURNAL_NAME } from '../../storage/journal/journal-layout.ts'
+import { JOURNAL_NAME } from '../../storage/durability/journal/journal-layout.ts'
 import { describeTopicValues } from '../config/describe.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { RESOURCE, type TopicImage } from '../metadata/image.ts'

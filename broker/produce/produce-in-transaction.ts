@@ -7,7 +7,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ProduceRequest } from '../../protocol/messages/data/produce.ts'
 import { batchBaseSequence, batchProducerEpoch, batchProducerId, viewOf } from '../../protocol/records/batch.ts'
 import { RECORDS } from '../../protocol/records/layout.ts'
-import type { UnwrittenMemory } from '../../storage/commit/write-coalescer.ts'
+import type { UnwrittenMemory } from '../../storage/durability/commit/write-coalescer.ts'
 import {
   endedError,
   lastEpoch,

@@ -12,12 +12,12 @@
 // tell from damage. A read under way keeps an old segment's file until it ends. Source: LocalLog.replaceSegments.
 
 import { type Disk, DiskError } from '../../host/disk.ts'
+import { syncFiles } from '../durability/sync-files.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { CLEANED_SUFFIX, LOG_SUFFIX, SEGMENT_SUFFIXES, SWAP_SUFFIX } from '../file-names.ts'
 import type { Log } from '../log/log.ts'
 import type { Segment } from '../segment/segment.ts'
 import { setSegmentAside } from '../segment/segment-files.ts'
-import { syncFiles } from '../sync-files.ts'
 import { CleaningAborted } from './pace.ts'
 
 /** A reader keeps the new segment's file open. */

@@ -3,6 +3,7 @@
 
 import type { Disk, DiskLock } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
+import { makeDurably } from '../durability/sync-files.ts'
 import {
   join,
   LEADER_EPOCH_CHECKPOINT,
@@ -13,7 +14,6 @@ import {
   parsePartitionDirectory,
 } from '../file-names.ts'
 import { StorageFault } from '../storage-fault.ts'
-import { makeDurably } from '../sync-files.ts'
 import { type MetaProperties, readOrFormat, type WantedProperties } from './meta-properties.ts'
 
 export interface ClaimedDirectory {

@@ -3,8 +3,8 @@
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
+import { syncDirectories, syncFiles } from '../durability/sync-files.ts'
 import type { Log } from '../log/log.ts'
-import { syncDirectories, syncFiles } from '../sync-files.ts'
 
 /** `beforeFinish`: the files are synced, the logs still open. Resolves to false when one is not closed in order. */
 export async function closeLogs(

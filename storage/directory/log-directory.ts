@@ -17,6 +17,7 @@ import { DiskError, type DiskLock } from '../../host/disk.ts'
 import type { Timer } from '../../host/host.ts'
 import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
 import { every } from '../../host/scheduling/every.ts'
+import { Journal } from '../durability/journal/journal.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import {
   join,
@@ -26,7 +27,6 @@ import {
   partitionDirectoryName,
   setAsideDirectoryName,
 } from '../file-names.ts'
-import { Journal } from '../journal/journal.ts'
 import { Log } from '../log/log.ts'
 import { type LogConfig, UNLIMITED } from '../log/log-config.ts'
 import type { LogOptions } from '../log/log-options.ts'

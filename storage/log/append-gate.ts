@@ -10,7 +10,7 @@ import { DiskError } from '../../host/disk.ts'
 import type { Clock } from '../../host/host.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import type { DiskReserve } from '../shared/disk-reserve.ts'
+import type { DiskReserve } from '../limits/disk-reserve.ts'
 import { type AppendResult, appendError } from './append-result.ts'
 
 /** As long as clients wait before they send again. */

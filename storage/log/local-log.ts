@@ -14,16 +14,16 @@
 
 import { DiskError } from '../../host/disk.ts'
 import { runBlocking } from '../../host/scheduling/coroutines.ts'
+import { LogSync, type SyncedLog } from '../durability/log-sync.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { LOG_SUFFIX, parentOf } from '../file-names.ts'
 import type { ProducerSnapshots } from '../producers/producer-snapshots.ts'
+import { Tail } from '../read/tail-cache.ts'
 import { Segment } from '../segment/segment.ts'
 import { deleteSegment, newSegment, removeSegments, setLogFileAside, sideFiles } from '../segment/segment-files.ts'
-import { Tail } from '../shared/tail-cache.ts'
 import type { LeaderEpochCache, NextCheckpoint } from './leader-epoch-cache.ts'
 import type { LogConfig } from './log-config.ts'
 import type { LogOptions } from './log-options.ts'
-import { LogSync, type SyncedLog } from './log-sync.ts'
 import { writeTopicId } from './partition-metadata.ts'
 import type { LoadedLog } from './recovery.ts'
 

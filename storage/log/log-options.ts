@@ -1,7 +1,7 @@
 // What it takes to open a log, and what the one who opened it is told.
 
+import type { Journal } from '../durability/journal/journal.ts'
 import type { StorageEnvironment } from '../environment.ts'
-import type { Journal } from '../journal/journal.ts'
 import type { LogConfig } from './log-config.ts'
 
 export interface LogOptions {

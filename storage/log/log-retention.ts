@@ -4,10 +4,10 @@
 
 import { DiskError } from '../../host/disk.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
+import { syncOfDirectory } from '../durability/sync-files.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { parentOf } from '../file-names.ts'
-import { isNoSpace } from '../shared/disk-space.ts'
-import { syncOfDirectory } from '../sync-files.ts'
+import { isNoSpace } from '../limits/disk-space.ts'
 import type { LocalLog } from './local-log.ts'
 import type { LogConfig } from './log-config.ts'
 import type { PartitionProducers } from './partition-producers.ts'

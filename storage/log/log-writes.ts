@@ -18,7 +18,7 @@
 // same place itself: the write in the pool is overtaken then, and its end changes nothing. Nobody can cut what it may
 // yet write: a truncation is refused meanwhile, and what a failure takes back is hidden until it has ended.
 
-import type { CoalescedLog, WriteCoalescer } from '../commit/write-coalescer.ts'
+import type { CoalescedLog, WriteCoalescer } from '../durability/commit/write-coalescer.ts'
 import type { LocalLog } from './local-log.ts'
 
 export interface WrittenLog {

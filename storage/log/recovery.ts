@@ -28,6 +28,8 @@ import {
   batchMaxTimestamp,
   batchRecordCount,
 } from '../../protocol/records/batch.ts'
+import type { JournalEntry } from '../durability/journal/journal-contents.ts'
+import { batchesBehind, crcOf, firstOffset, holdsOffset, type LogEnd } from '../durability/journal/journal-replay.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import {
   join,
@@ -37,8 +39,6 @@ import {
   segmentFileName,
   TIME_INDEX_SUFFIX,
 } from '../file-names.ts'
-import type { JournalEntry } from '../journal/journal-contents.ts'
-import { batchesBehind, crcOf, firstOffset, holdsOffset, type LogEnd } from '../journal/journal-replay.ts'
 import { ProducerSnapshots } from '../producers/producer-snapshots.ts'
 import type { ProducerState } from '../producers/producer-state.ts'
 import { type Boundary, findSound, scanSound } from '../segment/batch-checks.ts'

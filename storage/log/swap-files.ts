@@ -11,10 +11,10 @@
 // offsets is what nobody could tell from damage.
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
+import { syncOfDirectory } from '../durability/sync-files.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { CLEANED_SUFFIX, DELETED_SUFFIX, join, LOG_SUFFIX, leadingOffset, SWAP_SUFFIX } from '../file-names.ts'
 import { SegmentScanner } from '../segment/segment-scanner.ts'
-import { syncOfDirectory } from '../sync-files.ts'
 
 export interface CompletedSwaps {
   /** Of the files that are left. */

@@ -9,7 +9,7 @@
 // Source: OffsetIndex, AbstractIndex.
 
 import type { Disk } from '../../host/disk.ts'
-import type { IndexMemory } from '../shared/index-memory.ts'
+import type { IndexMemory } from '../limits/index-memory.ts'
 import { SparseIndex } from './sparse-index.ts'
 
 export const OFFSET_INDEX_ENTRY_SIZE = 8

@@ -3,6 +3,7 @@
 
 import { type Disk, DiskError } from '../../host/disk.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
+import { syncOfDirectory } from '../durability/sync-files.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import {
   DELETED_SUFFIX,
@@ -13,7 +14,6 @@ import {
   TIME_INDEX_SUFFIX,
   TRANSACTION_INDEX_SUFFIX,
 } from '../file-names.ts'
-import { syncOfDirectory } from '../sync-files.ts'
 import { Segment } from './segment.ts'
 
 export function newSegment(

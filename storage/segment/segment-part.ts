@@ -14,7 +14,7 @@ import { release, type SlabPool } from '../../host/memory/slab.ts'
 import { batchBaseOffset, batchMagic, viewOf } from '../../protocol/records/batch.ts'
 import { MAGIC } from '../../protocol/records/layout.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
-import type { ReadPolicy } from '../shared/read-policy.ts'
+import type { ReadPolicy } from '../read/read-policy.ts'
 import type { Recipient, Segment } from './segment.ts'
 
 /** Less is read at once: a part costs a look at the index, and at the batch behind it. */

@@ -12,7 +12,7 @@
 
 import type { Disk } from '../../host/disk.ts'
 import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
-import type { IndexMemory } from '../shared/index-memory.ts'
+import type { IndexMemory } from '../limits/index-memory.ts'
 
 const EMPTY = new Uint8Array(0)
 const NO_VIEW = new DataView(EMPTY.buffer)

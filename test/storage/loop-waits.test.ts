@@ -12,7 +12,7 @@ import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import type { Log } from '../../storage/log/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../storage/log/log-config.ts'
 import { STALE_READ } from '../../storage/log/log-reader.ts'
-import { append, id, losePower, open, valuesOf } from './journal/journaled-logs.ts'
+import { append, id, losePower, open, valuesOf } from './durability/journal/journaled-logs.ts'
 import { openLog } from './logs.ts'
 
 /** The paths that the event loop itself syncs from now on: directories, and files that are opened from now on. */

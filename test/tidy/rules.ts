@@ -59,18 +59,25 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
 }
 
 /**
- * The same within the storage: what all logs share and the writing of a turn know no log; segments and producers'
- * states know one file each; the journal knows logs by an interface; a log is made of all these.
+ * The same within storage/. The resource limits, the read path and the group commit are common to all logs and know
+ * none. A segment and a producer state know their own files. The journal knows logs by an interface. The fsync of one
+ * log uses its segments, its leader epochs and the journal. A log is made of all these.
  */
-const storageBase = ['storage/shared', 'storage/commit', 'storage/environment.ts']
-const storageParts = [...storageBase, 'storage/segment', 'storage/producers', 'storage/journal']
+const storageCommon = ['storage/limits', 'storage/read', 'storage/durability/commit']
+const storageBase = [...storageCommon, 'storage/durability/sync-files.ts', 'storage/environment.ts']
+const logFiles = [...storageBase, 'storage/segment', 'storage/durability/journal', 'storage/log/leader-epoch-cache.ts']
+const storageParts = [...logFiles, 'storage/producers', 'storage/durability']
 const storageArrows: Readonly<Record<string, readonly string[]>> = {
-  'storage/shared': [],
-  'storage/commit': [],
-  'storage/environment.ts': ['storage/shared', 'storage/commit'],
+  'storage/limits': [],
+  'storage/read': [],
+  'storage/durability/commit': [],
+  'storage/durability/sync-files.ts': [],
+  'storage/environment.ts': storageCommon,
   'storage/segment': storageBase,
   'storage/producers': [...storageBase, 'storage/segment'],
-  'storage/journal': storageBase,
+  'storage/durability/journal': storageBase,
+  'storage/log/leader-epoch-cache.ts': storageBase,
+  'storage/durability': logFiles,
   'storage/log': storageParts,
   'storage/cleaner': [...storageParts, 'storage/log'],
   'storage/directory': [...storageParts, 'storage/log'],
