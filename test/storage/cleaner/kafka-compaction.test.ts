@@ -8,6 +8,7 @@ import * as batch from '../../../protocol/records/batch.ts'
 import { readBatch } from '../../../protocol/records/record.ts'
 import { LogCleaner } from '../../../storage/cleaner/log-cleaner.ts'
 import { LogDirectory } from '../../../storage/directory/log-directory.ts'
+import { readOrFormat } from '../../../storage/directory/meta-properties.ts'
 import { createStorageEnvironment } from '../../../storage/environment.ts'
 import { defaultLogConfig } from '../../../storage/log/log-config.ts'
 import { readTopicId } from '../../../storage/log/partition-metadata.ts'
@@ -51,6 +52,8 @@ function batches(bytes: Uint8Array): string[] {
 t.test('the same batches are left, in the same segments, with the same aborted transactions', async (t) => {
   const simulation = simulate(1)
   const { host } = simulation.node('a')
+  host.disk.makeDirectory('/data')
+  readOrFormat(host, '/data', { clusterId: null, nodeId: 1 })
   install(host.disk, '/data/ct-0', of('before/'))
   const environment = createStorageEnvironment(host)
   const directory = LogDirectory.open({ environment, path: '/data', nodeId: 1, clusterId: null })
