@@ -20,8 +20,7 @@ export class BrokerProcess {
   async start(): Promise<void> {
     const words = [
       'serve',
-      '--listen',
-      `127.0.0.1:${this.port}`,
+      ...(this.#settings.some((one) => one.startsWith('listeners=')) ? [] : ['--listen', `127.0.0.1:${this.port}`]),
       '--data',
       this.#directory,
       'log.segment.bytes=1048576',

@@ -1,0 +1,79 @@
+import t from 'tap'
+import { Isr } from '../../../broker/replication/isr.ts'
+
+const EPOCH = 7n
+const eligible = () => EPOCH
+const state = (isr: number[], partitionEpoch = 0, leaderEpoch = 0) => {
+  return { leaderEpoch, partitionEpoch, replicas: [1, 2, 3], isr }
+}
+const from = (brokerId: number, fetchOffset: number, brokerEpoch = EPOCH) => {
+  return { brokerId, brokerEpoch, fetchOffset, logStartOffset: 0 }
+}
+const proposed = (isr: Isr) => isr.proposal?.members.map(({ brokerId }) => brokerId)
+
+t.test('the high watermark is the least offset in the ISR, and unknown until all have fetched', async (t) => {
+  const isr = new Isr(1, state([1, 2, 3]), 0, 0)
+  isr.onFetch(from(2, 8), 10, 0, 0, eligible)
+  t.equal(isr.replicatedOffset(10, 1), -1)
+  isr.onFetch(from(3, 5), 10, 0, 0, eligible)
+  t.strictSame([isr.replicatedOffset(10, 1), isr.replicatedOffset(4, 1)], [5, 4])
+})
+
+t.test('KIP-966: the high watermark stands still below min.insync.replicas', async (t) => {
+  const isr = new Isr(1, state([1]), 0, 0)
+  t.strictSame([isr.replicatedOffset(10, 1), isr.replicatedOffset(10, 2)], [10, -1])
+})
+
+t.test('KAFKA-7128: a follower joins at the high watermark, and not before the start of the epoch', async (t) => {
+  const isr = new Isr(1, state([1, 2]), 10, 0)
+  t.equal(isr.onFetch(from(3, 9), 20, 5, 0, eligible), false)
+  t.equal(isr.onFetch(from(3, 12), 20, 15, 0, eligible), false)
+  t.equal(isr.onFetch(from(3, 15), 20, 15, 0, eligible), true)
+  t.strictSame(proposed(isr), [1, 2, 3])
+})
+
+t.test('KIP-841, KIP-903: neither a fenced broker nor a replaced process joins', async (t) => {
+  const isr = new Isr(1, state([1, 2]), 0, 0)
+  t.notOk(isr.onFetch(from(3, 5), 5, 5, 0, () => null))
+  t.notOk(isr.onFetch(from(3, 5), 5, 5, 0, () => EPOCH + 1n))
+  t.strictSame([isr.accepts(3, EPOCH - 1n), isr.accepts(3, EPOCH), isr.accepts(4, EPOCH)], [false, true, false])
+})
+
+t.test('KIP-497: a lagging follower is waited for until its removal is accepted', async (t) => {
+  const isr = new Isr(1, state([1, 2, 3]), 0, 0)
+  isr.onFetch(from(3, 2), 10, 0, 0, eligible)
+  isr.onFetch(from(2, 10), 10, 0, 900, eligible)
+  t.strictSame([isr.checkLag(10, 1000, 1000), isr.checkLag(10, 1001, 1000)], [false, true])
+  t.strictSame(proposed(isr), [1, 2])
+  t.equal(isr.replicatedOffset(10, 1), 2)
+  isr.onAccepted(isr.proposal!, [1, 2], 1)
+  t.equal(isr.replicatedOffset(10, 1), 10)
+  isr.update(state([1, 2, 3], 0), 10, 1001)
+  t.strictSame(isr.members, [1, 2], 'older metadata changes nothing')
+})
+
+t.test('a proposed member is waited for until no attempt at the proposal can still be accepted', async (t) => {
+  const isr = new Isr(1, state([1]), 0, 0)
+  isr.onFetch(from(2, 5), 5, 5, 0, eligible)
+  isr.onNoResponse(isr.proposal!)
+  isr.onRefused(isr.proposal!, 0)
+  t.strictSame(proposed(isr), [1])
+  t.equal(isr.replicatedOffset(10, 1), 5)
+  isr.onAccepted(isr.proposal!, [1], 1)
+  t.equal(isr.replicatedOffset(10, 1), 10)
+})
+
+t.test('a follower that stays one round trip behind under load is waited for, so that it can join', async (t) => {
+  const isr = new Isr(1, state([1]), 0, 0)
+  isr.onFetch(from(2, 0), 10, 10, 0, eligible)
+  isr.onFetch(from(2, 10), 20, 20, 1, eligible)
+  t.equal(isr.replicatedOffset(30, 1), 10)
+  t.ok(isr.onFetch(from(2, 20), 30, 20, 2, eligible))
+})
+
+t.test('a new leader epoch forgets what followers had acknowledged', async (t) => {
+  const isr = new Isr(1, state([1, 2]), 0, 0)
+  isr.onFetch(from(2, 10), 10, 0, 0, eligible)
+  isr.update(state([1, 2], 1, 1), 10, 0)
+  t.equal(isr.replicatedOffset(10, 1), -1)
+})
