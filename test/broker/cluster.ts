@@ -3,7 +3,7 @@
 import { Broker } from '../../broker/broker.ts'
 import type { PropertyValue } from '../../broker/options.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
-import { simulate } from '../../host/simulated/simulation.ts'
+import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
 import { seed } from '../host/implementations.ts'
 import { Client } from './harness.ts'
 
@@ -12,14 +12,15 @@ type Properties = Readonly<Record<string, PropertyValue>>
 const CONTROLLER_ID = 1
 
 export class SimulatedCluster {
-  readonly simulation = simulate(seed)
+  readonly simulation: Simulation
   /** By node id, as last started. */
   readonly brokers = new Map<number, Broker>()
   readonly #properties: Properties
   readonly #started = new Set<number>()
 
   /** `properties` apply to every node. */
-  constructor(properties: Properties = {}) {
+  constructor(properties: Properties = {}, simulationSeed = seed) {
+    this.simulation = simulate(simulationSeed)
     this.#properties = properties
   }
 

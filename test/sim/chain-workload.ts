@@ -3,14 +3,14 @@
 
 import { strict as assert } from 'node:assert'
 import type { Host } from '../../host/host.ts'
-import type { Address } from '../../host/network.ts'
 import type { SeededRandom } from '../../host/simulated/random.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { WireClient } from '../wire-client.ts'
 import { INPUT, LastingChain, OUTPUT, OUTPUT_PARTITIONS, transformed } from './chain.ts'
 import { CommittedConsumer } from './committed-consumer.ts'
 import type { LastingClient } from './lasting-client.ts'
+import { creatableTopic, type Placement } from './placement.ts'
 import { LastingProducer } from './producer.ts'
+import { type Bootstrap, connectTo } from './routing-client.ts'
 
 export interface ChainReport {
   readonly inputs: number
@@ -21,7 +21,7 @@ export interface ChainReport {
 
 export class ChainWorkload {
   readonly #hostOf: (name: string) => Host
-  readonly #broker: Address
+  readonly #broker: Bootstrap
   readonly #source: LastingProducer
   readonly #chains: readonly LastingChain[]
   readonly #consumers: readonly CommittedConsumer[]
@@ -30,7 +30,7 @@ export class ChainWorkload {
   /** `hasChains` false: they run elsewhere. `mayBeKafka`: see ClientSetting. */
   constructor(
     hostOf: (name: string) => Host,
-    broker: Address,
+    broker: Bootstrap,
     random: SeededRandom,
     hasChains = true,
     mayBeKafka = false,
@@ -58,13 +58,9 @@ export class ChainWorkload {
     this.#clients = [this.#source, ...this.#chains, ...this.#consumers]
   }
 
-  async start(): Promise<void> {
-    const connection = await this.#hostOf('creator').network.connect(this.#broker)
-    const client = new WireClient(connection, 'creator')
-    const topics = [INPUT, OUTPUT].map((name) => {
-      const numPartitions = name === INPUT ? 1 : OUTPUT_PARTITIONS
-      return { name, numPartitions, replicationFactor: 1, assignments: [], configs: [] }
-    })
+  async start(placement?: Placement): Promise<void> {
+    const client = await connectTo(this.#hostOf('creator'), this.#broker, 'creator')
+    const topics = [creatableTopic(INPUT, 1, placement), creatableTopic(OUTPUT, OUTPUT_PARTITIONS, placement)]
     const response = await client.send('CreateTopics', 7, { topics, timeoutMs: 30_000, validateOnly: false })
     for (const { errorCode } of response?.topics ?? []) assert.equal(errorCode, ErrorCode.NONE, 'topics are created')
     client.close()

@@ -9,9 +9,9 @@ import type { SeededRandom } from '../../host/simulated/random.ts'
 import type { ApiName, ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
-import type { WireClient } from '../wire-client.ts'
 import { fetchedRecords } from './fetched.ts'
 import { type ClientSetting, LastingClient, Setback } from './lasting-client.ts'
+import type { Requester } from './routing-client.ts'
 
 export const INPUT = 'input'
 export const OUTPUT = 'output'
@@ -80,7 +80,7 @@ export class LastingChain extends LastingClient {
     return this.#isEnding
   }
 
-  protected onConnected(client: WireClient): void {
+  protected onConnected(client: Requester): void {
     this.#work(client).catch((error: unknown) => {
       if (error instanceof Setback) this.setbacks++
       else this.fault ??= error
@@ -88,7 +88,7 @@ export class LastingChain extends LastingClient {
     })
   }
 
-  async #work(client: WireClient): Promise<void> {
+  async #work(client: Requester): Promise<void> {
     const { isContended, random } = this.#setting
     if (isContended && this.setbacks > 0) await this.#pause(random.between(0, 1000))
     await this.#find(client, 1, this.#setting.transactionalId)
@@ -105,7 +105,7 @@ export class LastingChain extends LastingClient {
     }
   }
 
-  async #transact(client: WireClient, offset: number, values: readonly string[]): Promise<void> {
+  async #transact(client: Requester, offset: number, values: readonly string[]): Promise<void> {
     const { random, isClassic } = this.#setting
     if (isClassic) await this.#addPartitions(client)
     const size = Math.ceil(values.length / random.between(1, 4))
@@ -126,12 +126,12 @@ export class LastingChain extends LastingClient {
     this.transactions++
   }
 
-  async #find(client: WireClient, keyType: number, key: string): Promise<void> {
+  async #find(client: Requester, keyType: number, key: string): Promise<void> {
     const response = await this.responseOf(client, 'FindCoordinator', 4, { keyType, coordinatorKeys: [key] })
     this.#check('FindCoordinator', response.coordinators[0]?.errorCode)
   }
 
-  async #begin(client: WireClient): Promise<void> {
+  async #begin(client: Requester): Promise<void> {
     const { transactionalId } = this.#setting
     const transactionTimeoutMs = this.mayBeKafka ? TRANSACTION_TIMEOUT_OF_KAFKA_MS : TRANSACTION_TIMEOUT_MS
     for (;;) {
@@ -150,7 +150,7 @@ export class LastingChain extends LastingClient {
     }
   }
 
-  async #committedOffset(client: WireClient): Promise<number> {
+  async #committedOffset(client: Requester): Promise<number> {
     for (;;) {
       const topics = [{ name: INPUT, partitionIndexes: [0] }]
       const response = await this.responseOf(client, 'OffsetFetch', 7, { groupId: GROUP, topics, requireStable: true })
@@ -162,7 +162,7 @@ export class LastingChain extends LastingClient {
     }
   }
 
-  async #read(client: WireClient, offset: number): Promise<string[]> {
+  async #read(client: Requester, offset: number): Promise<string[]> {
     const partitions = [{ partition: 0, fetchOffset: BigInt(offset), partitionMaxBytes: 10_000 }]
     const response = await this.responseOf(client, 'Fetch', 11, {
       ...{ maxWaitMs: 100, minBytes: 1, maxBytes: 10_000, isolationLevel: 1, sessionId: 0, sessionEpoch: -1 },
@@ -174,7 +174,7 @@ export class LastingChain extends LastingClient {
     return read.map(({ value }) => Buffer.from(value ?? []).toString())
   }
 
-  async #addPartitions(client: WireClient): Promise<void> {
+  async #addPartitions(client: Requester): Promise<void> {
     const topics = [{ name: OUTPUT, partitions: [0, 1] }]
     for (;;) {
       const response = await this.responseOf(client, 'AddPartitionsToTxn', 3, {
@@ -195,7 +195,7 @@ export class LastingChain extends LastingClient {
   }
 
   /** A batch for each partition. */
-  #write(client: WireClient, offset: number, values: readonly string[]): Promise<ResponseOf<'Produce'>>[] {
+  #write(client: Requester, offset: number, values: readonly string[]): Promise<ResponseOf<'Produce'>>[] {
     const outputs = Array.from({ length: OUTPUT_PARTITIONS }, (): string[] => [])
     for (const [index, value] of values.entries()) {
       outputs[(offset + index) % OUTPUT_PARTITIONS]!.push(transformed(offset + index, value))
@@ -205,7 +205,7 @@ export class LastingChain extends LastingClient {
     )
   }
 
-  #writeBatch(client: WireClient, partition: number, values: readonly string[]): Promise<ResponseOf<'Produce'>> {
+  #writeBatch(client: Requester, partition: number, values: readonly string[]): Promise<ResponseOf<'Produce'>> {
     const { isClassic, transactionalId } = this.#setting
     const baseSequence = this.#sequences[partition] ?? 0
     this.#sequences[partition] = baseSequence + values.length
@@ -226,7 +226,7 @@ export class LastingChain extends LastingClient {
     })
   }
 
-  async #commitOffset(client: WireClient, offset: number): Promise<void> {
+  async #commitOffset(client: Requester, offset: number): Promise<void> {
     const partitions = [{ partitionIndex: 0, committedOffset: BigInt(offset), committedMetadata: '' }]
     const response = await this.responseOf(client, 'TxnOffsetCommit', this.#setting.isClassic ? 3 : 5, {
       ...this.#identity,
@@ -236,7 +236,7 @@ export class LastingChain extends LastingClient {
     this.#check('TxnOffsetCommit', response.topics[0]?.partitions[0]?.errorCode)
   }
 
-  async #end(client: WireClient, committed: boolean): Promise<void> {
+  async #end(client: Requester, committed: boolean): Promise<void> {
     const { isClassic, isContended } = this.#setting
     const response = await this.#ending(() =>
       this.responseOf(client, 'EndTxn', isClassic ? 3 : 5, { ...this.#identity, committed }),

@@ -2,8 +2,8 @@
 
 import { strict as assert } from 'node:assert'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import type { WireClient } from '../wire-client.ts'
 import { type ClientSetting, LastingClient } from './lasting-client.ts'
+import type { Requester } from './routing-client.ts'
 
 const groupId = 'readers'
 
@@ -25,7 +25,7 @@ export class LastingCommitter extends LastingClient {
     this.#topic = setting.topic
   }
 
-  protected onConnected(client: WireClient): void {
+  protected onConnected(client: Requester): void {
     this.ask(client, 'FindCoordinator', 4, { keyType: 0, coordinatorKeys: [groupId] }, (response) => {
       if (response === null) return this.reconnect(client)
       if (response.coordinators[0]?.errorCode === ErrorCode.NONE) this.#commit(client)
@@ -33,7 +33,7 @@ export class LastingCommitter extends LastingClient {
     })
   }
 
-  #commit(client: WireClient): void {
+  #commit(client: Requester): void {
     if (this.isStopped || this.client !== client) return
     const committedOffset = BigInt(++this.#sent)
     const partitions = [{ partitionIndex: 0, committedOffset, committedLeaderEpoch: -1, committedMetadata: null }]
@@ -56,7 +56,7 @@ export class LastingCommitter extends LastingClient {
     })
   }
 
-  async verify(client: WireClient): Promise<void> {
+  async verify(client: Requester): Promise<void> {
     if (this.#acknowledged === 0) return
     for (;;) {
       const least = this.#acknowledged // it goes on while the answer is on its way

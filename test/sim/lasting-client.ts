@@ -2,17 +2,16 @@
 // simulated host or on a real one.
 
 import type { Host } from '../../host/host.ts'
-import type { Address } from '../../host/network.ts'
 import type { ApiName, RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
-import { WireClient } from '../wire-client.ts'
+import { type Bootstrap, connectTo, type Requester } from './routing-client.ts'
 
 /** As real clients wait between two attempts. */
-const retryMs = 50
+export const retryMs = 50
 
 export interface ClientSetting {
   readonly name: string
   readonly host: Host
-  readonly broker: Address
+  readonly broker: Bootstrap
   /**
    * Apache Kafka reads the watermark that it answers before it reads the records; and when it starts after a crash,
    * it knows but the last batch of each producer.
@@ -26,11 +25,11 @@ export class Setback extends Error {}
 export abstract class LastingClient {
   readonly name: string
   protected readonly host: Host
-  protected client: WireClient | null = null
+  protected client: Requester | null = null
   /** The first that the broker did and must not. */
   fault: unknown = null
   protected readonly mayBeKafka: boolean
-  readonly #broker: Address
+  readonly #broker: Bootstrap
   #isConnecting = false
   #isStopped = false
 
@@ -44,10 +43,10 @@ export abstract class LastingClient {
   start(): void {
     if (this.#isConnecting || this.#isStopped) return
     this.#isConnecting = true
-    this.host.network.connect(this.#broker).then(
-      (connection) => {
+    connectTo(this.host, this.#broker, this.name).then(
+      (client) => {
         this.#isConnecting = false
-        this.client = new WireClient(connection, this.name)
+        this.client = client
         this.onConnected(this.client)
       },
       () => {
@@ -63,11 +62,15 @@ export abstract class LastingClient {
   }
 
   /** The connection is lost, or of no use any more. */
-  protected reconnect(client: WireClient): void {
+  protected reconnect(client: Requester): void {
     if (this.client !== client) return
     this.client = null
     client.close()
     this.later(() => this.start())
+  }
+
+  protected get isInCluster(): boolean {
+    return Array.isArray(this.#broker)
   }
 
   protected get isStopped(): boolean {
@@ -76,7 +79,7 @@ export abstract class LastingClient {
 
   /** Hands the answer on, null when the connection is lost; what its handling throws is this client's fault. */
   protected ask<Name extends ApiName>(
-    client: WireClient,
+    client: Requester,
     name: Name,
     version: number,
     request: RequestInputOf<Name>,
@@ -92,7 +95,7 @@ export abstract class LastingClient {
 
   /** The answer; a Setback when the connection is lost. */
   protected async responseOf<Name extends ApiName>(
-    client: WireClient,
+    client: Requester,
     name: Name,
     version: number,
     request: RequestInputOf<Name>,
@@ -106,5 +109,5 @@ export abstract class LastingClient {
     this.host.timers.after(retryMs, run)
   }
 
-  protected abstract onConnected(client: WireClient): void
+  protected abstract onConnected(client: Requester): void
 }

@@ -3,9 +3,9 @@
 import { strict as assert } from 'node:assert'
 import type { ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import type { WireClient } from '../wire-client.ts'
 import { isRetriable } from './fetched.ts'
 import { type ClientSetting, LastingClient } from './lasting-client.ts'
+import type { Requester } from './routing-client.ts'
 
 export type FetchedPartition = ResponseOf<'Fetch'>['responses'][number]['partitions'][number]
 
@@ -25,11 +25,11 @@ export abstract class PartitionReader extends LastingClient {
   /** Moves nextOffset on. Throws where the answer contradicts what was seen before. */
   protected abstract take(fetched: FetchedPartition): void
 
-  protected onConnected(client: WireClient): void {
+  protected onConnected(client: Requester): void {
     this.#fetch(client)
   }
 
-  #fetch(client: WireClient): void {
+  #fetch(client: Requester): void {
     if (this.isStopped || this.client !== client) return
     const fetchOffset = BigInt(this.nextOffset)
     const partitions = [{ partition: this.partition, fetchOffset, partitionMaxBytes: 1 << 20 }]

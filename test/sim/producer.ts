@@ -6,8 +6,8 @@ import { strict as assert } from 'node:assert'
 import type { SeededRandom } from '../../host/simulated/random.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
-import type { WireClient } from '../wire-client.ts'
-import { type ClientSetting, LastingClient } from './lasting-client.ts'
+import { type ClientSetting, LastingClient, retryMs } from './lasting-client.ts'
+import type { Requester } from './routing-client.ts'
 
 const maxInFlight = 5
 
@@ -19,6 +19,13 @@ const retriable: readonly number[] = [
   ErrorCode.KAFKA_STORAGE_ERROR,
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
   ErrorCode.COORDINATOR_NOT_AVAILABLE,
+]
+
+/** What a leader may respond while its followers fail. */
+const retriableInCluster: readonly number[] = [
+  ErrorCode.NOT_ENOUGH_REPLICAS,
+  ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
+  ErrorCode.REQUEST_TIMED_OUT,
 ]
 
 export interface ProducerSetting {
@@ -56,6 +63,7 @@ export class LastingProducer extends LastingClient {
   #nextSequence = 0
   #sentCount = 0
   #hasFailed = false
+  #idleUntilMs = 0
   #wantsMore = true
 
   constructor(setting: ClientSetting & ProducerSetting) {
@@ -76,9 +84,10 @@ export class LastingProducer extends LastingClient {
     return !this.#wantsMore && this.#pending.length === 0
   }
 
-  protected onConnected(client: WireClient): void {
+  protected onConnected(client: Requester): void {
     this.#sentCount = 0
     this.#hasFailed = false
+    this.#idleUntilMs = 0
     if (!this.isIdempotent || this.#producerId >= 0n) {
       this.#send(client)
       return
@@ -96,14 +105,16 @@ export class LastingProducer extends LastingClient {
     })
   }
 
-  #send(client: WireClient): void {
+  #send(client: Requester): void {
     if (this.client !== client || this.#hasFailed) return
     while (this.#sentCount < (this.mayBeKafka ? 1 : maxInFlight)) {
       let batch = this.#pending[this.#sentCount]
       if (batch === undefined) {
-        if (!this.#wantsMore) return
+        if (!this.#wantsMore || this.host.clock.monotonic() < this.#idleUntilMs) return
         // Not always at full speed: an idle moment changes what shares a sync.
         if (this.#random.chance(0.3)) {
+          // A cluster runs through many virtual seconds of timeouts, which would be slow to simulate at full speed.
+          if (this.isInCluster) this.#idleUntilMs = this.host.clock.monotonic() + retryMs
           this.later(() => this.#send(client))
           return
         }
@@ -126,7 +137,7 @@ export class LastingProducer extends LastingClient {
     return batch
   }
 
-  #sendBatch(client: WireClient, batch: ProducedBatch): void {
+  #sendBatch(client: Requester, batch: ProducedBatch): void {
     const records = buildBatch({
       timestamp: this.host.clock.now(),
       records: batch.values.map((value) => ({ key: null, value: Buffer.from(value) })),
@@ -142,7 +153,7 @@ export class LastingProducer extends LastingClient {
     })
   }
 
-  #acknowledge(client: WireClient, batch: ProducedBatch, baseOffset: number): void {
+  #acknowledge(client: Requester, batch: ProducedBatch, baseOffset: number): void {
     const index = this.#pending.indexOf(batch)
     if (index < 0) return
     // Behind a batch that failed none can have been taken: its sequence would not follow.
@@ -156,7 +167,7 @@ export class LastingProducer extends LastingClient {
   }
 
   /** `errorCode` null: the connection is lost. */
-  #fail(client: WireClient, batch: ProducedBatch, errorCode: number | null): void {
+  #fail(client: Requester, batch: ProducedBatch, errorCode: number | null): void {
     const isFirst = this.#pending[0] === batch
     const isBehindFailure = errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && (this.#hasFailed || !isFirst)
     if (errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && !isBehindFailure && this.sentAgain.has(batch)) {
@@ -165,7 +176,7 @@ export class LastingProducer extends LastingClient {
     }
     if (errorCode !== null && !isBehindFailure) {
       const what = `${this.name}: sequence ${batch.baseSequence} is refused with ${errorCode}`
-      assert.ok(retriable.includes(errorCode), what)
+      assert.ok(retriable.includes(errorCode) || (this.isInCluster && retriableInCluster.includes(errorCode)), what)
     }
     if (this.client === client) this.#hasFailed = true
     this.sentAgain.add(batch)

@@ -11,16 +11,16 @@
 
 import { ACCEPT, REJECT, RELEASE } from '../../../broker/share/record-state.ts'
 import type { Host } from '../../../host/host.ts'
-import type { Address } from '../../../host/network.ts'
 import type { SeededRandom } from '../../../host/simulated/random.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { fetchedRecords } from '../../sim/fetched.ts'
-import { WireClient } from '../../wire-client.ts'
+import { creatableTopic, type Placement } from '../../sim/placement.ts'
+import { type Bootstrap, connectTo, type Requester } from '../../sim/routing-client.ts'
 import { batchOf } from '../harness.ts'
 import { batch, type Delivered, ShareMember } from './harness.ts'
 
-const TOPIC = 'q'
-const DEAD_LETTERS = 'dlq.q'
+export const TOPIC = 'q'
+export const DEAD_LETTERS = 'dlq.q'
 const GROUP = 'g'
 const WORKERS = 20
 const PARTITIONS = 4
@@ -39,6 +39,8 @@ export const WORKLOAD_PROPERTIES = {
   'group.share.min.heartbeat.interval.ms': String(HEARTBEAT_MS),
   'errors.deadletterqueue.auto.create.topics.enable': 'true',
 }
+
+const DEAD_LETTERS_ON = { name: 'errors.deadletterqueue.group.enable', value: 'true' }
 
 const GROUP_CONFIGS = {
   'share.auto.offset.reset': 'earliest',
@@ -60,7 +62,7 @@ export interface ShareWorkloadReport {
 
 export class ShareWorkload {
   readonly #host: Host
-  readonly #broker: Address
+  readonly #broker: Bootstrap
   readonly #random: Pick<SeededRandom, 'below'>
   #topicId = ''
   #recordCount = 0
@@ -74,7 +76,7 @@ export class ShareWorkload {
   #isOver = false
   #workers: Promise<void>[] = []
 
-  constructor(host: Host, broker: Address, random: Pick<SeededRandom, 'below'>) {
+  constructor(host: Host, broker: Bootstrap, random: Pick<SeededRandom, 'below'>) {
     this.#host = host
     this.#broker = broker
     this.#random = random
@@ -85,12 +87,14 @@ export class ShareWorkload {
     return this.#deliveries
   }
 
-  /** Makes the topic and the group's configuration; the workers begin. */
-  async start(): Promise<void> {
+  /** Creates the topic, configures the group and starts the workers. A placement also covers the dead letter topic. */
+  async start(placement?: Placement): Promise<void> {
     await this.#withClient(async (client) => {
-      const topic = { name: TOPIC, numPartitions: PARTITIONS, replicationFactor: 1, assignments: [], configs: [] }
-      const created = await client.send('CreateTopics', 7, { topics: [topic], timeoutMs: 10_000, validateOnly: false })
-      this.#topicId = created?.topics[0]?.topicId ?? ''
+      const topics = [creatableTopic(TOPIC, PARTITIONS, placement)]
+      if (placement !== undefined)
+        topics.push({ ...creatableTopic(DEAD_LETTERS, 1, placement), configs: [DEAD_LETTERS_ON] })
+      const created = await client.send('CreateTopics', 7, { topics, timeoutMs: 10_000, validateOnly: false })
+      this.#topicId = created?.topics.find(({ name }) => name === TOPIC)?.topicId ?? ''
       const configs = Object.entries(GROUP_CONFIGS).map(([name, value]) => ({ name, value, configOperation: 0 }))
       const resources = [{ resourceType: 32, resourceName: GROUP, configs }]
       await client.send('IncrementalAlterConfigs', 1, { resources, validateOnly: false })
@@ -256,7 +260,7 @@ export class ShareWorkload {
     return letters
   }
 
-  async #withClient<T>(use: (client: WireClient) => Promise<T>): Promise<T> {
+  async #withClient<T>(use: (client: Requester) => Promise<T>): Promise<T> {
     const client = await this.#connect()
     try {
       return await use(client)
@@ -265,10 +269,10 @@ export class ShareWorkload {
     }
   }
 
-  async #connect(): Promise<WireClient> {
+  async #connect(): Promise<Requester> {
     for (;;) {
       try {
-        return new WireClient(await this.#host.network.connect(this.#broker), 'share')
+        return await connectTo(this.#host, this.#broker, 'share')
       } catch {
         await this.#pause(50)
       }

@@ -1,0 +1,16 @@
+// Where the workloads' topics are created.
+
+/** The replicas of a partition, the preferred leader first. */
+export type Placement = (topic: string, partition: number) => number[]
+
+/** A topic of a CreateTopics request. Without a placement it has one replica, on a broker of the controller's choice. */
+export function creatableTopic(name: string, partitionCount: number, placement?: Placement) {
+  const configs: { name: string; value: string }[] = []
+  if (placement === undefined) {
+    return { name, numPartitions: partitionCount, replicationFactor: 1, assignments: [], configs }
+  }
+  const assignments = Array.from({ length: partitionCount }, (_, partitionIndex) => {
+    return { partitionIndex, brokerIds: placement(name, partitionIndex) }
+  })
+  return { name, numPartitions: -1, replicationFactor: -1, assignments, configs }
+}
