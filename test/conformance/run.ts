@@ -1,6 +1,7 @@
 // The same requests to Apache Kafka 4.4.0 and to Milena, every answer compared field by field:
 //   node test/conformance/run.ts [SCENARIO …] [--verbose]     a name may end in *: 'every*' is all APIs and versions,
 //                                                             'controller*' what the controllers are asked
+//   node test/conformance/run.ts --sample                     what CI runs: see sample.ts
 // KAFKA=HOST:PORT and MILENA_BOOTSTRAP=HOST:PORT take brokers that run already (fresh ones: names are the same in every
 // run); --on kafka compares Kafka with itself, which tells what in an answer is chance. One answer is one check.
 // Accepted differences are rows of test/conformance/accepted.md.
@@ -11,6 +12,7 @@ import { Accepted } from './accepted.ts'
 import { differences } from './normalise.ts'
 import { Peer } from './peer.ts'
 import { WALK, walkScenarios } from './random/scenarios.ts'
+import { isInSample } from './sample.ts'
 import { clusterScenarios } from './scenarios/cluster.ts'
 import { configScenarios } from './scenarios/configs.ts'
 import { consumerScenarios } from './scenarios/consumers.ts'
@@ -100,7 +102,11 @@ const listening = [
 ]
 
 const { values, positionals } = parseArgs({
-  options: { on: { type: 'string' }, verbose: { type: 'boolean', default: false } },
+  options: {
+    on: { type: 'string' },
+    sample: { type: 'boolean', default: false },
+    verbose: { type: 'boolean', default: false },
+  },
   allowPositionals: true,
 })
 const write = (line: string) => process.stdout.write(`${line}\n`)
@@ -111,10 +117,10 @@ let failed = 0
 const all = rounds.flatMap((scenarios) => Object.keys(scenarios))
 const chosen = positionals.length > 0 ? positionals.flatMap((name) => named(name, all)) : all
 for (const scenarios of rounds) {
-  const names = chosen.filter((name) => name in scenarios)
+  const names = chosen.filter((name) => name in scenarios && (!values.sample || isInSample(name)))
   if (names.length > 0) await runRound(scenarios, names)
 }
-if (positionals.length === 0 && values.on !== 'kafka')
+if (positionals.length === 0 && !values.sample && values.on !== 'kafka')
   for (const pattern of accepted.unused()) fail('test/conformance/accepted.md', [`no answer needs the row ${pattern}`])
 write(`conformance: ${passed} passed, ${failed} failed`)
 process.exitCode = failed === 0 && passed > 0 ? 0 : 1

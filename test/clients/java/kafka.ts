@@ -6,8 +6,10 @@ import { join } from 'node:path'
 import { cacheDir } from '../cache.ts'
 import { Child, type RunOptions, run } from '../harness.ts'
 
+export const JAR_SETS = ['tools', 'broker', 'streams', 'connect'] as const
+
 /** A folder per content of the pom, complete once it has its final name. */
-export async function jars(set: 'tools' | 'broker' | 'streams' | 'connect'): Promise<string> {
+export async function jars(set: (typeof JAR_SETS)[number]): Promise<string> {
   const pom = join(import.meta.dirname, `${set}.xml`)
   const dir = join(
     cacheDir(),

@@ -24,14 +24,14 @@ const walks: Readonly<Record<string, (session: Session, seed: number) => Promise
   streams,
 }
 
-const first = Number(process.env['SEED'] ?? 1)
+export const FIRST_SEED = Number(process.env['SEED'] ?? 1)
 const count = Number(process.env['SEEDS'] ?? (process.env['SEED'] === undefined ? 4 : 1))
 
 export const walkScenarios: Readonly<Record<string, Scenario>> = Object.fromEntries(
   Object.entries(walks).flatMap(([name, walk]) =>
     Array.from({ length: count }, (_, at): [string, Scenario] => [
-      `${WALK}${name} ${first + at}`,
-      (session) => walk(session, first + at),
+      `${WALK}${name} ${FIRST_SEED + at}`,
+      (session) => walk(session, FIRST_SEED + at),
     ]),
   ),
 )

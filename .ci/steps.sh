@@ -1,0 +1,45 @@
+# Runs the steps of .ci/run and .ci/long, and adds up their results. A failed step does not stop the others.
+
+results="$(mktemp -d)"
+trap 'rm -rf "$results"' EXIT
+step_limit_seconds=900 # a hung step fails instead of blocking the run
+
+# step NAME COMMAND…: prints the command's output when it has ended, so that concurrent steps do not interleave.
+step() {
+  local name="$1" started=$SECONDS output code
+  shift
+  output="$(mktemp "$results/XXXXXX.log")"
+  printf '\n== %s\n' "$name" >"$output"
+  timeout -k 30 "$step_limit_seconds" "$@" </dev/null >>"$output" 2>&1
+  code=$?
+  printf '== %s: exit code %s after %s s\n' "$name" "$code" $((SECONDS - started)) >>"$output"
+  [ "$code" = 0 ] || printf '%s\n' "$name" >>"$results/failed"
+  flock "$results" cat "$output"
+}
+
+# queue COMMAND…: starts the command in the background as soon as fewer than two are running.
+queue() {
+  while [ "$(jobs -rp | wc -l)" -ge 2 ]; do sleep 0.2; done
+  "$@" &
+}
+
+# Installs what the client suites need beyond Node, Go, Java, Maven and Python.
+install_clients() {
+  command -v kcat >/dev/null ||
+    step 'kcat package' sh -c 'apt-get -qq update && apt-get -qq install -y --no-install-recommends kcat >/dev/null'
+  step 'Kafka jars' node_modules/.bin/node test/clients/java/install.ts
+}
+
+# Waits for the queue and prints `N passed, N failed`. Fails if a step or a check failed, or if no check ran.
+summarize() {
+  wait
+  local counts='^([a-z-]+: )?[0-9]+ passed, [0-9]+ failed'
+  printf '\n'
+  grep -hE "$counts" "$results"/*.log
+  [ ! -e "$results/failed" ] || sed 's/^/FAILED step: /' "$results/failed"
+  printf 'in %s s\n' "$SECONDS"
+  grep -hoE "$counts" "$results"/*.log | sed 's/^[a-z-]*: //' | awk '
+    { passed += $1; failed += $3 }
+    END { printf "%d passed, %d failed\n", passed, failed; exit failed > 0 || passed == 0 }' &&
+    [ ! -e "$results/failed" ]
+}

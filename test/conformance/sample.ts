@@ -1,0 +1,26 @@
+// The scenarios that `--sample` runs: every scripted one, the first seed of each random walk, and the generated
+// requests of the most used APIs. The choice is fixed, so that a commit always gets the same result.
+
+import type { ApiName } from '../../protocol/apis.ts'
+import { FIRST_SEED, WALK } from './random/scenarios.ts'
+import { firstScenarios } from './scenarios/every.ts'
+
+const SAMPLED_APIS: readonly ApiName[] = [
+  'Produce',
+  'Fetch',
+  'ListOffsets',
+  'Metadata',
+  'CreateTopics',
+  'OffsetCommit',
+  'ConsumerGroupHeartbeat',
+  'EndTxn',
+  'ShareFetch',
+]
+
+export function isInSample(scenario: string): boolean {
+  if (scenario.startsWith(WALK)) return scenario.endsWith(` ${FIRST_SEED}`)
+  // These create the internal topics, on which later scenarios depend.
+  if (scenario in firstScenarios) return true
+  const api = /every: (\w+)$/.exec(scenario)?.[1]
+  return api === undefined || SAMPLED_APIS.some((name) => name === api)
+}
