@@ -57,6 +57,8 @@ function testFiles(names: readonly string[]): string[] {
 async function runTap(files: readonly string[]): Promise<{ passed: number; failed: number; skipped: number }> {
   const child = spawn(process.execPath, [tapScript, '--reporter=tap', ...files], {
     cwd: root,
+    // Without the cache, each test file spends over a second on stripping the types of the same modules.
+    env: { NODE_COMPILE_CACHE: join(modules, '.cache', 'milena-tests'), ...process.env },
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   const exited = new Promise<number>((resolve) => {
