@@ -203,15 +203,17 @@ export class LogDirectory {
       cleanShutdown: isKnown && this.wasCleanShutdown,
       journal: this.#journal,
       removeOnceRecovered: (path) => this.#leftovers.set(path, name),
+      directoryListener: {
+        onRecordsDeleted: this.#logStartMoved,
+        onTruncated: this.#writeRecoveryPoints,
+        onDiskFailed: this.#goOffline,
+      },
       ...known,
     })
     if (this.#fault !== null) {
       log.abandon()
       throw this.#fault
     }
-    log.onRecordsDeleted = this.#logStartMoved
-    log.onTruncated = this.#writeRecoveryPoints
-    log.onDiskFailed = this.#goOffline
     this.#names.set(name, log)
     this.#journal.opened(topicId, partition)
     this.#isRecoveryPointAhead ||= log.logEndOffset < (checkpointed.recoveryPoint ?? 0)

@@ -1,9 +1,9 @@
-// Whether a log takes appends.
+// Decides whether a log accepts appends.
 //
-//   open ──a write fails──► refusing for RETRY_AFTER_MS, gone back to what is written ──► open
-//                             └ no file handle, or a write still under way ──► refusing, and going back again
-//                             └ it failed ──────────────┐
-//   a sync fails, the log's directory fails ────────────┴──► offline, for good: reads go on
+//   open ──a write fails──► rolled back to writtenEndOffset, rejecting for RETRY_AFTER_MS ──► open
+//                             └ no file descriptor, or a write in flight ──► rejecting, and retrying the rollback
+//                             └ the rollback failed ─────┐
+//   an fsync fails, or the log directory does ───────────┴──► offline until a restart; reads continue
 //   the log closes ──► closed
 
 import { DiskError } from '../../host/disk.ts'
@@ -13,31 +13,31 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { DiskReserve } from '../limits/disk-reserve.ts'
 import { type AppendResult, appendError } from './append-result.ts'
 
-/** As long as clients wait before they send again. */
+/** The default retry backoff of clients. */
 const RETRY_AFTER_MS = 100
 
 export interface GatedLog {
-  /** Offsets, producers and epochs as of what is written. Throws when a file is needed and fails. */
+  /** Rolls offsets, producer state and epochs back to writtenEndOffset. Throws if a file operation fails. */
   rollBackUnwritten(): void
-  /** The same of offsets alone, which needs no file: nothing is appended any more before the rest has followed. */
+  /** Rolls back the offsets alone, which needs no file. Appends are rejected until the full rollback follows. */
   hideUnwritten(): void
-  /** Offline for good. */
-  giveUp(error: Error): void
+  /** The log has gone offline. */
+  onOffline(error: Error): void
 }
 
 export class AppendGate {
-  /** Offline: a sync failed, a failed write could not be taken back, or the directory has failed. */
+  /** Why the log is offline: an fsync, a rollback or the log directory failed. */
   fault: Error | null = null
   isClosing = false
   readonly #clock: Clock
   readonly #log: GatedLog
-  /** null: the log takes appends even while the reserve of its directory is spent. */
+  /** null if the log accepts appends even while the reserve of its directory is spent. */
   readonly #reserve: DiskReserve | null
-  /** After a failed write: no further attempt before this time. 0: none has failed. */
+  /** Appends are rejected until this monotonic time; 0 if no write has failed. */
   #refuseUntilMs = 0
   #logLimiter: LogRateLimiter | null = null
-  /** What was not written has not been taken back yet. */
-  #takeBackFailure: Error | null = null
+  /** Why the rollback after a failed write is still pending. */
+  #rollbackFailure: Error | null = null
 
   constructor(clock: Clock, log: GatedLog, reserve: DiskReserve | null) {
     this.#clock = clock
@@ -45,53 +45,53 @@ export class AppendGate {
     this.#reserve = reserve
   }
 
-  /** null: go on. */
-  refusal(): AppendResult | null {
-    // The clock costs 100 ns, and an append without it 1 µs.
+  /** Returns the error for an append, or null if it may proceed. */
+  check(): AppendResult | null {
+    // Reading the clock costs 100 ns, a tenth of an append, so it is read only after a failure.
     const isTooEarly = this.#refuseUntilMs !== 0 && this.#clock.monotonic() < this.#refuseUntilMs
-    if (!isTooEarly && this.#takeBackFailure !== null && this.fault === null) this.writeFailed()
+    if (!isTooEarly && this.#rollbackFailure !== null && this.fault === null) this.writeFailed()
     if (this.fault !== null) return refused(`the log is offline: ${this.fault.message}`)
     if (this.#reserve?.isSpent) return refused('the disk is full')
     if (this.isClosing) return refused('the log is closed')
-    if (isTooEarly || this.#takeBackFailure !== null) return refused('the last write failed; the next is not tried yet')
+    if (isTooEarly || this.#rollbackFailure !== null) return refused('the last write failed; retry shortly')
     return null
   }
 
-  /** False: what was not written has yet to be taken back. */
-  get isSettled(): boolean {
-    return this.#takeBackFailure === null
+  /** False while a rollback is pending. */
+  get isRolledBack(): boolean {
+    return this.#rollbackFailure === null
   }
 
-  /** Of failed writes. Most logs never have any. */
+  /** Limits log lines about failed writes. Created lazily, because most logs never need it. */
   get logLimiter(): LogRateLimiter {
     this.#logLimiter ??= new LogRateLimiter(this.#clock)
     return this.#logLimiter
   }
 
-  /** Goes back to what is written. */
+  /** Rolls the log back to writtenEndOffset. */
   writeFailed(): void {
     this.#refuseUntilMs = this.#clock.monotonic() + RETRY_AFTER_MS
     try {
       this.#log.rollBackUnwritten()
-      this.#takeBackFailure = null
+      this.#rollbackFailure = null
     } catch (error) {
-      this.#takeBackFailure = error instanceof Error ? error : new Error(String(error))
+      this.#rollbackFailure = error instanceof Error ? error : new Error(String(error))
       this.#log.hideUnwritten()
       if (error instanceof DiskError && error.reason === 'exhausted') return
-      this.fault = this.#takeBackFailure
-      this.#log.giveUp(this.fault)
+      this.fault = this.#rollbackFailure
+      this.#log.onOffline(this.fault)
     }
   }
 
-  /** Throws when the log has still not gone back after a failed write. */
-  settle(): void {
-    if (this.#takeBackFailure !== null) this.writeFailed()
-    if (this.#takeBackFailure !== null) throw this.#takeBackFailure
+  /** Retries a pending rollback, and throws if it fails again. */
+  finishRollback(): void {
+    if (this.#rollbackFailure !== null) this.writeFailed()
+    if (this.#rollbackFailure !== null) throw this.#rollbackFailure
   }
 }
 
-/** The disk, or it can only be read any more: what was full, or had no handle left, may take the next write. */
-export function isBroken(error: Error): error is DiskError {
+/** The disk is broken or read-only. A full disk or a lack of file descriptors is transient, and does not count. */
+export function isDiskFailure(error: Error): error is DiskError {
   return error instanceof DiskError && (error.reason === 'failed' || error.reason === 'denied')
 }
 

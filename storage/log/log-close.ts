@@ -1,52 +1,62 @@
-// A clean stop of one log in two halves, so that the syncs of thousands of logs can run in the pool between them.
+// The clean shutdown of one log, in two phases, so that the fsyncs of thousands of logs can run in the thread pool
+// between them.
 
-import type { Disk } from '../../host/disk.ts'
-import type { LeaderEpochCache } from './leader-epoch-cache.ts'
-import type { LocalLog } from './local-log.ts'
-import type { PartitionProducers } from './partition-producers.ts'
+import type { LogState } from './log-state.ts'
 
-export class LogClose {
-  /** To be synced before `finish`. */
+/** What the first phase leaves for the second. */
+export interface PreparedClose {
+  /** Files to fsync before `finishClose`. */
   readonly paths: readonly string[]
-  readonly #local: LocalLog
-  readonly #epochs: LeaderEpochCache
-  readonly #areEpochsPrepared: boolean
-  readonly #directories: string[]
-
-  /** First half: writes what is not written. Throws DiskError. */
-  constructor(local: LocalLog, producers: PartitionProducers, epochs: LeaderEpochCache) {
-    this.#local = local
-    this.#epochs = epochs
-    const { paths, directories } = local.prepareClose()
-    this.#directories = directories
-    producers.snapshotIfLoaded()
-    const path = epochs.prepare(local.logEndOffset)
-    this.#areEpochsPrepared = path !== null
-    this.paths = path === null ? paths : [...paths, path]
-  }
-
-  /** Second half. Returns the directories that have yet to be synced. */
-  finish(): readonly string[] {
-    if (this.#areEpochsPrepared) {
-      this.#epochs.commit()
-      this.#directories.push(this.#local.directory)
-    }
-    this.#local.sync.allSynced(this.#local.logEndOffset)
-    return this.#directories
-  }
+  readonly directories: readonly string[]
+  readonly hasEpochCheckpoint: boolean
 }
 
-interface ClosedInHalves {
-  prepareClose(): readonly string[]
-  finishClose(): readonly string[]
+/** Writes everything that is buffered. Returns null if the log is offline or closing already. Throws DiskError. */
+export function prepareClose({ gate, local, producers, epochs, isOffline }: LogState): PreparedClose | null {
+  if (gate.isClosing || isOffline) return null
+  gate.finishRollback()
+  gate.isClosing = true
+  const { paths, directories } = local.prepareClose()
+  producers.snapshotIfLoaded()
+  const path = epochs.prepare(local.logEndOffset)
+  return { paths: path === null ? paths : [...paths, path], directories, hasEpochCheckpoint: path !== null }
 }
 
-/** Both halves, one sync after the other. */
-export function closeNow(log: ClosedInHalves, disk: Disk): void {
-  for (const path of log.prepareClose()) {
+/** Releases the files, which have been fsynced. Returns the directories that still need an fsync. */
+export function finishClose(log: LogState, prepared: PreparedClose | null): readonly string[] {
+  if (log.isClosed) return []
+  const isClean = !log.isOffline && prepared !== null
+  const directories = isClean ? commit(log, prepared) : []
+  log.gate.isClosing = true
+  log.isClosed = true
+  log.local.release()
+  if (isClean) log.environment.unclosed.delete(log.local.directory)
+  return directories
+}
+
+function commit({ local, epochs }: LogState, { directories, hasEpochCheckpoint }: PreparedClose): readonly string[] {
+  if (hasEpochCheckpoint) epochs.commit()
+  local.sync.allSynced(local.logEndOffset)
+  return hasEpochCheckpoint ? [...directories, local.directory] : directories
+}
+
+/** Runs both phases and their fsyncs on the event loop. */
+export function closeNow(log: LogState): void {
+  const { disk } = log.environment.host
+  const prepared = prepareClose(log)
+  for (const path of prepared?.paths ?? []) {
     const file = disk.open(path, 'write')
     file.syncSync()
     file.close()
   }
-  for (const directory of log.finishClose()) disk.syncDirectory(directory)
+  for (const directory of finishClose(log, prepared)) disk.syncDirectory(directory)
+}
+
+export function abandon(log: LogState): void {
+  const { environment, local } = log
+  log.gate.isClosing = true
+  log.isClosed = true
+  environment.unclosed.delete(local.directory)
+  environment.space.offlineLogs.delete(local.directory)
+  local.abandon()
 }

@@ -1,49 +1,61 @@
-// What it takes to open a log, and what the one who opened it is told.
+// The options for opening a log, and the events that a log reports.
 
+import type { DiskError } from '../../host/disk.ts'
 import type { Journal } from '../durability/journal/journal.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import type { LogConfig } from './log-config.ts'
 
 export interface LogOptions {
   readonly environment: StorageEnvironment
-  /** Of the partition; made when missing. */
+  /** The partition's directory. The first write creates it if it is missing. */
   readonly directory: string
   readonly topic: string
   readonly partition: number
   readonly topicId?: string
   readonly config: LogConfig
-  /** The metadata log's: on a full disk it gets the room that is kept for it. */
+  /** Set for the metadata log, which may use the reserved space of a full disk. */
   readonly spendsReserve?: boolean
-  /** Up to here everything is known to be on disk; 0 when unknown. */
+  /** Everything below this offset is known to be on disk; 0 when unknown. */
   readonly recoveryPoint?: number
-  /** False: the checkpoint could not be read. */
+  /** False if the recovery-point checkpoint could not be read. */
   readonly isRecoveryPointKnown?: boolean
-  /** What the checkpoints said of the end of a log whose directory is gone. */
+  /** The checkpointed end offset of a log whose directory is gone. */
   readonly lostEndOffset?: number
-  /** partition.metadata has been read, and names this topic. */
+  /** partition.metadata has been read, and holds `topicId`. */
   readonly isTopicIdSound?: boolean
   readonly logStartOffset?: number
   readonly highWatermark?: number
-  /** Up to here it has been compacted; null: never. */
+  /** The log is compacted up to this offset; null if it never was. */
   readonly cleanedOffset?: number | null
-  /** Nothing is scanned then. */
+  /** After a clean shutdown only the tail of the active segment is scanned. */
   readonly cleanShutdown?: boolean
   /**
-   * Takes files that the next recovery needs, should this one be cut short: they go when what was recovered is on disk,
-   * and a checkpoint says so. Without it they go at once.
+   * Receives files that the next recovery needs if this one is interrupted. They are removed once the recovered log is
+   * durable and checkpointed. Without this option they are removed at once.
    */
   readonly removeOnceRecovered?: (path: string) => void
-  /** That of the log directory. Logs without a topic id do without. */
+  /** The log directory's journal. A log without a topic id does not use it. */
   readonly journal?: Journal
+  readonly directoryListener?: DirectoryListener
 }
 
-/** Of one log: whoever owns it. */
+/** Events for the log directory, which keeps the checkpoints of its logs. */
+export interface DirectoryListener {
+  /** DeleteRecords is about to move the log start offset, in this event-loop turn. */
+  onRecordsDeleted(): void
+  /** The recovery point may have moved back. */
+  onTruncated(): void
+  /** A write or fsync failed, and not for lack of space: the other logs on that disk are in doubt too. */
+  onDiskFailed(error: DiskError): void
+}
+
+/** Events for whoever appends to the log. */
 export interface LogListener {
   /** writtenEndOffset has moved. */
   onWritten(): void
   /** durableEndOffset has moved. */
   onDurable(): void
-  /** A write or sync failed; offsets from writtenEndOffset on are taken back. When the log is offline, for good. */
+  /** A write or fsync failed, and offsets from writtenEndOffset on are rolled back. The log may be offline. */
   onFailed(error: Error): void
 }
 

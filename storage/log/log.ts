@@ -1,520 +1,337 @@
-// One partition's log. Appends are synchronous; the bytes are written once a turn, and synced by group commit.
+// One partition's log, as partitions, the log directory and the cleaner see it. Source: UnifiedLog.
 //
 //   segments   [ 0 ……… ][ 1200 ……… ][ 2400 ………………… active ]
-//              logStart ≤ lastStable ≤ highWatermark ≤ logEnd      what readers may see: the partition moves it
-//                         durableEnd ≤ writtenEnd    ≤ logEnd      what has become of an append: the log's own
-//                         (synced)     (in the file)   (appended)
+//              logStart ≤ lastStable ≤ highWatermark ≤ logEnd      what consumers may see; the partition moves it
+//                         durableEnd ≤ writtenEnd    ≤ logEnd      how far appends have come; the log moves it
+//                         (fsynced)    (in the file)   (appended)
 //
 //   append ──► offsets, indexes, producer state, tail cache ──► end of turn: LogWrites ──► listener.onWritten
 //                                                  requestSync ──► group commit: fdatasync ──► listener.onDurable
 //
-// A write that fails rolls the log back to writtenEndOffset before listener.onFailed, producer state and epochs too. A
-// sync that fails ends the log: what the medium holds is not known any more. Source: UnifiedLog, LocalLog.
+// This class holds no logic of its own. The state is in log-state.ts, and each job has a file: recovery.ts,
+// log-append.ts, log-reader.ts, time-search.ts, log-truncation.ts, log-retention.ts and log-close.ts.
 
-import { DiskError } from '../../host/disk.ts'
 import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
-import { ErrorCode } from '../../protocol/error-codes.ts'
-import * as batch from '../../protocol/records/batch.ts'
-import type { StorageEnvironment } from '../environment.ts'
 import { parentOf } from '../file-names.ts'
-import { isNoSpace } from '../limits/disk-space.ts'
 import type { Segment } from '../segment/segment.ts'
 import { abortedTransactions } from '../segment/segment-search.ts'
 import type { AbortedTransaction } from '../segment/transaction-index.ts'
-import { assignOffsets, firstMaxTimestamp, followerOffsets, noteBatches } from './append-assign.ts'
-import { AppendGate, type GatedLog, isBroken } from './append-gate.ts'
-import { type AppendResult, appendError, appended } from './append-result.ts'
-import { type AppendOrigin, acceptProduced } from './append-validator.ts'
-import type { LeaderEpochCache } from './leader-epoch-cache.ts'
-import { LocalLog, type SyncOwner } from './local-log.ts'
-import { closeNow, LogClose } from './log-close.ts'
+import type { AppendResult } from './append-result.ts'
+import type { AppendOrigin } from './append-validator.ts'
+import type { LocalLog } from './local-log.ts'
+import { appendAsFollower, appendAsLeader, roll } from './log-append.ts'
+import { abandon, closeNow, finishClose, type PreparedClose, prepareClose } from './log-close.ts'
 import type { LogConfig } from './log-config.ts'
-import { IDLE_LISTENER, type LogListener, type LogOptions } from './log-options.ts'
+import type { LogListener, LogOptions } from './log-options.ts'
 import { type ReadDone, readLog, readLogSync, type SendDone, sendPart } from './log-reader.ts'
-import { deleteExpired, expire, makeRoom } from './log-retention.ts'
-import { LogWrites, type WrittenLog } from './log-writes.ts'
-import { PartitionProducers } from './partition-producers.ts'
-import { type LoadedLog, loadLog, type RecoveryReport } from './recovery.ts'
+import { deleteExpired, deleteWithoutCheckpoint, expire } from './log-retention.ts'
+import { LogState } from './log-state.ts'
+import { deleteRecordsBefore, truncateFullyAndStartAt, truncateTo } from './log-truncation.ts'
+import type { PartitionProducers } from './partition-producers.ts'
+import { loadLog, type RecoveryReport } from './recovery.ts'
 import type { RetentionLimit } from './retention.ts'
 import { findByTimestamp, findMaxTimestamp, type OffsetAndTimestamp } from './time-search.ts'
 
-export class Log implements SyncOwner, WrittenLog, GatedLog {
+export class Log {
   readonly topic: string
   readonly partition: number
   readonly topicId: string | null
-  config: LogConfig
-  listener: LogListener = IDLE_LISTENER
-  /** What an unclean start did; null after a clean one. */
+  readonly directory: string
+  readonly producers: PartitionProducers
+  /** What recovery did after an unclean shutdown; null after a clean one. */
   readonly recoveryReport: RecoveryReport | null
-  /** Up to here it has been compacted, as the cleaner's checkpoint says; null: never. */
-  cleanedOffset: number | null
-  /** To another directory: of what it has begun to copy, compaction would take away the tombstones and markers. */
+  /** The log is being copied to another directory. Compaction would remove tombstones and markers the copy needs. */
   isCopied = false
-  /** For whoever keeps the checkpoint of logStartOffset, which has moved by the end of the turn. */
-  onRecordsDeleted: ((log: Log) => void) | null = null
-  /** Set when the recovery point may have moved back. */
-  onTruncated: ((log: Log) => void) | null = null
-  /** A sync or a write has failed, and not for want of room: what else lies on that disk is in doubt too. */
-  onDiskFailed: ((error: DiskError) => void) | null = null
-  readonly #environment: StorageEnvironment
+  readonly #state: LogState
   readonly #local: LocalLog
-  readonly #epochs: LeaderEpochCache
-  readonly #producers: PartitionProducers
-  #logStartOffset: number
-  #highWatermark: number
-  readonly #writes: LogWrites
-  readonly #gate: AppendGate
-  /** Nothing is read any more either. */
-  #isClosed = false
-  #close: LogClose | null = null
+  #preparedClose: PreparedClose | null = null
 
   static open(options: LogOptions): Log {
     return runBlocking(Log.opening(options))
   }
 
-  /** After an unclean stop it may take seconds. */
+  /** As `open`, as a coroutine: recovery after an unclean shutdown may take seconds. */
   static *opening(options: LogOptions): Coroutine<Log> {
     const { environment, directory, spendsReserve } = options
     environment.unclosed.add(directory)
     const freeSpaceFor = environment.space.spender(parentOf(directory), spendsReserve ? 'metadata' : 'segment')
     for (;;) {
       try {
-        return new Log(options, yield* loadLog(options))
+        return new Log(new LogState(options, yield* loadLog(options)))
       } catch (error) {
         if (!freeSpaceFor(error)) throw error
       }
     }
   }
 
-  private constructor(options: LogOptions, loaded: LoadedLog) {
-    const { environment, directory, config } = options
-    this.#environment = environment
-    this.topic = options.topic
-    this.partition = options.partition
-    this.topicId = options.topicId ?? null
-    this.config = config
-    this.cleanedOffset = options.cleanedOffset ?? null
-    const { epochs, report, logStartOffset, logEndOffset } = loaded
-    this.#epochs = epochs
-    this.recoveryReport = report
-    this.#logStartOffset = logStartOffset
-    this.#highWatermark = Math.max(logStartOffset, Math.min(options.highWatermark ?? 0, logEndOffset))
-    this.#local = new LocalLog(options, loaded, this)
-    const reserve = options.spendsReserve ? null : environment.space.reserveOf(parentOf(directory))
-    this.#gate = new AppendGate(environment.host.clock, this, reserve)
-    this.#writes = new LogWrites(environment.writer, this.#local, this)
-    this.#producers = new PartitionProducers(environment, this.#local, loaded, this.#highWatermark)
+  constructor(state: LogState) {
+    this.#state = state
+    this.#local = state.local
+    this.topic = state.topic
+    this.partition = state.local.partition
+    this.topicId = state.local.topicId
+    this.directory = state.local.directory
+    this.producers = state.producers
+    this.recoveryReport = state.recoveryReport
   }
 
-  get directory(): string {
-    return this.#local.directory
+  get config(): LogConfig {
+    return this.#state.config
   }
 
-  /** False: nothing was ever appended, and nothing of it is on disk. */
-  get hasDirectory(): boolean {
-    return this.#local.hasDirectory
+  set config(config: LogConfig) {
+    this.#state.config = config
   }
 
-  get segments(): readonly Segment[] {
-    return this.#local.segments
+  get listener(): LogListener {
+    return this.#state.listener
   }
+
+  set listener(listener: LogListener) {
+    this.#state.listener = listener
+  }
+
+  // Offsets and size
 
   get logStartOffset(): number {
-    return this.#logStartOffset
+    return this.#state.range.logStartOffset
   }
 
-  get logEndOffset(): number {
-    return this.#local.logEndOffset
+  /**
+   * Below this offset every transaction is decided, and its marker is below the high watermark. Throws DiskError if the
+   * producer state is not loaded yet, as after a clean start, and cannot be read; the next call tries again.
+   */
+  get lastStableOffset(): number {
+    const firstUnstable = this.producers.state.firstUnstableOffset()
+    return Math.max(Math.min(this.highWatermark, firstUnstable), this.logStartOffset)
   }
 
-  get writtenEndOffset(): number {
-    return this.#local.writtenEndOffset
+  get highWatermark(): number {
+    return this.#state.range.highWatermark
+  }
+
+  updateHighWatermark(offset: number): void {
+    this.#state.range.updateHighWatermark(offset)
+    this.producers.onHighWatermark(this.highWatermark)
   }
 
   get durableEndOffset(): number {
     return this.#local.sync.durableEndOffset
   }
 
-  /** Something of it is wanted on disk, and not there yet. */
-  get isSyncing(): boolean {
-    return !this.isOffline && this.#local.sync.isDue
+  get writtenEndOffset(): number {
+    return this.#local.writtenEndOffset
   }
 
-  /** What the recovery-point checkpoint may say. */
-  get recoveryPoint(): number {
-    return this.#local.sync.recoveryPoint
+  get logEndOffset(): number {
+    return this.#local.logEndOffset
   }
 
-  get highWatermark(): number {
-    return this.#highWatermark
+  get segments(): readonly Segment[] {
+    return this.#local.segments
   }
 
-  /**
-   * Below it every transaction is decided, and its marker below the high watermark. Throws DiskError when the producers
-   * have yet to be read, as after a clean start or a move between directories, and cannot be; the next look tries it.
-   */
-  get lastStableOffset(): number {
-    const firstUnstable = this.#producers.state.firstUnstableOffset()
-    return Math.max(Math.min(this.#highWatermark, firstUnstable), this.#logStartOffset)
-  }
-
-  get latestEpoch(): number {
-    return this.#epochs.latestEpoch
-  }
-
-  /** Bytes of all segments. */
+  /** Bytes in all segments. */
   get size(): number {
     return this.#local.size
   }
 
-  /** A sync failed, or a failed write could not be rolled back: reads go on, appends do not. */
-  get isOffline(): boolean {
-    return this.#gate.fault !== null
+  /** False until the first append is written: an empty log has nothing on disk. */
+  get hasDirectory(): boolean {
+    return this.#local.hasDirectory
   }
 
-  /** Offline, or about to close. */
-  get isEnding(): boolean {
-    return this.isOffline || this.#gate.isClosing
+  // Leader epochs
+
+  get latestEpoch(): number {
+    return this.#state.epochs.latestEpoch
   }
 
-  /** `records` belong to the log from here on, which writes offsets and epoch into them and holds them. */
-  append(records: Uint8Array, leaderEpoch: number, origin: AppendOrigin): AppendResult {
-    const { config } = this
-    const now = this.#environment.host.clock.now()
-    const refusal = this.#gate.refusal()
-    if (refusal !== null) {
-      this.#producers.refused(records)
-      return refusal
-    }
-    const given = batch.viewOf(records)
-    const bytes = origin === 'client' ? acceptProduced(records, given, config, now) : records
-    if (!(bytes instanceof Uint8Array)) return bytes
-    const view = bytes === records ? given : batch.viewOf(bytes)
-    try {
-      const response = batch.hasProducerId(view, 0) ? this.#producers.check(bytes, view, origin) : null
-      if (response !== null) return response
-      const logAppendTimeMs = config.messageTimestampType === 'LogAppendTime' && origin !== 'controller' ? now : -1
-      const baseOffset = this.#local.logEndOffset
-      const lastOffset = assignOffsets(bytes, view, baseOffset, leaderEpoch, logAppendTimeMs)
-      this.#appendAssigned(bytes, view, baseOffset, lastOffset)
-      return appended(baseOffset, lastOffset, logAppendTimeMs, false)
-    } catch (error) {
-      return this.#appendFailed(error)
-    }
-  }
-
-  /** Batches of the leader, which keep their offsets and epochs. */
-  appendAsFollower(records: Uint8Array): AppendResult {
-    const refusal = this.#gate.refusal()
-    if (refusal !== null) return refusal
-    const view = batch.viewOf(records)
-    const result = followerOffsets(records, view, this.#local.logEndOffset)
-    if (result.errorCode !== ErrorCode.NONE || result.baseOffset < 0) return result
-    try {
-      // An epoch that this replica began as a leader, without appending, is no part of the leader's history.
-      this.#epochs.truncateFromEnd(this.logEndOffset)
-      this.#producers.forgetAwaited()
-      this.#appendAssigned(records, view, result.baseOffset, result.lastOffset)
-      return result
-    } catch (error) {
-      return this.#appendFailed(error)
-    }
-  }
-
-  /** A leader begins its epoch at the log's end, also when it does not append. */
+  /** A leader starts its epoch at the log end, even if it never appends. */
   assignEpochStartOffset(epoch: number, startOffset: number): void {
-    this.#epochs.assign(epoch, startOffset)
+    this.#state.epochs.assign(epoch, startOffset)
   }
 
-  #appendAssigned(bytes: Uint8Array, view: DataView, baseOffset: number, lastOffset: number): void {
-    const local = this.#local
-    const { indexIntervalBytes, flushMessages } = this.config
-    if (local.isRollDue(this.config, bytes.length, firstMaxTimestamp(bytes, view), lastOffset)) {
-      if (!local.isActiveEmpty) local.beginSegment(this.config, this.#producers.snapshotLater())
-    }
-    const segment = local.active
-    const producers = this.#producers.state
-    segment.append(bytes)
-    noteBatches(bytes, view, segment, segment.size - bytes.length, this.#epochs, producers, indexIntervalBytes)
-    local.logEndOffset = lastOffset + 1
-    local.tail.append(bytes, baseOffset, lastOffset + 1)
-    this.#writes.schedule()
-    if (local.logEndOffset - local.sync.durableEndOffset >= flushMessages) this.requestSync()
+  endOffsetForEpoch(epoch: number): { epoch: number; endOffset: number } {
+    return this.#state.epochs.endOffsetFor(epoch, this.logEndOffset)
   }
 
-  /** Ends the active segment, unless it is empty, and begins one at the log's end. Throws DiskError. */
+  epochForOffset(offset: number): number {
+    return this.#state.epochs.epochForOffset(offset)
+  }
+
+  // Appending
+
+  /** Takes ownership of `records`: offsets and the epoch are written into them, and they are retained. */
+  append(records: Uint8Array, leaderEpoch: number, origin: AppendOrigin): AppendResult {
+    return appendAsLeader(this.#state, records, leaderEpoch, origin)
+  }
+
+  /** Appends the leader's batches, which keep their offsets and epochs. */
+  appendAsFollower(records: Uint8Array): AppendResult {
+    return appendAsFollower(this.#state, records)
+  }
+
+  /** Starts a new segment at the log end, unless the active one is empty. Throws DiskError. */
   roll(): void {
-    this.#gate.settle()
-    this.#write()
-    if (this.#local.isActiveEmpty) return
-    this.#local.roll(this.config, this.#producers.snapshotLater())
-    this.#local.sync.queue() // nobody waits for it, unless an append does
+    roll(this.#state)
   }
 
-  // Writing; isWritable, written and writeFailed are for LogWrites
+  // Durability
 
-  get isWritable(): boolean {
-    return !this.#isClosed && !this.isOffline && this.#gate.isSettled
-  }
-
-  written(): void {
-    this.#producers.written()
-    this.listener.onWritten()
-    this.#local.sync.queue()
-  }
-
-  /** What is to be taken back is not written: readers of the file find the log as it is without that. */
-  #write(): void {
-    if (!this.#gate.isSettled || !this.#local.hasUnwritten) return
-    this.#local.write()
-    this.#producers.written()
-  }
-
-  #appendFailed(error: unknown): AppendResult {
-    if (!(error instanceof DiskError)) throw error
-    this.writeFailed(error)
-    return appendError(ErrorCode.KAFKA_STORAGE_ERROR, error.message)
-  }
-
-  writeFailed(cause: unknown): void {
-    const error = cause instanceof Error ? cause : new Error(String(cause))
-    this.#gate.writeFailed()
-    // Segments that had ended may have been written before it failed.
-    this.#local.sync.queue()
-    const info = { log: this.directory, error: error.message, logEndOffset: this.logEndOffset, offline: this.isOffline }
-    if (this.#gate.logLimiter.take() || this.isOffline) this.#environment.host.logger.error('write failed', info)
-    if (!this.isOffline) this.listener.onFailed(error)
-    this.#tellOfDisk(this.#gate.fault ?? error)
-  }
-
-  #tellOfDisk(fault: Error): void {
-    if (isBroken(fault) && this.hasDirectory) this.onDiskFailed?.(fault)
-    if (!isNoSpace(fault)) return
-    const { space } = this.#environment
-    space.reserveOf(parentOf(this.directory))?.noteFull()
-    if (this.isOffline && !this.#isClosed) space.offlineLogs.add(this.directory)
-  }
-
-  /** The directory that it lies in has failed: reads go on, appends do not. */
-  goOffline(error: Error): void {
-    if (this.isOffline || this.#isClosed) return
-    this.#gate.fault = error
-    this.hideUnwritten()
-    this.giveUp(error)
-  }
-
-  /** For AppendGate, as the two that follow. */
-  rollBackUnwritten(): void {
-    this.#local.rollBackUnwritten()
-    this.#afterTruncation()
-    this.#producers.writeFailed(this.#highWatermark)
-  }
-
-  hideUnwritten(): void {
-    this.#local.hideUnwritten()
-  }
-
-  giveUp(error: Error): void {
-    this.#local.sync.stop()
-    this.listener.onFailed(error)
-  }
-
-  // Syncing; onSynced and onSyncFailed are for LocalLog
-
-  /** Everything appended so far becomes durable; listener.onDurable follows. */
+  /** Makes everything appended so far durable; listener.onDurable follows. */
   requestSync(): void {
-    this.#local.sync.want(this.logEndOffset)
-    if (!this.#writes.isScheduled) this.#local.sync.queue()
+    this.#state.requestSync()
   }
 
-  /** flush.ms: asks for a sync when the last one is longer ago. */
+  /** Requests an fsync if the last one is older than flush.ms. */
   syncIfDue(now: number): void {
     const isDue = now - this.#local.sync.lastSyncMs >= this.config.flushMs
     if (isDue && this.logEndOffset > this.durableEndOffset) this.requestSync()
   }
 
-  /** For a log whose directory only the journal knows. */
+  /** A requested fsync has not completed yet. */
+  get isSyncing(): boolean {
+    return !this.isOffline && this.#local.sync.isDue
+  }
+
+  /** The offset for the recovery-point checkpoint. */
+  get recoveryPoint(): number {
+    return this.#local.sync.recoveryPoint
+  }
+
+  /** The directory fsyncs of a new log, whose directory is durable only in the journal. */
   get names(): Pick<LocalLog['sync'], 'needsNames' | 'settleNames' | 'syncNames'> {
     return this.#local.sync
-  }
-
-  onSynced(): void {
-    this.listener.onDurable()
-  }
-
-  onSyncFailed(error: Error): void {
-    this.#gate.fault = error
-    this.#environment.host.logger.error('sync failed: log is offline', { log: this.directory, error: error.message })
-    this.listener.onFailed(error)
-    this.#tellOfDisk(error)
-  }
-
-  // Visibility
-
-  updateHighWatermark(offset: number): void {
-    if (offset > this.logEndOffset)
-      throw new Error(`assertion: high watermark ${offset} above log end ${this.logEndOffset} of ${this.directory}`)
-    this.#highWatermark = Math.max(offset, this.#logStartOffset)
-    this.#producers.onHighWatermark(this.#highWatermark)
   }
 
   // Reading
 
   read(offset: number, maxSize: number, endOffset: number, minOneBatch: boolean, done: ReadDone): void {
-    readLog(this.#environment, this.#local, this.#logStartOffset, offset, maxSize, endOffset, minOneBatch, done)
+    readLog(this.#state.environment, this.#local, this.logStartOffset, offset, maxSize, endOffset, minOneBatch, done)
   }
 
-  /** As read; `done` may be given parts of files. */
+  /** As `read`, but `done` may receive parts of files instead of bytes. */
   readToSend(offset: number, maxSize: number, endOffset: number, minOneBatch: boolean, done: SendDone): void {
-    if (sendPart(this.#environment, this.#local, this.#logStartOffset, offset, maxSize, endOffset, done)) return
+    if (sendPart(this.#state.environment, this.#local, this.logStartOffset, offset, maxSize, endOffset, done)) return
     this.read(offset, maxSize, endOffset, minOneBatch, done)
   }
 
-  /** As read; `done` is called before it returns. */
+  /** As `read`, but `done` is called before this returns. */
   readSync(offset: number, maxSize: number, endOffset: number, minOneBatch: boolean, done: ReadDone): void {
-    readLogSync(this.#environment, this.#local, this.#logStartOffset, offset, maxSize, endOffset, minOneBatch, done)
+    const { environment } = this.#state
+    readLogSync(environment, this.#local, this.logStartOffset, offset, maxSize, endOffset, minOneBatch, done)
   }
 
-  /** Those that overlap [offset, upperBound), by first offset. `segments`: as they were when that was read. */
+  /** Aborted transactions that overlap [offset, upperBound), by first offset. `segments`: as of the read. */
   abortedTransactions(offset: number, upperBound: number, segments = this.segments): AbortedTransaction[] {
     return abortedTransactions(segments, offset, upperBound)
   }
 
-  /** The first record with this timestamp or a later one that is written, or could be at once; null: there is none. */
+  /** The first written record with this timestamp or a later one, or null. Writes buffered appends first if it can. */
   async offsetForTimestamp(timestamp: number): Promise<OffsetAndTimestamp | null> {
-    if (!this.#local.isWriting) this.#write()
-    return await this.#environment.timeSearches.run(findByTimestamp(this, this.#local, timestamp))
+    if (!this.#local.isWriting) this.#state.writeNow()
+    return await this.#state.environment.timeSearches.run(findByTimestamp(this, this.#local, timestamp))
   }
 
-  /** The record with the highest timestamp of those that are written now, and below `end`; null: they have none. */
+  /** The written record below `end` with the highest timestamp; null if none has a timestamp. */
   async offsetOfMaxTimestamp(end = this.logEndOffset): Promise<OffsetAndTimestamp | null> {
-    if (!this.#local.isWriting) this.#write()
+    if (!this.#local.isWriting) this.#state.writeNow()
     const search = findMaxTimestamp(this, this.#local, Math.min(end, this.writtenEndOffset))
-    return await this.#environment.timeSearches.run(search)
+    return await this.#state.environment.timeSearches.run(search)
   }
 
-  endOffsetForEpoch(epoch: number): { epoch: number; endOffset: number } {
-    return this.#epochs.endOffsetFor(epoch, this.logEndOffset)
-  }
+  // Truncation and retention
 
-  epochForOffset(offset: number): number {
-    return this.#epochs.epochForOffset(offset)
-  }
-
-  get producers(): PartitionProducers {
-    return this.#producers
-  }
-
-  // Taking away
-
-  /** Removes all batches with offsets from `offset` on. Throws DiskError: 'exhausted' while the pool writes there. */
+  /** Removes all batches from `offset` on. Throws DiskError, with reason 'exhausted' while a write is in flight. */
   truncateTo(offset: number): void {
-    if (offset >= this.logEndOffset || this.isOffline) return
-    this.#gate.settle()
-    this.#write()
-    this.#local.checkNotWriting()
-    this.#local.truncateTo(Math.max(offset, 0))
-    this.#keepTruncation()
+    truncateTo(this.#state, offset)
   }
 
-  /** Forgets all and begins anew: a follower whose leader's log begins later. */
+  /** Removes everything and restarts at `offset`: for a follower whose leader's log starts later. */
   truncateFullyAndStartAt(offset: number): void {
-    this.#local.startAnewAt(offset)
-    this.#logStartOffset = offset
-    this.#epochs.clear()
-    this.#keepTruncation()
-  }
-
-  /** What was durable is so no more: recovery must not begin above it. A failed write was never durable. */
-  #keepTruncation(): void {
-    this.#afterTruncation()
-    this.#producers.truncated(this.#highWatermark)
-    runBlocking(this.#epochs.flush(this.logEndOffset))
-    this.onTruncated?.(this)
-  }
-
-  #afterTruncation(): void {
-    const offset = this.logEndOffset
-    this.#logStartOffset = Math.min(this.#logStartOffset, offset)
-    this.#highWatermark = Math.min(this.#highWatermark, offset)
-    this.#epochs.truncateFromEnd(offset)
+    truncateFullyAndStartAt(this.#state, offset)
   }
 
   /**
-   * DeleteRecords: nothing below `offset` can be read any more. Returns the new log start offset. It outlives a restart
-   * once its checkpoint is written; the segments go with the next retention.
+   * DeleteRecords: makes everything below `offset` unreadable, and returns the new log start offset. The change survives
+   * a restart once it is checkpointed. The next retention pass deletes the segments.
    */
   deleteRecordsBefore(offset: number): number {
-    if (offset > this.#highWatermark) {
-      throw new Error(`assertion: records up to ${offset} are deleted above high watermark ${this.#highWatermark}`)
-    }
-    if (offset > this.#logStartOffset) this.onRecordsDeleted?.(this)
-    this.moveLogStart(offset)
-    return this.#logStartOffset
+    deleteRecordsBefore(this.#state, offset)
+    return this.logStartOffset
   }
 
-  /** Also for log-retention.ts. */
-  moveLogStart(offset: number): void {
-    if (offset <= this.#logStartOffset) return
-    this.#logStartOffset = offset
-    this.#epochs.truncateFromStart(offset)
-  }
-
-  /** Retention, first half: the log begins after what has expired. The caller stops either once the log `isEnding`. */
+  /** Retention, first phase: advances the log start offset. The caller cancels either phase once the log `isEnding`. */
   expire(now: number): Coroutine<RetentionLimit | null> {
-    return expire(this, this.#local, this.#environment, now)
+    return expire(this.#state, now)
   }
 
-  /** Retention, second half, when log start offset `kept` is on disk. null: a full disk did not take it. */
-  deleteExpired(kept: number | null = this.#logStartOffset): Coroutine {
-    return kept === null ? makeRoom(this, this.#local, this.#environment) : deleteExpired(this, this.#local, kept)
+  /** Retention, second phase: deletes segments. `checkpointedStart` is null if a full disk refused the checkpoint. */
+  deleteExpired(checkpointedStart: number | null = this.logStartOffset): Coroutine {
+    if (checkpointedStart === null) return deleteWithoutCheckpoint(this.#state)
+    return deleteExpired(this.#state, checkpointedStart)
   }
 
-  // Compaction; for storage/cleaner
+  // Compaction
 
-  /** Its files may be changed. */
+  /** The log is compacted up to this offset, as in the cleaner's checkpoint; null if it never was. */
+  get cleanedOffset(): number | null {
+    return this.#state.cleanedOffset
+  }
+
+  set cleanedOffset(offset: number | null) {
+    this.#state.cleanedOffset = offset
+  }
+
+  /** The cleaner may change the log's files. */
   get isCleanable(): boolean {
     return !this.isEnding && !this.isCopied
   }
 
-  /** In memory alone. False: they are not its segments any more. */
+  /** Swaps the segments in memory only. Returns false if `old` are no longer segments of this log. */
   replaceSegments(cleaned: Segment, old: readonly Segment[]): boolean {
     if (!this.isCleanable || !this.#local.replaceSegments(cleaned, old)) return false
-    this.#producers.merged(old)
+    this.producers.merged(old)
     return true
   }
 
-  /** Everything to disk, synchronously; then a clean start needs no scan. */
+  // Failure and shutdown
+
+  /** An fsync or the log directory failed, or a failed write could not be rolled back. Reads still work. */
+  get isOffline(): boolean {
+    return this.#state.isOffline
+  }
+
+  /** The log is offline, closing or closed. */
+  get isEnding(): boolean {
+    return this.isOffline || this.#state.gate.isClosing
+  }
+
+  /** Rejects all further appends, because the log directory has failed. */
+  goOffline(error: Error): void {
+    this.#state.goOffline(error)
+  }
+
+  /** Writes and fsyncs everything on the event loop, so that the next start needs no recovery. */
   close(): void {
-    closeNow(this, this.#environment.host.disk)
+    closeNow(this.#state)
   }
 
-  /** First half of a close. Returns the files to be synced before the second half. */
+  /** First phase of a close. Returns the files to fsync before the second phase. */
   prepareClose(): readonly string[] {
-    if (this.#gate.isClosing || this.isOffline) return []
-    this.#gate.settle()
-    this.#gate.isClosing = true
-    this.#close = new LogClose(this.#local, this.#producers, this.#epochs)
-    return this.#close.paths
+    const prepared = prepareClose(this.#state)
+    this.#preparedClose ??= prepared
+    return prepared?.paths ?? []
   }
 
-  /** Second half: the files are synced. Returns the directories that have yet to be. */
+  /** Second phase of a close. Returns the directories that still need an fsync. */
   finishClose(): readonly string[] {
-    if (this.#isClosed) return []
-    const directories = !this.isOffline ? this.#close?.finish() : undefined
-    this.#gate.isClosing = true
-    this.#isClosed = true
-    this.#local.release()
-    if (!this.isOffline && this.#close !== null) this.#environment.unclosed.delete(this.directory)
-    return directories ?? []
+    return finishClose(this.#state, this.#preparedClose)
   }
 
-  /** Lets go of all files without writing: the directory is about to be moved. Reads and syncs under way still end. */
+  /** Releases all files without writing, before the directory is renamed. Reads and fsyncs in flight still complete. */
   abandon(): void {
-    this.#gate.isClosing = true
-    this.#isClosed = true
-    this.#environment.unclosed.delete(this.directory)
-    this.#environment.space.offlineLogs.delete(this.directory)
-    this.#local.abandon()
+    abandon(this.#state)
   }
 }

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import type { DiskErrorReason } from '../../../host/disk.ts'
+import { runBlocking } from '../../../host/scheduling/coroutines.ts'
 import { type Simulation, simulate } from '../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
@@ -10,6 +11,8 @@ import { readRecords } from '../../../protocol/records/record.ts'
 import { createStorageEnvironment } from '../../../storage/environment.ts'
 import { Log } from '../../../storage/log/log.ts'
 import { defaultLogConfig } from '../../../storage/log/log-config.ts'
+import { LogState } from '../../../storage/log/log-state.ts'
+import { loadLog } from '../../../storage/log/recovery.ts'
 
 const directory = '/data/topic-0'
 
@@ -19,13 +22,15 @@ async function setUp(seed = 1, slowWriteMs = 0, segmentBytes = 1 << 20) {
   const node = simulation.node('a', { disk: { writeLatencyMs: [10, 10] } })
   const environment = createStorageEnvironment(node.host, { tailCacheSize: 0, slowWriteMs, poolWriteFromSize: 1 })
   environment.writer.place.wroteInLoop(environment.writer.place.now())
-  const log = Log.open({
+  const options = {
     environment,
     directory,
     topic: 'topic',
     partition: 0,
     config: { ...defaultLogConfig, segmentBytes },
-  })
+  }
+  const state = new LogState(options, runBlocking(loadLog(options)))
+  const log = new Log(state)
   const events: string[] = []
   log.listener = {
     onWritten: () => events.push(`written ${log.writtenEndOffset}`),
@@ -39,7 +44,7 @@ async function setUp(seed = 1, slowWriteMs = 0, segmentBytes = 1 << 20) {
   }
   const taken = () => events.splice(0)
   t.same(taken(), ['written 1'])
-  return { simulation, node, log, taken, fail }
+  return { simulation, node, log, state, taken, fail }
 }
 
 function append(log: Log, value: number, size = 100): number {
@@ -200,13 +205,13 @@ t.test('a write in the pool that fails takes back what has collected behind it',
 })
 
 t.test('what a failure takes back while the pool is writing it is gone when the write has ended', async (t) => {
-  const { simulation, log, taken, fail } = await setUp(1, 0, 400)
+  const { simulation, log, state, taken, fail } = await setUp(1, 0, 400)
   append(log, 1)
   await simulation.run(1)
   append(log, 2)
   fail('full')
   t.throws(() => log.roll(), { message: /no space/ }, 'it overtakes the write')
-  log.writeFailed(new Error('what follows from that'))
+  state.writeFailed(new Error('what follows from that'))
   fail(null)
   t.same(taken(), ['failed, back to 1'])
   await simulation.run(120)
@@ -217,10 +222,10 @@ t.test('what a failure takes back while the pool is writing it is gone when the 
 })
 
 t.test('so it is when there was no file handle at first to cut it off', async (t) => {
-  const { simulation, node, log } = await setUp()
+  const { simulation, node, log, state } = await setUp()
   append(log, 1, 500)
   await simulation.run(1)
-  log.writeFailed(new Error('of something beside it'))
+  state.writeFailed(new Error('of something beside it'))
   await simulation.run(120)
   log.segments[0]?.closeFile()
   node.disk.fault = (operation) => (operation === 'open' ? 'exhausted' : null)

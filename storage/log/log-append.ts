@@ -1,0 +1,95 @@
+// Appending to a log. An append is synchronous and touches memory only: it assigns offsets, and updates the indexes,
+// the producer state and the tail cache. LogWrites writes the bytes at the end of the event-loop turn.
+// Source: UnifiedLog.append.
+
+import { DiskError } from '../../host/disk.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import * as batch from '../../protocol/records/batch.ts'
+import { assignOffsets, firstMaxTimestamp, followerOffsets, noteBatches } from './append-assign.ts'
+import { type AppendResult, appendError, appended } from './append-result.ts'
+import { type AppendOrigin, acceptProduced } from './append-validator.ts'
+import type { LogState } from './log-state.ts'
+
+export function appendAsLeader(
+  log: LogState,
+  records: Uint8Array,
+  leaderEpoch: number,
+  origin: AppendOrigin,
+): AppendResult {
+  const { config } = log
+  const now = log.environment.host.clock.now()
+  const rejection = log.gate.check()
+  if (rejection !== null) {
+    log.producers.refused(records)
+    return rejection
+  }
+  const given = batch.viewOf(records)
+  const bytes = origin === 'client' ? acceptProduced(records, given, config, now) : records
+  if (!(bytes instanceof Uint8Array)) return bytes
+  const view = bytes === records ? given : batch.viewOf(bytes)
+  try {
+    const response = batch.hasProducerId(view, 0) ? log.producers.check(bytes, view, origin) : null
+    if (response !== null) return response
+    const logAppendTimeMs = config.messageTimestampType === 'LogAppendTime' && origin !== 'controller' ? now : -1
+    const baseOffset = log.local.logEndOffset
+    const lastOffset = assignOffsets(bytes, view, baseOffset, leaderEpoch, logAppendTimeMs)
+    appendAssigned(log, bytes, view, baseOffset, lastOffset)
+    return appended(baseOffset, lastOffset, logAppendTimeMs, false)
+  } catch (error) {
+    return appendFailed(log, error)
+  }
+}
+
+export function appendAsFollower(log: LogState, records: Uint8Array): AppendResult {
+  const rejection = log.gate.check()
+  if (rejection !== null) return rejection
+  const view = batch.viewOf(records)
+  const result = followerOffsets(records, view, log.local.logEndOffset)
+  if (result.errorCode !== ErrorCode.NONE || result.baseOffset < 0) return result
+  try {
+    // An epoch that this replica began as a leader, without appending, is not part of the leader's history.
+    log.epochs.truncateFromEnd(log.local.logEndOffset)
+    log.producers.forgetAwaited()
+    appendAssigned(log, records, view, result.baseOffset, result.lastOffset)
+    return result
+  } catch (error) {
+    return appendFailed(log, error)
+  }
+}
+
+function appendAssigned(
+  log: LogState,
+  bytes: Uint8Array,
+  view: DataView,
+  baseOffset: number,
+  lastOffset: number,
+): void {
+  const { local, config } = log
+  if (local.isRollDue(config, bytes.length, firstMaxTimestamp(bytes, view), lastOffset)) {
+    if (!local.isActiveEmpty) local.beginSegment(config, log.producers.snapshotLater())
+  }
+  const segment = local.active
+  const producers = log.producers.state
+  segment.append(bytes)
+  noteBatches(bytes, view, segment, segment.size - bytes.length, log.epochs, producers, config.indexIntervalBytes)
+  local.logEndOffset = lastOffset + 1
+  local.tail.append(bytes, baseOffset, lastOffset + 1)
+  log.writes.schedule()
+  if (local.logEndOffset - local.sync.durableEndOffset >= config.flushMessages) log.requestSync()
+}
+
+function appendFailed(log: LogState, error: unknown): AppendResult {
+  if (!(error instanceof DiskError)) throw error
+  log.writeFailed(error)
+  return appendError(ErrorCode.KAFKA_STORAGE_ERROR, error.message)
+}
+
+/** Starts a new segment at the log end, unless the active one is empty. Throws DiskError. */
+export function roll(log: LogState): void {
+  log.gate.finishRollback()
+  log.writeNow()
+  if (log.local.isActiveEmpty) return
+  log.local.roll(log.config, log.producers.snapshotLater())
+  // The rolled segment is fsynced in the background, unless an append waits for it.
+  log.local.sync.queue()
+}

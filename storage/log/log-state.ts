@@ -1,0 +1,143 @@
+// The mutable state of one log, and how it changes when a write or an fsync completes or fails. Only the files of
+// this folder see it; everybody else goes through `Log`.
+//
+// A failed write rolls the log back to writtenEndOffset, with its producer state and leader epochs, before
+// listener.onFailed. A failed fsync takes the log offline, because the contents of the disk are then unknown.
+
+import type { StorageEnvironment } from '../environment.ts'
+import { parentOf } from '../file-names.ts'
+import { isNoSpace } from '../limits/disk-space.ts'
+import { AppendGate, type GatedLog, isDiskFailure } from './append-gate.ts'
+import type { LeaderEpochCache } from './leader-epoch-cache.ts'
+import { LocalLog, type SyncOwner } from './local-log.ts'
+import type { LogConfig } from './log-config.ts'
+import { IDLE_LISTENER, type LogListener, type LogOptions } from './log-options.ts'
+import { LogWrites, type WrittenLog } from './log-writes.ts'
+import { PartitionProducers } from './partition-producers.ts'
+import type { LoadedLog, RecoveryReport } from './recovery.ts'
+import { VisibleRange } from './visible-range.ts'
+
+export class LogState implements SyncOwner, WrittenLog, GatedLog {
+  readonly environment: StorageEnvironment
+  readonly topic: string
+  readonly recoveryReport: RecoveryReport | null
+  readonly local: LocalLog
+  readonly epochs: LeaderEpochCache
+  readonly range: VisibleRange
+  readonly producers: PartitionProducers
+  readonly writes: LogWrites
+  readonly gate: AppendGate
+  readonly directoryListener: LogOptions['directoryListener']
+  config: LogConfig
+  cleanedOffset: number | null
+  listener: LogListener = IDLE_LISTENER
+  /** The files are released, so reads have ended as well as appends. */
+  isClosed = false
+
+  constructor(options: LogOptions, loaded: LoadedLog) {
+    const { environment, directory } = options
+    this.environment = environment
+    this.topic = options.topic
+    this.recoveryReport = loaded.report
+    this.directoryListener = options.directoryListener
+    this.config = options.config
+    this.cleanedOffset = options.cleanedOffset ?? null
+    this.epochs = loaded.epochs
+    this.local = new LocalLog(options, loaded, this)
+    this.range = new VisibleRange(this.local, loaded.epochs, loaded.logStartOffset, options.highWatermark ?? 0)
+    const reserve = options.spendsReserve ? null : environment.space.reserveOf(parentOf(directory))
+    this.gate = new AppendGate(environment.host.clock, this, reserve)
+    this.writes = new LogWrites(environment.writer, this.local, this)
+    this.producers = new PartitionProducers(environment, this.local, loaded, this.range.highWatermark)
+  }
+
+  get isOffline(): boolean {
+    return this.gate.fault !== null
+  }
+
+  // Writes
+
+  get isWritable(): boolean {
+    return !this.isClosed && !this.isOffline && this.gate.isRolledBack
+  }
+
+  /** Writes buffered appends on the event loop, unless they are waiting to be rolled back. Throws DiskError. */
+  writeNow(): void {
+    if (!this.gate.isRolledBack || !this.local.hasUnwritten) return
+    this.local.write()
+    this.producers.written()
+  }
+
+  written(): void {
+    this.range.assertInvariants()
+    this.producers.written()
+    this.listener.onWritten()
+    this.local.sync.queue()
+  }
+
+  writeFailed(cause: unknown): void {
+    const error = cause instanceof Error ? cause : new Error(String(cause))
+    const { gate, local } = this
+    gate.writeFailed()
+    // Rolled segments may have been written before the failure.
+    local.sync.queue()
+    const offline = this.isOffline
+    const fields = { log: local.directory, error: error.message, logEndOffset: local.logEndOffset, offline }
+    if (gate.logLimiter.take() || offline) this.environment.host.logger.error('write failed', fields)
+    if (!offline) this.listener.onFailed(error)
+    this.#reportDiskError(gate.fault ?? error)
+  }
+
+  rollBackUnwritten(): void {
+    this.local.rollBackUnwritten()
+    this.range.truncated()
+    this.producers.writeFailed(this.range.highWatermark)
+  }
+
+  hideUnwritten(): void {
+    this.local.hideUnwritten()
+  }
+
+  // Fsyncs
+
+  requestSync(): void {
+    this.local.sync.want(this.local.logEndOffset)
+    if (!this.writes.isScheduled) this.local.sync.queue()
+  }
+
+  onSynced(): void {
+    this.range.assertInvariants()
+    this.listener.onDurable()
+  }
+
+  onSyncFailed(error: Error): void {
+    this.gate.fault = error
+    const fields = { log: this.local.directory, error: error.message }
+    this.environment.host.logger.error('sync failed: log is offline', fields)
+    this.listener.onFailed(error)
+    this.#reportDiskError(error)
+  }
+
+  // Going offline
+
+  goOffline(error: Error): void {
+    if (this.isOffline || this.isClosed) return
+    this.gate.fault = error
+    this.hideUnwritten()
+    this.onOffline(error)
+  }
+
+  onOffline(error: Error): void {
+    this.local.sync.stop()
+    this.listener.onFailed(error)
+  }
+
+  #reportDiskError(error: Error): void {
+    const { directory, hasDirectory } = this.local
+    if (isDiskFailure(error) && hasDirectory) this.directoryListener?.onDiskFailed(error)
+    if (!isNoSpace(error)) return
+    const { space } = this.environment
+    space.reserveOf(parentOf(directory))?.noteFull()
+    if (this.isOffline && !this.isClosed) space.offlineLogs.add(directory)
+  }
+}
