@@ -30,7 +30,7 @@ export const replicationConfigs = {
     doc: 'Longest pause of a follower after an error; the first is 10 ms.',
   }),
   'replica.fetch.max.bytes': int(1_048_576, { min: 0, doc: 'Bytes of one partition in a fetch of a follower.' }),
-  'replica.fetch.min.bytes': int(1),
+  'replica.fetch.min.bytes': int(1, { doc: 'The bytes for which a fetch of a follower waits.' }),
   'replica.fetch.response.max.bytes': int(10_485_760, {
     min: 0,
     doc: 'Bytes of all partitions in a fetch of a follower.',

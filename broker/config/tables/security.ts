@@ -70,7 +70,10 @@ export const securityConfigs = {
   'sasl.oauthbearer.token.endpoint.url': string(null),
   'sasl.server.callback.handler.class': className(null),
   'sasl.server.max.receive.size': int(524_288),
-  'security.inter.broker.protocol': string('PLAINTEXT', { values: ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] }),
+  'security.inter.broker.protocol': string('PLAINTEXT', {
+    values: ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'],
+    doc: 'Names the listener between brokers if inter.broker.listener.name is not set.',
+  }),
   'security.providers': string(null),
   'ssl.allow.dn.changes': boolean(false),
   'ssl.allow.san.changes': boolean(false),
