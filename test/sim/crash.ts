@@ -11,6 +11,7 @@ import { runBrokerCrash } from './broker-crash.ts'
 import { runCompactionCrash } from './compaction-crash.ts'
 import { runLogCrash } from './log-crash.ts'
 import { runRemoteShareGroup, runRemoteTransactions } from './remote-coordinators.ts'
+import { runReplicationCrash } from './replication-crash.ts'
 import { runTransactionCrash } from './transaction-crash.ts'
 
 const { values } = parseArgs({
@@ -34,6 +35,7 @@ const kinds: Record<string, Run> = {
   compaction: runCompactionCrash,
   broker: (seed, onLog) => runBrokerCrash(seed, onLog, faults),
   txn: runTransactionCrash,
+  replication: runReplicationCrash,
   'remote-txn': runRemoteTransactions,
   'remote-share': runRemoteShareGroup,
 }

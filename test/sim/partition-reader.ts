@@ -46,6 +46,8 @@ export abstract class PartitionReader extends LastingClient {
         assert.ok(isRetriable(fetched.errorCode), what)
         return this.later(() => this.#fetch(client))
       }
+      // After a change of leader, the high watermark of a replica may lag behind what another one has served.
+      if (this.isInCluster && !fetched.records?.length) return this.#fetch(client)
       this.take(fetched)
       this.#fetch(client)
     })

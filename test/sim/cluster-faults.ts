@@ -1,0 +1,132 @@
+// The faults that test/sim/replication-crash.ts injects. None of them may lose an acknowledged record.
+
+import { strict as assert } from 'node:assert'
+import type { Disk } from '../../host/disk.ts'
+import type { SeededRandom } from '../../host/simulated/random.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { FaultyCluster, PartitionState } from './faulty-cluster.ts'
+
+/** Node 1 holds the only copy of the metadata log, so its disk is never wiped. */
+const CONTROLLER_ID = 1
+
+export class ClusterFaults {
+  readonly counts = { outages: 0, blackouts: 0, splits: 0, wipes: 0, reassignments: 0 }
+  readonly #cluster: FaultyCluster
+  readonly #random: SeededRandom
+
+  constructor(cluster: FaultyCluster) {
+    this.#cluster = cluster
+    this.#random = cluster.simulation.random.fork()
+  }
+
+  async injectOne(): Promise<void> {
+    const faults = [
+      () => this.#outage(),
+      () => this.#outage(),
+      () => this.#outage(),
+      () => this.#blackout(),
+      () => this.#split(),
+      () => this.#split(),
+      () => this.#wipe(),
+      () => this.#reassign(),
+    ]
+    await this.#random.pick(faults)()
+  }
+
+  /** Each fault ends with this chance, so that the next one may overlap with it. */
+  repair(chance = 1): void {
+    const { nodeIds, simulation } = this.#cluster
+    for (const id of nodeIds) {
+      if (this.#random.chance(chance)) this.#cluster.beginStart(id)
+      for (const other of nodeIds.filter((other) => other > id)) {
+        if (!simulation.network.isCut(`node${id}`, `node${other}`) || !this.#random.chance(chance)) continue
+        this.#cluster.note(`heal ${id} and ${other}`)
+        simulation.network.heal(`node${id}`, `node${other}`)
+      }
+    }
+  }
+
+  /** Ends all faults, and runs until every partition has a leader and all its replicas in sync. */
+  async recover(): Promise<PartitionState[]> {
+    const cluster = this.#cluster
+    this.repair()
+    await cluster.startAll()
+    let lagging: PartitionState[] = []
+    for (let attempt = 0; attempt < 120; attempt++) {
+      await cluster.simulation.run(250)
+      const partitions = await cluster.partitions()
+      lagging = partitions.filter(({ leaderId, replicas, isr }) => leaderId < 0 || isr.length < replicas.length)
+      if (lagging.length === 0) return partitions
+    }
+    assert.fail(`not in sync 30 seconds after the last fault: ${JSON.stringify(lagging)}`)
+  }
+
+  #outage(): void {
+    this.counts.outages++
+    this.#cluster.takeDown(this.#random.pick(this.#cluster.nodeIds), this.#random.pick(['crash', 'kill', 'stop']))
+  }
+
+  /** All nodes lose power, at once or within a few milliseconds. */
+  async #blackout(): Promise<void> {
+    this.counts.blackouts++
+    const spreadMs = this.#random.pick([0, 20])
+    for (const id of this.#shuffledNodes()) {
+      this.#cluster.takeDown(id, 'crash')
+      await this.#cluster.simulation.run(spreadMs * this.#random.fraction())
+    }
+  }
+
+  /** Cuts a node off from one other node or from both. Clients still reach all of them. */
+  #split(): void {
+    this.counts.splits++
+    const [id, ...others] = this.#shuffledNodes()
+    for (const other of others.slice(this.#random.below(2))) {
+      this.#cluster.note(`cut ${id} from ${other}`)
+      this.#cluster.simulation.network.partition(`node${id}`, `node${other}`)
+    }
+  }
+
+  /** Only from a state in which the other replicas have all records. */
+  async #wipe(): Promise<void> {
+    await this.recover()
+    this.counts.wipes++
+    const id = this.#random.pick(this.#cluster.nodeIds.filter((id) => id !== CONTROLLER_ID))
+    this.#cluster.takeDown(id, 'crash')
+    this.#cluster.note(`wipe node ${id}`)
+    const { disk } = this.#cluster.node(id).restart()
+    removeContents(disk, '/data')
+    disk.syncDirectory('/data')
+  }
+
+  /** Gives a partition two or three replicas in a new order. Later faults meet the reassignment while it runs. */
+  async #reassign(): Promise<void> {
+    const cluster = this.#cluster
+    if (cluster.stateOf(CONTROLLER_ID) !== 'running') return
+    this.counts.reassignments++
+    const client = await cluster.connect(CONTROLLER_ID)
+    const partitions = await cluster.partitions()
+    for (const { topic: name, partition: partitionIndex } of partitions.filter(() => this.#random.chance(0.5))) {
+      const replicas = this.#shuffledNodes().slice(this.#random.below(2))
+      cluster.note(`reassign ${name}-${partitionIndex} to ${replicas}`)
+      const request = { timeoutMs: 10_000, topics: [{ name, partitions: [{ partitionIndex, replicas }] }] }
+      const { responses } = await client.request('AlterPartitionReassignments', 0, request)
+      assert.equal(responses[0]?.partitions[0]?.errorCode, ErrorCode.NONE, 'the reassignment is accepted')
+    }
+    client.close()
+  }
+
+  #shuffledNodes(): number[] {
+    const left = this.#cluster.nodeIds
+    return this.#cluster.nodeIds.flatMap(() => left.splice(this.#random.below(left.length), 1))
+  }
+}
+
+function removeContents(disk: Disk, directory: string): void {
+  for (const { name, isDirectory } of disk.list(directory)) {
+    const path = `${directory}/${name}`
+    if (isDirectory) {
+      removeContents(disk, path)
+      disk.removeDirectory(path)
+    } else disk.remove(path)
+  }
+}
