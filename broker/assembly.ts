@@ -174,7 +174,7 @@ function openStorage(
     producerIdExpirationMs: config.get('producer.id.expiration.ms'),
     journalSize: config.get('milena.journal.size'),
     journalAfterSyncs: config.get('milena.journal.after.syncs'),
-    journalBesideSize: config.get('milena.journal.beside.size'),
+    journalConcurrentFromSize: config.get('milena.journal.beside.size'),
   }
   const environment = createStorageEnvironment(hostOf('storage'), options, budgets.requests)
   shutdownHooks.push(() => environment.space.stop())

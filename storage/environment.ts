@@ -32,7 +32,7 @@ export interface StorageOptions {
   /** It is begun when as many syncs have been waited for that it could have spared. */
   readonly journalAfterSyncs: number
   /** From so many bytes on, what waits is written and synced while the record before it is. */
-  readonly journalBesideSize: number
+  readonly journalConcurrentFromSize: number
 }
 
 const defaultStorageOptions: StorageOptions = {
@@ -45,7 +45,7 @@ const defaultStorageOptions: StorageOptions = {
   producerIdExpirationMs: 86_400_000,
   journalSize: 0,
   journalAfterSyncs: 20,
-  journalBesideSize: 16 * 1024,
+  journalConcurrentFromSize: 16 * 1024,
 }
 
 /** A sync holds up to five files that cannot be closed meanwhile; all syncs together get a third of the limit. */

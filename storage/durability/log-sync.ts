@@ -25,8 +25,10 @@ import type { Tail } from '../read/tail-cache.ts'
 import type { Segment } from '../segment/segment.ts'
 import { sideFiles } from '../segment/segment-files.ts'
 import type { Syncable } from './commit/group-commit.ts'
-import { type Journal, type JournaledLog, NO_ENTRY, NO_ROOM } from './journal/journal.ts'
+import type { Journal } from './journal/journal.ts'
 import type { JournalRecord } from './journal/journal-record.ts'
+import { type JournaledLog, NO_ENTRY, NO_ROOM } from './journal/journaled-log.ts'
+import { chooseSync } from './sync-choice.ts'
 import { syncOfDirectory, syncOfPath } from './sync-files.ts'
 import { SyncRun } from './sync-run.ts'
 
@@ -56,6 +58,7 @@ export interface SyncedLog {
   readonly topicId: string | null
   readonly partition: number
   readonly writtenEndOffset: number
+  readonly logEndOffset: number
   /** The leader epochs of what is below, to be synced with a segment that has ended. Throws DiskError. */
   writeEpochs(endOffset: number): NextCheckpoint | null
   /** durableEndOffset has moved. */
@@ -72,7 +75,7 @@ export class LogSync implements Syncable, JournaledLog {
   readonly #log: SyncedLog
   #wanted: number
   #isQueued = false
-  #hasEndedSegment = false
+  #hasRolledSegment = false
   #isStopped = false
   #isAbandoned = false
   #isRetryDue = false
@@ -131,6 +134,7 @@ export class LogSync implements Syncable, JournaledLog {
   recovered(durableEndOffset: number, segments: readonly Segment[]): void {
     this.#durableEndOffset = durableEndOffset
     this.#fileEndOffset = durableEndOffset
+    this.#assertOffsets()
     for (const segment of segments) {
       if (segment === this.#log.segments.at(-1)) this.#changed(segment)
       else this.ended(segment)
@@ -154,7 +158,7 @@ export class LogSync implements Syncable, JournaledLog {
    */
   ended(segment: Segment): void {
     this.#changed(segment)
-    this.#hasEndedSegment = true
+    this.#hasRolledSegment = true
   }
 
   topicIdWritten(): void {
@@ -192,23 +196,38 @@ export class LogSync implements Syncable, JournaledLog {
     return !this.#isStopped && this.#wanted > this.#durableEndOffset
   }
 
-  /** A sync may start, of what is wanted and written. */
+  /** Schedules the sync that the log needs, if any: see the table in sync-choice.ts. */
   queue(): void {
     if (this.#isStopped) return
-    const journaledSize = !this.#isJournaling && this.#isUndurable ? this.#journaledSize() : NOT_JOURNALED
-    if (journaledSize !== NOT_JOURNALED) {
-      this.#isJournaling = true
-      this.#journal?.add(this, journaledSize)
-    }
-    if (this.#isRetryDue || this.#run !== null) return
     const { isAwaited } = this
-    if (this.#isQueued) {
-      if (isAwaited) this.#environment.commits.requestFlush(this)
-      return
+    const entrySize = isAwaited ? this.#journalEntrySize() : NOT_JOURNALED
+    const choice = chooseSync({
+      isAwaited,
+      fitsJournal: entrySize !== NOT_JOURNALED,
+      isSyncing: this.#run !== null || this.#isRetryDue,
+      isQueued: this.#isQueued,
+      hasRolledSegment: this.#hasRolledSegment,
+      isOwnFileDue: this.#isOwnFileDue,
+      isWriteBehindDue: this.#isWriteBehindDue,
+    })
+    switch (choice) {
+      case 'journal':
+        this.#isJournaling = true
+        this.#journal?.add(this, entrySize)
+        this.queue()
+        break
+      case 'promote':
+        this.#environment.commits.requestFlush(this)
+        break
+      case 'group commit':
+      case 'background':
+        // GroupCommit distinguishes the two by isAwaited, which can change while the log is queued.
+        this.#isQueued = true
+        this.#environment.commits.add(this)
+        break
+      case 'nothing':
+        break
     }
-    if (!isAwaited && !this.#hasEndedSegment && !this.#isOwnFileDue && !this.#isWriteBehindDue) return
-    this.#isQueued = true
-    this.#environment.commits.add(this)
   }
 
   get #isWriteBehindDue(): boolean {
@@ -253,7 +272,7 @@ export class LogSync implements Syncable, JournaledLog {
   // For the journal
 
   /** Of what the journal would take; NOT_JOURNALED: it is for the log's own file. */
-  #journaledSize(): number {
+  #journalEntrySize(): number {
     const journal = this.#journal
     if (journal === null || (this.#hasNewNames && this.#log.segments.length > 1)) return NOT_JOURNALED
     const { tail, writtenEndOffset } = this.#log
@@ -321,6 +340,8 @@ export class LogSync implements Syncable, JournaledLog {
       ended(this)
       return
     }
+    if (this.#run !== null) throw new Error(`assertion: ${this.#log.directory} starts a second fsync`)
+    this.#assertOffsets()
     const { disk } = this.#environment.host
     const { segments: all, writing, writtenEndOffset } = this.#log
     const segments = this.#segments
@@ -329,7 +350,7 @@ export class LogSync implements Syncable, JournaledLog {
     // Its first sync takes the epochs along, if nobody waits for it: thousands of logs need not do so at a stop.
     const isFirst = this.#newNames !== 'none' && !this.isAwaited
     this.#segments = NO_SEGMENTS
-    this.#hasEndedSegment = false
+    this.#hasRolledSegment = false
     this.#isOwnFileDue = false
     this.#unsyncedSize = 0
     this.#awaitedCountThen = this.#environment.commits.awaitedCount
@@ -379,7 +400,7 @@ export class LogSync implements Syncable, JournaledLog {
     if (this.#retryLogLimiter.take()) logger.warn('a sync is tried again', { error: error.message })
     const unsynced = new Set([...run.segments, ...this.#segments])
     this.#segments = [...unsynced].filter((segment) => segments.includes(segment))
-    this.#hasEndedSegment = this.#segments.some((segment) => segment !== writing)
+    this.#hasRolledSegment = this.#segments.some((segment) => segment !== writing)
     this.#isTopicIdWritten ||= this.#isTopicIdUnderWay
     if (run.directories.length > 0) this.namesAdded(run.directories.includes(parentOf(this.#log.directory)))
     this.#isOwnFileDue = true
@@ -406,9 +427,18 @@ export class LogSync implements Syncable, JournaledLog {
 
   #advance(endOffset: number): void {
     this.lastSyncMs = this.#environment.host.clock.now()
-    if (endOffset <= this.#durableEndOffset) return
-    this.#durableEndOffset = endOffset
-    this.#log.onSynced()
+    const hasAdvanced = endOffset > this.#durableEndOffset
+    if (hasAdvanced) this.#durableEndOffset = endOffset
+    this.#assertOffsets()
+    if (hasAdvanced) this.#log.onSynced()
+  }
+
+  #assertOffsets(): void {
+    const { writtenEndOffset, logEndOffset, directory } = this.#log
+    const durable = this.#durableEndOffset
+    if (this.#fileEndOffset <= durable && durable <= writtenEndOffset && writtenEndOffset <= logEndOffset) return
+    const offsets = `file ${this.#fileEndOffset}, durable ${durable}, written ${writtenEndOffset}, log ${logEndOffset}`
+    throw new Error(`assertion: the end offsets of ${directory} are out of order: ${offsets}`)
   }
 
   /** Files beside segments are about to be renamed or removed. */
@@ -423,6 +453,7 @@ export class LogSync implements Syncable, JournaledLog {
     this.#durableEndOffset = Math.min(this.#durableEndOffset, offset)
     this.#fileEndOffset = Math.min(this.#fileEndOffset, offset)
     this.#journaledEndOffset = Math.min(this.#journaledEndOffset, offset)
+    if (!this.#isStopped) this.#assertOffsets()
     this.#journal?.synced(this, this.#fileEndOffset)
     this.#wanted = Math.min(this.#wanted, offset)
     this.#segments = this.#segments.filter((segment) => segments.includes(segment))

@@ -67,7 +67,7 @@ export class GroupCommit {
   }
 
   /** At the end of this turn, whatever the round. */
-  addBeside(sync: Syncable): void {
+  addImmediate(sync: Syncable): void {
     this.#beside.push(sync)
     this.#schedule()
   }

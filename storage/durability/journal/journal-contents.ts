@@ -30,9 +30,9 @@ const decoder = new TextDecoder('latin1')
 export class JournalContents {
   readonly #entries = new Map<string, JournalEntry[]>()
 
-  /** Files in the order of their laps. Returns where the last record ends, and the positions of unsound ones. */
-  addFile(bytes: Uint8Array, head: JournalHead): { end: number; unsound: number[] } {
-    const unsound: number[] = []
+  /** Files in the order of their generations. Returns where the last record ends, and the positions of damaged ones. */
+  addFile(bytes: Uint8Array, head: JournalHead): { end: number; damaged: number[] } {
+    const damaged: number[] = []
     const view = viewOf(bytes)
     let position = SECTOR_SIZE
     let end = position
@@ -43,11 +43,11 @@ export class JournalContents {
         end = position + toSectors(size)
         position = end
       } else {
-        if (resemblesRecord(view, position, head)) unsound.push(position)
+        if (resemblesRecord(view, position, head)) damaged.push(position)
         position += SECTOR_SIZE
       }
     }
-    return { end, unsound }
+    return { end, damaged }
   }
 
   get logCount(): number {
@@ -94,29 +94,29 @@ function keyOf(topicId: string, partition: number): string {
 }
 
 /**
- * The head that the file's first record implies; null when that is not sound. A lap starts at the front, so this is
+ * The head that the file's first record implies; null when that is not sound. A generation starts at the front, so this is
  * the latest one. Later sectors are not searched: they may hold a client's bytes.
  */
 export function headOfRecords(bytes: Uint8Array): JournalHead | null {
   if (bytes.length < SECTOR_SIZE + RECORD_HEADER_SIZE) return null
   const view = viewOf(bytes)
-  const lap = view.getUint32(SECTOR_SIZE + at.RECORD_LAP)
-  const head = { lap, salt: view.getUint32(SECTOR_SIZE + at.RECORD_SALT), isInUse: true }
+  const generation = view.getUint32(SECTOR_SIZE + at.RECORD_GENERATION)
+  const head = { generation, salt: view.getUint32(SECTOR_SIZE + at.RECORD_SALT), isInUse: true }
   return recordSize(bytes, view, SECTOR_SIZE, head) > 0 ? head : null
 }
 
-/** Two of the three fields that mark a record of this lap are there. */
-function resemblesRecord(view: DataView, position: number, { lap, salt }: JournalHead): boolean {
+/** Two of the three fields that mark a record of this generation are there. */
+function resemblesRecord(view: DataView, position: number, { generation, salt }: JournalHead): boolean {
   const hasMagic = view.getUint32(position + at.MAGIC) === RECORD_MAGIC
-  const hasLap = view.getUint32(position + at.RECORD_LAP) === lap
+  const hasGeneration = view.getUint32(position + at.RECORD_GENERATION) === generation
   const hasSalt = view.getUint32(position + at.RECORD_SALT) === salt
-  return hasSalt ? hasMagic || hasLap : hasMagic && hasLap
+  return hasSalt ? hasMagic || hasGeneration : hasMagic && hasGeneration
 }
 
-/** 0: there is none of this lap. */
+/** 0: there is none of this generation. */
 function recordSize(bytes: Uint8Array, view: DataView, position: number, head: JournalHead): number {
   if (view.getUint32(position + at.MAGIC) !== RECORD_MAGIC) return 0
-  if (view.getUint32(position + at.RECORD_LAP) !== head.lap) return 0
+  if (view.getUint32(position + at.RECORD_GENERATION) !== head.generation) return 0
   if (view.getUint32(position + at.RECORD_SALT) !== head.salt) return 0
   const size = view.getUint32(position + at.SIZE)
   if (size < RECORD_HEADER_SIZE || position + size > bytes.length) return 0

@@ -1,4 +1,4 @@
-// One of the journal's two files: which lap is in it, how far it is written, and which logs need it.
+// One of the journal's two files: which generation is in it, how far it is written, and which logs need it.
 
 import type { Disk, DiskCallback, DiskError, DiskFile } from '../../../host/disk.ts'
 import { decodeHead, encodeHead, type JournalHead, SECTOR_SIZE } from './journal-layout.ts'
@@ -9,12 +9,14 @@ const FILL_SIZE = 1024 * 1024
 export class JournalFile<Log> {
   readonly path: string
   /** 0: none yet. */
-  lap = 0
+  generation = 0
   salt = 0
-  /** Where the next record goes. Beyond the end: a lap is to begin before. */
+  /** Where the next record goes. Beyond the end: a generation is to begin before. */
   position = Number.POSITIVE_INFINITY
   /** Up to where logs rely on it: gone when their own files are synced up to there. */
-  readonly ends = new Map<Log, number>()
+  readonly dependents = new Map<Log, number>()
+  /** Records written to this file whose result has not been handled. */
+  recordsInFlight = 0
   readonly #disk: Disk
   #file: DiskFile | null = null
   /**
@@ -73,11 +75,11 @@ export class JournalFile<Log> {
   }
 
   get hasHead(): boolean {
-    return this.lap > 0
+    return this.generation > 0
   }
 
   adoptHead(head: JournalHead): void {
-    this.lap = head.lap
+    this.generation = head.generation
     this.salt = head.salt
     this.#isInUse = head.isInUse
   }
@@ -88,14 +90,17 @@ export class JournalFile<Log> {
   }
 
   get #head(): JournalHead {
-    return { lap: this.lap, salt: this.salt, isInUse: this.#isInUse }
+    return { generation: this.generation, salt: this.salt, isInUse: this.#isInUse }
   }
 
-  /** What stands in it counts no more once the first record of the lap is synced. Throws DiskError. */
-  beginLap(lap: number, salt: number): void {
-    // Before anything of the lap is written: a handle is not told of what was lost before it was opened.
+  /** What stands in it counts no more once the first record of the generation is synced. Throws DiskError. */
+  beginGeneration(generation: number, salt: number): void {
+    if (this.dependents.size > 0) {
+      throw new Error(`assertion: ${this.path} is overwritten while ${this.dependents.size} logs depend on it`)
+    }
+    // Before anything of the generation is written: a handle is not told of what was lost before it was opened.
     this.#syncer ??= this.#disk.open(this.path, 'write')
-    this.lap = lap
+    this.generation = generation
     this.salt = salt
     this.position = SECTOR_SIZE
     this.#isInUse = true
@@ -104,13 +109,13 @@ export class JournalFile<Log> {
 
   /** Durable at return. Throws DiskError. */
   invalidate(): void {
-    this.#open().writeSync([encodeHead({ lap: this.lap, salt: this.salt, isInUse: false })], 0)
+    this.#open().writeSync([encodeHead({ generation: this.generation, salt: this.salt, isInUse: false })], 0)
     this.#open().syncSync()
     this.position = Number.POSITIVE_INFINITY
     this.#isInUse = false
   }
 
-  /** In the file at return, with the head of a new lap; not synced. Throws DiskError. */
+  /** In the file at return, with the head of a new generation; not synced. Throws DiskError. */
   write(record: Uint8Array): void {
     const { position } = this
     this.position += record.length
@@ -168,17 +173,29 @@ export class JournalFile<Log> {
 
   /** Durable at return. It must be void. Throws DiskError. */
   erase(): void {
+    if (this.#isInUse) throw new Error(`assertion: ${this.path} is erased before it is invalidated`)
     if (this.size === 0) return
     this.#closeFiller()
     this.empty()
     this.syncSync()
   }
 
+  /** As `erase`, after `close`. The caller must still hold the directory's lock. Throws DiskError. */
+  eraseClosed(): void {
+    const file = this.#disk.open(this.path, 'write')
+    try {
+      file.truncate(0)
+      file.syncSync()
+    } finally {
+      file.close()
+    }
+  }
+
   /**
    * More of the zeros that make it `size` long, on the device at `done`: what is written over them commits no size or
    * block. Throws DiskError.
    */
-  fill(size: number, done: (error: DiskError | null, isWritten: boolean) => void): void {
+  preallocate(size: number, done: (error: DiskError | null, isWritten: boolean) => void): void {
     const position = this.size
     this.#filler ??= this.#disk.open(this.path, 'write')
     const filler = this.#filler

@@ -63,12 +63,12 @@ export class JournalRecord {
   }
 
   /** Whole sectors; valid until the next `clear`. */
-  finish(lap: number, salt: number): Uint8Array {
+  finish(generation: number, salt: number): Uint8Array {
     const end = toSectors(this.#size)
     const view = this.#view
     view.setUint32(at.MAGIC, RECORD_MAGIC)
     view.setUint32(at.SIZE, this.#size)
-    view.setUint32(at.RECORD_LAP, lap)
+    view.setUint32(at.RECORD_GENERATION, generation)
     view.setUint32(at.RECORD_SALT, salt)
     view.setUint32(at.CRC, crc32c(this.#bytes, at.SIZE, this.#size))
     this.#bytes.fill(0, this.#size, end)

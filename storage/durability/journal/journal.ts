@@ -1,104 +1,59 @@
-// Small appends of all logs of a directory made durable together: one write and one fdatasync for what is waiting,
-// whatever the number of logs. Their own files are written as ever, and synced behind it.
+// The write-ahead log of a log directory. It makes the small appends of all its logs durable with one write and one
+// fdatasync, whatever the number of logs. The logs still write their own files, and fsync them in the background.
 //
-//   turn     log A ─┐  append: written to its .log, in the page cache
-//            log B ─┤
-//            log C ─┘
-//   its end  │ record: batches of A, B, C │ ──► one write, one fdatasync ──► durable: A, B, C
-//   later    the .log files of A, B, C are synced, a few at a time ──► recovery points, and room in the journal
+//   event-loop turn   log A ─┐  append: written to the log's .log file, in the page cache
+//                     log B ─┤
+//                     log C ─┘
+//   end of the turn   │ record: batches of A, B, C │ ──► one write, one fdatasync ──► A, B and C are durable
+//   later             the .log files are fsynced, a few at a time ──► recovery points advance, journal space is freed
 //
-// Two files take turns. When one is full, every log in it is synced past what it has there, beside the rounds; before
-// that the file is not written over. While there is no room, logs are synced one by one as without a journal.
+// Two files alternate. When one is full, every log that depends on it fsyncs its own files; only then is that file
+// overwritten. While neither file has room, logs fsync their own files, as they do without a journal.
 //
-// Invariants: an entry begins where its log was durable before it, so what is durable is in the file or here, without
-// a gap. The file written last has every record that was synced; of the one before, all that is missing is in the logs'
-// own files. Two records may be under way, never with the same log (journal-lane.ts): one that is torn was promised to
-// nobody, and does not hide the next. After an unclean stop no lap begins before every log of it is recovered and
-// synced. A clean stop makes the journal void.
-// Layout: journal-layout.ts; recovery: journal-replay.ts. docs/decisions/group-commit.md has the numbers.
+// Invariants:
+// - An entry begins at its log's durable end offset, so the log's files and the journal together have no gap.
+// - The newer file has every record that was fsynced in its generation. Whatever has been overwritten is durable in the
+//   logs' own files.
+// - Two records may be in flight, never for the same log. A torn record was never acknowledged, and does not hide the
+//   next one.
+// - After an unclean stop no generation begins until every log in the journal is recovered and fsynced.
+// - A clean stop invalidates the journal.
+//
+// This file holds the state machine (journal-state.ts). Its parts: journal-files.ts, journal-recovery.ts,
+// journal-preallocation.ts, journal-writer.ts, journal-erasure.ts. Measurements: docs/decisions/group-commit.md.
 
 import { DiskError } from '../../../host/disk.ts'
-import type { Timer } from '../../../host/host.ts'
 import type { StorageEnvironment } from '../../environment.ts'
-import { join } from '../../file-names.ts'
-import { JournalContents, type JournalEntry } from './journal-contents.ts'
-import { readJournal } from './journal-damage.ts'
+import type { JournalEntry } from './journal-contents.ts'
 import { JournalErasure } from './journal-erasure.ts'
-import { JournalFile } from './journal-file.ts'
-import { JournalLane, type LaneOwner } from './journal-lane.ts'
-import { ENTRY_HEADER_SIZE, JOURNAL_FILES, RECORD_HEADER_SIZE, SECTOR_SIZE, toSectors } from './journal-layout.ts'
-import { JournalRecord } from './journal-record.ts'
+import { JournalFiles } from './journal-files.ts'
+import { ENTRY_HEADER_SIZE, RECORD_HEADER_SIZE } from './journal-layout.ts'
+import { JournalPreallocation, type PreallocationOwner } from './journal-preallocation.ts'
+import { JournalRecovery } from './journal-recovery.ts'
+import type { JournalState } from './journal-state.ts'
+import { JournalWriter } from './journal-writer.ts'
+import type { JournaledLog } from './journaled-log.ts'
 
-/** Of one log in one record. Twice the bytes are written: from 64 KiB on that costs more than the syncs it saves. */
+/** Per log and record. Journaled bytes are written twice: from 64 KiB on that costs more than the fsyncs it saves. */
 const MAX_ENTRY_SIZE = 32 * 1024
-const MAX_RECORD_SIZE = 512 * 1024
-/** For truncations, which must not fail for want of room. */
-const RESERVED_SIZE = 64 * SECTOR_SIZE
-const MIN_FILE_SIZE = 16 * SECTOR_SIZE
-/** After a failed write. */
-const PAUSE_MS = 1000
-/** From one part of the files to the next, unless room is short: records wait behind the sync of a part. */
-const FILL_PAUSE_MS = 50
-/** The rest of the files is made after this many times `journalAfterSyncs` records: who syncs little, writes little. */
-const WHOLE_AFTER = 10
 
-/** A log may not go into the journal this time, or has nothing for it. */
-export const NO_ENTRY = -1
-/** It will, in the next record. */
-export const NO_ROOM = -2
-
-export interface JournaledLog {
-  /** Adds what is written and not durable to the record. Returns where that ends, NO_ENTRY or NO_ROOM. */
-  fillEntry(record: JournalRecord): number
-  /** What the last `fillEntry` added is durable. */
-  onJournaled(): void
-  /** It is not, or was not taken: the log's own file is to be synced. */
-  onLeftOut(): void
-  /** The log's own file is to be synced, though nobody waits for it. */
-  syncOwnFile(): void
-}
-
-/**
- * starting ── all logs are recovered ──▶ idle ── many syncs missed ──▶ preparing ── the first part is there ──▶ open
- *    └── not all of them, or no room for it ──▶ off ◀── its files cannot be made, a sync fails, a stop ──┘
- *
- * open ── an erasure is due ──▶ draining ── no log relies on it ──▶ idle
- */
-type State = 'starting' | 'idle' | 'preparing' | 'open' | 'draining' | 'off'
-
-export class Journal implements LaneOwner<JournaledLog> {
-  /** More would rather be synced in the log's own file. */
+export class Journal implements PreallocationOwner {
+  /** A log with more bytes than this to make durable fsyncs its own file. */
   readonly maxEntrySize: number
   readonly #environment: StorageEnvironment
-  readonly #fileSize: number
-  readonly #directory: string
   readonly #onFailed: (error: DiskError) => void
-  readonly #files: readonly JournalFile<JournaledLog>[]
-  readonly #contents = new JournalContents()
-  #current: JournalFile<JournaledLog>
-  #state: State = 'starting'
-  readonly #lanes: readonly JournalLane<JournaledLog>[]
-  #waiting: JournaledLog[] = []
-  /** Of #waiting, when they came. */
-  #waitingSize = 0
-  #pausedUntilMs = 0
-  /** Have yet to be made as long as they shall be. */
-  #unfilled: readonly JournalFile<JournaledLog>[] = []
-  /** The rest is made when many records have come, or room is short. */
-  #isFillPaused = false
-  /** Syncs that it could have spared: it is made when they are many, and used at once when it is there. */
-  #missedCount = 0
-  #beginAfter: number
-  #fillTimer: Timer | null = null
+  readonly #files: JournalFiles
+  readonly #recovery = new JournalRecovery()
+  readonly #preallocation: JournalPreallocation
+  readonly #writer: JournalWriter
   readonly #erasure: JournalErasure
-  /** Logs with entries that have been opened. The other entries are of deleted partitions. */
-  #openedCount = 0
-  /** Logs that could not be opened, whose entries must outlive this start. */
-  readonly #unopened = new Set<string>()
-  /** Records since the process began. */
-  recordCount = 0
+  #state: JournalState = 'starting'
+  /** The fsyncs that the journal could have saved while it was idle. */
+  #missedCount = 0
+  /** The journal is prepared when #missedCount exceeds this. It is 0 when complete files exist already. */
+  #prepareAfter: number
 
-  /** `onFailed`: a sync of it has failed, and the directory with it. Throws DiskError. */
+  /** `onFailed`: an fsync of the journal failed, and the log directory must go offline. Throws DiskError. */
   constructor(
     environment: StorageEnvironment,
     directory: string,
@@ -106,136 +61,181 @@ export class Journal implements LaneOwner<JournaledLog> {
     onFailed: (error: DiskError) => void,
   ) {
     const { host, options } = environment
+    const files = new JournalFiles(host, directory, options.journalSize)
     this.#environment = environment
-    this.#directory = directory
     this.#onFailed = onFailed
-    const half = Math.floor(options.journalSize / 2 / SECTOR_SIZE) * SECTOR_SIZE
-    this.#fileSize = half === 0 ? 0 : Math.max(half, MIN_FILE_SIZE)
-    this.#files = JOURNAL_FILES.map((name) => new JournalFile(host.disk, join(directory, name)))
-    this.#lanes = [0, 1].map((index) => new JournalLane(index, this.#recordSize, this))
-    this.maxEntrySize = Math.min(MAX_ENTRY_SIZE, this.#recordSize - RECORD_HEADER_SIZE - ENTRY_HEADER_SIZE)
-    for (const file of this.#files) if (file.exists) file.readHead()
-    this.#beginAfter = this.#files.every((file) => file.size === this.#fileSize) ? 0 : options.journalAfterSyncs
-    this.#erasure = new JournalErasure(host.timers, () => this.#tryErase())
-    if (wasCleanShutdown) this.#makeVoid()
-    else readJournal(this.#files, this.#contents, host.logger)
-    this.#current = this.#byAge[1]!
+    this.#files = files
+    this.#preallocation = new JournalPreallocation(environment, files, this)
+    this.#writer = new JournalWriter(environment, files, this.#preallocation, this)
+    this.#erasure = new JournalErasure(host, files, wasCleanShutdown, () => this.#tryErase())
+    this.maxEntrySize = Math.min(MAX_ENTRY_SIZE, files.maxRecordSize - RECORD_HEADER_SIZE - ENTRY_HEADER_SIZE)
+    this.#prepareAfter = files.all.every((file) => file.size === files.fileSize) ? 0 : options.journalAfterSyncs
+    if (wasCleanShutdown) files.invalidate()
+    else this.#recovery.read(files, host.logger)
   }
 
-  /** The one written last is the second. */
-  get #byAge(): JournalFile<JournaledLog>[] {
-    return [...this.#files].sort((a, b) => a.lap - b.lap)
+  get state(): JournalState {
+    return this.#state
   }
 
-  get #other(): JournalFile<JournaledLog> {
-    return this.#files[0] === this.#current ? this.#files[1]! : this.#files[0]!
+  /** Records written since the process started. */
+  get recordCount(): number {
+    return this.#writer.recordCount
   }
 
-  get #recordSize(): number {
-    return Math.min(MAX_RECORD_SIZE, toSectors(this.#fileSize / 4))
-  }
+  // Recovery
 
-  // Starting and stopping
-
-  /** Of a log that is opened after an unclean stop; by offset. */
+  /** The entries that an unclean stop has left for a log, in offset order. */
   entriesOf(topicId: string, partition: number): readonly JournalEntry[] {
-    return this.#contents.entriesOf(topicId, partition)
+    return this.#recovery.entriesOf(topicId, partition)
   }
 
   has(topicId: string, partition: number): boolean {
     return this.entriesOf(topicId, partition).length > 0
   }
 
-  /** The log is one of ours. Until it is open, what is here of it stays. */
+  /** The log belongs to this directory. Its entries are kept until `opened` is called for it. */
   opening(topicId: string, partition: number): void {
-    if (this.has(topicId, partition)) this.#unopened.add(`${topicId}-${partition}`)
+    this.#recovery.opening(topicId, partition)
   }
 
   opened(topicId: string, partition: number): void {
-    if (this.#unopened.size > 0 && this.#unopened.delete(`${topicId}-${partition}`)) this.#openedCount++
+    this.#recovery.opened(topicId, partition)
   }
 
-  /** By logs that could not be opened: what is durable of one may be here alone, without a directory to tell of it. */
+  /** A log with entries could not be opened. The journal may hold its only copy: it may not even have a directory. */
   get isNeeded(): boolean {
-    return this.#unopened.size > 0
+    return this.#recovery.unopenedCount > 0
   }
 
   /**
-   * All logs are open, and what was found of them is synced: nobody needs what an earlier run has left here. It is made
-   * void, since what did not fit a log would stand before all that is yet to come of it.
+   * All logs are open and fsynced, so the entries of the previous run are not needed. They are invalidated: an entry
+   * that did not fit its log would otherwise precede that log's new entries in the next recovery.
    */
   recovered(): void {
     if (this.#state !== 'starting') return
-    if (this.#unopened.size > 0) {
-      const fields = { directory: this.#directory, logs: this.#unopened.size }
+    if (this.isNeeded) {
+      const fields = { directory: this.#files.directory, logs: this.#recovery.unopenedCount }
       this.#environment.host.logger.warn('the journal is kept for logs that are not open, and not used', fields)
       this.#state = 'off'
       return
     }
-    if (this.#erasure.isDue || this.#contents.logCount > this.#openedCount) this.eraseLater(0)
-    this.#contents.clear()
-    this.#state = this.#fileSize > 0 ? 'idle' : 'off'
-    this.#attempt(() => (this.#fileSize > 0 ? this.#makeVoid() : this.#remove()))
+    this.#recovery.clear()
+    const isEnabled = this.#files.fileSize > 0
+    this.#state = isEnabled ? 'idle' : 'off'
+    this.#attempt(() => {
+      if (!isEnabled) this.#files.remove()
+      else if (this.#erasure.isNeeded) this.#erase()
+      else this.#files.invalidate()
+    })
   }
 
-  #remove(): void {
-    if (!this.#files.some((file) => file.exists)) return
-    for (const file of this.#byAge) file.remove()
-    this.#environment.host.disk.syncDirectory(this.#directory)
+  // Writing
+
+  /** Whether a log may be added. `syncCount`: the fsyncs of its own files that the log needs otherwise. */
+  admits(syncCount: number): boolean {
+    if (this.#state === 'open') return this.#writer.canWrite
+    if (this.#state === 'preparing') return true
+    if (this.#state !== 'idle') return false
+    this.#missedCount += syncCount
+    if (this.#missedCount > this.#prepareAfter) {
+      this.#state = 'preparing'
+      this.#attempt(() => this.#preallocation.start())
+    }
+    return false
   }
 
-  /** The older first: entries must not outlive the truncations that void them. Throws DiskError. */
-  #makeVoid(): void {
-    for (const file of this.#byAge) if (file.isInUse) file.invalidate()
+  /** `size`: the bytes of the log's entry. The log must not be added again until its onJournaled or onLeftOut. */
+  add(log: JournaledLog, size: number): void {
+    this.#writer.add(log, size)
   }
 
-  /** `isClean`: the logs' own files have everything, and whoever changes them meanwhile is right. Throws DiskError. */
-  close(isClean: boolean): void {
-    try {
-      if (isClean) this.#makeVoid()
-      if (isClean && this.#erasure.isDue) this.#erase()
-    } finally {
-      this.#erasure.cancel()
-      this.#state = 'off'
-      for (const file of this.#files) file.close()
+  /** The log's own files are durable up to `endOffset`. */
+  synced(log: JournaledLog, endOffset: number): void {
+    for (const { dependents } of this.#files.all) {
+      const end = dependents.get(log)
+      if (end !== undefined && end <= endOffset) dependents.delete(log)
     }
   }
 
-  /** After `close`: nothing that it had begun comes to its files any more. */
-  async quiet(): Promise<void> {
-    for (const file of this.#files) await file.quiet()
+  /** The log is gone, so its entries may be overwritten. */
+  forget(log: JournaledLog): void {
+    for (const { dependents } of this.#files.all) dependents.delete(log)
   }
+
+  /** Cancels the log's entries from `offset` on, durably. Call it before the log is truncated. Throws DiskError. */
+  truncate(log: JournaledLog, topicId: string, partition: number, offset: number): void {
+    if (this.#files.all.some((file) => file.isInUse)) this.#writer.writeTruncation(topicId, partition, offset)
+    for (const { dependents } of this.#files.all) {
+      const end = dependents.get(log)
+      if (end !== undefined) dependents.set(log, Math.min(end, offset))
+    }
+  }
+
+  // Erasure
 
   /** A partition has been deleted: its records leave the files after `delayMs`, or at a clean stop. */
   eraseLater(delayMs: number): void {
-    if (this.#state === 'idle' && !this.#files.some((file) => file.exists)) return
-    this.#erasure.schedule(this.#environment.host.clock.monotonic(), delayMs)
+    if (this.#state !== 'idle' || this.#files.exist) this.#erasure.schedule(delayMs)
   }
 
-  /** False: it has to be tried again, because logs still rely on the files, or the pool is using them. */
+  /** Returns false if it must be called again, because logs still depend on the files or I/O is in flight. */
   #tryErase(): boolean {
-    // What a journal that is off holds may be needed by the next start. `recovered` schedules it again.
+    // The contents may be needed by a recovery. The erasure is left to `recovered` or to a clean stop.
     if (this.#state === 'off' || this.#state === 'starting') return true
     if (this.#state === 'preparing') return false
     if (this.#state === 'open') {
       this.#state = 'draining'
-      for (const { ends } of this.#files) for (const log of [...ends.keys()]) log.syncOwnFile()
+      this.#erasure.drain()
     }
-    const isBusy = this.#lanes.some(({ state }) => state !== 'free')
-    if (isBusy || this.#files.some((file) => file.ends.size > 0 || !file.isQuiet)) return false
-    this.#fillTimer?.cancel()
-    this.#isFillPaused = false
+    if (!this.#writer.isIdle || !this.#erasure.isDrained) return false
     this.#state = 'idle'
-    this.#missedCount = 0
-    this.#beginAfter = this.#environment.options.journalAfterSyncs
     this.#attempt(() => this.#erase())
     return true
   }
 
   #erase(): void {
-    this.#makeVoid()
-    for (const file of this.#byAge) if (!file.isClosed) file.erase()
-    this.#erasure.isDue = false
+    this.#preallocation.cancel()
+    this.#missedCount = 0
+    this.#prepareAfter = this.#environment.options.journalAfterSyncs
+    this.#erasure.erase()
+  }
+
+  // Stopping
+
+  /** `isClean`: the logs' own files hold everything, so no entry may be replayed over them. Throws DiskError. */
+  close(isClean: boolean): void {
+    try {
+      if (isClean) this.#files.invalidate()
+      if (isClean && this.#erasure.isNeeded) this.#erasure.erase()
+    } finally {
+      this.#erasure.cancel()
+      this.#state = 'off'
+      for (const file of this.#files.all) file.close()
+    }
+  }
+
+  /** Call it after `close`, before the directory is unlocked. Resolves when the journal touches its files no more. */
+  async quiet(): Promise<void> {
+    for (const file of this.#files.all) await file.quiet()
+    this.#erasure.eraseDeferred()
+  }
+
+  // Events from the parts
+
+  onPrepared(): void {
+    this.#state = 'open'
+    this.#writer.schedule()
+  }
+
+  onPrepareFailed(error: DiskError): void {
+    this.#switchOff(error)
+    this.#attempt(() => this.#files.remove())
+  }
+
+  onSyncFailed(error: DiskError): void {
+    this.#switchOff(error)
+    this.#onFailed(error)
   }
 
   #attempt(run: () => void): void {
@@ -249,295 +249,8 @@ export class Journal implements LaneOwner<JournaledLog> {
 
   #switchOff(error: DiskError): void {
     this.#state = 'off'
-    const fields = { directory: this.#directory, error: error.message }
+    const fields = { directory: this.#files.directory, error: error.message }
     this.#environment.host.logger.warn('the journal is not used', fields)
-    if (this.#waiting.length > 0) this.#queue()
-  }
-
-  /** Makes the files, or finds them as an earlier run has left them. The first part of one is enough to begin. */
-  #prepare(): void {
-    this.#state = 'preparing'
-    this.#attempt(() => {
-      // The first lap begins in the other.
-      this.#unfilled = [this.#other, this.#current].filter((file) => file.size !== this.#fileSize)
-      if (this.#unfilled.length > 0) this.#makeVoid()
-      // One that a stop has left shorter is gone on with: what stands in it is of laps that count no more.
-      for (const file of this.#unfilled) if (file.size === 0 || file.size > this.#fileSize) file.empty()
-      this.#fill()
-    })
-  }
-
-  #fill(): void {
-    const [file] = this.#unfilled
-    if (file === undefined) {
-      if (this.#state === 'preparing') this.#syncNames()
-      return
-    }
-    if (this.#state === 'open' && this.#environment.space.reserveOf(this.#directory)?.hasAmpleSpace === false) {
-      this.#fillAfter(PAUSE_MS)
-      return
-    }
-    const filled = (error: DiskError | null, isWritten: boolean) => {
-      if (this.#state === 'off') return
-      if (error !== null) {
-        this.#notFilled(error, isWritten)
-        return
-      }
-      if (file.size === this.#fileSize) this.#unfilled = this.#unfilled.slice(1)
-      if (this.#state === 'preparing') this.#syncNames()
-      else this.#fillAfter(this.#isRoomShort ? 0 : FILL_PAUSE_MS)
-    }
-    try {
-      file.fill(this.#fileSize, filled)
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error
-      this.#notFilled(error, false)
-    }
-  }
-
-  #fillAfter(ms: number): void {
-    this.#fillTimer = this.#environment.host.timers.after(ms, () => {
-      this.#isFillPaused = this.#state === 'open'
-      this.#fillOn()
-    })
-  }
-
-  #fillOn(): void {
-    const { journalAfterSyncs } = this.#environment.options
-    if (!this.#isFillPaused || this.#state !== 'open') return
-    if (this.recordCount < WHOLE_AFTER * journalAfterSyncs && !this.#isRoomShort) return
-    this.#isFillPaused = false
-    this.#fill()
-  }
-
-  #syncNames(): void {
-    this.#environment.host.disk.syncDirectoryLater(this.#directory, (error) => {
-      if (this.#state !== 'preparing') return
-      if (error !== null) {
-        this.#notFilled(error, false)
-        return
-      }
-      this.#state = 'open'
-      if (this.#waiting.length > 0) this.#queue()
-      this.#fillAfter(FILL_PAUSE_MS)
-    })
-  }
-
-  #notFilled(error: DiskError, isWritten: boolean): void {
-    if (this.#state === 'preparing') {
-      this.#switchOff(error)
-      this.#attempt(() => this.#remove())
-    } else if (isWritten) {
-      // Of what was lost it may be a record.
-      this.#switchOff(error)
-      this.#onFailed(error)
-    } else this.#fillAfter(PAUSE_MS)
-  }
-
-  // Rounds
-
-  /** Whether a log may come now. `syncs`: those of its own files, if not. */
-  admits(syncs: number): boolean {
-    if (this.#state === 'open') {
-      if (!this.#hasRoom && !this.#canBeginLap) return false
-      return this.#pausedUntilMs === 0 || this.#environment.host.clock.monotonic() >= this.#pausedUntilMs
-    }
-    if (this.#state === 'preparing') return true
-    if (this.#state !== 'idle') return false
-    this.#missedCount += syncs
-    if (this.#missedCount > this.#beginAfter) this.#prepare()
-    return false
-  }
-
-  get #hasRoom(): boolean {
-    return this.#current.position + this.#neededSize <= this.#current.size
-  }
-
-  /** Records will soon want more of the files; before the first lap, when the first part is not enough to begin. */
-  get #isRoomShort(): boolean {
-    if (!this.#current.isInUse) return !this.#canBeginLap
-    return this.#current.position + 2 * this.#neededSize > this.#current.size
-  }
-
-  /** The other file is filled far enough, no log needs what is in it, and nothing of its last lap is under way. */
-  get #canBeginLap(): boolean {
-    if (this.#lanes.some(({ file }) => file === this.#other)) return false
-    return this.#other.ends.size === 0 && SECTOR_SIZE + this.#neededSize <= this.#other.size
-  }
-
-  /** Of a record and what is kept for truncations. */
-  get #neededSize(): number {
-    return this.#recordSize + Math.min(RESERVED_SIZE, this.#fileSize / 8)
-  }
-
-  /** `size`: of what it would add. The log stands at most once here; onJournaled or onLeftOut follows. */
-  add(log: JournaledLog, size: number): void {
-    this.#waiting.push(log)
-    this.#waitingSize += size
-    this.#queue()
-  }
-
-  #queue(): void {
-    if (this.#state === 'preparing' || this.#lanes.some(({ state }) => state === 'queued')) return
-    const isAlone = this.#lanes.every(({ state }) => state === 'free')
-    if (!isAlone && !this.#mayGoBeside) return
-    const lane = this.#lanes.find(({ state }) => state === 'free')
-    if (lane === undefined) return
-    lane.state = 'queued'
-    this.#environment.commits.addBeside(lane)
-  }
-
-  /** Beside a record under way. Once it is off, its files may be closed: then its end is waited for. */
-  get #mayGoBeside(): boolean {
-    const { journalBesideSize } = this.#environment.options
-    return this.#state === 'open' && this.#waitingSize >= journalBesideSize && this.#hasRoom
-  }
-
-  // For lanes
-
-  start(lane: JournalLane<JournaledLog>): void {
-    const waiting = this.#waiting
-    this.#waiting = []
-    this.#waitingSize = 0
-    const { record } = lane
-    const isReady = this.#state === 'open' && this.#makeRoom()
-    for (const log of waiting) {
-      const endOffset = isReady ? log.fillEntry(record) : NO_ENTRY
-      if (endOffset === NO_ROOM) this.#waiting.push(log)
-      else if (endOffset === NO_ENTRY) log.onLeftOut()
-      else {
-        lane.logs.push(log)
-        this.#current.ends.set(log, endOffset)
-      }
-    }
-    if (this.#waiting.length > 0) this.#waitingSize = this.#recordSize
-    if (record.isEmpty) lane.end(null)
-    else this.#write(lane)
-  }
-
-  #makeRoom(): boolean {
-    if (this.#hasRoom) return true
-    if (!this.#canBeginLap) return false
-    try {
-      this.#beginLap()
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error
-      // Who is left out would come again at once.
-      this.#pause(error)
-      return false
-    }
-    return true
-  }
-
-  /** Throws DiskError: then it has not begun. */
-  #beginLap(): void {
-    const full = this.#current
-    const { random } = this.#environment.host
-    this.#other.beginLap(full.lap + 1, random.below(0xffffffff))
-    this.#current = this.#other
-    for (const log of [...full.ends.keys()]) log.syncOwnFile()
-  }
-
-  #write(lane: JournalLane<JournaledLog>): void {
-    this.recordCount++
-    this.#fillOn()
-    const file = this.#current
-    lane.file = file
-    const { writer } = this.#environment
-    const bytes = lane.record.finish(file.lap, file.salt)
-    try {
-      if (writer.place.isPool(bytes.length)) file.writeLater(bytes, (error) => this.#written(lane, file, error))
-      else {
-        const startMs = writer.place.now()
-        file.write(bytes)
-        writer.place.wroteInLoop(startMs)
-        this.#written(lane, file, null)
-      }
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error
-      this.#written(lane, file, error)
-    }
-    if (this.#waiting.length > 0) this.#queue()
-  }
-
-  #written(lane: JournalLane<JournaledLog>, file: JournalFile<JournaledLog>, error: DiskError | null): void {
-    const isLate = error === null && file.isClosed
-    const late = isLate ? new DiskError('failed', file.path, 'it was closed before its last record was written') : null
-    lane.written(file, error ?? late)
-  }
-
-  finish(lane: JournalLane<JournaledLog>): void {
-    const { logs, error, isWritten } = lane
-    lane.logs = []
-    lane.file = null
-    if (error !== null && isWritten) {
-      this.#switchOff(error)
-      this.#onFailed(error)
-      return
-    }
-    if (error !== null) this.#pause(error)
-    for (const log of logs) {
-      if (error === null) log.onJournaled()
-      else log.onLeftOut()
-    }
-    if (this.#waiting.length > 0) this.#queue()
-  }
-
-  #pause(error: DiskError): void {
-    const fields = { directory: this.#directory, error: error.message }
-    this.#environment.host.logger.warn('a write of the journal failed', fields)
-    this.#pausedUntilMs = this.#environment.host.clock.monotonic() + PAUSE_MS
-  }
-
-  // What logs tell
-
-  /** The log's own file is synced up to there. */
-  synced(log: JournaledLog, endOffset: number): void {
-    for (const { ends } of this.#files) {
-      const end = ends.get(log)
-      if (end !== undefined && end <= endOffset) ends.delete(log)
-    }
-  }
-
-  /** The log is gone: what is here of it is needed by nobody. */
-  forget(log: JournaledLog): void {
-    for (const { ends } of this.#files) ends.delete(log)
-  }
-
-  /**
-   * Before a truncation: what is here of the log from `offset` on will not come back. Durable at return. Throws
-   * DiskError.
-   */
-  truncate(log: JournaledLog, topicId: string, partition: number, offset: number): void {
-    if (this.#files.some((file) => file.isInUse)) this.#writeTruncation(topicId, partition, offset)
-    for (const { ends } of this.#files) {
-      const end = ends.get(log)
-      if (end !== undefined) ends.set(log, Math.min(end, offset))
-    }
-  }
-
-  #writeTruncation(topicId: string, partition: number, offset: number): void {
-    this.#makeRoomForTruncation()
-    const record = new JournalRecord(SECTOR_SIZE)
-    record.addTruncation(topicId, partition, offset)
-    this.#current.write(record.finish(this.#current.lap, this.#current.salt))
-    try {
-      this.#current.syncSync()
-    } catch (error) {
-      // Of what was lost it may be a record under way, whose sync is not told any more.
-      if (!(error instanceof DiskError)) throw error
-      this.#switchOff(error)
-      this.#onFailed(error)
-      throw error
-    }
-    this.#fillOn()
-  }
-
-  #makeRoomForTruncation(): void {
-    if (this.#current.position + SECTOR_SIZE <= this.#current.size) return
-    if (this.#state !== 'open' || !this.#canBeginLap) {
-      throw new DiskError('exhausted', this.#current.path, 'the journal has no room for a truncation')
-    }
-    this.#beginLap()
+    this.#writer.schedule()
   }
 }

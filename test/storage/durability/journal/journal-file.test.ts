@@ -80,14 +80,14 @@ t.test('what is lost while a file is filled is told to the sync of records besid
   const node = simulation.node('a', { disk: { syncLatencyMs: [1, 1], writeLatencyMs: [0.1, 0.1] } })
   const file = new JournalFile(node.host.disk, '/journal')
   const errors: Record<string, DiskError | null> = {}
-  file.fill(4096, (error) => {
+  file.preallocate(4096, (error) => {
     errors['first part'] = error
   })
   await simulation.run(5)
   t.equal(file.size, 2048)
-  file.beginLap(1, 7)
+  file.beginGeneration(1, 7)
   file.write(new Uint8Array(512).fill(1))
-  file.fill(4096, (error) => {
+  file.preallocate(4096, (error) => {
     errors['second part'] = error
   })
   file.sync(0, (error) => {

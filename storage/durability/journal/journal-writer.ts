@@ -1,0 +1,185 @@
+// Schedules and writes the journal's records: collects the logs that wait, builds one record from them at the end of
+// the event-loop turn, writes and fsyncs it, and reports the result to each log.
+
+import { DiskError } from '../../../host/disk.ts'
+import type { StorageEnvironment } from '../../environment.ts'
+import type { JournalFile } from './journal-file.ts'
+import type { JournalFiles } from './journal-files.ts'
+import { SECTOR_SIZE } from './journal-layout.ts'
+import type { JournalPreallocation } from './journal-preallocation.ts'
+import { JournalRecord } from './journal-record.ts'
+import type { JournalStatus } from './journal-state.ts'
+import { type JournaledLog, NO_ENTRY, NO_ROOM } from './journaled-log.ts'
+import { WriteSlot, type WriteSlotOwner } from './write-slot.ts'
+
+/** After a failed write the journal accepts no log for this long. Otherwise the same logs would return at once. */
+const BACKOFF_MS = 1000
+
+export class JournalWriter implements WriteSlotOwner<JournaledLog> {
+  /** Records written since the process started. */
+  recordCount = 0
+  readonly #environment: StorageEnvironment
+  readonly #files: JournalFiles
+  readonly #preallocation: JournalPreallocation
+  readonly #journal: JournalStatus
+  readonly #slots: readonly WriteSlot<JournaledLog>[]
+  #waiting: JournaledLog[] = []
+  /** The bytes that the waiting logs had when they were added. */
+  #waitingSize = 0
+  #backoffUntilMs = 0
+
+  constructor(
+    environment: StorageEnvironment,
+    files: JournalFiles,
+    preallocation: JournalPreallocation,
+    journal: JournalStatus,
+  ) {
+    this.#environment = environment
+    this.#files = files
+    this.#preallocation = preallocation
+    this.#journal = journal
+    this.#slots = [0, 1].map((index) => new WriteSlot(index, files.maxRecordSize, this))
+  }
+
+  /** There is room for a record, and no write has failed recently. */
+  get canWrite(): boolean {
+    if (!this.#files.hasRoom && !this.#files.canBeginGeneration) return false
+    return this.#backoffUntilMs === 0 || this.#environment.host.clock.monotonic() >= this.#backoffUntilMs
+  }
+
+  /** No record is queued or in flight. */
+  get isIdle(): boolean {
+    return this.#slots.every(({ state }) => state === 'free')
+  }
+
+  add(log: JournaledLog, size: number): void {
+    this.#waiting.push(log)
+    this.#waitingSize += size
+    this.schedule()
+  }
+
+  /** Queues a record for the logs that wait. If the journal is not open by then, they are all left out. */
+  schedule(): void {
+    if (this.#waiting.length === 0 || this.#journal.state === 'preparing') return
+    if (this.#slots.some(({ state }) => state === 'queued')) return
+    if (!this.isIdle && !this.#mayWriteConcurrently) return
+    const slot = this.#slots.find(({ state }) => state === 'free')
+    if (slot === undefined) return
+    slot.state = 'queued'
+    this.#environment.commits.addImmediate(slot)
+  }
+
+  /** A second record may start while one is in flight. Only when open: the files of a journal that is off are closed. */
+  get #mayWriteConcurrently(): boolean {
+    const { journalConcurrentFromSize } = this.#environment.options
+    return this.#journal.state === 'open' && this.#waitingSize >= journalConcurrentFromSize && this.#files.hasRoom
+  }
+
+  start(slot: WriteSlot<JournaledLog>): void {
+    const waiting = this.#waiting
+    this.#waiting = []
+    this.#waitingSize = 0
+    const { record } = slot
+    const isReady = this.#journal.state === 'open' && this.#makeRoom()
+    for (const log of waiting) {
+      const endOffset = isReady ? log.fillEntry(record) : NO_ENTRY
+      if (endOffset === NO_ROOM) this.#waiting.push(log)
+      else if (endOffset === NO_ENTRY) log.onLeftOut()
+      else {
+        slot.logs.push(log)
+        this.#files.current.dependents.set(log, endOffset)
+      }
+    }
+    if (this.#waiting.length > 0) this.#waitingSize = this.#files.maxRecordSize
+    if (record.isEmpty) slot.end(null)
+    else this.#write(slot)
+  }
+
+  #makeRoom(): boolean {
+    if (this.#files.hasRoom) return true
+    if (!this.#files.canBeginGeneration) return false
+    try {
+      this.#files.beginGeneration()
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      this.#backOff(error)
+      return false
+    }
+    return true
+  }
+
+  #write(slot: WriteSlot<JournaledLog>): void {
+    this.recordCount++
+    this.#preallocation.resumeIfNeeded()
+    const file = this.#files.current
+    slot.occupy(file)
+    const policy = this.#environment.writer.place
+    const bytes = slot.record.finish(file.generation, file.salt)
+    try {
+      if (policy.isPool(bytes.length)) file.writeLater(bytes, (error) => this.#onWritten(slot, file, error))
+      else {
+        const startMs = policy.now()
+        file.write(bytes)
+        policy.wroteInLoop(startMs)
+        this.#onWritten(slot, file, null)
+      }
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      this.#onWritten(slot, file, error)
+    }
+    this.schedule()
+  }
+
+  #onWritten(slot: WriteSlot<JournaledLog>, file: JournalFile<JournaledLog>, error: DiskError | null): void {
+    const isLate = error === null && file.isClosed
+    const late = isLate ? new DiskError('failed', file.path, 'the journal was closed during a write') : null
+    slot.written(file, error ?? late)
+  }
+
+  finish(slot: WriteSlot<JournaledLog>): void {
+    const { logs, error, isWritten } = slot
+    slot.logs = []
+    if (error !== null && isWritten) {
+      this.#journal.onSyncFailed(error)
+      return
+    }
+    if (error !== null) this.#backOff(error)
+    for (const log of logs) {
+      if (error === null) log.onJournaled()
+      else log.onLeftOut()
+    }
+    this.schedule()
+  }
+
+  #backOff(error: DiskError): void {
+    const { logger, clock } = this.#environment.host
+    logger.warn('a write of the journal failed', { directory: this.#files.directory, error: error.message })
+    this.#backoffUntilMs = clock.monotonic() + BACKOFF_MS
+  }
+
+  /** Writes and fsyncs a truncation record on the event loop. Throws DiskError. */
+  writeTruncation(topicId: string, partition: number, offset: number): void {
+    this.#makeRoomForTruncation()
+    const file = this.#files.current
+    const record = new JournalRecord(SECTOR_SIZE)
+    record.addTruncation(topicId, partition, offset)
+    file.write(record.finish(file.generation, file.salt))
+    try {
+      file.syncSync()
+    } catch (error) {
+      // The failed fsync may have covered a record in flight, whose own fsync will not report the error again.
+      if (error instanceof DiskError) this.#journal.onSyncFailed(error)
+      throw error
+    }
+    this.#preallocation.resumeIfNeeded()
+  }
+
+  #makeRoomForTruncation(): void {
+    const { current } = this.#files
+    if (current.position + SECTOR_SIZE <= current.size) return
+    if (this.#journal.state !== 'open' || !this.#files.canBeginGeneration) {
+      throw new DiskError('exhausted', current.path, 'the journal has no room for a truncation')
+    }
+    this.#files.beginGeneration()
+  }
+}

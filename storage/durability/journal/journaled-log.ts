@@ -1,0 +1,19 @@
+// What the journal needs from a log. LogSync implements it.
+
+import type { JournalRecord } from './journal-record.ts'
+
+/** The log has nothing for the journal, or cannot use the journal this time. */
+export const NO_ENTRY = -1
+/** The log's entry does not fit into this record, and waits for the next one. */
+export const NO_ROOM = -2
+
+export interface JournaledLog {
+  /** Adds the batches that are written but not durable to the record. Returns their end offset, NO_ENTRY or NO_ROOM. */
+  fillEntry(record: JournalRecord): number
+  /** The batches that the last `fillEntry` added are durable. */
+  onJournaled(): void
+  /** The batches were not taken, or their write failed: the log must fsync its own files. */
+  onLeftOut(): void
+  /** Asks for a background fsync of the log's own files, so that the log stops depending on the journal. */
+  syncOwnFile(): void
+}
