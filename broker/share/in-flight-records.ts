@@ -10,8 +10,8 @@
 // back. Nobody else is given a record meanwhile, and a record whose change was lost goes back to its member, or is
 // available when its lock has ended. Locks end without waiting, as in Kafka: at worst one delivery more.
 
-import type { AcknowledgeFault } from './acknowledge-fault.ts'
-import * as fault from './acknowledge-fault.ts'
+import type { ApiError } from '../../protocol/api-error.ts'
+import * as fault from './acknowledge-errors.ts'
 import { type InFlightRun, InFlightRuns, NOBODY, InFlightRun as Run } from './in-flight-run.ts'
 import type { StateBatch } from './record-state.ts'
 import * as state from './record-state.ts'
@@ -276,7 +276,7 @@ export class InFlightRecords {
     acknowledgements: readonly Acknowledgement[],
     nowMs: number,
     changed: InFlightRun[],
-  ): AcknowledgeFault | null {
+  ): ApiError | null {
     let end = -1
     for (const one of acknowledgements) {
       const { firstOffset, lastOffset, types } = one
@@ -305,7 +305,7 @@ export class InFlightRecords {
     return null
   }
 
-  #acknowledgeFault(memberId: string, { firstOffset, lastOffset, types }: Acknowledgement): AcknowledgeFault | null {
+  #acknowledgeFault(memberId: string, { firstOffset, lastOffset, types }: Acknowledgement): ApiError | null {
     const start = this.#startOffset
     // Gone meanwhile with the start of the log.
     if (lastOffset < start) return null

@@ -1,6 +1,6 @@
 /** The native packages of lz4 and snappy. Each is loaded at its first use; a load that fails is tried again. */
 
-import { createRequire } from 'node:module'
+import { loadNativePackage, PackageUnavailable } from '../native-package.ts'
 import { CodecUnavailable } from './errors.ts'
 
 interface Lz4Package {
@@ -16,7 +16,6 @@ interface SnappyPackage {
   uncompress(bytes: Uint8Array, options: { copyOutputData: boolean; asBuffer: true }): Promise<Uint8Array>
 }
 
-const require = createRequire(import.meta.url)
 let lz4: Lz4Package | undefined
 let snappy: SnappyPackage | undefined
 
@@ -32,16 +31,9 @@ export function snappyPackage(): SnappyPackage {
 
 function load<Package>(name: string): Package {
   try {
-    return require(name)
-  } catch (cause) {
-    const isTemporary = isExhaustion(cause)
-    const reason = isTemporary ? 'the process is out of files or memory' : 'it has no build for this platform'
-    throw new CodecUnavailable(`the package ${name} could not be loaded: ${reason}`, isTemporary, { cause })
+    return loadNativePackage(name)
+  } catch (error) {
+    if (!(error instanceof PackageUnavailable)) throw error
+    throw new CodecUnavailable(error.message, error.isTemporary, { cause: error.cause })
   }
-}
-
-/** Node's loader and those of the packages wrap the system's error and drop its code, but keep its text. */
-function isExhaustion(error: unknown): boolean {
-  if (/too many open files|no file descriptors|cannot allocate memory|out of memory/i.test(String(error))) return true
-  return typeof error === 'object' && error !== null && 'cause' in error && isExhaustion(error.cause)
 }

@@ -139,7 +139,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   snappy: ['protocol/records'],
   'node:zlib': ['protocol/records'],
   'node:crypto': ['broker/controller', 'host'],
-  'node:module': ['broker/telemetry', 'protocol/records'],
+  'node:module': ['broker/telemetry', 'protocol/native-package.ts', 'protocol/records'],
   'node:path': ['storage', 'broker'],
   kafkajs: ['test', 'bench'],
   '@platformatic/kafka': ['test', 'bench'],

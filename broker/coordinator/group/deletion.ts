@@ -1,6 +1,7 @@
 // What is deleted on request: single offsets (OffsetDelete, KIP-496), whole groups (DeleteGroups, KIP-229), the offsets
 // of topics that are gone.
 
+import type { ApiError } from '../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
 import type { Reply } from '../runtime/reply.ts'
@@ -9,7 +10,6 @@ import type { Group } from './model/group.ts'
 import type { GroupMachine, GroupOutcome } from './model/group-machine.ts'
 import { type GroupRecord, offsetTombstone } from './model/group-records.ts'
 import type { CommittedOffset } from './model/offset-store.ts'
-import type { Refusal } from './model/refusal.ts'
 import { ShareGroup } from './share/share-group.ts'
 import { forgetTopics } from './share/state-plans.ts'
 
@@ -57,7 +57,7 @@ export function deleteOffsets(
   return { records, inPieces: true, applied: () => reply.send(response), refused: (code) => reply.sendError(code) }
 }
 
-export type DeleteGroupResponse = Refusal
+export type DeleteGroupResponse = ApiError
 
 export function deleteGroup(machine: GroupMachine, groupId: string, reply: Reply<DeleteGroupResponse>): GroupOutcome {
   const group = machine.groups.get(groupId)
@@ -78,8 +78,8 @@ export function deleteGroup(machine: GroupMachine, groupId: string, reply: Reply
   }
 }
 
-const MISSING: Refusal = { errorCode: ErrorCode.GROUP_ID_NOT_FOUND, errorMessage: null }
-const NEW_STATE: Refusal = { errorCode: ErrorCode.NON_EMPTY_GROUP, errorMessage: null }
+const MISSING: ApiError = { errorCode: ErrorCode.GROUP_ID_NOT_FOUND, errorMessage: null }
+const NEW_STATE: ApiError = { errorCode: ErrorCode.NON_EMPTY_GROUP, errorMessage: null }
 
 /** Of a share group it is deleted before. Somebody has come since; his state would be in the way of the next group. */
 function hasDeliveryState(group: Group): boolean {

@@ -3,8 +3,11 @@
 // state machine. Source: GroupCoordinatorService and KafkaApis of Apache Kafka.
 
 import type { Host } from '../../../host/host.ts'
+import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
+import { type ApiError, apiError } from '../../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { PackageUnavailable } from '../../../protocol/native-package.ts'
 import { GROUP_TOPIC } from '../../metadata/internal-topics.ts'
 import { coordinatorErrorOf } from '../runtime/coordinator-errors.ts'
 import type { CoordinatorPartition } from '../runtime/coordinator-partition.ts'
@@ -32,6 +35,7 @@ import { type GroupRecord, groupRecordFormat } from './model/group-records.ts'
 import type { GroupShards } from './model/group-shards.ts'
 import { clientOf, type GroupRequestContext } from './model/request-context.ts'
 import type { TopicLookup } from './model/topic-lookup.ts'
+import { loadXxhash } from './modern/xxh3.ts'
 import { type CommitResponse, commitError, commitOffsets } from './offsets/offset-commit.ts'
 import { assembleCommit, splitCommit } from './offsets/offset-commit-topics.ts'
 import { fetchOffsets } from './offsets/offset-fetch.ts'
@@ -47,11 +51,15 @@ export interface GroupCoordinatorOptions {
 export class GroupCoordinator implements GroupShards {
   readonly config: GroupConfig
   readonly topics: TopicLookup
+  readonly #host: Host
+  readonly #logLimiter: LogRateLimiter
   readonly #runtime: CoordinatorRuntime<GroupStateMachine, GroupRecord>
 
   constructor({ host, config, topics }: GroupCoordinatorOptions) {
     this.config = config
     this.topics = topics
+    this.#host = host
+    this.#logLimiter = new LogRateLimiter(host.clock)
     this.#runtime = new CoordinatorRuntime({
       host,
       topic: GROUP_TOPIC,
@@ -103,6 +111,21 @@ export class GroupCoordinator implements GroupShards {
 
   close(): void {
     this.#runtime.close()
+  }
+
+  /** Called before an event runs, because an event that throws makes its shard reload all its groups. */
+  loadHashPackage(): ApiError | null {
+    try {
+      loadXxhash()
+      return null
+    } catch (error) {
+      if (!(error instanceof PackageUnavailable)) throw error
+      if (this.#logLimiter.take()) {
+        this.#host.logger.error('group: consumer, share and streams groups are unavailable', { error: error.message })
+      }
+      const errorCode = error.isTemporary ? ErrorCode.COORDINATOR_NOT_AVAILABLE : ErrorCode.UNKNOWN_SERVER_ERROR
+      return apiError(errorCode, `The group protocol is unavailable: ${error.message}.`)
+    }
   }
 
   runOn<T>(

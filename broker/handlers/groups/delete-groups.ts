@@ -2,8 +2,8 @@
 // state goes first, which is kept elsewhere; a group whose state cannot go stays, or the next one of its name could not
 // have any.
 
+import type { ApiError } from '../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import type { Refusal } from '../../coordinator/group/model/refusal.ts'
 import { mapInWindows } from '../../coordinator/runtime/in-windows.ts'
 import type { Services } from '../../services.ts'
 import { handler } from '../handler.ts'
@@ -19,7 +19,7 @@ export const deleteGroups = handler('DeleteGroups', async (services, { groupsNam
   return { results }
 })
 
-async function deleteShareGroup(services: Services, groupId: string): Promise<Refusal> {
+async function deleteShareGroup(services: Services, groupId: string): Promise<ApiError> {
   const { refusal, codes } = await deleteShareState(services, groupId, null)
   const errorCode = refusal?.errorCode ?? [...codes.values()].findLast((code) => code !== ErrorCode.NONE)
   return errorCode === undefined ? services.groups.deleteGroup(groupId) : { errorCode, errorMessage: null }

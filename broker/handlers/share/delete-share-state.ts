@@ -1,7 +1,7 @@
 // Deletes the delivery state that share groups have of topics: for DeleteShareGroupOffsets, and before a group goes.
 
+import type { ApiError } from '../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import type { Refusal } from '../../coordinator/group/model/refusal.ts'
 import { beginDeletion, type Deletion, endDeletion } from '../../coordinator/group/share/state-plans.ts'
 import { coordinatorRefusal } from '../../coordinator/runtime/coordinator-errors.ts'
 import type { Services } from '../../services.ts'
@@ -13,7 +13,7 @@ export async function deleteShareState(
   { groups, shareState, shares }: Services,
   groupId: string,
   topicIds: readonly string[] | null,
-): Promise<{ readonly refusal: Refusal | null; readonly codes: ReadonlyMap<string, number> }> {
+): Promise<{ readonly refusal: ApiError | null; readonly codes: ReadonlyMap<string, number> }> {
   const { refusal, topics, groupEpoch } = await groups.run<Deletion>(
     groupId,
     (machine, reply) => beginDeletion(machine, groupId, topicIds, reply),

@@ -5,6 +5,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
 import { type KnownState, knownState } from '../../coordinator/group/share/state-plans.ts'
 import { coordinatorRefusal } from '../../coordinator/runtime/coordinator-errors.ts'
+import { mapInWindows, OUTER_WINDOW_SIZE } from '../../coordinator/runtime/in-windows.ts'
 import { fetchEndOffsets } from '../../replication/end-offsets.ts'
 import type { Services } from '../../services.ts'
 import { handler } from '../handler.ts'
@@ -17,7 +18,7 @@ export const describeShareGroupOffsets = handler('DescribeShareGroupOffsets', as
     const refusal = { errorCode: ErrorCode.UNSUPPORTED_VERSION, errorMessage: null }
     return { groups: request.groups.map(({ groupId }) => ({ groupId, topics: [], ...refusal })) }
   }
-  const groups = await Promise.all(request.groups.map((group) => describe(services, group)))
+  const groups = await mapInWindows(request.groups, (group) => describe(services, group), OUTER_WINDOW_SIZE)
   return { groups }
 })
 
@@ -31,7 +32,7 @@ async function describe(
   const { groupId } = asked
   // While nobody has looked for a coordinator there is no state; only of what there is all cannot be said.
   const isEarly = asked.topics !== null && services.groups.partitionOf(groupId) === undefined
-  const known = isEarly
+  const known: KnownState = isEarly
     ? { topics: new Map(), refusal: null }
     : await services.groups.run<KnownState>(
         groupId,
@@ -42,7 +43,11 @@ async function describe(
   const all = [...known.topics.values()].map(({ name, partitions }) => {
     return { topicName: name, partitions: [...partitions].sort((a, b) => a - b) }
   })
-  const topics = await Promise.all((asked.topics ?? all).map((topic) => describeTopic(services, groupId, known, topic)))
+  const topics = await mapInWindows(
+    asked.topics ?? all,
+    (topic) => describeTopic(services, groupId, known, topic),
+    OUTER_WINDOW_SIZE,
+  )
   return { groupId, topics, errorCode: ErrorCode.NONE, errorMessage: null }
 }
 
@@ -58,7 +63,7 @@ async function describeTopic(
     services,
     partitions.filter(isKnown).map((index) => ({ topic: topicName, index })),
   )
-  const rows = partitions.map(async (partitionIndex) => {
+  const rows = await mapInWindows(partitions, async (partitionIndex) => {
     const row = {
       partitionIndex,
       startOffset: BigInt(NONE),
@@ -77,5 +82,5 @@ async function describeTopic(
     const lag = isLagKnown ? end - startOffset - deliveryCompleteCount : NONE
     return { ...row, startOffset: BigInt(startOffset), leaderEpoch, lag: BigInt(lag) }
   })
-  return { topicName, topicId: topicId ?? ZERO_UUID, partitions: await Promise.all(rows) }
+  return { topicName, topicId: topicId ?? ZERO_UUID, partitions: rows }
 }

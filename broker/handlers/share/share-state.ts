@@ -4,6 +4,7 @@
 // Five APIs of one shape, hence one file.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { mapInWindows, OUTER_WINDOW_SIZE } from '../../coordinator/runtime/in-windows.ts'
 import { fromBatch, toBatch } from '../../coordinator/share/share-machine.ts'
 import { handler } from '../handler.ts'
 
@@ -24,12 +25,11 @@ async function forEach<P extends { readonly partition: number }, R>(
     wanted.set(topicId, ofTopic)
     for (const one of partitions) ofTopic.set(one.partition, one)
   }
-  return Promise.all(
-    Array.from(wanted, async ([topicId, partitions]) => ({
-      topicId,
-      partitions: await Promise.all(Array.from(partitions.values(), (one) => ask(topicId, one))),
-    })),
-  )
+  const askTopic = async ([topicId, partitions]: [string, Map<number, P>]) => ({
+    topicId,
+    partitions: await mapInWindows([...partitions.values()], (one) => ask(topicId, one)),
+  })
+  return mapInWindows([...wanted], askTopic, OUTER_WINDOW_SIZE)
 }
 
 const ANY_EPOCH = Number.POSITIVE_INFINITY

@@ -17,6 +17,7 @@
 // sums over members; pendingJoin (ids given out, not yet used: KIP-394) and members are disjoint; pendingSync is part
 // of members.
 
+import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { MalformedRequest } from '../../../../protocol/errors.ts'
 import type { GroupMetadataValue } from '../../../../protocol/messages/group-state/classic-groups.ts'
@@ -26,7 +27,6 @@ import type { Group } from '../model/group.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
 import { type GroupRecord, groupTombstone } from '../model/group-records.ts'
 import type { CommittedOffset } from '../model/offset-store.ts'
-import type { Refusal } from '../model/refusal.ts'
 import { ClassicMember, type JoinReply, type MemberProtocol } from './classic-member.ts'
 
 export type ClassicGroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable'
@@ -262,7 +262,7 @@ export class ClassicGroup implements Group {
   }
 
   /** Kafka 4.4 leaves the message of v3 empty. */
-  deleteError(): Refusal | null {
+  deleteError(): ApiError | null {
     return this.state === 'Empty' ? null : { errorCode: ErrorCode.NON_EMPTY_GROUP, errorMessage: null }
   }
 

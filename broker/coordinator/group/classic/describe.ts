@@ -1,15 +1,16 @@
 // DescribeGroups, for one shard. A group that is not there is described as Dead; from v6 on also as an
 // error (KIP-1043).
 
+import type { ApiError } from '../../../../protocol/api-error.ts'
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
-import { groupNotFound, type Refusal } from '../model/refusal.ts'
+import { groupNotFound } from '../model/group-not-found.ts'
 import { classicGroup } from './classic-group.ts'
 import type { ClassicMember } from './classic-member.ts'
 import { EMPTY_BYTES } from './classic-member.ts'
 
-const NO_FAULT: Refusal = { errorCode: ErrorCode.NONE, errorMessage: null }
+const NO_FAULT: ApiError = { errorCode: ErrorCode.NONE, errorMessage: null }
 
 export type DescribedGroup = ResponseInputOf<'DescribeGroups'>['groups'][number]
 

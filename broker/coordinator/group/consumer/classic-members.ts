@@ -3,13 +3,13 @@
 // member has another step to take, its heartbeats tell it to join again. Generation = member epoch.
 
 import { randomUuid } from '../../../../host/random/random-uuid.ts'
+import { isApiError } from '../../../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { NOTHING } from '../../runtime/state-machine.ts'
 import { EMPTY_BYTES, type JoinReply, type SyncReply } from '../classic/classic-member.ts'
 import { type JoinRequest, joinError } from '../classic/join.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
-import { isRefusal } from '../model/refusal.ts'
 import { type Draft, runAll } from '../modern/draft.ts'
 import { fullError } from '../modern/entry.ts'
 import { metadataHash } from '../modern/metadata-hash.ts'
@@ -53,7 +53,7 @@ export function joinConsumers(
   const draft: Draft = { records: [], whenApplied: [] }
   const entry = { memberId, memberEpoch: -1, instanceId, owned: [], isClassic: true, isUnknown }
   const entered = enterMember(machine, group, entry, draft)
-  if (isRefusal(entered)) return refuse(entered.errorCode)
+  if (isApiError(entered)) return refuse(entered.errorCode)
   const subscription = readSubscription(protocols[0]!.metadata)
   if (subscription === null) return refuse(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
   const speaker: MemberUpdate = { group, ...entered, after: joined(entered.before, request, subscription) }
@@ -87,7 +87,7 @@ function take(
   const replaced = replaces ?? (after.instanceId === null ? undefined : group.staticMember(after.instanceId))
   const downgrades = replaced !== undefined && canDowngradeReplacing(machine, group, replaced)
   const subscribed = subscribe(machine, speaker, draft, true)
-  if (isRefusal(subscribed)) return subscribed.errorCode
+  if (isApiError(subscribed)) return subscribed.errorCode
   if (!downgrades) {
     const owned = withIds(machine.topics, subscription.ownedPartitions)
     const { hasSubscriptionChanged } = subscribed

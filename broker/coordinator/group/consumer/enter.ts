@@ -3,10 +3,11 @@
 // protocol; and its own once more.
 
 import { randomUuid } from '../../../../host/random/random-uuid.ts'
+import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ClassicGroup } from '../classic/classic-group.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
+import { groupNotFound } from '../model/group-not-found.ts'
 import { forgetMember } from '../model/member-timers.ts'
-import { groupNotFound, type Refusal } from '../model/refusal.ts'
 import type { TopicPartitions } from '../modern/assignment.ts'
 import type { Draft } from '../modern/draft.ts'
 import {
@@ -23,12 +24,12 @@ import { type ConsumerMember, type EpochAssignment, newMember } from './consumer
 import { currentAssignmentRecord, memberRecord, removalRecords, targetRecord } from './consumer-records.ts'
 import { upgrade } from './upgrade.ts'
 
-export function findGroup(machine: GroupMachine, groupId: string): ConsumerGroup | Refusal {
+export function findGroup(machine: GroupMachine, groupId: string): ConsumerGroup | ApiError {
   return consumerGroup(machine, groupId) ?? groupNotFound(machine, groupId, 'consumer', 'Consumer group')
 }
 
 /** The group that a member may join: a new one, or a classic one that becomes one of consumers. */
-export function enterGroup(machine: GroupMachine, groupId: string, draft: Draft): ConsumerGroup | Refusal {
+export function enterGroup(machine: GroupMachine, groupId: string, draft: Draft): ConsumerGroup | ApiError {
   const group = machine.groups.get(groupId)
   if (group === undefined) return new ConsumerGroup(groupId)
   if (!(group instanceof ClassicGroup)) return findGroup(machine, groupId)
@@ -60,7 +61,7 @@ export function enterMember(
   group: ConsumerGroup,
   request: EntryRequest,
   draft: Draft,
-): Entered | Refusal {
+): Entered | ApiError {
   const { instanceId } = request
   const memberId = request.memberId === '' ? randomUuid(machine.host.random) : request.memberId
   const limit = machine.config.get('group.consumer.max.size')
@@ -71,7 +72,7 @@ export function enterMember(
     : enterStatic(machine, group, { ...request, instanceId }, memberId, draft)
 }
 
-function enterDynamic(group: ConsumerGroup, request: EntryRequest, memberId: string): Entered | Refusal {
+function enterDynamic(group: ConsumerGroup, request: EntryRequest, memberId: string): Entered | ApiError {
   const isJoining = request.isClassic || request.memberEpoch === 0
   const before = group.members.get(memberId) ?? (isJoining ? newMember(memberId) : null)
   if (before === null) return notAMember(group.groupId, memberId)
@@ -84,7 +85,7 @@ function enterStatic(
   request: EntryRequest & { readonly instanceId: string },
   memberId: string,
   draft: Draft,
-): Entered | Refusal {
+): Entered | ApiError {
   const { instanceId, isClassic } = request
   const current = group.staticMember(instanceId)
   const isJoining = isClassic ? request.isUnknown === true : request.memberEpoch === 0
@@ -114,7 +115,7 @@ function enterStatic(
 }
 
 /** The last answer may have been lost: the epoch before passes, while the member claims no more than it has. */
-function epochError(member: ConsumerMember, { memberEpoch, owned, isClassic }: EntryRequest): Refusal | null {
+function epochError(member: ConsumerMember, { memberEpoch, owned, isClassic }: EntryRequest): ApiError | null {
   if (isClassic || memberEpoch === 0 || memberEpoch === member.memberEpoch) return null
   const isBehind = memberEpoch < member.memberEpoch
   if (isBehind && memberEpoch === member.previousMemberEpoch && isWithin(owned, member.assigned)) return null

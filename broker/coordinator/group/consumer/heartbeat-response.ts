@@ -1,10 +1,10 @@
 // What ConsumerGroupHeartbeat is asked with and answers.
 
+import type { ApiError } from '../../../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
 import type { Reply } from '../../runtime/reply.ts'
 import { NOTHING } from '../../runtime/state-machine.ts'
 import type { GroupOutcome } from '../model/group-machine.ts'
-import type { Refusal } from '../model/refusal.ts'
 
 export interface HeartbeatRequest extends RequestOf<'ConsumerGroupHeartbeat'> {
   readonly clientId: string
@@ -19,7 +19,7 @@ export function heartbeatError(errorCode: number, errorMessage: string | null = 
   return { errorCode, errorMessage, memberId: null, memberEpoch: 0, heartbeatIntervalMs: 0, assignment: null }
 }
 
-export function refuseHeartbeat(reply: HeartbeatReply, { errorCode, errorMessage }: Refusal): GroupOutcome {
+export function refuseHeartbeat(reply: HeartbeatReply, { errorCode, errorMessage }: ApiError): GroupOutcome {
   reply.send(heartbeatError(errorCode, errorMessage))
   return NOTHING
 }

@@ -2,9 +2,9 @@
 // for a static member that is going to come back). The answer has the member's epoch, and what it shall own when that
 // has changed. Source: GroupMetadataManager of Apache Kafka.
 
+import { type ApiError, isApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
-import { isRefusal, type Refusal } from '../model/refusal.ts'
 import { toTopicPartitions } from '../modern/assignment.ts'
 import { type Draft, runAll } from '../modern/draft.ts'
 import { membershipConfig } from '../modern/membership-config.ts'
@@ -27,17 +27,17 @@ export function heartbeat(machine: GroupMachine, request: HeartbeatRequest, repl
   const { groupId, memberEpoch } = request
   if (memberEpoch === LEAVE_EPOCH || memberEpoch === LEAVE_STATIC_EPOCH) {
     const group = findGroup(machine, groupId)
-    return isRefusal(group) ? refuseHeartbeat(reply, group) : leaveConsumerGroup(machine, group, request, reply)
+    return isApiError(group) ? refuseHeartbeat(reply, group) : leaveConsumerGroup(machine, group, request, reply)
   }
   const draft: Draft = { records: [], whenApplied: [] }
   const isJoining = memberEpoch === 0
   const group = isJoining ? enterGroup(machine, groupId, draft) : findGroup(machine, groupId)
-  if (isRefusal(group)) return refuseHeartbeat(reply, group)
+  if (isApiError(group)) return refuseHeartbeat(reply, group)
   const entered = enterMember(machine, group, { ...request, owned: request.topicPartitions, isClassic: false }, draft)
-  if (isRefusal(entered)) return refuseHeartbeat(reply, entered)
+  if (isApiError(entered)) return refuseHeartbeat(reply, entered)
   const speaker: MemberUpdate = { group, ...entered, after: told(entered.before, request) }
   const subscribed = subscribe(machine, speaker, draft, false)
-  if (isRefusal(subscribed)) return refuseHeartbeat(reply, subscribed)
+  if (isApiError(subscribed)) return refuseHeartbeat(reply, subscribed)
   const target = targetOf(machine, speaker, subscribed, draft)
   const { hasSubscriptionChanged } = subscribed
   const member = approach(machine, speaker, target, hasSubscriptionChanged, request.topicPartitions, draft)
@@ -54,7 +54,7 @@ export function heartbeat(machine: GroupMachine, request: HeartbeatRequest, repl
   }
 }
 
-const LOST: Refusal = {
+const LOST: ApiError = {
   errorCode: ErrorCode.FENCED_MEMBER_EPOCH,
   errorMessage:
     'The consumer group member is in a unknown state. The member must abandon all its partitions and rejoin.',

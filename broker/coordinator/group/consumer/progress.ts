@@ -3,9 +3,9 @@
 // decided on the group as it stands, with the member that speaks laid over it; records say what comes of it.
 // Source: GroupMetadataManager.consumerGroupHeartbeat and classicGroupJoinToConsumerGroup of Apache Kafka.
 
+import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
-import type { Refusal } from '../model/refusal.ts'
 import { type Assignment, equalSets, NO_PARTITIONS, type TopicPartitions } from '../modern/assignment.ts'
 import { count } from '../modern/counts.ts'
 import type { Draft } from '../modern/draft.ts'
@@ -36,7 +36,7 @@ export function subscribe(
   speaker: MemberUpdate,
   draft: Draft,
   isClassic: boolean,
-): Subscribed | Refusal {
+): Subscribed | ApiError {
   const { group, before, after } = speaker
   const { groupId } = group
   let haveTopicsChanged = false
@@ -70,7 +70,7 @@ function takesTwoPlaces({ group, after, replaces }: MemberUpdate): boolean {
   return replaces !== null && replaces.memberId !== after.memberId && group.members.has(after.memberId)
 }
 
-function changeRegex(machine: GroupMachine, speaker: MemberUpdate, draft: Draft): RegexChange | Refusal {
+function changeRegex(machine: GroupMachine, speaker: MemberUpdate, draft: Draft): RegexChange | ApiError {
   const { group, before, after } = speaker
   const [old, next] = [regexOf(before), regexOf(after)]
   let change: RegexChange = 'none'

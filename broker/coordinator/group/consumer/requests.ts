@@ -1,11 +1,11 @@
 // The requests of consumer groups as the handlers see them: what is wrong before a group is looked at, and the way to
 // the shard. Source: GroupCoordinatorService and KafkaApis of Apache Kafka.
 
+import type { ApiError } from '../../../../protocol/api-error.ts'
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupConfig } from '../model/group-config.ts'
 import { describeEach, type GroupShards } from '../model/group-shards.ts'
-import type { Refusal } from '../model/refusal.ts'
 import { clientOf, type GroupRequestContext, isBlank } from '../model/request-context.ts'
 import { LEAVE_EPOCH, LEAVE_STATIC_EPOCH } from '../modern/modern-group.ts'
 import { type DescribedConsumerGroup, describeConsumerGroup, describeConsumerGroupError } from './describe.ts'
@@ -18,7 +18,7 @@ export async function consumerGroupHeartbeat(
   context: GroupRequestContext,
   request: RequestOf<'ConsumerGroupHeartbeat'>,
 ): Promise<HeartbeatResponse> {
-  const fault = heartbeatFault(groups.config, context.apiVersion, request)
+  const fault = heartbeatFault(groups.config, context.apiVersion, request) ?? groups.loadHashPackage()
   if (fault !== null) return heartbeatError(fault.errorCode, fault.errorMessage)
   if (request.subscribedTopicRegex !== null && request.subscribedTopicRegex !== '') await loadRegexEngine()
   const told = { ...request, ...clientOf(context) }
@@ -33,7 +33,7 @@ function heartbeatFault(
   config: GroupConfig,
   apiVersion: number,
   request: RequestOf<'ConsumerGroupHeartbeat'>,
-): Refusal | null {
+): ApiError | null {
   const { memberId, memberEpoch, groupId, instanceId, rackId, serverAssignor } = request
   const needsMemberId = apiVersion >= 1 || memberEpoch > 0 || memberEpoch === LEAVE_EPOCH
   if (needsMemberId && isBlank(memberId)) return invalid("MemberId can't be empty.")
@@ -64,7 +64,7 @@ function joinFault(request: RequestOf<'ConsumerGroupHeartbeat'>): string | null 
   return null
 }
 
-const invalid = (errorMessage: string): Refusal => ({ errorCode: ErrorCode.INVALID_REQUEST, errorMessage })
+const invalid = (errorMessage: string): ApiError => ({ errorCode: ErrorCode.INVALID_REQUEST, errorMessage })
 
 export function describeConsumerGroups(
   groups: GroupShards,

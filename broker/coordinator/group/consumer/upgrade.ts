@@ -2,13 +2,13 @@
 // newer protocol. Its members stay what they are, with what they have, and are told to join once more; from then on the
 // group serves them as if it were a classic one (classic-members.ts). group.consumer.migration.policy may forbid it.
 
+import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { ClassicGroup } from '../classic/classic-group.ts'
 import { type ClassicMember, EMPTY_BYTES } from '../classic/classic-member.ts'
 import { joinError } from '../classic/join.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
 import type { ConsumerRecord } from '../model/group-records.ts'
-import type { Refusal } from '../model/refusal.ts'
 import type { TopicLookup } from '../model/topic-lookup.ts'
 import { type TopicPartitions, toAssignment } from '../modern/assignment.ts'
 import type { Draft } from '../modern/draft.ts'
@@ -28,7 +28,7 @@ import { applyRecord } from './replay.ts'
 import { extendSession } from './timers.ts'
 
 /** The group as it is after the records, which are in the draft. */
-export function upgrade(machine: GroupMachine, classic: ClassicGroup, draft: Draft): ConsumerGroup | Refusal {
+export function upgrade(machine: GroupMachine, classic: ClassicGroup, draft: Draft): ConsumerGroup | ApiError {
   const { groupId } = classic
   // Generations go on as epochs; but epoch 0 is what members join with.
   const epoch = Math.max(1, classic.generationId)
@@ -69,7 +69,7 @@ export function upgrade(machine: GroupMachine, classic: ClassicGroup, draft: Dra
   return group
 }
 
-function refuse(machine: GroupMachine, group: string, reason: string): Refusal {
+function refuse(machine: GroupMachine, group: string, reason: string): ApiError {
   machine.host.logger.info('group: a classic group cannot become a consumer group', { group, reason })
   const errorMessage = `Cannot upgrade classic group ${group} to consumer group because ${reason}.`
   return { errorCode: ErrorCode.GROUP_ID_NOT_FOUND, errorMessage }

@@ -1,5 +1,6 @@
 // The group coordinator as the requests of a kind see it: the way from a group's id to the shard that has it.
 
+import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { mapDistinct } from '../../runtime/in-windows.ts'
 import type { Reply } from '../../runtime/reply.ts'
@@ -11,6 +12,8 @@ import type { TopicLookup } from './topic-lookup.ts'
 export interface GroupShards {
   readonly config: GroupConfig
   readonly topics: TopicLookup
+  /** Loads the package for topic hashes, which the heartbeats of all but classic groups need. Null on success. */
+  loadHashPackage(): ApiError | null
   /** Runs an event on the shard of the group. */
   run<T>(
     groupId: string,

@@ -10,10 +10,10 @@
 //
 // Source: Group of Apache Kafka.
 
+import type { ApiError } from '../../../../protocol/api-error.ts'
 import type { CommitPartitionCheck, CommitRequest } from './commit-request.ts'
 import type { GroupRecord } from './group-records.ts'
 import type { CommittedOffset } from './offset-store.ts'
-import type { Refusal } from './refusal.ts'
 
 export type GroupType = 'classic' | 'consumer' | 'share' | 'streams'
 
@@ -53,7 +53,7 @@ export interface Group {
   retainedSince(topic: string, offset: CommittedOffset): number | null
 
   /** What keeps DeleteGroups from deleting it. */
-  deleteError(): Refusal | null
+  deleteError(): ApiError | null
 
   /** What keeps OffsetDelete from deleting any of its offsets. */
   deleteOffsetsError(): number

@@ -7,8 +7,8 @@
 // Everything here is a fold over records but for `metadataDeadline`, which says when the topics are to be looked at
 // again. Invariant: staticMembers maps onto members. Source: ModernGroup of Apache Kafka.
 
+import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import type { Refusal } from '../model/refusal.ts'
 
 /** OffsetCommit and OffsetFetch carry member epochs since then. */
 export const MEMBER_EPOCH_SINCE = 9
@@ -58,7 +58,7 @@ export abstract class ModernGroup<M extends ModernMember, Target> {
   }
 
   /** What keeps DeleteGroups from deleting it. */
-  deleteError(): Refusal | null {
+  deleteError(): ApiError | null {
     return this.isEmpty ? null : { errorCode: ErrorCode.NON_EMPTY_GROUP, errorMessage: null }
   }
 

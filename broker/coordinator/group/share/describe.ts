@@ -3,7 +3,7 @@
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
-import { groupNotFound } from '../model/refusal.ts'
+import { groupNotFound } from '../model/group-not-found.ts'
 import { toNamedPartitions } from '../modern/assignment.ts'
 import { shareGroup } from './share-group.ts'
 

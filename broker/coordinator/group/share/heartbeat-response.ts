@@ -1,10 +1,10 @@
 // The answer to a heartbeat of a share group, and what is to be done because of it.
 
+import type { ApiError } from '../../../../protocol/api-error.ts'
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
 import type { Reply } from '../../runtime/reply.ts'
 import { NOTHING } from '../../runtime/state-machine.ts'
 import type { GroupOutcome } from '../model/group-machine.ts'
-import type { Refusal } from '../model/refusal.ts'
 import type { StatePartitions } from './state-topics.ts'
 
 export type ShareHeartbeatResponse = ResponseInputOf<'ShareGroupHeartbeat'>
@@ -29,7 +29,7 @@ export function shareHeartbeatError(errorCode: number, errorMessage: string | nu
   }
 }
 
-export function shareRefusal(reply: Reply<ShareHeartbeat>, { errorCode, errorMessage }: Refusal): GroupOutcome {
+export function shareRefusal(reply: Reply<ShareHeartbeat>, { errorCode, errorMessage }: ApiError): GroupOutcome {
   reply.send(shareHeartbeatError(errorCode, errorMessage))
   return NOTHING
 }

@@ -29,6 +29,8 @@ export async function shareGroupHeartbeat(
   }
   const fault = heartbeatFault(request)
   if (fault !== null) return shareHeartbeatError(ErrorCode.INVALID_REQUEST, fault).response
+  const loadError = groups.loadHashPackage()
+  if (loadError !== null) return shareHeartbeatError(loadError.errorCode, loadError.errorMessage).response
   const told = { ...request, ...clientOf(context) }
   const beat = (epoch: number) =>
     groups.run<ShareHeartbeat>(

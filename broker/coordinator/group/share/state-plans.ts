@@ -3,12 +3,13 @@
 // what a crash leaves half done is known, and done again when it is asked for again. Source: GroupMetadataManager,
 // ShareGroupOffsets handling of GroupCoordinatorService.
 
+import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { Reply } from '../../runtime/reply.ts'
 import { NOTHING } from '../../runtime/state-machine.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
+import { groupNotFound } from '../model/group-not-found.ts'
 import type { GroupRecord } from '../model/group-records.ts'
-import { groupNotFound, type Refusal } from '../model/refusal.ts'
 import { newShareGroup, type ShareGroup, shareGroup } from './share-group.ts'
 import { groupEpochRecord, stateRecord } from './share-records.ts'
 import {
@@ -47,7 +48,7 @@ function change(group: ShareGroup, state: StateTopics, reply: Reply<number>): Gr
 }
 
 /** Of what the group has state, by topic id: nothing, when there is no such group; or why nothing can be said. */
-export type KnownState = { readonly topics: ReadonlyMap<string, StateTopic>; readonly refusal: Refusal | null }
+export type KnownState = { readonly topics: ReadonlyMap<string, StateTopic>; readonly refusal: ApiError | null }
 
 export function knownState(machine: GroupMachine, groupId: string, reply: Reply<KnownState>): GroupOutcome {
   reply.send({ topics: shareGroup(machine, groupId)?.state.initialized ?? new Map(), refusal: null })
@@ -56,7 +57,7 @@ export function knownState(machine: GroupMachine, groupId: string, reply: Reply<
 
 /** The epoch at which a group without members has its offsets set. It may be a group that was not there before. */
 export interface Alteration {
-  readonly refusal: Refusal | null
+  readonly refusal: ApiError | null
   readonly stateEpoch: number
 }
 
@@ -95,7 +96,7 @@ export function beginAlteration(
 }
 
 export interface Deletion {
-  readonly refusal: Refusal | null
+  readonly refusal: ApiError | null
   /** Of these there is state, to be deleted. */
   readonly topics: ReadonlyMap<string, StateTopic>
   /** Of whoever comes to the group meanwhile the state is later. */
@@ -159,7 +160,7 @@ export function endDeletion(
   return change(group, { ...group.state, deleting }, reply)
 }
 
-function emptyFault(machine: GroupMachine, groupId: string, group: ShareGroup | undefined): Refusal | null {
+function emptyFault(machine: GroupMachine, groupId: string, group: ShareGroup | undefined): ApiError | null {
   if (group === undefined) return groupNotFound(machine, groupId, 'share')
   const fault = group.deleteError()
   return fault && { ...fault, errorMessage: 'The group is not empty.' }

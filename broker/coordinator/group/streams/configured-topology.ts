@@ -1,8 +1,8 @@
 // A topology held against the topics that there are: how many tasks each subtopology has, which internal topics are to
 // be made, and what keeps the group from working. Source: InternalTopicManager of Apache Kafka.
 
+import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import type { Refusal } from '../model/refusal.ts'
 import type { TopicLookup } from '../model/topic-lookup.ts'
 import {
   decidePartitionCounts,
@@ -35,7 +35,7 @@ export interface ConfiguredTopology {
 }
 
 /** A refusal: a topology of which nothing can be made. */
-export function configureTopology(topics: TopicLookup, topology: Topology): ConfiguredTopology | Refusal {
+export function configureTopology(topics: TopicLookup, topology: Topology): ConfiguredTopology | ApiError {
   const version = topics.version()
   const { epoch, subtopologies } = topology
   const unready = (fault: TopicFault): ConfiguredTopology => {
@@ -69,7 +69,7 @@ export function configureTopology(topics: TopicLookup, topology: Topology): Conf
   return { version, epoch, subtopologies: configured, missingTopics, fault: missingInternalTopics(missingTopics) }
 }
 
-const UNUSABLE: Refusal = { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: null }
+const UNUSABLE: ApiError = { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: null }
 
 function missingSourceTopics(topics: TopicLookup, subtopologies: readonly Subtopology[]): TopicFault | null {
   const names = subtopologies.flatMap(({ sourceTopics }) => sourceTopics)

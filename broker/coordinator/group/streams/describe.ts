@@ -4,7 +4,7 @@
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
-import { groupNotFound } from '../model/refusal.ts'
+import { groupNotFound } from '../model/group-not-found.ts'
 import { DEFAULT_ASSIGNOR } from './streams-config.ts'
 import { type StreamsGroup, streamsGroup } from './streams-group.ts'
 import type { StreamsMember } from './streams-member.ts'

@@ -1,9 +1,10 @@
 // Who speaks, and in which group: checks of ids and epochs. A static member may take the place of the one that ran
 // under its instance id before, when that has said that it is away; and its own once more.
 
+import type { ApiError } from '../../../../protocol/api-error.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
+import { groupNotFound } from '../model/group-not-found.ts'
 import { forgetMember } from '../model/member-timers.ts'
-import { groupNotFound, type Refusal } from '../model/refusal.ts'
 import type { Draft } from '../modern/draft.ts'
 import {
   fencedEpoch,
@@ -20,12 +21,12 @@ import { newMember, type StreamsMember } from './streams-member.ts'
 import { currentAssignmentRecord, memberRecord, removalRecords, targetRecord } from './streams-records.ts'
 import { isWithin, type TaskIds, toTasks } from './tasks.ts'
 
-export function findGroup(machine: GroupMachine, groupId: string): StreamsGroup | Refusal {
+export function findGroup(machine: GroupMachine, groupId: string): StreamsGroup | ApiError {
   return streamsGroup(machine, groupId) ?? groupNotFound(machine, groupId, 'streams', 'Streams group')
 }
 
 /** The group that a member may join: the one there is, or a new one, for which an empty classic one gives way. */
-export function enterGroup(machine: GroupMachine, groupId: string, draft: Draft): StreamsGroup | Refusal {
+export function enterGroup(machine: GroupMachine, groupId: string, draft: Draft): StreamsGroup | ApiError {
   const group = machine.groups.get(groupId)
   if (group === undefined) return new StreamsGroup(groupId)
   if (group.type !== 'classic' || !group.isEmpty) return findGroup(machine, groupId)
@@ -45,7 +46,7 @@ export function enterMember(
   group: StreamsGroup,
   request: HeartbeatRequest,
   draft: Draft,
-): Entered | Refusal {
+): Entered | ApiError {
   const { memberId, memberEpoch, instanceId } = request
   const isJoining = memberEpoch === 0
   const limit = machine.config.get('group.streams.max.size')
@@ -62,7 +63,7 @@ function enterStatic(
   group: StreamsGroup,
   request: HeartbeatRequest & { readonly instanceId: string },
   draft: Draft,
-): Entered | Refusal {
+): Entered | ApiError {
   const { memberId, memberEpoch, instanceId } = request
   const { groupId } = group
   const current = group.staticMember(instanceId)
@@ -91,7 +92,7 @@ function enterStatic(
 }
 
 /** The answer to the last heartbeat may be lost: its epoch passes while the member claims no more than it has. */
-function epochError(member: StreamsMember, request: HeartbeatRequest): Refusal | null {
+function epochError(member: StreamsMember, request: HeartbeatRequest): ApiError | null {
   const { memberEpoch } = request
   if (memberEpoch === 0 || memberEpoch === member.memberEpoch) return null
   const isBehind = memberEpoch < member.memberEpoch

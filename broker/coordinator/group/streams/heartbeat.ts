@@ -3,10 +3,10 @@
 // tasks that it shall have when they have changed, what is wrong with the group as a list of statuses, and who serves
 // what when that has changed since the member was told last. Source: GroupMetadataManager of Apache Kafka.
 
+import type { ApiError } from '../../../../protocol/api-error.ts'
+import { isApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
-import type { Refusal } from '../model/refusal.ts'
-import { isRefusal } from '../model/refusal.ts'
 import { runAll } from '../modern/draft.ts'
 import { LEAVE_EPOCH, LEAVE_STATIC_EPOCH } from '../modern/modern-group.ts'
 import { inPiecesByTarget } from '../modern/target-pieces.ts'
@@ -37,15 +37,15 @@ export function heartbeat(machine: GroupMachine, request: HeartbeatRequest, repl
     return leaveStreamsGroup(machine, request, reply)
   const draft: StreamsDraft = { records: [], whenApplied: [], status: [] }
   const group = memberEpoch === 0 ? enterGroup(machine, groupId, draft) : findGroup(machine, groupId)
-  if (isRefusal(group)) return refuseHeartbeat(reply, group)
+  if (isApiError(group)) return refuseHeartbeat(reply, group)
   const entered = enterMember(machine, group, request, draft)
-  if (isRefusal(entered)) return refuseHeartbeat(reply, entered)
+  if (isApiError(entered)) return refuseHeartbeat(reply, entered)
   const topology = topologyOf(group, request)
-  if (isRefusal(topology)) return refuseHeartbeat(reply, topology)
+  if (isApiError(topology)) return refuseHeartbeat(reply, topology)
   const speaker: MemberUpdate = { group, ...entered, after: told(entered.before, request), topology }
   tellStale(speaker, draft)
   const prepared = prepare(machine, speaker, draft)
-  if (isRefusal(prepared)) return refuseHeartbeat(reply, prepared)
+  if (isApiError(prepared)) return refuseHeartbeat(reply, prepared)
   const invalidTask = taskFault(prepared.configured, request)
   if (invalidTask !== null) return refuseHeartbeat(reply, invalid(invalidTask))
   const { taskOffsets, taskEndOffsets } = request
@@ -79,9 +79,9 @@ export function heartbeat(machine: GroupMachine, request: HeartbeatRequest, repl
   }
 }
 
-const invalid = (errorMessage: string): Refusal => ({ errorCode: ErrorCode.INVALID_REQUEST, errorMessage })
+const invalid = (errorMessage: string): ApiError => ({ errorCode: ErrorCode.INVALID_REQUEST, errorMessage })
 
-const LOST: Refusal = {
+const LOST: ApiError = {
   errorCode: ErrorCode.FENCED_MEMBER_EPOCH,
   errorMessage: 'The streams group member is in a unknown state. The member must abandon all its tasks and rejoin.',
 }
@@ -95,7 +95,7 @@ function onlyKnown<T>(value: T): T {
 }
 
 /** The group's topology; the member's, if the group has none. An old member may go on with an old one. */
-function topologyOf(group: StreamsGroup, { topology }: HeartbeatRequest): Topology | Refusal {
+function topologyOf(group: StreamsGroup, { topology }: HeartbeatRequest): Topology | ApiError {
   const own = topology === null ? null : new Topology(onlyKnown(topology))
   const known = group.topology ?? own
   if (known === null) throw new Error(`assertion: streams group ${group.groupId} has no topology`)

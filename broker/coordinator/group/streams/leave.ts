@@ -1,8 +1,8 @@
 // Members leave. A static member that says so is only away.
 
+import { isApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
-import { isRefusal } from '../model/refusal.ts'
 import { withEpochZero } from '../modern/assignment.ts'
 import { fencedInstance, notAMember, unknownInstance } from '../modern/entry.ts'
 import { LEAVE_STATIC_EPOCH } from '../modern/modern-group.ts'
@@ -22,7 +22,7 @@ export function leaveStreamsGroup(
   reply: HeartbeatReply,
 ): GroupOutcome {
   const group = findGroup(machine, groupId)
-  if (isRefusal(group)) return refuseHeartbeat(reply, group)
+  if (isApiError(group)) return refuseHeartbeat(reply, group)
   if (shutdownApplication) group.shutdownRequestedBy ??= memberId
   const member = instanceId === null ? group.members.get(memberId) : group.staticMember(instanceId)
   if (member === undefined) {

@@ -3,8 +3,8 @@
 // a changelog has a partition a task. Source: RepartitionTopics, CopartitionedTopicsEnforcer and ChangelogTopics of
 // Apache Kafka.
 
+import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import type { Refusal } from '../model/refusal.ts'
 import type { Subtopology } from './topology.ts'
 
 /** What the members are told, again and again, until it is put right. */
@@ -36,13 +36,13 @@ export function wrongPartitions(statusDetail: string): TopicFault {
 /** Subtopologies, with those that are looked at again when a topic before theirs is decided on. */
 const MAX_LOOKED = 10_000_000
 
-const invalid = (errorMessage: string): Refusal => ({ errorCode: ErrorCode.STREAMS_INVALID_TOPOLOGY, errorMessage })
+const invalid = (errorMessage: string): ApiError => ({ errorCode: ErrorCode.STREAMS_INVALID_TOPOLOGY, errorMessage })
 
 /** All source topics exist. `existing`: of a topic that does; 0: there is none. */
 export function decidePartitionCounts(
   subtopologies: readonly Subtopology[],
   existing: CountOf,
-): PartitionCounts | TopicFault | Refusal {
+): PartitionCounts | TopicFault | ApiError {
   const decided = new Map<string, number>()
   const countOf: CountOf = (topic) => existing(topic) || (decided.get(topic) ?? 0)
   const fault =
@@ -68,7 +68,7 @@ function decideRepartitionTopics(
   subtopologies: readonly Subtopology[],
   existing: CountOf,
   decided: Map<string, number>,
-): Refusal | null {
+): ApiError | null {
   const sources = subtopologies.flatMap(({ repartitionSourceTopics }) => repartitionSourceTopics)
   for (const { name, partitions } of sources) if (partitions !== 0) decided.set(name, partitions)
   let open = true
@@ -107,7 +107,7 @@ function copartition(
   subtopologies: readonly Subtopology[],
   countOf: CountOf,
   decided: Map<string, number>,
-): TopicFault | Refusal | null {
+): TopicFault | ApiError | null {
   const sources = subtopologies.flatMap(({ repartitionSourceTopics }) => repartitionSourceTopics)
   const fixed = new Set(sources.filter(({ partitions }) => partitions !== 0).map(({ name }) => name))
   const flexible = new Set(sources.filter(({ partitions }) => partitions === 0).map(({ name }) => name))

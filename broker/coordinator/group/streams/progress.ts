@@ -3,9 +3,9 @@
 // it stands, with the member that speaks laid over it; records say what comes of it. Source:
 // GroupMetadataManager.streamsGroupHeartbeat of Apache Kafka.
 
+import type { ApiError } from '../../../../protocol/api-error.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
 import type { GroupRecord } from '../model/group-records.ts'
-import type { Refusal } from '../model/refusal.ts'
 import type { Draft } from '../modern/draft.ts'
 import { metadataHash } from '../modern/metadata-hash.ts'
 import { type ConfiguredTopology, configureTopology } from './configured-topology.ts'
@@ -56,7 +56,7 @@ export interface Prepared {
 }
 
 /** Stores what the member asks for; the group epoch grows if that, or what a target depends on, has changed. */
-export function prepare(machine: GroupMachine, speaker: MemberUpdate, draft: StreamsDraft): Prepared | Refusal {
+export function prepare(machine: GroupMachine, speaker: MemberUpdate, draft: StreamsDraft): Prepared | ApiError {
   const { group, before, after, topology } = speaker
   const { groupId } = group
   let bump = false

@@ -1,10 +1,10 @@
 // The requests of streams groups as the handlers see them: what is wrong before a group is looked at, and the way to
 // the shard. Source: GroupCoordinatorService and KafkaApis of Apache Kafka.
 
+import type { ApiError } from '../../../../protocol/api-error.ts'
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { describeEach, type GroupShards } from '../model/group-shards.ts'
-import type { Refusal } from '../model/refusal.ts'
 import { clientOf, type GroupRequestContext, isBlank } from '../model/request-context.ts'
 import { LEAVE_STATIC_EPOCH } from '../modern/modern-group.ts'
 import { type DescribedStreamsGroup, describeStreamsGroup, describeStreamsGroupError } from './describe.ts'
@@ -18,7 +18,7 @@ export async function streamsGroupHeartbeat(
   context: GroupRequestContext,
   request: Heartbeat,
 ): Promise<HeartbeatResult> {
-  const fault = heartbeatFault(request)
+  const fault = heartbeatFault(request) ?? groups.loadHashPackage()
   if (fault !== null) return heartbeatError(fault.errorCode, fault.errorMessage)
   const told = { ...request, apiVersion: context.apiVersion, ...clientOf(context) }
   return groups.run<HeartbeatResult>(
@@ -28,7 +28,7 @@ export async function streamsGroupHeartbeat(
   )
 }
 
-function heartbeatFault(request: Heartbeat): Refusal | null {
+function heartbeatFault(request: Heartbeat): ApiError | null {
   const { topology, memberEpoch, activeTasks, standbyTasks, warmupTasks } = request
   if (topology?.subtopologies.some(({ sourceTopicRegex }) => sourceTopicRegex.length > 0)) {
     return invalid('Regular expressions for source topics are not supported yet.')
@@ -51,7 +51,7 @@ function heartbeatFault(request: Heartbeat): Refusal | null {
   return null
 }
 
-function joinFault(request: Heartbeat): Refusal | null {
+function joinFault(request: Heartbeat): ApiError | null {
   const { rebalanceTimeoutMs, activeTasks, standbyTasks, warmupTasks, topology } = request
   if (rebalanceTimeoutMs === -1) return invalid('RebalanceTimeoutMs must be provided in first request.')
   if ((activeTasks?.length ?? 0) > 0) return invalid('ActiveTasks must be empty when (re-)joining.')
@@ -71,8 +71,8 @@ function joinFault(request: Heartbeat): Refusal | null {
   return isUsable ? null : { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: null }
 }
 
-const invalid = (errorMessage: string): Refusal => ({ errorCode: ErrorCode.INVALID_REQUEST, errorMessage })
-const invalidTopology = (errorMessage: string): Refusal => {
+const invalid = (errorMessage: string): ApiError => ({ errorCode: ErrorCode.INVALID_REQUEST, errorMessage })
+const invalidTopology = (errorMessage: string): ApiError => {
   return { errorCode: ErrorCode.STREAMS_INVALID_TOPOLOGY, errorMessage }
 }
 

@@ -1,18 +1,10 @@
-// Why an acknowledgement is not taken, in Kafka's words.
+// The errors for rejected acknowledgements, in Kafka's wording.
 
+import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 
-export interface AcknowledgeFault {
-  readonly errorCode: number
-  readonly errorMessage: string
-}
-
-const invalidState = (errorMessage: string): AcknowledgeFault => {
-  return { errorCode: ErrorCode.INVALID_RECORD_STATE, errorMessage }
-}
-const invalidRequest = (errorMessage: string): AcknowledgeFault => {
-  return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage }
-}
+const invalidState = (message: string): ApiError => apiError(ErrorCode.INVALID_RECORD_STATE, message)
+const invalidRequest = (message: string): ApiError => apiError(ErrorCode.INVALID_REQUEST, message)
 
 export const NOT_FOUND = invalidState('Batch record not found. The request batch offsets are not found in the cache.')
 export const FIRST_PAST = invalidRequest(
