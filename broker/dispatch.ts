@@ -1,15 +1,15 @@
-// The way in: from a frame to its handler. (The way out: served-call.ts.)
+// The request path, from a frame to its handler. The response path is in served-call.ts.
 //
-//   frame ──► API, version ──► header, request ──► ServedCall ──► handler ──► answers now, or later
+//   frame ──► API, version ──► header, request ──► ServedCall ──► handler ──► responds now, or later
 //                  │                  │                              │
 //              not served         malformed                        fails           each closes the connection
 //
-// A request that cannot be answered in its own words closes its connection, as in Apache Kafka: an unknown API, a
-// version that is not served, bytes that do not decode. The exception is ApiVersions (KIP-511): whatever version a
-// client tries first, it is told in version 0 which versions we have.
+// As in Apache Kafka, a request that cannot get a response in its own format closes its connection: an unknown API, an
+// unsupported version, or bytes that do not decode. The exception is ApiVersions (KIP-511): an unsupported version gets
+// a version 0 response that lists the supported ones.
 //
-// This is one turn of plain calls. Handlers of the data plane are given the call itself (`handleDeferred`), and end it
-// when they can; only the others may answer by promise.
+// Dispatch is synchronous. Data plane handlers are given the call itself (`handleDeferred`) and complete it when they
+// can; only other handlers may return a promise.
 
 import type { FilePart } from '../host/file-part.ts'
 import type { Logger } from '../host/host.ts'
@@ -25,7 +25,7 @@ import { type CountedApi, encodeResponse, ServedCall, type Session } from './ser
 import type { ControlServices, Services } from './services.ts'
 
 const ANONYMOUS = 'User:ANONYMOUS'
-/** Answers are written one behind the other into memory of this size, which goes when the last of them is sent. */
+/** Responses are encoded back to back into buffers of this size. A buffer is freed when its last response is sent. */
 const RESPONSE_MEMORY_SIZE = 16 * 1024
 
 interface Route<Parts> extends CountedApi {
@@ -39,7 +39,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
   readonly #logger: Logger
   readonly #routes: (Route<Parts> | undefined)[] = []
   readonly #sessions = new Map<number, Session>()
-  /** Of all requests and answers: they are decoded and encoded one at a time. */
+  /** Shared by all requests and responses, which are decoded and encoded one at a time. */
   readonly #reader = new Reader(new Uint8Array(0))
   readonly #writer = new Writer<FilePart>(RESPONSE_MEMORY_SIZE)
 
@@ -54,7 +54,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     }
   }
 
-  /** Produce alone: appends keep their order by themselves, and it waits for the disk. */
+  /** Only Produce overlaps: it waits for the disk, and appends keep their order by themselves. */
   mayOverlap(frame: Uint8Array): boolean {
     return frame.length >= 2 && frame[0] === 0 && frame[1] === apis.Produce.key
   }
@@ -63,7 +63,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     const session = this.#sessions.get(peer.connectionId)
     this.#sessions.delete(peer.connectionId)
     if (session !== undefined) {
-      session.isGone = true
+      session.isClosed = true
       this.#services.requestMetrics.inFlight -= session.inFlight
     }
     session?.onDisconnect?.()
@@ -104,11 +104,11 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     if (api.name === 'ApiVersions') noteSoftware(session, request)
     const call = new ServedCall(this.#services, this.#writer, route, header, peer, session, slot, frame.length)
     this.#handle(route.row, request, call)
-    call.endTurn()
+    call.onHandlerReturned()
   }
 
   #handle(row: HandlerRow<Parts>, request: unknown, call: ServedCall): void {
-    // The rows' types tie request and response to the API's name; behind the table that tie is `never`.
+    // A row's type ties its request and response to the API's name. In the table that link is lost, hence `never`.
     try {
       if (row.handleDeferred !== undefined) {
         row.handleDeferred(this.#services, request as never, call as never)
@@ -145,7 +145,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
         clientSoftwareVersion: '',
         onDisconnect: null,
         inFlight: 0,
-        isGone: false,
+        isClosed: false,
       }
       this.#sessions.set(peer.connectionId, session)
     }

@@ -1,11 +1,11 @@
-// The way out: a request from the call of its handler until its answer is in its slot. (The way in: dispatch.ts.)
+// The response path, from the call of a handler until the response is in its slot. The request path is in dispatch.ts.
 //
-//   handler ──► answer ──► throttle time ──► errors counted ──► encoded ──► size, time counted, logged ──► slot
+//   handler ──► response ─► throttle time ─► errors counted ──► encoded ──► size, time counted, logged ──► slot
 //                          while a quota is set                                                             └─ muted
 //
-// `ServedCall` is what the handler is given: it tells who asks, and ends once, by an answer, by none (acks=0) or by the
-// end of the connection; it is counted in each case. One object a request, without promise or closure. What nobody has
-// asked for, quotas and the request log, costs one look at a boolean each. Source: RequestHandlerHelper,
+// A handler is given a `ServedCall`, which identifies the client. The call completes once, with a response, with none
+// (acks=0) or by closing the connection, and is counted in each case. It is one object per request, with no promise or
+// closure. Quotas and the request log cost one boolean check each when they are off. Source: RequestHandlerHelper,
 // RequestChannel.Request.
 
 import type { Chunk, FilePart } from '../host/file-part.ts'
@@ -24,24 +24,24 @@ import type { ControlServices } from './services.ts'
 
 const SIZE_LENGTH = 4
 const NOTHING: readonly Uint8Array[] = []
-const LIKE_REQUEST = 1.25
+const RESPONSE_TO_REQUEST_RATIO = 1.25
 
-/** What is asked for, and where that is counted. */
+/** An API and its metrics. */
 export interface CountedApi {
   readonly api: Api
   readonly metrics: ApiMetrics
 }
 
-/** What is known of a connection beyond its addresses; it grows by ApiVersions, later by authentication. */
+/** What is known about a connection besides its addresses. ApiVersions supplies the client software. */
 export interface Session {
   readonly principal: string
   clientSoftwareName: string
   clientSoftwareVersion: string
-  /** Of the last request, which is the only one that may be parked: others start when it is answered. */
+  /** Set by the last request, the only one that can be parked, since later ones start after its response. */
   onDisconnect: (() => void) | null
-  /** Requests that are not answered; those of a connection that is gone never may be. */
+  /** Requests without a response. On a closed connection they may never get one. */
   inFlight: number
-  isGone: boolean
+  isClosed: boolean
 }
 
 export class ServedCall implements RequestContext {
@@ -56,7 +56,7 @@ export class ServedCall implements RequestContext {
   readonly #metrics: ApiMetrics
   /** Monotonic milliseconds. */
   readonly #startedAt: number
-  /** How long its turn took, while a quota is set or requests are logged. */
+  /** The handler's synchronous time. Measured only while a quota is set or requests are logged. */
   #spentMs = -1
   #requestThrottleMs = -1
 
@@ -142,9 +142,9 @@ export class ServedCall implements RequestContext {
     try {
       chunks = encodeResponse(this.#writer, api, apiVersion, this.#header.correlationId, response, expectedSize)
     } catch (error) {
-      // Whoever set this free, a disk or a timer, can do nothing about it.
+      // The caller, such as a disk callback or a timer, could not handle this error.
       if (!(error instanceof UnencodableValue)) throw error
-      this.#services.host.logger.error('an answer cannot be sent; its connection is closed', {
+      this.#services.host.logger.error('a response cannot be encoded; its connection is closed', {
         api: `${api.name} v${apiVersion}`,
         client: this.clientId,
         error: error.message,
@@ -160,7 +160,7 @@ export class ServedCall implements RequestContext {
     const { requestMetrics, host } = this.#services
     let size = 0
     for (let index = 0; index < chunks.length; index++) size += chunks[index]!.length
-    if (!this.#session.isGone) {
+    if (!this.#session.isClosed) {
       this.#session.inFlight--
       requestMetrics.inFlight--
     }
@@ -171,8 +171,8 @@ export class ServedCall implements RequestContext {
   }
 
   /**
-   * Times are named as in Kafka's request log: local is the handler's own turn, the rest what it waited for. No answer,
-   * to acks=0 or before a connection is closed, has size 0.
+   * Times are named as in Kafka's request log: local time is the handler's synchronous time, and the rest is waiting.
+   * The response size is 0 for acks=0 and for a call that closes its connection.
    */
   #log(response: object | null, totalTimeMs: number, responseSize: number): void {
     const { api, apiVersion, clientId, clientHost, clientPort, listener, principal, requestSize } = this
@@ -204,7 +204,7 @@ export class ServedCall implements RequestContext {
     }
   }
 
-  /** The longest of the times that quotas ask for is told, and then kept (KIP-219). */
+  /** Reports the longest throttle time of all quotas in the response, then mutes the connection for it (KIP-219). */
   #respondWithinQuotas(response: { readonly throttleTimeMs?: number }): void {
     const throttleTimeMs = Math.max(response.throttleTimeMs ?? NOT_THROTTLED, this.requestThrottleMs())
     this.#reply(throttleTimeMs === NOT_THROTTLED ? response : { ...response, throttleTimeMs })
@@ -224,8 +224,8 @@ export class ServedCall implements RequestContext {
     return this.#requestThrottleMs
   }
 
-  /** The handler has returned; what it waits for is nobody's time. */
-  endTurn(): void {
+  /** The handler has returned. Time spent waiting after this does not count towards the request quota. */
+  onHandlerReturned(): void {
     const { quotas, host, requestLogger } = this.#services
     this.#spentMs = quotas.isActive || requestLogger.isDebug ? host.clock.monotonic() - this.#startedAt : 0
   }
@@ -257,15 +257,15 @@ function roundedMs(ms: number): number {
 }
 
 /**
- * What was named in a large request is named in its answer; but nothing is of what was produced, and each time that
- * memory would cost 60 µs, most of it to collect it. 0: like most.
+ * The buffer size to reserve for a response; 0 for the default. The response to a large request repeats its names. A
+ * Produce response is small, and a large buffer would cost 60 µs per request, mostly in garbage collection.
  */
 export function expectedResponseSize(api: Api, requestSize: number): number {
   if (requestSize < LARGE_REQUEST_SIZE || api.key === apis.Produce.key) return 0
-  return Math.ceil(requestSize * LIKE_REQUEST)
+  return Math.ceil(requestSize * RESPONSE_TO_REQUEST_RATIO)
 }
 
-/** The answer with its size prefix, which is the writer's own bytes and no chunk to itself. */
+/** Encodes a response. The size prefix is part of the first chunk. */
 export function encodeResponse(
   writer: Writer<FilePart>,
   api: Api,

@@ -1,4 +1,4 @@
-// The parts of a broker that handlers reach, in the order in which assembly.ts makes them.
+// The parts of a broker that handlers use, in the order in which assembly.ts creates them.
 
 import type { Host } from '../host/host.ts'
 import type { Loggers, NamedLogger } from '../host/logging/loggers.ts'
@@ -37,7 +37,7 @@ export interface ServedApi {
 export interface Services {
   readonly host: Host
   readonly loggers: Loggers
-  /** A line for each request, at DEBUG. */
+  /** Logs one line per request, at DEBUG. */
   readonly requestLogger: NamedLogger
   readonly config: BrokerConfig
   readonly clusterId: string
@@ -53,25 +53,25 @@ export interface Services {
   readonly fetchSessions: FetchSessions
   /** The budget for records that consumers' fetches read from disk, or that wait for slow clients. */
   readonly responseMemory: FetchMemory
-  /** What the broker holds of requests: their clients are not read from while it is spent. */
+  /** The budget for requests. Producers are not read from while it is exhausted. */
   readonly requestMemory: UnwrittenMemory
   readonly transactions: TransactionCoordinator
   readonly verifier: TransactionVerifier
   readonly producerIds: ProducerIds
-  /** Of transactions, to the partitions that this broker leads. */
+  /** Writes transaction markers. */
   readonly markers: MarkerWriter
   readonly groups: GroupCoordinator
-  /** Where share groups keep what has become of records. */
+  /** Reads and writes the durable delivery state of share groups. */
   readonly shareState: ShareStateClient
   /** The share coordinator of this broker, for requests of other brokers. */
   readonly shareCoordinator: ShareCoordinator
-  /** What they have in flight of the partitions led here. */
+  /** The in-flight records of share groups, for the partitions that this broker leads. */
   readonly shares: SharePartitions
   readonly coordinators: CoordinatorFinder
   readonly quotas: Quotas
   readonly telemetry: ClientTelemetry
   readonly requestMetrics: RequestMetrics
-  /** Where the controller is asked past the broker; null: it is not. */
+  /** The listener on which tools reach the controller directly; null if there is none. */
   readonly controllerListener: { readonly name: string; readonly host: string; readonly port: number } | null
   /** What ApiVersions lists. */
   readonly servedApis: readonly ServedApi[]

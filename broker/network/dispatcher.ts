@@ -1,23 +1,23 @@
-// What a connection and whoever handles its requests (broker/dispatch.ts) know of each other.
+// The interfaces between a connection and the code that handles its requests (broker/dispatch.ts).
 
 import type { Chunk } from '../../host/file-part.ts'
 
 /**
- * What dispatch tells a connection to do: send the chunks (a whole frame, size prefix included; they and their array
- * are given away), send nothing, or close.
+ * The outcome of a request: chunks to send (a whole frame with its size prefix; the connection takes ownership of the
+ * chunks and their array), null to send nothing, or an order to close.
  */
 export type Reply = Chunk[] | null | CloseReply
 
 export interface CloseReply {
-  /** Why, for the log; null when closing is the protocol's own way to say so and nobody need know. */
+  /** The reason to log; null when closing is how the protocol reports the outcome and nothing needs logging. */
   readonly close: string | null
 }
 
-/** Where the answer of one request goes. */
+/** Receives the response to one request. */
 export interface ResponseSlot {
   /** Called exactly once, now or later. */
   reply(response: Reply): void
-  /** The connection starts no other request for so long; answers go on leaving. */
+  /** The connection starts no other request for this long. Responses are still sent. */
   mute(ms: number): void
 }
 
@@ -29,12 +29,10 @@ export interface Peer {
 }
 
 export interface Dispatcher {
-  /**
-   * Whether a frame's request may start before its predecessors on the connection are answered, if those may as well.
-   */
+  /** Whether a frame's request may start while earlier requests that may also overlap await their responses. */
   mayOverlap(frame: Uint8Array): boolean
-  /** Handles one request. The frame is its connection's again afterwards: who keeps bytes of it holds them. */
+  /** Handles one request. The connection releases the frame afterwards, so a handler must retain what it keeps. */
   dispatch(frame: Uint8Array, peer: Peer, slot: ResponseSlot): void
-  /** The connection is gone. */
+  /** The connection has closed. */
   forget(peer: Peer): void
 }

@@ -5,12 +5,12 @@
 //   └────────────┴───────────────┴───────────────────────┘
 //                │◄─────────── frame ───────────────────►│
 //
-// The bytes of a read are lent (host/network.ts), so each frame is copied into memory of its own; of a large one only
-// the beginning is, the rest is received there. Produce frames are made of memory that is used again (host/memory/slab.ts):
-// their bytes go on to the disk and to consumers, and whoever keeps them holds them. What other requests carry is kept
-// as views, by handlers that know nothing of this: those frames are the collector's.
+// The buffer of a read is reused (host/network.ts), so each frame is copied into its own memory. Only the start of a
+// large frame is copied; the rest is received in place. Produce frames use pooled memory (host/memory/slab.ts): their
+// bytes go on to the disk and to consumers, and every holder retains them. Handlers of other requests keep views
+// without counting references, so those frames are left to the garbage collector.
 //
-// A frame's memory grows with the bytes that have come, not with the size that it announces.
+// A frame's memory grows with the bytes received, not with the size that it announces.
 
 import { isPooled, MAX_CUT_SIZE, release, type SlabPool } from '../../host/memory/slab.ts'
 
@@ -18,29 +18,29 @@ const SIZE_LENGTH = 4
 const API_KEY_LENGTH = 2
 const PRODUCE_API_KEY = 0
 
-/** A frame's memory is at most this many times what has come of it: one that is never sent costs next to nothing. */
+/** A frame's buffer is at most this multiple of the bytes received, so a frame that is never sent costs little. */
 const GROWTH = 16
 const MIN_CAPACITY = 4096
-/** What is missing of a frame is worth a read of its own from this size on; below, copying it is cheaper. */
+/** From this size on, the rest of a frame is received in place. Below it, copying is cheaper. */
 const MIN_TARGET_SIZE = 128 * 1024
-/** One read brings at most this, so that budgets are kept to about that. */
+/** The most that one read receives, and so about the most by which it can exceed a memory budget. */
 const MAX_TARGET_SIZE = 1024 * 1024
 
 export type FrameProblem = { readonly size: number; readonly limit: number }
 
 export interface FrameSink {
-  /** The frame is held for its taker. False: what is left of the bytes is dropped. */
+  /** The sink must release the frame. Returning false drops the remaining bytes of the read. */
   onFrame(frame: Uint8Array): boolean
 }
 
 export class FrameAssembler {
   readonly #limit: number
   readonly #slabs: SlabPool
-  /** The frame's size and API key, as far as they have come: `#headLength` bytes. */
+  /** The frame's size and API key, of which `#headLength` bytes have been received. */
   #size = 0
   #apiKey = 0
   #headLength = 0
-  /** Its first `#length` bytes have come. null until its head is whole. */
+  /** The frame, of which `#length` bytes have been received. null until the size and API key are complete. */
   #frame: Uint8Array | null = null
   #length = 0
 
@@ -50,27 +50,27 @@ export class FrameAssembler {
     this.#slabs = slabs
   }
 
-  /** Bytes of the frame that is under way; 0 between frames. */
+  /** Bytes received of the current frame; 0 between frames. */
   get partialSize(): number {
     return this.#frame === null ? this.#headLength : SIZE_LENGTH + this.#length
   }
 
-  /** Bytes that the frame under way lacks; 0 between frames. */
+  /** Bytes still missing from the current frame; 0 between frames. */
   get missingSize(): number {
     return this.#frame === null ? 0 : this.#size - this.#length
   }
 
-  /** Where the next bytes go when that is worth a read of its own: into the frame under way. */
+  /** The part of the current frame that the next read should fill in place; null if copying is cheaper. */
   target(): Uint8Array | null {
     const frame = this.#frame
-    // What shares memory with others may have to leave it.
+    // A frame that shares a slab may be moved by `unpool`, so no read may write to it directly.
     if (frame === null || frame.length <= MAX_CUT_SIZE || frame.length - this.#length < MIN_TARGET_SIZE) return null
     return frame.subarray(this.#length, Math.min(frame.length, this.#length + MAX_TARGET_SIZE))
   }
 
   /**
-   * Takes the bytes of one read, those of `target` included, and gives `sink` the frames that they complete. Returns
-   * the problem when a size is negative or over the limit: the stream is beyond use.
+   * Consumes the bytes of one read, which may lie in `target`, and passes the frames that they complete to `sink`.
+   * Returns the problem if a size is negative or over the limit; the stream is unusable then.
    */
   push(bytes: Uint8Array, sink: FrameSink): FrameProblem | null {
     let position = 0
@@ -93,11 +93,8 @@ export class FrameAssembler {
     return null
   }
 
-  /**
-   * Called now and then: what has come of a frame that is long in coming leaves the memory that it shares with others'
-   * frames, all of which it would keep.
-   */
-  moveOut(): void {
+  /** Called periodically. Copies a slowly arriving frame out of its shared slab, all of which it would pin. */
+  unpool(): void {
     const frame = this.#frame
     if (frame === null || !isPooled(frame) || frame.length > MAX_CUT_SIZE) return
     const own = Buffer.allocUnsafeSlow(frame.length)
@@ -106,7 +103,7 @@ export class FrameAssembler {
     this.#frame = own
   }
 
-  /** Lets go of a frame under way. No read may be writing to it. */
+  /** Releases the partial frame. No read may be writing to it. */
   discard(): void {
     if (this.#frame !== null) release(this.#frame)
     this.#forget()
@@ -139,7 +136,7 @@ export class FrameAssembler {
     return position
   }
 
-  /** The head is whole; `ahead` bytes of what follows are there. */
+  /** Allocates the frame once its size and API key are known. `ahead` more bytes have been received. */
   #begin(ahead: number): void {
     const length = this.#headLength - SIZE_LENGTH
     const frame = this.#memory(length + ahead)
@@ -149,13 +146,13 @@ export class FrameAssembler {
     this.#length = length
   }
 
-  /** Takes what belongs to the frame; answers how much that is. */
+  /** Consumes the bytes that belong to the frame, and returns their count. */
   #take(bytes: Uint8Array, position: number): number {
     let frame = this.#frame!
     const length = this.#length
     const taken = Math.min(this.#size - length, bytes.length - position)
     this.#length = length + taken
-    // Received where it belongs?
+    // Bytes that were received in place need no copy.
     if (bytes.byteOffset === frame.byteOffset + length && bytes.buffer === frame.buffer) return taken
     if (length + taken > frame.length) {
       const grown = this.#memory(length + taken)
@@ -168,10 +165,10 @@ export class FrameAssembler {
     return taken
   }
 
-  /** For a frame of which `arrived` bytes are there. */
+  /** Allocates a buffer for a frame of which `arrived` bytes have been received. */
   #memory(arrived: number): Uint8Array {
     const capacity = Math.min(this.#size, Math.max(MIN_CAPACITY, GROWTH * arrived))
-    // Node cuts small ones from a common 8 KiB.
+    // Node allocates small buffers from a shared 8 KiB pool.
     return this.#apiKey === PRODUCE_API_KEY ? this.#slabs.cut(capacity) : Buffer.allocUnsafe(capacity)
   }
 }

@@ -1,39 +1,40 @@
-// Requests of a megabyte and more, Produce aside (connection.ts): names by the hundred thousand, as a rule. As objects
-// they take several times their bytes, and their answers are as large again. So they are started one a turn of the
-// event loop, whose other clients go on in between, and only while there is memory for answers: eight DeleteTopics of
-// 89 MiB at once, of names that no topic has, took 2.2 GiB, of which 0.8 were answers that waited to be sent.
+// Admission of requests of a megabyte or more, other than Produce. These usually list hundreds of thousands of names.
+// Decoded, they take several times their size, and their responses are as large again. So one is started per event-loop
+// iteration, which lets other clients run in between, and only while there is memory for responses. Without this, eight
+// concurrent DeleteTopics requests of 89 MiB with unknown names take 2.2 GiB, 0.8 GiB of it in unsent responses.
 //
-// Slow clients may have all that memory for good: each that takes a part of it back finds another one that wants it.
-// Then the next is started after a second, as long as no more than half as much again is held with its answer.
+// Slow clients can occupy the response memory indefinitely, since whatever one frees is taken by another. In that case
+// the next request starts after a second, provided that its response keeps the use within 1.5 times the budget.
 //
-// It is a start that waits here, not an answer: a large JoinGroup may be answered when others have joined.
+// Only starts are queued here. A request does not wait for the previous response, because a large JoinGroup may get its
+// response only after other members have joined.
 
 import type { Timer, Timers } from '../../host/host.ts'
 import type { BudgetWaiter, MemoryBudget } from './memory-budget.ts'
 
 export const LARGE_REQUEST_SIZE = 1024 * 1024
-const PATIENCE_MS = 1_000
-/** Of the memory for answers: what may be held together with the answer to one that has waited so long. */
-const MAX_HELD = 1.5
+const MAX_WAIT_MS = 1_000
+/** A request that has waited MAX_WAIT_MS may raise the response memory in use to this multiple of the budget. */
+const MAX_USE_RATIO = 1.5
 
 /** A connection whose next request is large. */
 interface LargeRequestOwner {
-  /** It may start, if `admits` is asked within the call. */
-  flushLater(): void
+  /** The request may start: `admits` returns true during this call. */
+  flushPending(): void
 }
 
 export class LargeRequests {
   readonly #requests: MemoryBudget
   readonly #responses: MemoryBudget
   readonly #timers: Timers
-  /** With the sizes of their requests. */
+  /** The waiting connections, with the sizes of their requests. */
   readonly #waiting = new Map<LargeRequestOwner, number>()
-  /** Whose turn it is. */
+  /** The connection that is being admitted. */
   #next: LargeRequestOwner | null = null
-  /** One was started in this turn, or room is waited for. */
+  /** A request was started in this event-loop iteration, or the next one waits for memory. */
   #isBusy = false
-  /** Of who waits for room. */
-  #patience: Timer | null = null
+  /** Limits the wait for memory. */
+  #waitTimer: Timer | null = null
 
   constructor(requests: MemoryBudget, responses: MemoryBudget, timers: Timers) {
     this.#requests = requests
@@ -41,16 +42,16 @@ export class LargeRequests {
     this.#timers = timers
   }
 
-  /** Whether it may start its request now. If not, `flushLater` is called when it may. */
+  /** Whether the owner may start its request at once. If not, its `flushPending` is called when it may. */
   admits(owner: LargeRequestOwner, size: number): boolean {
     if (this.#next === owner) {
       this.#next = null
       return true
     }
-    const isFree = !this.#isBusy && this.#waiting.size === 0 && !this.#responses.isSpent
+    const isFree = !this.#isBusy && this.#waiting.size === 0 && !this.#responses.isExhausted
     if (!isFree && !this.#waiting.has(owner)) {
       this.#waiting.set(owner, size)
-      this.#requests.returning(size)
+      this.#requests.markTransient(size)
     }
     if (!this.#isBusy) this.#startLater()
     return isFree
@@ -60,7 +61,7 @@ export class LargeRequests {
     const size = this.#waiting.get(owner)
     if (size === undefined) return
     this.#waiting.delete(owner)
-    this.#requests.returned(size)
+    this.#requests.unmarkTransient(size)
   }
 
   #startLater(): void {
@@ -72,7 +73,7 @@ export class LargeRequests {
     this.#isBusy = false
     const [owner] = this.#waiting.keys()
     if (owner === undefined) return
-    if (this.#responses.isSpent) this.#awaitRoom()
+    if (this.#responses.isExhausted) this.#awaitRoom()
     else this.#start(owner)
   }
 
@@ -80,23 +81,23 @@ export class LargeRequests {
     this.#startLater()
     this.#next = owner
     this.forget(owner)
-    owner.flushLater()
+    owner.flushPending()
     this.#next = null
   }
 
   #awaitRoom(): void {
     this.#isBusy = true
-    this.#patience = this.#timers.after(PATIENCE_MS, this.#onPatienceOver)
+    this.#waitTimer = this.#timers.after(MAX_WAIT_MS, this.#onWaitTimeout)
     this.#responses.wait(this.#room)
   }
 
-  readonly #onPatienceOver = (): void => {
+  readonly #onWaitTimeout = (): void => {
     this.#responses.forget(this.#room)
     this.#isBusy = false
     const [next] = this.#waiting
     if (next === undefined) return
     const [owner, size] = next
-    if (this.#responses.used + size > MAX_HELD * this.#responses.limit) this.#awaitRoom()
+    if (this.#responses.used + size > MAX_USE_RATIO * this.#responses.limit) this.#awaitRoom()
     else this.#start(owner)
   }
 
@@ -104,9 +105,9 @@ export class LargeRequests {
     isMidFrame: false,
     missingSize: 0,
     onRoom: () => {
-      this.#patience?.cancel()
+      this.#waitTimer?.cancel()
       this.#startLater()
     },
-    giveUp() {},
+    evict() {},
   }
 }

@@ -1,5 +1,5 @@
 // The properties `listeners`, `advertised.listeners` and `controller.listener.names`: where the broker listens, and
-// what it tells clients to connect to.
+// which addresses it advertises to clients.
 //
 //   listeners=INSIDE://:9092,OUTSIDE://:9094,CONTROLLER://:9093           NAME://HOST:PORT, comma-separated
 //   advertised.listeners=INSIDE://kafka-0:9092,OUTSIDE://example.com:9094
@@ -42,21 +42,21 @@ export function parseListeners(property: string, parts: readonly string[]): List
 
 export interface PlannedListener {
   readonly listen: ListenerAddress
-  /** Port 0: the port that listening takes. No host: the machine's name. null: not advertised. */
+  /** Port 0 stands for the bound port, and an empty host for the machine's name. null: not advertised. */
   readonly advertise: ListenerAddress | null
 }
 
 export interface ListenerPlan {
-  /** One at least is advertised. */
+  /** At least one is advertised. */
   readonly clients: readonly PlannedListener[]
   /** Where tools reach the controller directly; null if there is no such listener. */
   readonly controller: PlannedListener | null
 }
 
 /**
- * The listeners for clients, and the one of the controller, if it has one: broker and controller share a process, and
- * need none between them.
- * Without `advertised` clients are told where the broker listens. `securityProtocols`: listener.security.protocol.map.
+ * Plans the client listeners and the optional controller listener. A broker and a controller in one process need no
+ * listener between them. If `advertised` is empty, the bound addresses are advertised. `securityProtocols` is
+ * listener.security.protocol.map.
  */
 export function planListeners(
   listeners: readonly string[],
@@ -78,8 +78,8 @@ export function planListeners(
       throw new ListenerError(`advertised.listeners names ${name}, which listeners lacks; it has ${known}`)
     }
     if (isWildcard(host)) {
-      const told = `advertised.listeners=${name}://HOST:${port}`
-      throw new ListenerError(`clients cannot connect to '${host}': set ${told}, with a host that they can reach`)
+      const setting = `advertised.listeners=${name}://HOST:${port}`
+      throw new ListenerError(`clients cannot connect to '${host}': set ${setting}, with a host that they can reach`)
     }
   }
   const first = clients.map(advertiseOf).find((one) => one !== null)
@@ -90,7 +90,7 @@ export function planListeners(
     controller:
       controller === undefined || (securityProtocols.get(controller.name) ?? PLAINTEXT) !== PLAINTEXT
         ? null // A controller listener with TLS or SASL stays closed: no other node needs it.
-        : { listen: controller, advertise: nearby(advertiseOf(controller) ?? controller, first) },
+        : { listen: controller, advertise: withUsableHost(advertiseOf(controller) ?? controller, first) },
   }
 }
 
@@ -133,7 +133,7 @@ export function checkProtocol(name: string, securityProtocols: ReadonlyMap<strin
 }
 
 /** A controller listener without a usable host is advertised under the broker's host. */
-function nearby(controller: ListenerAddress, { host }: ListenerAddress): ListenerAddress {
+function withUsableHost(controller: ListenerAddress, { host }: ListenerAddress): ListenerAddress {
   return controller.host === '' || isWildcard(controller.host) ? { ...controller, host } : controller
 }
 

@@ -1,39 +1,39 @@
-// Bounds the memory of what is on its way through the broker, over all connections: of requests (Kafka:
-// queued.max.request.bytes), and of answers that are being read from disk or wait for a slow peer.
+// Bounds the memory of data in transit, over all connections. One budget covers requests (Kafka:
+// queued.max.request.bytes); another covers responses that are being read from disk or wait for a slow peer.
 //
 //   requests   bytes arrive ──► frame ──► dispatched; produced batches: appended ──► written
 //              └────────────── charged ───────────┘                      └─ charged ───┘
 //
-// Bytes are charged as they arrive, not as they are announced, so that a frame that is announced and never sent costs
-// nothing. When the budget is spent, connections stop reading and queue up here; as there is room, as many go on as
-// fill it. When nothing but half-received frames holds the memory, they could wait for each other for ever: then a few
-// of them read on until their frames are whole. A few, not one, since each goes at the pace of its client's network.
-// When that does not help either, those are given up that lack most: frames that were announced to be sent never.
+// Bytes are charged as they arrive, so a frame that is announced and never sent costs nothing. When the budget is
+// exhausted, connections stop reading and queue here; as memory is freed, enough of them resume to fill it. When only
+// partial frames hold the memory, they could wait for each other forever. Then a few privileged ones read on until
+// their frames are complete: more than one, since each is limited by its client's network. If the deadlock persists,
+// the frames that lack the most bytes are evicted, as they are the least likely to be completed.
 
 export interface BudgetWaiter {
-  /** Part of a frame is here: reading on is what gives its memory back. */
+  /** A frame is partly received, so only further reading can free its memory. */
   readonly isMidFrame: boolean
-  /** Bytes until that frame is whole. */
+  /** Bytes missing from that frame. */
   readonly missingSize: number
-  /** There is room again. The waiter may read on. */
+  /** Memory is available, and the waiter may resume reading. */
   onRoom(): void
-  /** What it has of a frame is in everybody's way: it is dropped, its memory comes back at once. */
-  giveUp(): void
+  /** The waiter must drop its partial frame and release that memory at once. */
+  evict(): void
 }
 
 const MAX_PRIVILEGED = 8
-/** What they may lack together, as a share of the limit, when they are more than one: it comes on top of it. */
+/** Several privileged waiters together may lack this share of the limit, by which they then exceed it. */
 const MAX_PRIVILEGED_SHARE = 0.5
-/** Share of the limit: when as much comes back at once, a large frame was made whole, and others get their turn. */
-const MUCH = 1 / 16
-/** What one read may bring. */
+/** A release of this share of the limit means that a large frame was completed, which counts as progress. */
+const PROGRESS_SHARE = 1 / 16
+/** The most that one read receives. */
 const READ_SIZE = 1024 * 1024
 
-/** Of the limit, on top of it: for answers when it is spent, so that nobody who reads has to wait for who does not. */
+/** Responses may exceed the limit by this share, so that consumers that read do not wait for those that do not. */
 const OVERDRAFT = 0.25
-/** What one answer gets of that: the largest batch that a topic takes by default. */
+/** The overdraft of one response: the largest batch that a topic accepts by default. */
 const OVERDRAFT_SIZE = 1024 * 1024
-/** And of what is left, at most this share, so that few do not take it all. */
+/** One response gets at most this share of the free memory, so that a few cannot take all of it. */
 const MAX_SHARE = 0.25
 
 export class MemoryBudget {
@@ -41,48 +41,48 @@ export class MemoryBudget {
   readonly #later: (run: () => void) => void
   #used = 0
   /**
-   * Of #used: appended and not written, or of large requests that wait to be started, or of batches that wait for the
-   * coordinator of their transaction.
+   * The part of #used that is freed without any client's help: batches that are appended but not written, large
+   * requests that wait to start, and batches that wait for their transaction coordinator.
    */
-  #returning = 0
+  #transientSize = 0
   readonly #waiting = new Set<BudgetWaiter>()
-  /** May read although the budget is spent. */
+  /** Waiters that may read although the budget is exhausted. */
   readonly #privileged = new Set<BudgetWaiter>()
   #wakeIsDue = false
-  /** Since the last `relieve`. */
+  /** The budget has been stuck ever since the last `breakDeadlock`. */
   #wasStuck = false
 
-  /** `later`: after what sockets have brought in this turn of the event loop, so that it is known what room is left. */
+  /** `later` runs a callback after this event-loop iteration's reads, when the free memory is known. */
   constructor(limit: number, later: (run: () => void) => void = (run) => run()) {
     this.limit = limit
     this.#later = later
   }
 
-  /** Bytes held now. */
+  /** Bytes charged. */
   get used(): number {
     return this.#used
   }
 
-  get isSpent(): boolean {
+  get isExhausted(): boolean {
     return this.#used >= this.limit
   }
 
-  /** Answers get nothing any more. */
+  /** The overdraft is used up too, and `grant` returns 0. */
   get isOverdrawn(): boolean {
     return this.#used >= this.limit * (1 + OVERDRAFT)
   }
 
-  /** Nothing but half-received frames holds the memory: it comes back only as clients send on. */
+  /** Only partial frames hold the memory, so it is freed only if clients send more. */
   get isStuck(): boolean {
-    return this.isSpent && this.#returning === 0
+    return this.isExhausted && this.#transientSize === 0
   }
 
-  /** May go over the limit, by what one read of each connection brings. */
+  /** Always succeeds, so the use may exceed the limit by one read per connection. */
   charge(size: number): void {
     this.#used += size
   }
 
-  /** Charges a part of what there is room for, `wanted` at most; returns how much. 0: it is overdrawn. */
+  /** Charges a share of the free memory, at most `wanted`, and returns the amount; 0 if the budget is overdrawn. */
   grant(wanted: number): number {
     if (this.isOverdrawn) return 0
     const share = Math.floor((this.limit - this.#used) * MAX_SHARE)
@@ -93,34 +93,34 @@ export class MemoryBudget {
 
   release(size: number): void {
     this.#used -= size
-    if (size >= this.limit * MUCH) this.#wasStuck = false
+    if (size >= this.limit * PROGRESS_SHARE) this.#wasStuck = false
     this.#wake()
   }
 
-  /** Storage: appended, and not written. */
+  /** For storage: charges bytes that are appended but not written. */
   chargeUnwritten(size: number): void {
     this.#used += size
-    this.returning(size)
+    this.markTransient(size)
   }
 
   releaseUnwritten(size: number): void {
-    this.#returning -= size
+    this.#transientSize -= size
     this.release(size)
   }
 
-  /** What is charged, and comes back by itself: by the disk, or our turn, not by its client's or another's doing. */
-  returning(size: number): void {
-    this.#returning += size
+  /** Marks charged bytes that the broker will free by itself, without waiting for any client. */
+  markTransient(size: number): void {
+    this.#transientSize += size
     this.#wasStuck = false
   }
 
-  /** It comes back as other memory does, or at once. */
-  returned(size: number): void {
-    this.#returning -= size
+  /** Reverses `markTransient`. The bytes stay charged. */
+  unmarkTransient(size: number): void {
+    this.#transientSize -= size
     this.#wake()
   }
 
-  /** `waiter.onRoom` is called once, when there is room; at once for a privileged one, while its frame is not whole. */
+  /** Calls `waiter.onRoom` once when memory is available; at once for a privileged waiter with a partial frame. */
   wait(waiter: BudgetWaiter): void {
     if (this.#privileged.has(waiter)) {
       if (waiter.isMidFrame) {
@@ -139,26 +139,26 @@ export class MemoryBudget {
     this.#wake()
   }
 
-  /** To be called about once a second. Stuck all the time since the last call: the hopeless frames are given up. */
-  relieve(): void {
+  /** Call about once per second. Evicts partial frames if the budget has been stuck since the last call. */
+  breakDeadlock(): void {
     const wasStuck = this.#wasStuck
     this.#wasStuck = this.isStuck
     if (!wasStuck || !this.isStuck) return
-    const hopeless = [...this.#waiting].filter(({ isMidFrame }) => isMidFrame)
-    hopeless.sort((a, b) => b.missingSize - a.missingSize)
-    for (const waiter of hopeless) {
-      // Half of it, of those that a next read would not make whole; no more of others than it takes to go on.
-      const isEnough = waiter.missingSize > READ_SIZE ? this.#used * 2 <= this.limit : !this.isSpent
+    const partial = [...this.#waiting].filter(({ isMidFrame }) => isMidFrame)
+    partial.sort((a, b) => b.missingSize - a.missingSize)
+    for (const waiter of partial) {
+      // Frames that one more read cannot complete are evicted down to half the limit; others only down to the limit.
+      const isEnough = waiter.missingSize > READ_SIZE ? this.#used * 2 <= this.limit : !this.isExhausted
       if (isEnough) return
-      waiter.giveUp()
+      waiter.evict()
     }
   }
 
   #wake(): void {
-    // Each answer comes by here, and nearly always nobody waits.
+    // This runs for every response, and there is rarely a waiter.
     if (this.#waiting.size === 0 && this.#privileged.size === 0) return
-    if (!this.isSpent) this.#wakeLater()
-    else if (this.#returning === 0) this.#privilege()
+    if (!this.isExhausted) this.#wakeLater()
+    else if (this.#transientSize === 0) this.#privilege()
   }
 
   #wakeLater(): void {
@@ -168,7 +168,7 @@ export class MemoryBudget {
     this.#later(this.#wakeSome)
   }
 
-  /** As many as may fill the room; when they have read, the next. */
+  /** Wakes as many waiters as could fill the free memory, and the next ones after those have read. */
   readonly #wakeSome = (): void => {
     this.#wakeIsDue = false
     for (let room = this.limit - this.#used; room > 0 && this.#waiting.size > 0; room -= READ_SIZE) {

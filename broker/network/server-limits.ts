@@ -2,10 +2,10 @@
 
 import type { Host } from '../../host/host.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
-import { HostCounts } from './host-counts.ts'
+import { PerHostLimits } from './per-host-limits.ts'
 import type { ServerLimits } from './server.ts'
 
-/** queued.max.request.bytes 0 or less: Kafka has no limit then. Eight of the largest batches of 64 producers fit in. */
+/** For queued.max.request.bytes <= 0, where Kafka has no limit. Fits eight of the largest batches of 64 producers. */
 const DEFAULT_REQUEST_MEMORY = 256 * 1024 * 1024
 
 export function requestMemory(config: BrokerConfig): number {
@@ -16,8 +16,8 @@ export function requestMemory(config: BrokerConfig): number {
 const PER_IP_OVERRIDES = 'max.connections.per.ip.overrides'
 
 export function serverLimits(config: BrokerConfig, host: Pick<Host, 'clock' | 'network' | 'logger'>): ServerLimits {
-  // Asked for at each accept, changed hardly ever.
-  let overrides = new HostCounts(config.get(PER_IP_OVERRIDES), host)
+  // The overrides are read on every accept and rarely change, so they are parsed once per value.
+  let overrides = new PerHostLimits(config.get(PER_IP_OVERRIDES), host)
   return {
     get maxFrameSize() {
       return config.get('socket.request.max.bytes')
@@ -31,7 +31,7 @@ export function serverLimits(config: BrokerConfig, host: Pick<Host, 'clock' | 'n
     },
     get maxConnectionsPerIpOverrides() {
       const listed = config.get(PER_IP_OVERRIDES)
-      if (listed !== overrides.listed) overrides = new HostCounts(listed, host)
+      if (listed !== overrides.listed) overrides = new PerHostLimits(listed, host)
       return overrides.counts
     },
     get maxIdleMs() {

@@ -11,28 +11,28 @@ import { LargeRequests } from './large-requests.ts'
 import type { MemoryBudget } from './memory-budget.ts'
 import { FlushQueue } from './slot.ts'
 
-/** A peer that stops in the middle of a frame is cut off after this: what it has sent occupies memory. */
+/** A peer that stops in the middle of a frame is disconnected after this time, because the frame occupies memory. */
 const STALLED_FRAME_MS = 30_000
-/** The same while half-received frames hold all the memory for requests, so that nobody is read from. */
-const STALLED_FRAME_IN_WAY_MS = 2_000
-/** A peer that takes nothing of its answers is cut off after this while their memory is spent. */
+/** Replaces STALLED_FRAME_MS while partial frames hold all request memory, so that no producer is read from. */
+const STALLED_FRAME_UNDER_PRESSURE_MS = 2_000
+/** A peer that receives none of its responses is disconnected after this time while response memory is exhausted. */
 const STALLED_RESPONSE_MS = 30_000
-/** The same while there is none left for anybody. */
-const STALLED_RESPONSE_IN_WAY_MS = 10_000
-/** Then one that takes them slowly is cut off as well: its client has given up by now (request.timeout.ms). */
-const SLOW_RESPONSE_IN_WAY_MS = 30_000
-/** Answers hold slices of memory that the tail of all logs has used, and would have used again: as much as it has. */
+/** Replaces STALLED_RESPONSE_MS while the overdraft is used up too, or too many slabs are pinned. */
+const STALLED_RESPONSE_UNDER_PRESSURE_MS = 10_000
+/** Under that pressure a slow receiver is disconnected too. By then its client has timed out (request.timeout.ms). */
+const SLOW_RESPONSE_UNDER_PRESSURE_MS = 30_000
+/** Unsent responses pin slabs that the tail cache has evicted. They may pin as much as that cache holds. */
 const MAX_PINNED_SIZE = 64 * 1024 * 1024
 /** How late a stalled frame or an idle connection may be noticed. */
 const SWEEP_MS = 1_000
-/** How long a stop waits for answers: for a consumer's long poll, as a rule, not for a rebalance. */
+/** How long a shutdown waits for responses: usually enough for a consumer's long poll, but not for a rebalance. */
 const STOP_MS = 1_000
 
-/** Read anew at each use: most can change while the broker runs. */
+/** Read at each use, because most of these can change while the broker runs. */
 export interface ServerLimits {
   readonly maxFrameSize: number
   readonly maxConnections: number
-  /** The same of one listener. */
+  /** The connection limit of one listener. */
   maxConnectionsOf(listener: string): number
   readonly maxConnectionsPerIp: number
   /** Host → its own limit, instead of maxConnectionsPerIp (max.connections.per.ip.overrides). */
@@ -41,9 +41,9 @@ export interface ServerLimits {
   readonly maxIdleMs: number
 }
 
-/** How fast connections may come. */
+/** Limits the rate of new connections. */
 export interface ConnectionAdmission {
-  /** Called once for a connection that no limit forbids. It waits so long; then it is closed, or read from. */
+  /** Called once per connection that is within the limits. After `waitMs` the connection is closed or served. */
   admit(host: string, listener: string): { readonly waitMs: number; readonly isRefused: boolean }
 }
 
@@ -54,23 +54,22 @@ export interface ServerOptions {
   readonly slabs: SlabPool
   readonly logger: Logger
   readonly descriptors?: FileDescriptors | undefined
-  /** Memory of requests, and of answers that their peers have not taken. */
+  /** The memory budgets of requests and of unsent responses. */
   readonly requests: MemoryBudget
   readonly responses: MemoryBudget
   readonly limits: ServerLimits
   readonly admission: ConnectionAdmission
 }
 
-/** One that has been accepted. */
 interface AcceptedSocket {
   readonly connection: Connection
   readonly listener: string
 }
 
-/** Connections kept waiting at one time, for the broker to serve or for a quota. */
-const MAX_HELD = 10_000
-/** Of a connection whose requests cannot go on: less would not help, unless there are many of them. */
-const HELD_UP_SIZE = 1024 * 1024
+/** The most connections that may wait, either for the broker to start or for a quota. */
+const MAX_DELAYED = 10_000
+/** Closing a connection with fewer bytes of blocked requests frees too little, unless there are many connections. */
+const MIN_BLOCKED_SIZE = 1024 * 1024
 
 /** The one reason to close a connection that is routine, and so is logged without a warning. */
 const IDLE = 'no request within connections.max.idle.ms'
@@ -89,10 +88,10 @@ export class Server {
   #isClosing = false
   /** null before there is a dispatcher. */
   #connectionOptions: ConnectionOptions | null = null
-  /** Accepted before there is a dispatcher. */
+  /** Connections accepted before there is a dispatcher. */
   readonly #early: AcceptedSocket[] = []
-  /** Accepted, and kept waiting because too many have come. */
-  readonly #held = new Map<AcceptedSocket, Timer>()
+  /** Connections delayed by the connection rate quota. */
+  readonly #delayed = new Map<AcceptedSocket, Timer>()
   #onEmpty: (() => void) | null = null
 
   constructor(options: ServerOptions) {
@@ -101,9 +100,8 @@ export class Server {
   }
 
   /**
-   * Resolves to the address, with the port that was taken for port 0. Connections are accepted from here on and read
-   * from once `serve` is called, so that the broker can register under its port before it answers. May be called for
-   * several listeners.
+   * Resolves to the bound address, with the actual port if 0 was given. Connections are accepted at once but read only
+   * after `serve`, so that the broker can register its port before it responds. Call once per listener.
    */
   async listen(listener: string, address: Address): Promise<Address> {
     this.#countByListener.set(listener, 0)
@@ -130,7 +128,7 @@ export class Server {
       onClose: (closed, reason, error) => this.#onClose(closed, reason, error),
     }
     this.#scheduleSweep()
-    for (const newcomer of this.#early.splice(0)) this.#accept(newcomer)
+    for (const accepted of this.#early.splice(0)) this.#accept(accepted)
   }
 
   /** Connections by listener. */
@@ -139,19 +137,19 @@ export class Server {
   }
 
   /**
-   * Stops accepting and reading, answers what is under way, as far as that is done within STOP_MS, and closes every
-   * connection. A producer whose batch is written but not answered would have to send it again.
+   * Stops accepting and reading, waits up to STOP_MS for the responses in flight, and closes every connection. The wait
+   * saves a producer from resending a batch that is written but not acknowledged.
    */
   async close(): Promise<void> {
     this.#isClosing = true
     this.#sweep?.cancel()
     await Promise.all(this.#listening.map((listening) => listening.close()))
     for (const { connection } of this.#early.splice(0)) connection.destroy()
-    for (const [{ connection }, timer] of this.#held) {
+    for (const [{ connection }, timer] of this.#delayed) {
       timer.cancel()
       connection.destroy()
     }
-    this.#held.clear()
+    this.#delayed.clear()
     if (this.#connections.size > 0) await this.#drainConnections()
     this.#log.flush()
   }
@@ -161,39 +159,43 @@ export class Server {
       this.#onEmpty = resolve
     })
     for (const connection of this.#connections) connection.drain()
-    const impatience = this.#options.timers.after(STOP_MS, () => {
+    const deadline = this.#options.timers.after(STOP_MS, () => {
       for (const connection of this.#connections) connection.destroy()
     })
     await empty
-    impatience.cancel()
+    deadline.cancel()
   }
 
-  #accept(newcomer: AcceptedSocket): void {
-    const { connection, listener } = newcomer
-    if (this.#refuse(newcomer)) return
+  #accept(accepted: AcceptedSocket): void {
+    const { connection, listener } = accepted
+    if (this.#refuse(accepted)) return
     const connectionOptions = this.#connectionOptions
     if (connectionOptions === null) {
-      this.#early.push(newcomer)
-      // Nobody reads from them yet: those that came first may have gone long ago.
-      if (this.#early.length > MAX_HELD) this.#drop(this.#early.shift()!, 'connections waiting for the start')
+      this.#early.push(accepted)
+      // These sockets are not read yet, so the oldest one is the most likely to have been abandoned.
+      if (this.#early.length > MAX_DELAYED) this.#drop(this.#early.shift()!, 'connections waiting for the start')
       return
     }
     const { waitMs, isRefused } = this.#options.admission.admit(connection.remote.host, listener)
-    if (waitMs > 0) this.#hold(newcomer, waitMs, isRefused)
-    else this.#take(newcomer, connectionOptions)
+    if (waitMs > 0) this.#delay(accepted, waitMs, isRefused)
+    else this.#admit(accepted, connectionOptions)
   }
 
-  /** Closes it if it is one too many. Those that wait count when their turn comes, as in Kafka's ConnectionQuotas. */
-  #refuse(newcomer: AcceptedSocket): boolean {
-    const { host } = newcomer.connection.remote
-    const limit = this.#limitReached(host, this.#countByHost.get(host) ?? 0, newcomer.listener)
-    if (limit !== null) this.#drop(newcomer, limit)
+  /** Closes the socket if a limit is reached. Delayed sockets count once admitted, as in Kafka's ConnectionQuotas. */
+  #refuse(accepted: AcceptedSocket): boolean {
+    const { host } = accepted.connection.remote
+    const limit = this.#limitReached(host, this.#countByHost.get(host) ?? 0, accepted.listener)
+    if (limit !== null) this.#drop(accepted, limit)
     return limit !== null
   }
 
   #drop({ connection, listener }: AcceptedSocket, limit: string): void {
     const { host, port } = connection.remote
-    const counts = { open: this.#connections.size, held: this.#held.size, fromHost: this.#countByHost.get(host) ?? 0 }
+    const counts = {
+      open: this.#connections.size,
+      held: this.#delayed.size,
+      fromHost: this.#countByHost.get(host) ?? 0,
+    }
     this.#log.write('warn', 'connection refused', limit, { from: `${host}:${port}`, listener, limit, ...counts })
     connection.destroy()
   }
@@ -207,23 +209,23 @@ export class Server {
     }
     const ofListener = this.#countByListener.get(listener) ?? 0
     if (open >= limits.maxConnections || ofListener >= limits.maxConnectionsOf(listener)) return 'max.connections'
-    return this.#held.size >= MAX_HELD ? 'connections kept waiting' : null
+    return this.#delayed.size >= MAX_DELAYED ? 'connections kept waiting' : null
   }
 
-  /** A refused one is closed only then, so that its client does not come back at once. */
-  #hold(newcomer: AcceptedSocket, waitMs: number, isRefused: boolean): void {
+  /** A refused socket is closed only after the delay, so that its client does not reconnect at once. */
+  #delay(accepted: AcceptedSocket, waitMs: number, isRefused: boolean): void {
     const timer = this.#options.timers.after(waitMs, () => {
-      this.#held.delete(newcomer)
+      this.#delayed.delete(accepted)
       if (isRefused || this.#connectionOptions === null) {
-        this.#drop(newcomer, 'connection_creation_rate')
+        this.#drop(accepted, 'connection_creation_rate')
       }
-      // Meanwhile others may have taken all there was room for.
-      else if (!this.#refuse(newcomer)) this.#take(newcomer, this.#connectionOptions)
+      // Other connections may have reached a limit during the delay.
+      else if (!this.#refuse(accepted)) this.#admit(accepted, this.#connectionOptions)
     })
-    this.#held.set(newcomer, timer)
+    this.#delayed.set(accepted, timer)
   }
 
-  #take({ connection, listener }: AcceptedSocket, connectionOptions: ConnectionOptions): void {
+  #admit({ connection, listener }: AcceptedSocket, connectionOptions: ConnectionOptions): void {
     const { host, port } = connection.remote
     count(this.#countByHost, host, 1)
     count(this.#countByListener, listener, 1)
@@ -247,7 +249,7 @@ export class Server {
 
   #scheduleSweep(): void {
     const { timers } = this.#options
-    // Once sockets have been read from: when something held up this process, their peers are not to blame.
+    // The sweep runs after sockets have been read, so that peers are not blamed for a pause of this process.
     this.#sweep = timers.after(SWEEP_MS, () => timers.endOfTurn(() => this.#sweepConnections()))
   }
 
@@ -255,35 +257,37 @@ export class Server {
     if (this.#isClosing) return
     const { clock, limits, requests, responses, slabs } = this.#options
     const { maxIdleMs } = limits
-    const heldUpSize = Math.min(HELD_UP_SIZE, requests.limit / 2 / this.#connections.size)
-    const isInWay = (connection: ClientConnection, quietMs: number): boolean =>
-      requests.isStuck && quietMs >= STALLED_FRAME_IN_WAY_MS && connection.heldUpSize >= heldUpSize
-    const maxStalledMs = requests.isStuck ? STALLED_FRAME_IN_WAY_MS : STALLED_FRAME_MS
-    // Writes hold slices too, and a slab may be twice as large as what it is for.
-    const isInNeed = responses.isOverdrawn || slabs.pinnedSize > MAX_PINNED_SIZE + 2 * requests.used
-    const maxUntakenMs = isInNeed
-      ? STALLED_RESPONSE_IN_WAY_MS
-      : responses.isSpent
+    const blockedSize = Math.min(MIN_BLOCKED_SIZE, requests.limit / 2 / this.#connections.size)
+    const blocksOthers = (connection: ClientConnection, quietMs: number): boolean =>
+      requests.isStuck && quietMs >= STALLED_FRAME_UNDER_PRESSURE_MS && connection.blockedSize >= blockedSize
+    const maxStalledMs = requests.isStuck ? STALLED_FRAME_UNDER_PRESSURE_MS : STALLED_FRAME_MS
+    // Pending writes pin slabs too, and a slab may be twice as large as its contents.
+    const isUnderPressure = responses.isOverdrawn || slabs.pinnedSize > MAX_PINNED_SIZE + 2 * requests.used
+    const maxUnsentMs = isUnderPressure
+      ? STALLED_RESPONSE_UNDER_PRESSURE_MS
+      : responses.isExhausted
         ? STALLED_RESPONSE_MS
         : Number.POSITIVE_INFINITY
     const now = clock.monotonic()
     for (const connection of this.#connections) {
-      connection.lookAtProgress()
+      connection.checkProgress()
       const quietMs = now - connection.lastActive
-      if (quietMs >= maxStalledMs && connection.isStalled) connection.close('a frame was begun and not finished')
-      else if (quietMs >= maxUntakenMs && connection.isHoldingResponses)
-        connection.close('its answers are not taken, and their memory is needed')
-      else if (isInNeed && connection.holdingMs(now) >= SLOW_RESPONSE_IN_WAY_MS)
-        connection.close('its answers are taken too slowly, and their memory is needed')
-      else if (isInWay(connection, quietMs)) connection.close('its requests cannot go on, and their memory is needed')
+      if (quietMs >= maxStalledMs && connection.isStalled)
+        connection.close('a request was not received completely in time')
+      else if (quietMs >= maxUnsentMs && connection.hasUnsentResponses)
+        connection.close('the client does not read its responses, and their memory is needed')
+      else if (isUnderPressure && connection.unsentAgeMs(now) >= SLOW_RESPONSE_UNDER_PRESSURE_MS)
+        connection.close('the client reads its responses too slowly, and their memory is needed')
+      else if (blocksOthers(connection, quietMs))
+        connection.close('its requests are blocked, and their memory is needed')
       else if (maxIdleMs >= 0 && quietMs >= maxIdleMs && connection.isIdle) connection.close(IDLE)
     }
     this.#closeExcess()
-    requests.relieve()
+    requests.breakDeadlock()
     this.#scheduleSweep()
   }
 
-  /** max.connections has been lowered: the idlest go, or as many would have to leave before anybody new can come. */
+  /** After max.connections was lowered, closes the longest idle connections. Otherwise no new client could connect. */
   #closeExcess(): void {
     const excess = this.#connections.size - this.#options.limits.maxConnections
     if (excess <= 0) return

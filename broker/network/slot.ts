@@ -1,5 +1,5 @@
-// The place of one request of a connection among the others, from its arrival until its answer is sent; and the
-// connections that have answers to send.
+// Slot: one request's place in its connection's queue, from arrival until the response is sent. FlushQueue: the
+// connections that have responses to send.
 
 import { dropChunks } from '../../host/file-part.ts'
 import { queueMicrotask } from '../../host/scheduling/microtask.ts'
@@ -10,17 +10,17 @@ export interface SlotOwner {
   readonly peer: Peer
   onResponse(slot: Slot): void
   mute(ms: number): void
-  flushLater(): void
+  flushPending(): void
 }
 
 export class Slot implements ResponseSlot {
   readonly #connection: SlotOwner
   readonly frameSize: number
-  /** May start before its predecessors are answered (Produce behind Produce). */
+  /** The request may start before its predecessors have responses (Produce behind Produce). */
   readonly overlaps: boolean
-  /** The next of the connection, in the order of arrival. */
+  /** The connection's next request, in order of arrival. */
   next: Slot | null = null
-  /** null: dispatched. */
+  /** null once the request is dispatched. */
   #frame: Uint8Array | null
   #isReplied = false
   #response: Reply = null
@@ -49,7 +49,7 @@ export class Slot implements ResponseSlot {
 
   reply(response: Reply): void {
     if (this.#isReplied) {
-      throw new Error(`assertion: request of connection ${this.#connection.peer.connectionId} answered twice`)
+      throw new Error(`assertion: request of connection ${this.#connection.peer.connectionId} has two responses`)
     }
     this.#isReplied = true
     this.#response = response
@@ -66,14 +66,14 @@ export class Slot implements ResponseSlot {
     return response
   }
 
-  /** It is not going to be sent. */
+  /** Releases a response that will not be sent. */
   dropResponse(): void {
     const response = this.takeResponse()
     if (Array.isArray(response)) dropChunks(response)
   }
 }
 
-/** One microtask sends what the answers of one callback, to whatever connections, have brought. */
+/** Sends, in one microtask, all the responses that one callback has produced for any connections. */
 export class FlushQueue {
   #connections: SlotOwner[] = []
 
@@ -84,6 +84,6 @@ export class FlushQueue {
   readonly #run = (): void => {
     const connections = this.#connections
     this.#connections = []
-    for (const connection of connections) connection.flushLater()
+    for (const connection of connections) connection.flushPending()
   }
 }

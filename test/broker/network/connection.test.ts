@@ -153,7 +153,7 @@ t.test('a large frame arrives whole wherever the reads are cut, in its own memor
         assembler.push(bytes.subarray(0, size), { onFrame: (frame) => frames.push(frame) > 0 })
         if (target === null) bytes.fill(0)
         target = assembler.target()
-        if (random.chance(0.5)) assembler.moveOut()
+        if (random.chance(0.5)) assembler.unpool()
         at += size
       }
     }
@@ -185,7 +185,7 @@ t.test('a frame that is long in coming keeps nothing but its own memory', async 
   assembler.push(concat(prefixOf(50_000), new Uint8Array(100)), { onFrame: () => t.fail('a frame') })
   for (let count = 0; count < 10; count++) release(slabs.cut(200_000))
   const { freeSize } = slabs
-  assembler.moveOut()
+  assembler.unpool()
   t.equal(slabs.freeSize, freeSize + 1024 * 1024)
 })
 
@@ -336,12 +336,12 @@ t.test('a slow peer is alive as long as it takes a part of its answers', async (
   connection.takes = false
   dispatcher.held[0]?.reply([new Uint8Array(100)])
   await settle()
-  t.ok(client.isHoldingResponses)
+  t.ok(client.hasUnsentResponses)
   time.now = 1000
-  client.lookAtProgress()
+  client.checkProgress()
   t.equal(client.lastActive, 0)
   connection.takenSize = 10
-  client.lookAtProgress()
+  client.checkProgress()
   t.equal(client.lastActive, 1000)
 })
 
@@ -441,12 +441,12 @@ t.test('a half-received frame that we do not read on, for want of memory, is not
   budget.charge(2000)
   // So many may go over the limit, to give back what they hold.
   for (let count = 0; count < 8; count++) {
-    budget.wait({ isMidFrame: true, missingSize: 1, onRoom: () => {}, giveUp: () => {} })
+    budget.wait({ isMidFrame: true, missingSize: 1, onRoom: () => {}, evict: () => {} })
   }
   const { connection, client, receive } = open(budget)
   receive(concat(prefixOf(90), new Uint8Array(50)))
   t.ok(connection.paused)
-  t.equal(client.heldUpSize, 0)
+  t.equal(client.blockedSize, 0)
 })
 
 t.test('of parts of files what is in memory counts, and whoever takes as much is not slow', async (t) => {
@@ -460,9 +460,9 @@ t.test('of parts of files what is in memory counts, and whoever takes as much is
   t.equal(responses.used, charge)
   time.now = 10_000
   connection.takenSize = charge - 1
-  client.lookAtProgress()
-  t.equal(client.holdingMs(time.now), 10_000)
+  client.checkProgress()
+  t.equal(client.unsentAgeMs(time.now), 10_000)
   connection.takenSize = charge
-  client.lookAtProgress()
-  t.equal(client.holdingMs(time.now), 0)
+  client.checkProgress()
+  t.equal(client.unsentAgeMs(time.now), 0)
 })

@@ -60,7 +60,7 @@ class Misuser {
     const client = this.#client
     if (random.chance(0.1)) await this.#askInVain(client)
     const responses: Promise<unknown>[] = []
-    for (let count = random.below(5); count >= 0; count--) responses.push(this.#ask(client))
+    for (let count = random.below(5); count >= 0; count--) responses.push(this.#lookUp(client))
     if (random.chance(0.2)) {
       await this.#pause(random.below(50))
       if (random.chance(0.5)) client.write(random.fill(new Uint8Array(random.below(100))))
@@ -96,7 +96,7 @@ class Misuser {
     })
   }
 
-  #ask(client: Client): Promise<unknown> {
+  #lookUp(client: Client): Promise<unknown> {
     const random = this.#random
     const topic = this.#topic()
     const index = random.below(PARTITIONS + 1)

@@ -16,7 +16,7 @@ class Owner {
     this.#large = large
   }
 
-  flushLater(): void {
+  flushPending(): void {
     if (!this.isHeldUp && !this.isStarted) this.isStarted = this.#large.admits(this, SIZE)
   }
 }
@@ -43,7 +43,7 @@ function start(requestLimit = 1000) {
   }
   const owners = Array.from({ length: 4 }, () => new Owner(large))
   const started = (): boolean[] => owners.map(({ isStarted }) => isStarted)
-  for (const owner of owners) owner.flushLater()
+  for (const owner of owners) owner.flushPending()
   return { requests, responses, large, turn, turns, wait, timers, owners, started }
 }
 
@@ -51,7 +51,7 @@ t.test('one a turn, in the order in which they came', async (t) => {
   const { turn, turns, owners, started } = start()
   t.same(started(), [true, false, false, false])
   // Whatever else its connection is woken for.
-  owners[2]!.flushLater()
+  owners[2]!.flushPending()
   turn()
   t.same(started(), [true, true, false, false])
   turn()
@@ -98,7 +98,7 @@ t.test('one a second while slow clients have all the memory for answers for good
   wait()
   t.equal(timers.size, 0, 'and then nobody waits')
   const late = new Owner(large)
-  late.flushLater()
+  late.flushPending()
   turn()
   wait()
   t.equal(late.isStarted, true)
@@ -113,7 +113,7 @@ t.test('a connection that is gone, or cannot start now, holds nobody up', async 
   t.same(started(), [true, false, false, true])
   turn()
   owners[2]!.isHeldUp = false
-  owners[2]!.flushLater()
+  owners[2]!.flushPending()
   t.same(started(), [true, false, true, true])
 })
 
@@ -125,13 +125,13 @@ t.test('the memory of those that wait comes back by itself: no others may go ove
     isMidFrame: true,
     missingSize: 1,
     onRoom: () => t.fail('read'),
-    giveUp: () => t.fail(),
+    evict: () => t.fail(),
   }
   requests.wait(waiter)
   turn()
   t.equal(requests.isStuck, false)
-  requests.relieve()
-  requests.relieve()
+  requests.breakDeadlock()
+  requests.breakDeadlock()
   requests.forget(waiter)
   responses.release(1000)
   for (let count = 0; count < 4; count++) turn()

@@ -17,7 +17,7 @@ class Waiter implements BudgetWaiter {
   onRoom(): void {
     this.isWoken = true
   }
-  giveUp(): void {
+  evict(): void {
     this.isGivenUp = true
     this.onGivenUp()
   }
@@ -58,14 +58,14 @@ t.test('when nothing but half-received frames holds the memory, those that lack 
   for (const waiter of [...large, ...honest, ...announced]) budget.wait(waiter)
   const givenUp = (waiters: readonly Waiter[]) => waiters.filter(({ isGivenUp }) => isGivenUp).length
 
-  budget.relieve()
+  budget.breakDeadlock()
   t.equal(givenUp(announced), 0, 'not before it has lasted')
-  budget.relieve()
+  budget.breakDeadlock()
   t.equal(givenUp(announced), 20)
   t.equal(givenUp(large), 5, 'no more than give half of it back')
   t.notOk(large[0]!.isGivenUp, 'it may read on')
   t.equal(givenUp(honest), 0, 'and so may they')
-  t.notOk(budget.isSpent)
+  t.notOk(budget.isExhausted)
   t.end()
 })
 
@@ -75,10 +75,10 @@ t.test('of those that a next read makes whole no more are given up than make roo
   budget.charge(14 * MIB)
   for (const waiter of waiters) budget.wait(waiter)
   t.equal(waiters.filter(({ isWoken }) => isWoken).length, 8, 'a few may read on')
-  budget.relieve()
-  budget.relieve()
+  budget.breakDeadlock()
+  budget.breakDeadlock()
   t.equal(waiters.filter(({ isGivenUp }) => isGivenUp).length, 5)
-  t.notOk(budget.isSpent)
+  t.notOk(budget.isExhausted)
   t.end()
 })
 
@@ -87,12 +87,12 @@ t.test('as long as large frames become whole, nobody is given up', (t) => {
   budget.charge(20 * MIB)
   const waiter = new Waiter(50 * MIB)
   for (const one of [new Waiter(50 * MIB), waiter]) budget.wait(one)
-  budget.relieve()
+  budget.breakDeadlock()
   budget.release(MIB)
-  budget.relieve()
+  budget.breakDeadlock()
   t.notOk(waiter.isGivenUp)
   budget.release(1000)
-  budget.relieve()
+  budget.breakDeadlock()
   t.ok(waiter.isGivenUp)
   t.end()
 })
@@ -115,12 +115,12 @@ t.test('a write of records meanwhile keeps frames from being given up', (t) => {
   budget.charge(10)
   for (let count = 0; count < 8; count++) budget.wait(new Waiter(100))
   budget.wait(waiter)
-  budget.relieve()
+  budget.breakDeadlock()
   budget.chargeUnwritten(1)
   budget.releaseUnwritten(1)
-  budget.relieve()
+  budget.breakDeadlock()
   t.notOk(waiter.isGivenUp)
-  budget.relieve()
+  budget.breakDeadlock()
   t.ok(waiter.isGivenUp)
   t.end()
 })
@@ -130,7 +130,7 @@ t.test('one answer gets a quarter of what is left, and a little when nothing is,
   t.equal(budget.grant(100 * MIB), 10 * MIB)
   t.equal(budget.grant(4 * MIB), 4 * MIB)
   budget.charge(26 * MIB)
-  t.ok(budget.isSpent)
+  t.ok(budget.isExhausted)
   for (let count = 0; count < 10; count++) t.equal(budget.grant(100 * MIB), MIB)
   t.ok(budget.isOverdrawn)
   t.equal(budget.grant(100 * MIB), 0)

@@ -45,13 +45,13 @@ class Client {
   }
 }
 
-const runBlocking: ConnectionAdmission = { admit: () => ({ waitMs: 0, isRefused: false }) }
+const admitAll: ConnectionAdmission = { admit: () => ({ waitMs: 0, isRefused: false }) }
 
 async function world(
   _t: Test,
   limits: Partial<ServerLimits>,
   dispatcher: Dispatcher = echo,
-  admission: ConnectionAdmission = runBlocking,
+  admission: ConnectionAdmission = admitAll,
 ) {
   const simulation = simulate(seed)
   const broker = simulation.node('broker')
@@ -210,7 +210,7 @@ t.test('a peer that stops in the middle of a frame is cut off', async (t) => {
   client.connection.write([Uint8Array.of(0, 0, 0, 9, 1)])
   await simulation.run(70_000)
   t.equal(client.isClosed, true)
-  t.match(lines(), /begun and not finished/)
+  t.match(lines(), /not received completely/)
 })
 
 t.test('requests that cannot go on and hold all memory make room, however small each is', async (t) => {
@@ -242,9 +242,9 @@ t.test('a stop answers what is under way, and waits for nothing else', async (t)
     {},
     { ...echo, dispatch: (frame, _peer, slot) => held.set(frame[0] ?? 0, (response) => slot.reply(response)) },
   )
-  const [busy, idle, hopeless] = [await connect(), await connect(), await connect()]
+  const [busy, idle, unanswered] = [await connect(), await connect(), await connect()]
   busy.connection.write([Uint8Array.of(0, 0, 0, 1, 7)])
-  hopeless.connection.write([Uint8Array.of(0, 0, 0, 1, 9)])
+  unanswered.connection.write([Uint8Array.of(0, 0, 0, 1, 9)])
   await simulation.run(20)
   const closed = server.close()
   await simulation.run(20)
@@ -255,6 +255,6 @@ t.test('a stop answers what is under way, and waits for nothing else', async (t)
   await simulation.run(20)
   t.same(busy.received, [0, 0, 0, 1, 7])
   t.equal(held.size, 2, 'nothing more was read')
-  t.same([busy.isClosed, hopeless.isClosed], [true, true])
-  t.same(hopeless.received, [])
+  t.same([busy.isClosed, unanswered.isClosed], [true, true])
+  t.same(unanswered.received, [])
 })

@@ -1,43 +1,43 @@
-// max.connections.per.ip.overrides: how many connections single hosts may have. They may be given by name, and are
-// known by their addresses, which are added as they are found; who is not known yet is looked up again, a minute later.
+// max.connections.per.ip.overrides: connection limits of single hosts. Connections are matched by address, so host
+// names are resolved in the background. A name that does not resolve is looked up again after a minute.
 
 import type { Host } from '../../host/host.ts'
 import type { NetworkError } from '../../host/network.ts'
 import { parsePairs } from './listeners.ts'
 
-const ASK_AGAIN_MS = 60_000
+const RETRY_LOOKUP_MS = 60_000
 
-export class HostCounts {
+export class PerHostLimits {
   readonly listed: string
   readonly #host: Pick<Host, 'clock' | 'network' | 'logger'>
-  /** By name, and by address. */
+  /** The limits, by host name and by address. */
   readonly #counts: Map<string, number>
-  readonly #unknown: Set<string>
-  #askedAt = 0
+  readonly #unresolved: Set<string>
+  #lookedUpAt = 0
 
   /** `listed`: HOST:COUNT,… */
   constructor(listed: string, host: Pick<Host, 'clock' | 'network' | 'logger'>) {
     this.listed = listed
     this.#host = host
     this.#counts = new Map(Array.from(parsePairs(listed), ([name, count]) => [name, Number(count)]))
-    this.#unknown = new Set(this.#counts.keys())
-    this.#ask()
+    this.#unresolved = new Set(this.#counts.keys())
+    this.#lookUp()
   }
 
-  /** As far as they are known. Cheap: asked for at each connection. */
+  /** The limits of the hosts resolved so far. Read on every accept, so it must be cheap. */
   get counts(): ReadonlyMap<string, number> {
-    if (this.#unknown.size > 0 && this.#host.clock.monotonic() - this.#askedAt >= ASK_AGAIN_MS) this.#ask()
+    if (this.#unresolved.size > 0 && this.#host.clock.monotonic() - this.#lookedUpAt >= RETRY_LOOKUP_MS) this.#lookUp()
     return this.#counts
   }
 
-  #ask(): void {
+  #lookUp(): void {
     const { clock, network, logger } = this.#host
-    this.#askedAt = clock.monotonic()
-    for (const name of this.#unknown) {
+    this.#lookedUpAt = clock.monotonic()
+    for (const name of this.#unresolved) {
       const count = this.#counts.get(name)!
       network.addressesOf(name).then(
         (addresses) => {
-          this.#unknown.delete(name)
+          this.#unresolved.delete(name)
           for (const address of addresses) this.#counts.set(address, count)
         },
         ({ code }: NetworkError) =>
