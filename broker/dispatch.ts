@@ -103,6 +103,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     session.onDisconnect = null
     if (api.name === 'ApiVersions') noteSoftware(session, request)
     const call = new ServedCall(this.#services, this.#writer, route, header, peer, session, slot, frame.length)
+    if (route.row.isExemptFromQuotas) call.exemptFromQuotas()
     this.#handle(route.row, request, call)
     call.onHandlerReturned()
   }

@@ -72,6 +72,8 @@ export interface HandlerRow<Parts = Services> {
   readonly name: ApiName
   /** Versions served, when fewer than the protocol has. */
   readonly maxVersion?: number
+  /** For requests between nodes: a broker whose heartbeats were throttled would be fenced. */
+  readonly isExemptFromQuotas?: true
   readonly handle?: (services: Parts, request: never, context: RequestContext) => unknown
   readonly handleDeferred?: (services: Parts, request: never, call: never) => void
 }

@@ -201,5 +201,5 @@ export const controllerHandlers: readonly HandlerRow<ControlServices>[] = [
   apiVersions,
   describeCluster,
   ...controllerAdminHandlers,
-  ...brokerToControllerHandlers,
+  ...brokerToControllerHandlers.map((row) => ({ ...row, isExemptFromQuotas: true }) as const),
 ]

@@ -175,3 +175,30 @@ t.test('a controller with a lower epoch is not followed', async (t) => {
   )
   t.strictSame(await liveBrokers(cluster), ['1@node1'])
 })
+
+t.test('a broker serves during its controlled shutdown, which ends without a controller too', async (t) => {
+  const cluster = await SimulatedCluster.start(2)
+  cluster.simulation.network.partition('node1', 'node2')
+  const stopping = cluster.brokers.get(2)!.stop()
+  await cluster.simulation.run(1_000)
+  t.equal((await (await cluster.connect(2)).request('Metadata', 12, { topics: [] })).brokers.length, 2)
+  await cluster.simulation.complete(stopping)
+  await t.rejects(cluster.connect(2))
+  t.match(cluster.logLines(2).join('\n'), /the controller does not know that this broker stops/)
+})
+
+t.test('a broker stays fenced while it recovers its logs', async (t) => {
+  const cluster = await SimulatedCluster.start(2)
+  const client = await cluster.connect(2)
+  await client.createTopic('t', 2)
+  for (const index of [0, 1]) await client.produce('t', batchOf(['a']), { index, acks: 1 })
+  cluster.node(2).kill()
+  await cluster.simulation.run(20_000)
+  cluster.node(2).disk.options.syncLatencyMs = [30_000, 30_000]
+  const starting = cluster.launch(2)
+  await cluster.simulation.run(15_000)
+  t.strictSame(await liveBrokers(cluster), ['1@node1'])
+  await cluster.simulation.complete(starting)
+  await cluster.simulation.run(100)
+  t.strictSame(await liveBrokers(cluster), ['1@node1', '2@node2'])
+})
