@@ -125,7 +125,7 @@ export class Client extends WireClient {
         { topic, partitions: [{ partition: index, fetchOffset: BigInt(fetchOffset), partitionMaxBytes: maxBytes }] },
       ],
       forgottenTopicsData: [],
-      rackId: '',
+      rackId: options.rackId ?? '',
       sessionId: 0,
       sessionEpoch: -1,
     })
@@ -140,6 +140,8 @@ export interface FetchOptions {
   readonly isolationLevel?: number
   readonly maxWaitMs?: number
   readonly index?: number
+  /** A consumer with a rack may read from a follower. */
+  readonly rackId?: string
 }
 
 /** A batch of records with these values, stamped near the simulation's first day. */

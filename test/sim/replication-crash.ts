@@ -144,7 +144,12 @@ async function verifyStream(cluster: FaultyCluster, { producer, consumer }: Stre
 async function verifyReplicas(cluster: FaultyCluster, { topic, partition, leaderId, replicas }: PartitionState) {
   const read = async (id: number) => {
     const client = await cluster.connect(id)
-    const fetched = await client.fetch(topic, 0, { index: partition, maxBytes: MAX_LOG_SIZE, maxWaitMs: 0 })
+    const fetched = await client.fetch(topic, 0, {
+      index: partition,
+      maxBytes: MAX_LOG_SIZE,
+      maxWaitMs: 0,
+      rackId: 'any',
+    })
     client.close()
     const name = `${topic}-${partition} on node ${id}`
     assert.equal(fetched.errorCode, ErrorCode.NONE, name)
