@@ -10,9 +10,18 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { BrokerImage, MetadataImage, PartitionImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
-import { type ControllerState, type Decision, fault, NO_FAULT, recordMaker } from './decision.ts'
-import { canLead, isInOnlineDirectory } from './directories.ts'
-import { ledBy, NO_LEADER } from './leader-change.ts'
+import {
+  type ControllerState,
+  canLead,
+  type Decision,
+  directoryOf,
+  fault,
+  isActive,
+  isInOnlineDirectory,
+  NO_FAULT,
+  recordMaker,
+} from './decision.ts'
+import { changePartition, type Loss, NO_LEADER, nextState, partitionsOf, recordsFor } from './partition-change.ts'
 
 /** Values of a BrokerRegistrationChangeRecord. */
 const YES = 1
@@ -30,7 +39,7 @@ export function registerBroker(state: ControllerState, request: RequestOf<'Broke
   if (request.clusterId !== state.clusterId) return refuse(ErrorCode.INCONSISTENT_CLUSTER_ID)
   const existing = image.brokers.get(brokerId)
   if (existing !== undefined && existing.incarnationId !== incarnationId) {
-    // Two processes with one id: the one that is there has the better claim.
+    // Of two processes with one id, the registered one stays.
     if (state.sessions.isLive(brokerId, existing.epoch) && !existing.inControlledShutdown) {
       return refuse(ErrorCode.DUPLICATE_BROKER_REGISTRATION)
     }
@@ -40,7 +49,9 @@ export function registerBroker(state: ControllerState, request: RequestOf<'Broke
     return refuse(ErrorCode.INVALID_REGISTRATION)
   }
   const amended = existing?.incarnationId === incarnationId
-  const brokerEpoch = amended ? existing.epoch : BigInt(state.nextOffset)
+  // The registration comes last: a broker that has replayed it holds no role of its previous incarnation.
+  const changes = amended ? [] : endIncarnation(state, existing, request)
+  const brokerEpoch = amended ? existing.epoch : BigInt(state.nextOffset + changes.length)
   const record = recordMaker(image)('RegisterBrokerRecord', {
     brokerId,
     incarnationId,
@@ -51,7 +62,30 @@ export function registerBroker(state: ControllerState, request: RequestOf<'Broke
     fenced: amended ? existing.fenced : true,
     logDirs: [...request.logDirs].sort(),
   })
-  return { records: [record], response: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, brokerEpoch } }
+  const response = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, brokerEpoch }
+  return { records: [...changes, record], response, divisible: true }
+}
+
+/** The previous process of a broker leaves leadership and the ISR, and the ELR too unless it stopped cleanly. */
+function endIncarnation(
+  state: ControllerState,
+  previous: BrokerImage | undefined,
+  { brokerId, previousBrokerEpoch, logDirs }: RequestOf<'BrokerRegistration'>,
+): MetadataRecord[] {
+  if (previous === undefined) return []
+  const lacksDirectory = previous.logDirs.some((directory) => !logDirs.includes(directory))
+  return leavePartitions(state, { ...previous, fenced: true }, (partition) => {
+    if (staysWithSingleNode(state.image, partition)) return null
+    // A recorded directory that is missing may come back. Until then it keeps its replica from being elected.
+    const mayBeEmpty = lacksDirectory && directoryOf(partition, brokerId) === null
+    if (mayBeEmpty && partition.replicas.length > 1) return 'everything'
+    return previousBrokerEpoch === previous.epoch ? 'nothing' : 'unsynced'
+  })
+}
+
+/** A single node stays the leader across a restart, which then costs one leader epoch and no other record. */
+function staysWithSingleNode(image: MetadataImage, partition: PartitionImage): boolean {
+  return image.brokers.size === 1 && partition.replicas.length === 1
 }
 
 function supportsFeatures(image: MetadataImage, request: RequestOf<'BrokerRegistration'>): boolean {
@@ -71,23 +105,25 @@ export function brokerHeartbeat(state: ControllerState, request: RequestOf<'Brok
   if (broker === undefined) return beat([], { errorCode: ErrorCode.BROKER_ID_NOT_REGISTERED })
   if (broker.epoch !== request.brokerEpoch) return beat([], { errorCode: ErrorCode.STALE_BROKER_EPOCH })
   sessions.touch(broker.id, broker.epoch)
+  sessions.sawMetadata(broker.id, Number(request.currentMetadataOffset))
   const isCaughtUp = request.currentMetadataOffset >= broker.epoch
   if (request.wantShutDown) return shutDown(state, broker, isCaughtUp)
   if (request.wantFence) {
-    return beat(broker.fenced ? [] : fence(image, broker), { isCaughtUp, isFenced: true })
+    return beat(broker.fenced ? [] : fence(state, broker), { isCaughtUp, isFenced: true })
   }
-  const lost = loseDirectories(image, broker, request.offlineLogDirs)
+  const lost = loseDirectories(state, broker, request.offlineLogDirs)
   if (lost.length > 0) return beat(lost, { isCaughtUp, isFenced: broker.fenced })
   const cordoned = cordonDirectories(image, broker, request.cordonedLogDirs)
-  if (broker.fenced && isCaughtUp) {
-    return beat([...cordoned, ...unfence(image, broker)], { isCaughtUp, isFenced: false })
+  // A heartbeat that arrives after the shutdown must not unfence the broker.
+  if (broker.fenced && isCaughtUp && !broker.inControlledShutdown) {
+    return beat([...cordoned, ...unfence(state, broker)], { isCaughtUp, isFenced: false })
   }
   const response = beat(cordoned, { isCaughtUp, isFenced: broker.fenced })
-  // Behind a record that a disk takes seconds for, a live broker must not fall silent.
+  // A heartbeat that waited for a slow fsync of other records would delay the next one, and get the broker fenced.
   return { ...response, isRoutine: cordoned.length === 0 && !broker.fenced }
 }
 
-/** Those that take no new replicas, when they are others than with the last heartbeat; null: nothing is said. */
+/** Records the directories that take no new replicas, if they have changed. null: the broker does not report them. */
 function cordonDirectories(
   image: MetadataImage,
   { id, epoch, cordonedLogDirs }: BrokerImage,
@@ -99,19 +135,22 @@ function cordonDirectories(
   return [recordMaker(image)('BrokerRegistrationChangeRecord', change)]
 }
 
-/** Directories that have failed since the last heartbeat: what lies in them is led by others, or by nobody. */
-function loseDirectories(image: MetadataImage, broker: BrokerImage, offline: readonly string[]): MetadataRecord[] {
+/** Replicas in directories that have failed since the last heartbeat leave leadership and the ISR. */
+function loseDirectories(state: ControllerState, broker: BrokerImage, offline: readonly string[]): MetadataRecord[] {
   const { id, epoch, logDirs } = broker
   const left = logDirs.filter((directory) => !offline.includes(directory))
-  // With the last one a broker has nothing to say about the rest.
+  // The record cannot express an empty list: it means that the directories are unchanged.
   if (left.length === logDirs.length || left.length === 0) return []
-  const change = recordMaker(image)('BrokerRegistrationChangeRecord', {
+  const change = recordMaker(state.image)('BrokerRegistrationChangeRecord', {
     brokerId: id,
     brokerEpoch: epoch,
     logDirs: left,
   })
-  const isLost = (partition: PartitionImage): boolean => !isInOnlineDirectory({ ...broker, logDirs: left }, partition)
-  return [change, ...removeFromIsr(image, id, true, isLost)]
+  const next = { ...broker, logDirs: left }
+  return [
+    ...leavePartitions(state, next, (partition) => (isInOnlineDirectory(next, partition) ? null : 'nothing')),
+    change,
+  ]
 }
 
 function beat(records: readonly MetadataRecord[], fields: Partial<ResponseInputOf<'BrokerHeartbeat'>>): Beat {
@@ -120,85 +159,84 @@ function beat(records: readonly MetadataRecord[], fields: Partial<ResponseInputO
 }
 
 /**
- * Leaders move away first; when the broker leads nothing that another replica could lead, it is fenced and may stop.
- * What only it can lead stays its own, to be led again when it is back.
+ * The broker first hands over the partitions that another replica can lead, and leaves all other ISRs. It is fenced,
+ * and may stop, once the other brokers know the new leaders: until then they would send clients to a closed port.
  */
-function shutDown({ image }: ControllerState, broker: BrokerImage, isCaughtUp: boolean): Beat {
+function shutDown(state: ControllerState, broker: BrokerImage, isCaughtUp: boolean): Beat {
   if (broker.fenced) return beat([], { isCaughtUp, isFenced: true, shouldShutDown: true })
+  const { image } = state
   const { id, epoch, inControlledShutdown } = broker
-  const moves = [...partitionsOf(image)].some(
-    ([, , partition]) => partition.leader === id && successor(image, partition, id) !== NO_LEADER,
+  const change = (fenced: number) =>
+    recordMaker(image)('BrokerRegistrationChangeRecord', {
+      brokerId: id,
+      brokerEpoch: epoch,
+      inControlledShutdown: inControlledShutdown ? 0 : YES,
+      fenced,
+    })
+  const hasSuccessor = (partition: PartitionImage) =>
+    partition.isr.some((other) => other !== id && canLead(image.brokers.get(other), partition))
+  if ([...partitionsOf(image)].some(({ partition }) => partition.leader === id && hasSuccessor(partition))) {
+    const stopping = { ...broker, inControlledShutdown: true }
+    const moves = leavePartitions(state, stopping, (partition) => (hasSuccessor(partition) ? 'nothing' : null))
+    const records = inControlledShutdown ? moves : [change(0), ...moves]
+    state.sessions.beginHandOver(id, state.nextOffset + records.length - 1)
+    return beat(records, { isCaughtUp, isFenced: false })
+  }
+  if (isHandOverPending(state, id)) return beat([], { isCaughtUp, isFenced: false })
+  const rest = leavePartitions(state, { ...broker, fenced: true }, (partition) =>
+    staysWithSingleNode(image, partition) ? null : 'nothing',
   )
-  if (moves && inControlledShutdown) return beat([], { isCaughtUp, isFenced: false })
-  const change = recordMaker(image)('BrokerRegistrationChangeRecord', {
-    brokerId: id,
-    brokerEpoch: epoch,
-    inControlledShutdown: inControlledShutdown ? 0 : YES,
-    fenced: moves ? 0 : YES,
-  })
-  const records = inControlledShutdown ? [change] : [change, ...removeFromIsr(image, id, false)]
-  return beat(records, { isCaughtUp, isFenced: !moves, shouldShutDown: !moves })
+  return beat([...rest, change(YES)], { isCaughtUp, isFenced: true, shouldShutDown: true })
 }
 
-/** A broker that has not been heard of for the session timeout, unless it is another one by now. */
+function isHandOverPending({ image, sessions }: ControllerState, brokerId: number): boolean {
+  const offset = sessions.handOverOffset(brokerId)
+  if (offset === null) return false
+  return [...image.brokers.values()].some((other) => isActive(other) && sessions.metadataOffset(other.id) < offset)
+}
+
+/** Fences a broker whose session has ended, unless it has registered again since. */
 export function fenceStale(state: ControllerState, brokerId: number, epoch: bigint): Decision<null> {
-  state.sessions.end(brokerId)
   const broker = state.image.brokers.get(brokerId)
   if (broker === undefined || broker.epoch !== epoch || broker.fenced) return { records: [], response: null }
-  return { records: fence(state.image, broker), response: null, divisible: true }
+  return { records: fence(state, broker), response: null, divisible: true }
 }
 
-function fence(image: MetadataImage, { id, epoch }: BrokerImage): MetadataRecord[] {
-  const change = recordMaker(image)('BrokerRegistrationChangeRecord', { brokerId: id, brokerEpoch: epoch, fenced: YES })
-  return [change, ...removeFromIsr(image, id, true)]
+/** The broker's record comes last, so that an append that fails halfway leaves a broker that is fenced again. */
+function fence(state: ControllerState, broker: BrokerImage): MetadataRecord[] {
+  const change = { brokerId: broker.id, brokerEpoch: broker.epoch, fenced: YES }
+  return [
+    ...leavePartitions(state, { ...broker, fenced: true }, () => 'nothing'),
+    recordMaker(state.image)('BrokerRegistrationChangeRecord', change),
+  ]
 }
 
 /**
- * What a broker gets when it comes (back) to life. Partitions without a leader get it as theirs where it has all that
- * was committed. Those that it leads by the record of an earlier incarnation are led in a new leader epoch: what that
- * one had not synced may be gone, and whoever has read it must find out.
+ * Partitions without a leader get an election. Those that a single node has kept across its restart get a new leader
+ * epoch: records that were not fsynced may be gone, and a consumer that has read them must detect the truncation.
  */
-function unfence(image: MetadataImage, broker: BrokerImage): MetadataRecord[] {
+function unfence(state: ControllerState, broker: BrokerImage): MetadataRecord[] {
+  const { image } = state
   const { id, epoch } = broker
-  const make = recordMaker(image)
-  const records = [make('BrokerRegistrationChangeRecord', { brokerId: id, brokerEpoch: epoch, fenced: NO })]
-  for (const [topicId, partitionId, partition] of partitionsOf(image)) {
-    if (partition.leader !== id && partition.leader !== NO_LEADER) continue
-    if (!isInOnlineDirectory(broker, partition)) {
-      if (partition.leader === id) {
-        records.push(make('PartitionChangeRecord', { topicId, partitionId, ...ledBy(image, partition, NO_LEADER) }))
-      }
-    } else if (partition.leader === id || partition.isr.includes(id)) {
-      records.push(make('PartitionChangeRecord', { topicId, partitionId, ...ledBy(image, partition, id) }))
-    } else if (isEligible(partition, id)) {
-      records.push(
-        make('PartitionChangeRecord', {
-          topicId,
-          partitionId,
-          ...ledBy(image, partition, id),
-          isr: [id],
-          eligibleLeaderReplicas: partition.eligibleLeaderReplicas.filter((other) => other !== id),
-        }),
-      )
-    }
+  const change = { broker: { ...broker, fenced: false } }
+  const records = [
+    recordMaker(image)('BrokerRegistrationChangeRecord', { brokerId: id, brokerEpoch: epoch, fenced: NO }),
+  ]
+  for (const ref of partitionsOf(image)) {
+    const { leader, leaderEpoch, replicas } = ref.partition
+    if (leader === id) {
+      records.push(...recordsFor(image, ref, { ...nextState(state, ref, change), leaderEpoch: leaderEpoch + 1 }))
+    } else if (leader === NO_LEADER && replicas.includes(id)) records.push(...changePartition(state, ref, change))
   }
   return records
 }
 
-/**
- * KIP-966: of a partition whose in-sync replicas are all gone, the eligible ones still have all that was committed.
- * When those are gone too, the last that led is the nearest there is, and with one replica the only one.
- */
-function isEligible({ isr, eligibleLeaderReplicas: eligible, lastKnownElr }: PartitionImage, id: number): boolean {
-  if (isr.length > 0) return false
-  return eligible.length > 0 ? eligible.includes(id) : lastKnownElr.length === 1 && lastKnownElr[0] === id
-}
-
-/** A broker that is gone for good; one that lives registers anew, with another epoch. */
+/** Removes a broker for good. One that is still running registers again, with a new epoch. */
 export function unregisterBroker(
-  { image, sessions }: ControllerState,
+  state: ControllerState,
   { brokerId }: RequestOf<'UnregisterBroker'>,
 ): Decision<ResponseInputOf<'UnregisterBroker'>> {
+  const { image, sessions } = state
   const broker = image.brokers.get(brokerId)
   if (broker === undefined) {
     const unknown = fault(ErrorCode.BROKER_ID_NOT_REGISTERED, `Broker ID ${brokerId} is not currently registered`)
@@ -206,48 +244,23 @@ export function unregisterBroker(
   }
   sessions.end(brokerId)
   const gone = recordMaker(image)('UnregisterBrokerRecord', { brokerId, brokerEpoch: broker.epoch })
-  const records = [...removeFromIsr(image, brokerId, true), gone]
-  return { records, response: { throttleTimeMs: 0, ...NO_FAULT } }
+  // Without the registration, only a recorded directory can show that a returning replica still has its log.
+  const changes = leavePartitions(state, { ...broker, fenced: true }, (partition) =>
+    directoryOf(partition, brokerId) === null && partition.replicas.length > 1 ? 'everything' : 'unsynced',
+  )
+  return { records: [...changes, gone], response: { throttleTimeMs: 0, ...NO_FAULT }, divisible: true }
 }
 
-/** The broker's partitions without it: another leader, a smaller ISR, which always keeps its last member. */
-function removeFromIsr(
-  image: MetadataImage,
-  brokerId: number,
-  fenced: boolean,
-  isConcerned: (partition: PartitionImage) => boolean = () => true,
+/** Takes a broker, given in its new state, out of leadership and the ISR. `lossOf` returns null to skip a partition. */
+function leavePartitions(
+  state: ControllerState,
+  broker: BrokerImage,
+  lossOf: (partition: PartitionImage) => Loss | null,
 ): MetadataRecord[] {
-  const make = recordMaker(image)
   const records: MetadataRecord[] = []
-  for (const [topicId, partitionId, partition] of partitionsOf(image)) {
-    if (!partition.isr.includes(brokerId) && partition.leader !== brokerId) continue
-    if (!isConcerned(partition)) continue
-    const rest = partition.isr.filter((id) => id !== brokerId)
-    const isr = rest.length > 0 && rest.length < partition.isr.length ? rest : null
-    const leads = partition.leader === brokerId
-    const next = leads ? successor(image, partition, brokerId) : partition.leader
-    // While it is shutting down, a partition that nobody else could lead stays with it.
-    const leader = leads && (next !== NO_LEADER || fenced) ? next : null
-    if (isr === null && leader === null) continue
-    records.push(
-      make('PartitionChangeRecord', {
-        topicId,
-        partitionId,
-        isr,
-        ...(leader === null ? {} : ledBy(image, partition, leader)),
-      }),
-    )
+  for (const ref of partitionsOf(state.image)) {
+    const lost = ref.partition.replicas.includes(broker.id) ? lossOf(ref.partition) : null
+    if (lost !== null) records.push(...changePartition(state, ref, { broker, leaving: { brokerId: broker.id, lost } }))
   }
   return records
-}
-
-function successor(image: MetadataImage, partition: PartitionImage, without: number): number {
-  const able = (id: number) => id !== without && partition.isr.includes(id) && canLead(image.brokers.get(id), partition)
-  return partition.replicas.find(able) ?? NO_LEADER
-}
-
-function* partitionsOf(image: MetadataImage): IterableIterator<[topicId: string, index: number, PartitionImage]> {
-  for (const topic of image.topics.values()) {
-    for (const [index, partition] of topic.partitions.entries()) yield [topic.id, index, partition]
-  }
 }

@@ -44,6 +44,7 @@ export class LocalChannel implements ControllerChannel {
   }
 
   async fetch(position: LogPosition, _highWatermark: number, wait: boolean): Promise<FetchedMetadata> {
+    this.#controller.onBrokerFetch(this.controllerId, position.endOffset)
     const limits = { maxWaitMs: wait ? MAX_FETCH_WAIT_MS : 0, maxBytes: MAX_FETCH_BYTES }
     return fetchedOf(await fetchMetadataLog(this.#host, this.#controller, position.endOffset, limits))
   }

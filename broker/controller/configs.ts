@@ -12,6 +12,7 @@ import type { MetadataRecord } from '../metadata/records.ts'
 import { ELR_VERSION } from './bootstrap.ts'
 import { resourceConfigFault } from './config-validation.ts'
 import { type ControllerState, type Decision, type Fault, fault, NO_FAULT, recordMaker } from './decision.ts'
+import { clearElr } from './partition-change.ts'
 
 /** Operations of IncrementalAlterConfigs. */
 export const ALTER = { set: 0, delete: 1, append: 2, subtract: 3 } as const
@@ -63,6 +64,10 @@ function alter<R extends { readonly resourceType: number; readonly resourceName:
       // A broker reloads files that a value names when it is set again: brokers get a record for no change too.
       if (resourceType !== RESOURCE.broker && (current.get(name) ?? null) === value) continue
       records.push(make('ConfigRecord', { resourceType, resourceName, name, value }))
+      const isOfTopics = resourceType === RESOURCE.topic || (resourceType === RESOURCE.broker && resourceName === '')
+      if (name === MIN_ISR && isOfTopics && current.get(name) !== value) {
+        for (const record of clearElr(state.image, resourceName)) records.push(record)
+      }
     }
   }
   return { records, response: { throttleTimeMs: 0, responses } }

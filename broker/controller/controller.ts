@@ -9,13 +9,13 @@
 import type { Host, Timer } from '../../host/host.ts'
 import { randomUuid } from '../../host/random/random-uuid.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
-import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { type ControllerApi, type Mutations, NotCommitted } from '../metadata/controller-channel.ts'
 import { MetadataImage } from '../metadata/image.ts'
 import { type MetadataRecord, newRecord } from '../metadata/records.ts'
 import { MetadataReplay } from '../metadata/replay.ts'
 import { UNLIMITED } from '../quotas/mutation-quota.ts'
+import { alterPartition } from './alter-partition.ts'
 import { bootstrapRecords, MIN_ISR } from './bootstrap.ts'
 import { brokerHeartbeat, fenceStale, registerBroker, unregisterBroker } from './brokers.ts'
 import { alterClientQuotas } from './client-quotas.ts'
@@ -51,11 +51,7 @@ const deciders: { readonly [Name in ControllerApi]: Decide<Name> } = {
   BrokerHeartbeat: brokerHeartbeat,
   AllocateProducerIds: allocateProducerIds,
   AssignReplicasToDirs: assignReplicasToDirs,
-  // Not implemented, and therefore not advertised on the controller's listener.
-  AlterPartition: () => ({
-    records: [],
-    response: { throttleTimeMs: 0, errorCode: ErrorCode.UNSUPPORTED_VERSION, topics: [] },
-  }),
+  AlterPartition: alterPartition,
   UpdateFeatures: updateFeatures,
   ElectLeaders: electLeaders,
   AlterPartitionReassignments: alterReassignments,
@@ -128,6 +124,11 @@ export class Controller {
   ): Promise<ResponseInputOf<Name>> {
     const decide: Decide<Name> = deciders[name]
     return this.#run((state) => decide(state, request), mutations)
+  }
+
+  /** A broker fetches the metadata log from `offset`, and so has all records below it. */
+  onBrokerFetch(brokerId: number, offset: number): void {
+    this.#sessions.sawMetadata(brokerId, offset - 1)
   }
 
   /** Called whenever more is committed, until the returned function is called. */
@@ -304,8 +305,11 @@ export class Controller {
     this.#timer = this.#host.timers.after(SESSION_CHECK_MS, () => {
       for (const { brokerId, epoch } of this.#sessions.expired(SESSION_CHECK_MS)) {
         this.#host.logger.warn('broker is fenced: nothing was heard of it', { brokerId })
+        this.#sessions.end(brokerId)
         this.#run((state) => fenceStale(state, brokerId, epoch)).catch((error: unknown) => {
           if (!(error instanceof NotCommitted)) throw error
+          // The broker is still unfenced: a new session makes the controller try again.
+          if (this.image.brokers.get(brokerId)?.epoch === epoch) this.#sessions.touch(brokerId, epoch)
         })
       }
       if (this.#stopped === null) this.#checkSessions()

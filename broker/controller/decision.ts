@@ -5,7 +5,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { MetadataRecordType } from '../../protocol/messages/metadata-log/frame.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Mutations } from '../metadata/controller-channel.ts'
-import type { BrokerImage, MetadataImage } from '../metadata/image.ts'
+import { type BrokerImage, DIRECTORY, type MetadataImage, type PartitionImage } from '../metadata/image.ts'
 import { type MetadataRecord, newRecord } from '../metadata/records.ts'
 import type { Observers } from './observers.ts'
 import type { Quorum } from './quorum.ts'
@@ -69,4 +69,21 @@ export function recordMaker(image: MetadataImage) {
 /** Whether new replicas may lead on the broker. */
 export function isActive(broker: BrokerImage | undefined): boolean {
   return broker !== undefined && !broker.fenced && !broker.inControlledShutdown
+}
+
+/** The id of the log directory that holds a broker's replica; null if none is recorded. */
+export function directoryOf(partition: PartitionImage, brokerId: number): string | null {
+  const directory = partition.directories[partition.replicas.indexOf(brokerId)] ?? DIRECTORY.unassigned
+  return directory === DIRECTORY.unassigned || directory === DIRECTORY.migrating ? null : directory
+}
+
+/** Also true if the replica's directory is not recorded. */
+export function isInOnlineDirectory({ id, logDirs }: BrokerImage, partition: PartitionImage): boolean {
+  const directory = directoryOf(partition, id)
+  return directory === null || logDirs.length === 0 || logDirs.includes(directory)
+}
+
+/** Whether the broker is active and its replica is not in a failed directory. Source: LeaderAcceptor. */
+export function canLead(broker: BrokerImage | undefined, partition: PartitionImage): boolean {
+  return broker !== undefined && isActive(broker) && isInOnlineDirectory(broker, partition)
 }

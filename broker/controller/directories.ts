@@ -1,24 +1,12 @@
-// Log directories of brokers (KIP-858): in which one a replica lies, and what becomes of partitions whose directory is
-// not there. Source: ReplicationControlManager.handleAssignReplicasToDirs, ClusterControlManager.
+// Records which log directory holds each replica (KIP-858). Source:
+// ReplicationControlManager.handleAssignReplicasToDirs.
 
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { type BrokerImage, DIRECTORY, type PartitionImage } from '../metadata/image.ts'
+import { type BrokerImage, DIRECTORY } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
-import { type ControllerState, type Decision, isActive, recordMaker } from './decision.ts'
-import { ledBy, NO_LEADER } from './leader-change.ts'
-
-/** True also where nobody has said yet in which it lies. */
-export function isInOnlineDirectory({ id, logDirs }: BrokerImage, partition: PartitionImage): boolean {
-  const directory = partition.directories[partition.replicas.indexOf(id)] ?? DIRECTORY.unassigned
-  if (directory === DIRECTORY.unassigned || directory === DIRECTORY.migrating) return true
-  return logDirs.length === 0 || logDirs.includes(directory)
-}
-
-/** Alive, and its replica is not in a directory that has failed. Source: LeaderAcceptor. */
-export function canLead(broker: BrokerImage | undefined, partition: PartitionImage): boolean {
-  return broker !== undefined && isActive(broker) && isInOnlineDirectory(broker, partition)
-}
+import { type ControllerState, type Decision, isInOnlineDirectory } from './decision.ts'
+import { type Change, changePartition } from './partition-change.ts'
 
 type Response = ResponseInputOf<'AssignReplicasToDirs'>
 
@@ -47,14 +35,14 @@ export function assignReplicasToDirs(
 }
 
 function assign(
-  { image }: ControllerState,
+  state: ControllerState,
   broker: BrokerImage,
   topicId: string,
   partitionId: number,
   directory: string,
   records: MetadataRecord[],
 ): ErrorCode {
-  const topic = image.topics.byId(topicId)
+  const topic = state.image.topics.byId(topicId)
   if (topic === undefined) return ErrorCode.UNKNOWN_TOPIC_ID
   const partition = topic.partitions[partitionId]
   if (partition === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
@@ -64,15 +52,11 @@ function assign(
   const directories = partition.replicas.map((_, index) => partition.directories[index] ?? DIRECTORY.unassigned)
   if (directories[place] === directory) return ErrorCode.NONE
   directories[place] = directory
-  const leader = leaderIn(broker, { ...partition, directories })
-  const changed = leader === partition.leader ? {} : ledBy(image, partition, leader)
-  records.push(recordMaker(image)('PartitionChangeRecord', { topicId, partitionId, directories, ...changed }))
+  // A replica whose former directory is gone starts with an empty log. Only the sole replica may lead with that.
+  const isEmptied = !isInOnlineDirectory(broker, partition) && partition.replicas.length > 1
+  const hasFailed = !isInOnlineDirectory(broker, { ...partition, directories })
+  const leaving = { brokerId: id, lost: isEmptied ? 'everything' : 'nothing' } as const
+  const change: Change = { set: { directories }, ...(isEmptied || hasFailed ? { leaving } : {}) }
+  records.push(...changePartition(state, { topic, index: partitionId, partition }, change))
   return ErrorCode.NONE
-}
-
-/** A replica that begins anew, on an empty disk, leads again; one whose directory has failed does not. */
-function leaderIn(broker: BrokerImage, partition: PartitionImage): number {
-  const { leader, isr } = partition
-  if (leader === broker.id) return isInOnlineDirectory(broker, partition) ? leader : NO_LEADER
-  return leader === NO_LEADER && isr.includes(broker.id) && canLead(broker, partition) ? broker.id : leader
 }

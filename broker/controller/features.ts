@@ -8,6 +8,7 @@ import { type MetadataImage, RESOURCE } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { ELR_VERSION, MIN_ISR } from './bootstrap.ts'
 import { type ControllerState, type Decision, recordMaker } from './decision.ts'
+import { clearElr } from './partition-change.ts'
 
 type Response = ResponseInputOf<'UpdateFeatures'>
 
@@ -27,6 +28,9 @@ export function updateFeatures(state: ControllerState, request: RequestOf<'Updat
     // The quorum's own is written by the quorum.
     if (feature === KRAFT_VERSION) continue
     if (feature === ELR_VERSION && maxVersionLevel > 0) records.push(...oneMinIsr(state))
+    if (feature === ELR_VERSION && maxVersionLevel === 0) {
+      for (const record of clearElr(state.image, '')) records.push(record)
+    }
     records.push(make('FeatureLevelRecord', { name: feature, featureLevel: maxVersionLevel }))
   }
   const statesVoters = levelOf(KRAFT_VERSION) > state.image.features.get(KRAFT_VERSION)

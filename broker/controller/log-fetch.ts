@@ -39,8 +39,10 @@ export async function serveFetch(
   const divergingEpoch = divergence(quorum, position)
   if (divergingEpoch !== null) return responseOf(quorum, { divergingEpoch })
   const replicaId = Math.max(request.replicaId, request.replicaState.replicaId)
-  if (replicaId >= 0)
+  if (replicaId >= 0) {
     controller.observers.onFetch(replicaId, position.endOffset, quorum.highWatermark, host.clock.now())
+    controller.onBrokerFetch(replicaId, position.endOffset)
+  }
   return fetchMetadataLog(host, controller, position.endOffset, request)
 }
 

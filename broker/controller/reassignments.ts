@@ -1,19 +1,20 @@
-// Replicas of partitions moved (KIP-455, KIP-860). What needs no copying is done at once: another order, fewer
-// replicas. New replicas are added first and the old ones removed when those are in sync, which a cluster of brokers
-// sees to. Source: ReplicationControlManager.alterPartitionReassignments.
+// Partition reassignments (KIP-455, KIP-860). New replicas are added first; partition-change.ts removes the old ones
+// once the new ones are in sync, which is at once if nothing has to be copied. Source:
+// ReplicationControlManager.alterPartitionReassignments.
 
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
-import { type ControllerState, type Decision, type Fault, fault, isActive, NO_FAULT, recordMaker } from './decision.ts'
+import { type ControllerState, type Decision, type Fault, fault, NO_FAULT } from './decision.ts'
+import { type ClusterState, changePartition, sameList } from './partition-change.ts'
 import { directoryFor } from './placement.ts'
 import { assignmentFault } from './topics.ts'
 
 type Response = ResponseInputOf<'AlterPartitionReassignments'>
 
 export function alterReassignments(
-  { image }: ControllerState,
+  state: ClusterState,
   request: RequestOf<'AlterPartitionReassignments'>,
 ): Decision<Response> {
   const { allowReplicationFactorChange, topics } = request
@@ -21,15 +22,14 @@ export function alterReassignments(
   const responses = topics.map(({ name, partitions }) => ({
     name,
     partitions: partitions.map(({ partitionIndex, replicas }) => {
-      const done = reassign(image, name, partitionIndex, replicas, allowReplicationFactorChange)
+      const done = reassign(state, name, partitionIndex, replicas, allowReplicationFactorChange)
       if ('errorCode' in done) return { partitionIndex, ...done }
       records.push(...done)
       return { partitionIndex, ...NO_FAULT }
     }),
   }))
-  // Where nothing was asked for, Kafka's message is empty and not null.
+  // For an empty request Kafka responds with an empty message rather than null, and with the flag's default.
   const errorMessage = topics.length === 0 ? '' : null
-  // The default, where nothing was asked.
   const isAllowed = allowReplicationFactorChange || topics.length === 0
   const response = {
     throttleTimeMs: 0,
@@ -42,12 +42,13 @@ export function alterReassignments(
 }
 
 function reassign(
-  image: MetadataImage,
+  state: ClusterState,
   name: string,
   index: number,
   target: readonly number[] | null,
   allowFactorChange: boolean,
 ): MetadataRecord[] | Fault {
+  const { image } = state
   const topic = image.topics.byName(name)
   const unknown = (message: string) => fault(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message)
   if (topic === undefined) return unknown(`Unable to find a topic named ${name}.`)
@@ -64,42 +65,45 @@ function reassign(
     return fault(ErrorCode.INVALID_REPLICATION_FACTOR, `The replication factor ${change}`)
   }
   if (!isOngoing && sameList(wanted, partition.replicas)) return []
-  const change = changeTo(image, partition, before, wanted)
-  if ('errorCode' in change) return change
-  return [recordMaker(image)('PartitionChangeRecord', { topicId: topic.id, partitionId: index, ...change })]
+  const set = assignmentFor(image, partition, before, wanted, target === null)
+  const { isr, eligibleLeaderReplicas, lastKnownElr } = partition
+  const complete = isr.length > 0 ? isr : [...eligibleLeaderReplicas, ...lastKnownElr]
+  if (set.addingReplicas.length === 0 && !wanted.some((id) => complete.includes(id))) {
+    if (target !== null) {
+      return fault(ErrorCode.INVALID_REPLICA_ASSIGNMENT, `None of the replicas ${wanted.join(', ')} is in sync.`)
+    }
+    if (complete.length > 0 && !state.config.logConfigFor(name).uncleanLeaderElectionEnable) {
+      const why = 'because it would require an unclean leader election.'
+      return fault(
+        ErrorCode.INVALID_REPLICA_ASSIGNMENT,
+        `Unable to revert partition assignment for ${name}:${index} ${why}`,
+      )
+    }
+  }
+  return changePartition(state, { topic, index, partition }, { set })
 }
 
-/** What is in sync is the new set at once; otherwise the partition has both until the new ones have caught up. */
-function changeTo(
+/**
+ * The partition has the old and the wanted replicas until the reassignment completes. Replicas that a replaced
+ * reassignment was adding are dropped at once, unless they may have committed records that the others lack.
+ */
+function assignmentFor(
   image: MetadataImage,
-  partition: PartitionImage,
-  before: readonly number[],
+  { replicas: current, directories, isr, eligibleLeaderReplicas, lastKnownElr }: PartitionImage,
+  original: readonly number[],
   wanted: readonly number[],
+  isCancelled: boolean,
 ) {
-  const { directories, isr, leader, replicas } = partition
-  const directoriesOf = (ids: readonly number[]) =>
-    ids.map((id) => directories[replicas.indexOf(id)] ?? directoryFor(image.brokers.get(id)))
-  const adding = wanted.filter((id) => !before.includes(id))
-  if (adding.length > 0) {
-    const all = [...wanted, ...before.filter((id) => !wanted.includes(id))]
-    const removing = before.filter((id) => !wanted.includes(id))
-    const marks = { addingReplicas: adding, removingReplicas: removing }
-    return { replicas: all, ...marks, directories: directoriesOf(all) }
-  }
-  const left = isr.filter((id) => wanted.includes(id))
-  if (left.length === 0) {
-    const message = `None of the replicas ${wanted.join(', ')} is in sync.`
-    return fault(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
-  }
-  const next = left.includes(leader) ? leader : (left.find((id) => isActive(image.brokers.get(id))) ?? leader)
+  const needed = [...original, ...isr, ...eligibleLeaderReplicas, ...lastKnownElr]
+  const removingReplicas = isCancelled ? [] : current.filter((id) => !wanted.includes(id) && needed.includes(id))
+  const replicas = [...wanted, ...removingReplicas]
   return {
-    ...{ replicas: wanted, isr: left, addingReplicas: [], removingReplicas: [], directories: directoriesOf(wanted) },
-    ...(next === leader ? {} : { leader: next }),
+    replicas,
+    addingReplicas: wanted.filter((id) => !original.includes(id)),
+    removingReplicas,
+    isr: isr.filter((id) => replicas.includes(id)),
+    directories: replicas.map((id) => directories[current.indexOf(id)] ?? directoryFor(image.brokers.get(id))),
   }
-}
-
-function sameList(left: readonly number[], right: readonly number[]): boolean {
-  return left.length === right.length && left.every((id, index) => id === right[index])
 }
 
 export function listReassignments(

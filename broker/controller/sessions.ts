@@ -1,12 +1,19 @@
-// When each broker was last heard of. Not part of the replicated state: a new controller gives those that
-// were alive a whole session.
+// What the controller knows about live brokers beyond the metadata log: the last heartbeat, and how far each has
+// replayed the log. A new controller grants every unfenced broker a full session.
 
 import type { Clock } from '../../host/host.ts'
 
 interface Session {
   readonly epoch: bigint
   lastContact: number
+  /** The last metadata offset that the broker is known to have. */
+  metadataOffset: number
+  /** In a controlled shutdown: the last record that moves a leader away, and when it was appended. */
+  handOver: { readonly offset: number; readonly sinceMs: number } | null
 }
+
+/** How long a stopping broker waits for others to see its successors. One of them may be dead and not fenced yet. */
+const HAND_OVER_LIMIT_MS = 2500
 
 export class Sessions {
   readonly #clock: Clock
@@ -21,7 +28,31 @@ export class Sessions {
   }
 
   touch(brokerId: number, epoch: bigint): void {
-    this.#sessions.set(brokerId, { epoch, lastContact: this.#clock.monotonic() })
+    const lastContact = this.#clock.monotonic()
+    const session = this.#sessions.get(brokerId)
+    if (session?.epoch === epoch) session.lastContact = lastContact
+    else this.#sessions.set(brokerId, { epoch, lastContact, metadataOffset: -1, handOver: null })
+  }
+
+  sawMetadata(brokerId: number, offset: number): void {
+    const session = this.#sessions.get(brokerId)
+    if (session !== undefined) session.metadataOffset = Math.max(session.metadataOffset, offset)
+  }
+
+  metadataOffset(brokerId: number): number {
+    return this.#sessions.get(brokerId)?.metadataOffset ?? -1
+  }
+
+  beginHandOver(brokerId: number, offset: number): void {
+    const session = this.#sessions.get(brokerId)
+    if (session !== undefined) session.handOver = { offset, sinceMs: this.#clock.monotonic() }
+  }
+
+  /** The offset that other brokers must reach before this one stops; null if there is nothing to wait for. */
+  handOverOffset(brokerId: number): number | null {
+    const handOver = this.#sessions.get(brokerId)?.handOver ?? null
+    if (handOver === null || this.#clock.monotonic() - handOver.sinceMs >= HAND_OVER_LIMIT_MS) return null
+    return handOver.offset
   }
 
   isLive(brokerId: number, epoch: bigint): boolean {
@@ -35,8 +66,8 @@ export class Sessions {
   }
 
   /**
-   * Brokers of whom nothing was heard for the timeout. To be called every `intervalMs`: when the calls come much later,
-   * it was this process that stood still (a suspended machine), and silence says nothing about the brokers.
+   * Brokers without a heartbeat for the timeout. To be called every `intervalMs`. A call that comes much later means
+   * that this process was paused, so the pause does not count against the brokers.
    */
   expired(intervalMs: number): { readonly brokerId: number; readonly epoch: bigint }[] {
     const now = this.#clock.monotonic()

@@ -193,6 +193,7 @@ const brokerToControllerHandlers: readonly HandlerRow<ControlServices>[] = [
   ofBrokers.brokerHeartbeat,
   ofBrokers.allocateProducerIds,
   ofBrokers.assignReplicasToDirs,
+  ofBrokers.alterPartition,
   envelope(controllerAdminHandlers),
 ]
 

@@ -33,8 +33,8 @@ t.test('KAFKA-18659, KAFKA-17011: every version of ApiVersions is answered with 
 
 /** Served when there is security. */
 const OF_SECURITY = new Set([17, 36, 38, 39, 40, 41])
-/** Requests between the voters of a quorum, and AlterPartition. */
-const OF_CLUSTERS = new Set([52, 53, 54, 56, 70, 82])
+/** Requests between the voters of a quorum. */
+const OF_CLUSTERS = new Set([52, 53, 54, 70, 82])
 
 t.test(
   'what Apache Kafka 4.4.0 advertises on either listener is advertised, but for security and other nodes',

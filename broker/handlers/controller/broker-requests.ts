@@ -1,6 +1,6 @@
-// What brokers ask of the controller for themselves: BrokerRegistration (62), BrokerHeartbeat (63), AllocateProducerIds
-// (67), AssignReplicasToDirs (73), and Fetch (1) and FetchSnapshot (59) of the metadata log. KIP-500, KIP-595, KIP-630,
-// KIP-730, KIP-858.
+// Requests that brokers send to the controller on their own behalf: AlterPartition (56), BrokerRegistration (62),
+// BrokerHeartbeat (63), AllocateProducerIds (67), AssignReplicasToDirs (73), and Fetch (1) and FetchSnapshot (59) of
+// the metadata log. KIP-497, KIP-500, KIP-595, KIP-630, KIP-730, KIP-858.
 
 import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -34,6 +34,7 @@ export const allocateProducerIds = decided('AllocateProducerIds', {
   producerIdStart: 0n,
   producerIdLen: 0,
 })
+export const alterPartition = decided('AlterPartition', { ...NOT_CONTROLLER, topics: [] })
 export const assignReplicasToDirs = decided('AssignReplicasToDirs', { ...NOT_CONTROLLER, directories: [] })
 
 const isForeign = (services: ControlServices, { clusterId }: { readonly clusterId: string | null }): boolean =>

@@ -2,7 +2,7 @@
 // KRaftMetadataCache.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { isInOnlineDirectory } from '../../controller/directories.ts'
+import { isInOnlineDirectory } from '../../controller/decision.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/image.ts'
 import { isInternalTopic } from '../../metadata/internal-topics.ts'
 

@@ -1,6 +1,7 @@
 // An image whose partition has more than one replica, as this broker's own never has: for decisions that are pure
 // functions of an image.
 
+import { BrokerConfig } from '../../../broker/config/broker-config.ts'
 import type { ControllerState } from '../../../broker/controller/decision.ts'
 import { MetadataDelta } from '../../../broker/metadata/delta.ts'
 import { MetadataImage } from '../../../broker/metadata/image.ts'
@@ -43,6 +44,11 @@ export function imageOf(replicas: number[], isr: number[], leader: number, level
   return after(MetadataImage.empty, records)
 }
 
-// What these decisions look at; the rest of a controller's state is not theirs.
-export const stateOf = (image: MetadataImage) => ({ image, quorum: { nodeId: 1 } }) as ControllerState
+/** The part of a controller's state that decisions about partitions read. */
+export function stateOf(image: MetadataImage): ControllerState {
+  const config = new BrokerConfig()
+  config.apply(image.configs, null)
+  return { image, config, quorum: { nodeId: 1 } } as ControllerState
+}
+
 export const partitionOf = (image: MetadataImage) => image.topics.partition('a', 0)

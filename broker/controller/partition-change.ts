@@ -1,0 +1,185 @@
+// The rules for every change of a partition. A decider says what it wants; `nextState` completes a reassignment,
+// elects a leader and updates the eligible leader replicas (ELR, KIP-966). Source: PartitionChangeBuilder.
+//
+// A leader is taken from the first of these that has a live replica:
+//   1. the ISR
+//   2. the ELR, if the ISR is empty: replicas that left while the high watermark stood still below min ISR
+//   3. the last known leader, if both are empty: it has crashed, but had fsynced what it acknowledged
+//   4. any replica, in an unclean election, which may lose committed records
+
+import { DIRECTORIES_METADATA_VERSION } from '../metadata/features.ts'
+import type { BrokerImage, MetadataImage, PartitionImage, TopicImage } from '../metadata/image.ts'
+import type { MetadataRecord } from '../metadata/records.ts'
+import { ELR_VERSION } from './bootstrap.ts'
+import { type ControllerState, canLead, isInOnlineDirectory, recordMaker } from './decision.ts'
+
+export const NO_LEADER = -1
+
+/** Values of leaderRecoveryState. A leader is recovering from its unclean election until it reports otherwise. */
+export const RECOVERED = 0
+export const RECOVERING = 1
+
+export type ClusterState = Pick<ControllerState, 'image' | 'config'>
+
+export interface PartitionRef {
+  readonly topic: TopicImage
+  readonly index: number
+  readonly partition: PartitionImage
+}
+
+export interface Change {
+  readonly set?: Partial<
+    Pick<
+      PartitionImage,
+      'isr' | 'replicas' | 'addingReplicas' | 'removingReplicas' | 'directories' | 'leaderRecoveryState'
+    >
+  >
+  /** A broker that the same decision changes, in its new state. */
+  readonly broker?: BrokerImage
+  /** A replica that leaves the ISR, with the part of its log that it may have lost. */
+  readonly leaving?: { readonly brokerId: number; readonly lost: Loss }
+  readonly election?: 'preferred' | 'unclean'
+}
+
+export type Loss = 'nothing' | 'unsynced' | 'everything'
+
+export function* partitionsOf(image: MetadataImage): IterableIterator<PartitionRef> {
+  for (const topic of image.topics.values()) {
+    for (const [index, partition] of topic.partitions.entries()) yield { topic, index, partition }
+  }
+}
+
+export function isElrEnabled(image: MetadataImage): boolean {
+  return image.features.get(ELR_VERSION) > 0
+}
+
+/** The record of a change; none if the partition stays as it is. */
+export function changePartition(state: ClusterState, ref: PartitionRef, change: Change): MetadataRecord[] {
+  return recordsFor(state.image, ref, nextState(state, ref, change))
+}
+
+/** The partition after the change. The partition epoch is left to the replay of the record. */
+export function nextState(state: ClusterState, { topic, partition: before }: PartitionRef, change: Change) {
+  const { minInsyncReplicas, uncleanLeaderElectionEnable } = state.config.logConfigFor(topic.name)
+  const hasElr = isElrEnabled(state.image)
+  let next: PartitionImage = { ...before, ...change.set }
+  next = withoutLeaving(next, change, hasElr)
+  next = withCompletedReassignment(next, minInsyncReplicas)
+  next = withElr(before, next, change, hasElr ? minInsyncReplicas : 0)
+  next = withLeader(state.image, next, change, uncleanLeaderElectionEnable)
+  if (next.isr.length >= Math.min(minInsyncReplicas, next.replicas.length) || (!hasElr && next.isr.length > 0)) {
+    next = { ...next, eligibleLeaderReplicas: [] }
+  }
+  // A removed replica may be added again with an empty log, and the leader must not remember its earlier progress.
+  const isNewEpoch = next.leader !== before.leader || before.replicas.some((id) => !next.replicas.includes(id))
+  return {
+    ...next,
+    lastKnownElr: next.leader === NO_LEADER ? next.lastKnownElr : [],
+    leaderEpoch: before.leaderEpoch + (isNewEpoch ? 1 : 0),
+  }
+}
+
+/** The ISR keeps its last member where no ELR records it, and where it is the only replica. */
+function withoutLeaving(partition: PartitionImage, { leaving }: Change, hasElr: boolean): PartitionImage {
+  if (leaving === undefined) return partition
+  const isr = partition.isr.filter((id) => id !== leaving.brokerId)
+  const mayBeEmpty = partition.replicas.length > 1 && (hasElr || leaving.lost === 'everything')
+  return isr.length > 0 || mayBeEmpty ? { ...partition, isr } : partition
+}
+
+/** A reassignment ends when all new replicas are in sync, and the remaining ISR can accept writes with acks=all. */
+function withCompletedReassignment(partition: PartitionImage, minInsyncReplicas: number): PartitionImage {
+  const { addingReplicas, removingReplicas } = partition
+  if (addingReplicas.length === 0 && removingReplicas.length === 0) return partition
+  const stays = (id: number) => !removingReplicas.includes(id)
+  const replicas = partition.replicas.filter(stays)
+  const isr = partition.isr.filter(stays)
+  if (!addingReplicas.every((id) => isr.includes(id))) return partition
+  if (isr.length < Math.min(minInsyncReplicas, replicas.length)) return partition
+  const directories = partition.directories.filter((_, place) => stays(partition.replicas[place]!))
+  return { ...partition, replicas, isr, directories, addingReplicas: [], removingReplicas: [] }
+}
+
+/** `minInsyncReplicas` is 0 where the ELR is disabled: no replica enters it then. */
+function withElr(before: PartitionImage, next: PartitionImage, { leaving }: Change, minInsyncReplicas: number) {
+  const { replicas, isr } = next
+  const lostBy = (id: number): Loss => (id === leaving?.brokerId ? leaving.lost : 'nothing')
+  const isBelowMinimum = isr.length < Math.min(minInsyncReplicas, replicas.length)
+  const complete = [...before.eligibleLeaderReplicas, ...(isBelowMinimum ? before.isr : [])]
+  const outside = replicas.filter((id) => complete.includes(id) && !isr.includes(id))
+  const eligibleLeaderReplicas = outside.filter((id) => lostBy(id) === 'nothing')
+  const hasLog = (id: number) => replicas.includes(id) && lostBy(id) !== 'everything'
+  const lastLeader = before.leader !== NO_LEADER && minInsyncReplicas > 0 ? [before.leader] : before.lastKnownElr
+  let lastKnownElr = lastLeader.filter(hasLog)
+  // If the last leader has lost its log, the last eligible replica to crash takes its place.
+  if (lastKnownElr.length === 0 && eligibleLeaderReplicas.length === 0) lastKnownElr = outside.filter(hasLog)
+  return { ...next, eligibleLeaderReplicas, lastKnownElr }
+}
+
+function withLeader(image: MetadataImage, partition: PartitionImage, change: Change, allowsUnclean: boolean) {
+  const { replicas, isr, leader: current, eligibleLeaderReplicas: elr, lastKnownElr } = partition
+  const brokerOf = (id: number) => (id === change.broker?.id ? change.broker : image.brokers.get(id))
+  const live = replicas.filter((id) => canLead(brokerOf(id), partition))
+  const inSync = live.filter((id) => isr.includes(id))
+  if (inSync.length > 0) {
+    const takesPreferred = change.election === 'preferred' && inSync[0] === replicas[0]
+    return { ...partition, leader: inSync.includes(current) && !takesPreferred ? current : inSync[0]! }
+  }
+  // A leader in controlled shutdown that has no successor serves until it is fenced.
+  const broker = brokerOf(current)
+  if (isr.includes(current) && broker?.fenced === false && isInOnlineDirectory(broker, partition)) return partition
+  const complete = elr.length === 0 && lastKnownElr.length === 1 ? lastKnownElr : elr
+  const clean = isr.length === 0 ? live.find((id) => complete.includes(id)) : undefined
+  if (clean !== undefined) {
+    return { ...partition, leader: clean, isr: [clean], eligibleLeaderReplicas: elr.filter((id) => id !== clean) }
+  }
+  if (live.length === 0 || !(allowsUnclean || change.election === 'unclean')) return { ...partition, leader: NO_LEADER }
+  const leader = live.find((id) => lastKnownElr.includes(id)) ?? live[0]!
+  return { ...partition, leader, isr: [leader], eligibleLeaderReplicas: [], leaderRecoveryState: RECOVERING }
+}
+
+const LISTS = [
+  'isr',
+  'replicas',
+  'addingReplicas',
+  'removingReplicas',
+  'eligibleLeaderReplicas',
+  'lastKnownElr',
+] as const
+
+/** The record that leads to `next`; none if nothing differs. A record that names the leader raises the leader epoch. */
+export function recordsFor(image: MetadataImage, ref: PartitionRef, next: PartitionImage): MetadataRecord[] {
+  const { topic, index, partition: before } = ref
+  const fields: { -readonly [Name in keyof PartitionImage]?: PartitionImage[Name] } = {}
+  for (const name of LISTS) if (!sameList(before[name], next[name])) fields[name] = next[name]
+  const isMoved = fields.replicas !== undefined || !sameList(before.directories, next.directories)
+  if (isMoved && image.metadataVersion >= DIRECTORIES_METADATA_VERSION) fields.directories = next.directories
+  if (next.leaderEpoch !== before.leaderEpoch) fields.leader = next.leader
+  if (next.leaderRecoveryState !== before.leaderRecoveryState) fields.leaderRecoveryState = next.leaderRecoveryState
+  if (Object.keys(fields).length === 0) return []
+  return [recordMaker(image)('PartitionChangeRecord', { topicId: topic.id, partitionId: index, ...fields })]
+}
+
+export function sameList<T>(left: readonly T[], right: readonly T[]): boolean {
+  return left.length === right.length && left.every((one, index) => one === right[index])
+}
+
+/**
+ * Clears the ELR of one topic, or of all if the name is empty: with another min ISR the high watermark may advance
+ * without those replicas. It cannot advance in a partition without a leader, so such a partition keeps its ELR.
+ */
+export function clearElr(image: MetadataImage, topicName: string): MetadataRecord[] {
+  const named = image.topics.byName(topicName)
+  const topics = topicName === '' ? [...image.topics.values()] : named === undefined ? [] : [named]
+  const isStale = ({ leader, eligibleLeaderReplicas }: PartitionImage) =>
+    leader !== NO_LEADER && eligibleLeaderReplicas.length > 0
+  if (!topics.some(({ partitions }) => partitions.some(isStale))) return []
+  const restored = topics.flatMap((topic) =>
+    topic.partitions.flatMap((partition, index) => {
+      if (partition.leader !== NO_LEADER) return []
+      const cleared = { ...partition, eligibleLeaderReplicas: [], lastKnownElr: [] }
+      return recordsFor(image, { topic, index, partition: cleared }, partition)
+    }),
+  )
+  return [recordMaker(image)('ClearElrRecord', { topicName }), ...restored]
+}

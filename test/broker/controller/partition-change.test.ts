@@ -1,0 +1,111 @@
+// `roles` is [leader, ISR, ELR, last known leader].
+
+import t from 'tap'
+import { ControllerModel } from './model.ts'
+
+t.test('a replica that leaves the ISR below min.insync.replicas stays eligible (KIP-966)', async (t) => {
+  const model = new ControllerModel()
+  model.fence(3)
+  t.strictSame(model.roles, [1, [1, 2], [], []])
+  model.propose([1])
+  t.strictSame(model.roles, [1, [1], [2], []])
+  model.fence(1)
+  t.strictSame(model.roles, [2, [2], [1], []])
+  model.heartbeat(3)
+  model.propose([2, 3])
+  t.strictSame(model.roles, [2, [2, 3], [], []])
+})
+
+t.test('min.insync.replicas counts only up to the number of replicas', async (t) => {
+  const model = new ControllerModel()
+  model.setTopicConfig('min.insync.replicas', '5')
+  model.propose([1, 2])
+  t.strictSame(model.roles, [1, [1, 2], [3], []])
+  model.reassign([1, 2])
+  t.strictSame(
+    [model.partition.replicas, model.roles],
+    [
+      [1, 2],
+      [1, [1, 2], [], []],
+    ],
+  )
+})
+
+t.test('a change of min.insync.replicas clears the ELR, unless the partition has no leader', async (t) => {
+  const model = new ControllerModel()
+  model.fence(3, 2)
+  model.setTopicConfig('min.insync.replicas', '1')
+  t.strictSame(model.roles, [1, [1], [], []])
+  model.fence(1)
+  model.setTopicConfig('min.insync.replicas', '2')
+  t.strictSame(model.roles, [-1, [], [1], [1]])
+})
+
+t.test('a new incarnation leaves leadership and the ISR at once, and the ELR after a crash', async (t) => {
+  const model = new ControllerModel()
+  model.register(1)
+  t.strictSame(model.roles, [2, [2, 3], [], []])
+  t.equal(model.epochOf(1), BigInt(model.image.offset), 'the broker epoch is the offset of the registration')
+  model.register(2, 'clean stop')
+  t.strictSame(model.roles, [3, [3], [2], []])
+  model.restart(3)
+  t.strictSame(model.roles, [-1, [], [2], [3]], 'the crashed leader waits for the replica that stopped cleanly')
+  model.heartbeat(2)
+  t.strictSame(model.roles, [2, [2], [], []])
+})
+
+t.test('when all have crashed the last known leader is elected', async (t) => {
+  const model = new ControllerModel()
+  model.fence(1, 2, 3)
+  model.restart(1)
+  model.restart(2)
+  t.strictSame(model.roles, [-1, [], [3], [3]])
+  model.restart(3)
+  t.strictSame([model.roles, model.partition.leaderRecoveryState], [[3, [3], [], []], 0])
+})
+
+t.test('a replica with a wiped disk is not elected', async (t) => {
+  const model = new ControllerModel()
+  model.fence(1, 2, 3)
+  model.restart(3, 'wipe')
+  model.restart(1)
+  t.strictSame(model.roles, [-1, [], [2], []])
+  model.restart(2)
+  t.strictSame(model.roles, [2, [2], [], []], 'the eligible replica is, even after a crash')
+
+  const old = new ControllerModel({ hasElr: false })
+  old.fence(1, 2, 3)
+  t.strictSame(old.roles, [-1, [3], [], []], 'without the ELR the ISR keeps its last member')
+  old.restart(3, 'wipe')
+  old.restart(3, 'clean stop')
+  t.strictSame(old.roles, [-1, [], [], []])
+})
+
+t.test('with unclean.leader.election.enable a replica that lags is elected, as recovering', async (t) => {
+  const model = new ControllerModel()
+  model.setTopicConfig('unclean.leader.election.enable', 'true')
+  model.propose([1, 2])
+  model.fence(2, 1)
+  t.strictSame([model.roles, model.partition.leaderRecoveryState], [[3, [3], [], []], 1])
+  t.equal(model.propose([3], { leaderRecoveryState: 1 }).leaderRecoveryState, 1)
+  t.equal(model.propose([3]).leaderRecoveryState, 0)
+})
+
+t.test('a stopping leader is fenced once all other brokers have seen its successor', async (t) => {
+  const model = new ControllerModel()
+  t.equal(model.heartbeat(1, true).shouldShutDown, false)
+  t.strictSame(model.roles, [2, [2, 3], [], []])
+  for (const id of [2, 3, 4]) {
+    t.equal(model.heartbeat(1, true).shouldShutDown, false)
+    model.heartbeat(id)
+  }
+  t.match(model.heartbeat(1, true), { shouldShutDown: true, isFenced: true })
+  t.equal(model.heartbeat(1).isFenced, true, 'a late heartbeat does not unfence it')
+})
+
+t.test('a silent broker delays a controlled shutdown for a limited time', async (t) => {
+  const model = new ControllerModel()
+  model.heartbeat(1, true)
+  await model.simulation.run(3000)
+  t.equal(model.heartbeat(1, true).shouldShutDown, true)
+})
