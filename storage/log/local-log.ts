@@ -428,7 +428,7 @@ export class LocalLog implements SyncedLog {
   deleteOldestNow(delayMs: number): boolean {
     const oldest = this.segments[0]!
     if (!oldest.closeFile()) return false
-    oldest.cutRecipients(0)
+    oldest.notifyCut(0)
     setLogFileAside(this.#environment, oldest, delayMs)
     this.deleteOldest(delayMs)
     return true

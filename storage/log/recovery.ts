@@ -522,7 +522,7 @@ function* finish(
   }
   // Also after a clean stop, each of which leaves one.
   snapshots.removeStray(segments)
-  for (const segment of segments) segment.rest()
+  for (const segment of segments) segment.unload()
   const durableEndOffset = report === null ? logEndOffset : Math.min(options.recoveryPoint, logEndOffset)
   const unsynced = durableEndOffset < logEndOffset ? scanned : scanned.slice(0, -1)
   // Else the broker before may have made them and been killed.

@@ -48,7 +48,7 @@ export function sideFiles(disk: Disk, segment: Segment, segments: readonly Segme
 export function* removeSegments(environment: StorageEnvironment, segments: readonly Segment[]): Coroutine {
   const { disk } = environment.host
   for (const segment of segments) {
-    segment.cutRecipients(0)
+    segment.notifyCut(0)
     segment.abandon()
     for (const suffix of SEGMENT_SUFFIXES) disk.remove(segment.path(suffix))
   }

@@ -128,15 +128,15 @@ export class SegmentIndexes {
   }
 
   /** No more among those that share a bound of memory. */
-  leaveMemory(): void {
+  releaseMemory(): void {
     const { indexMemory } = this.#environment
     if (this.#offset !== null) indexMemory.forget(this.#offset)
     if (this.#time !== null) indexMemory.forget(this.#time)
   }
 
   /** Of a segment whose entries are flushed: they are read again when needed. */
-  rest(): void {
-    this.leaveMemory()
+  unload(): void {
+    this.releaseMemory()
     this.#offset = null
     this.#time = null
     this.#transactions = null

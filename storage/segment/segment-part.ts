@@ -15,7 +15,7 @@ import { batchBaseOffset, batchMagic, viewOf } from '../../protocol/records/batc
 import { MAGIC } from '../../protocol/records/layout.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
 import type { ReadPolicy } from '../read/read-policy.ts'
-import type { Recipient, Segment } from './segment.ts'
+import type { Segment, SegmentObserver } from './segment.ts'
 
 /** Less is read at once: a part costs a look at the index, and at the batch behind it. */
 const MIN_PART_SIZE = 64 * 1024
@@ -72,7 +72,7 @@ interface PartRead {
   isDone: boolean
 }
 
-class SegmentPart implements FilePart, Recipient {
+class SegmentPart implements FilePart, SegmentObserver {
   readonly length: number
   readonly byteLength: number
   leftSize: number
@@ -94,7 +94,7 @@ class SegmentPart implements FilePart, Recipient {
     this.#segment = segment
     this.#position = position
     this.#end = end
-    segment.addRecipient(this)
+    segment.addObserver(this)
   }
 
   take(onReady: () => void): Uint8Array | null {
@@ -105,14 +105,14 @@ class SegmentPart implements FilePart, Recipient {
       return null
     }
     this.leftSize -= piece.length
-    if (this.leftSize === 0) this.#segment.removeRecipient(this)
+    if (this.leftSize === 0) this.#segment.removeObserver(this)
     return piece
   }
 
   drop(): void {
     if (this.leftSize === 0) return
     this.leftSize = 0
-    this.#segment.removeRecipient(this)
+    this.#segment.removeObserver(this)
     this.#onReady = null
     for (const read of this.#reads.splice(0)) if (read.isDone) release(this.#taken(read))
   }

@@ -2,14 +2,14 @@
 // compacted, cut, or closed.
 
 import { CANCELLED, type Coroutine, cancellable } from '../../host/scheduling/coroutines.ts'
-import type { Recipient, Segment } from './segment.ts'
+import type { Segment, SegmentObserver } from './segment.ts'
 
 /** Its file stays open for `steps`, and none of them runs once it is released, or what they may have seen is cut. */
 export function* visit<Result>(segment: Segment, steps: Coroutine<Result>): Coroutine<Result | typeof CANCELLED> {
   if (segment.isReleased) return CANCELLED
   let isGone = false
   let seenSize = segment.writtenSize
-  const visitor: Recipient = {
+  const visitor: SegmentObserver = {
     onRelease() {
       isGone = true
     },
@@ -22,12 +22,12 @@ export function* visit<Result>(segment: Segment, steps: Coroutine<Result>): Coro
     if (!isGone) seenSize = segment.writtenSize
     return !isGone
   }
-  segment.addRecipient(visitor)
+  segment.addObserver(visitor)
   segment.pin()
   try {
     return yield* cancellable(isThere, steps)
   } finally {
-    segment.removeRecipient(visitor)
+    segment.removeObserver(visitor)
     segment.unpin()
   }
 }

@@ -1,131 +1,113 @@
-// One segment of a log: the .log file with its batches, and the indexes beside it (segment-indexes.ts). The last
-// segment of a log is active: appended to.
+// One segment of a log: a .log file of batches, and its indexes. The last segment of a log is the active one, which is
+// appended to. Source: LogSegment, FileRecords.
 //
-//   .log   0 ──────────────── writtenSize ─────────────────────────────── size
-//          │ in the file      │ in the pool, being written │ pending     │
+//   segment-file.ts    the file handle          segment-indexes.ts      the three indexes
+//   write-buffer.ts    unwritten bytes          segment-timestamps.ts   first and highest timestamp
 //
-// Indexes, sizes and file handle come lazily: a segment nobody reads costs a few fields. Source: LogSegment,
-// FileRecords.
+// Indexes, size and file handle are loaded on demand, so a segment that nobody reads costs little memory and no I/O.
 
-import { DiskError, type DiskFile } from '../../host/disk.ts'
-import { releaseAll, retain } from '../../host/memory/slab.ts'
+import type { DiskFile } from '../../host/disk.ts'
 import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
 import { syncOfFile } from '../durability/sync-files.ts'
 import type { StorageEnvironment } from '../environment.ts'
-import { join, LOG_SUFFIX, segmentFileName } from '../file-names.ts'
+import { join, segmentFileName } from '../file-names.ts'
 import { ReadPositions } from './read-positions.ts'
 import type { Damage } from './segment-damage.ts'
+import { SegmentFile } from './segment-file.ts'
 import { SegmentIndexes } from './segment-indexes.ts'
-import { latestBatch, SegmentScanner } from './segment-scanner.ts'
-import { NO_TIMESTAMP, type TimeEntry } from './time-index.ts'
+import { SegmentScanner } from './segment-scanner.ts'
+import { SegmentTimestamps } from './segment-timestamps.ts'
+import type { TimeEntry } from './time-index.ts'
+import { WriteBuffer, type WriteDone } from './write-buffer.ts'
 
 /** Relative offsets in indexes are int32, and so are positions. */
 const MAX_RELATIVE_OFFSET = 0x7fffffff
-const UNKNOWN = -2
-/** A busy log checks its file this often, and not at every write: the check is a system call. */
-const FILE_CHECK_MS = 2
-/** Of most segments. Never changed. */
-const NO_CHUNKS: Uint8Array[] = []
+const UNKNOWN_SIZE = -1
 const NO_DAMAGE: readonly Damage[] = []
 
-/** Somebody who reads it piece by piece: to send a part of it, or on a visit. */
-export interface Recipient {
+/** Reads a segment over several event-loop turns: a file part that is being sent, or a visit. */
+export interface SegmentObserver {
   onRelease(): void
+  /** The bytes from `size` on are gone. */
   onCut(size: number): void
 }
 
 export class Segment {
   readonly baseOffset: number
+  readonly directory: string
   readonly createdMs: number
-  /** When a batch without times came last; before one has, as createdMs. */
+  /** When the last batch without a timestamp was appended; createdMs until then. */
   untimedMs: number
-  /** Found by recovery or by a repair, in file order. */
+  /** Damaged ranges found by recovery or a repair, in file order. */
   damage = NO_DAMAGE
   repairCount = 0
   isMaxTimestampChecked = false
   readonly #environment: StorageEnvironment
-  readonly #directory: string
-  /** Behind all its names while compaction has it under way; empty otherwise. */
+  readonly #file: SegmentFile
+  readonly #buffer = new WriteBuffer()
+  readonly #timestamps = new SegmentTimestamps(this)
+  /** Appended to all file names while compaction is writing the segment; empty otherwise. */
   #nameSuffix: string
-  #file: DiskFile | null = null
-  #isReadOnly = false
-  #pins = 0
-  /** Begun in this life: nothing stands at the names of its indexes. */
+  /** Created by this process, so there are no index files to read. */
   #isNew = false
   #indexes: SegmentIndexes | null = null
-  #size = UNKNOWN
+  #size = UNKNOWN_SIZE
   #inheritedSize = 0
-  #nextFileCheckMs = 0
-  #pending: Uint8Array[] = NO_CHUNKS
-  #pendingSize = 0
-  /** The chunks of the write under way in the pool. */
-  #inPool: readonly Uint8Array[] | null = null
-  /** Of them; 0 when others have written the same meanwhile. */
-  #inPoolSize = 0
-  /** A write failed: the file may hold a part of it. */
-  #isTorn = false
   #bytesSinceIndexEntry = 0
-  #maxTimestamp = UNKNOWN
-  #offsetOfMaxTimestamp = UNKNOWN
-  #firstTimestamp = UNKNOWN
-  #whenUnpinned: (() => void) | null = null
-  /** Its files belong to somebody else now, or to nobody. */
-  #isReleased = false
   #readPositions: ReadPositions | null = null
-  #recipients: Set<Recipient> | null = null
+  #observers: Set<SegmentObserver> | null = null
 
   constructor(environment: StorageEnvironment, directory: string, baseOffset: number, nameSuffix = '') {
     this.#environment = environment
-    this.#directory = directory
+    this.#file = new SegmentFile(environment, this)
     this.#nameSuffix = nameSuffix
+    this.directory = directory
     this.baseOffset = baseOffset
     this.createdMs = environment.host.clock.now()
     this.untimedMs = this.createdMs
   }
 
-  /** New and empty, in memory alone: makeFile follows, or the first write of a new log. */
+  /** Starts an empty segment in memory. `makeFile`, or the first write of a new log, creates its file. */
   begin(): void {
     this.#size = 0
     this.#isNew = true
-    this.#maxTimestamp = NO_TIMESTAMP
-    this.#offsetOfMaxTimestamp = this.baseOffset
-    this.#firstTimestamp = NO_TIMESTAMP
+    this.#timestamps.clear()
   }
 
-  /** Of a segment that has begun. What an earlier run left here was not part of the log. */
+  /** Follows `begin`. Files of the same name from an earlier run were not part of the log, and are discarded. */
   makeFile(): void {
     const file = this.file()
     if (file.size() !== 0) file.truncate(0)
     this.indexes.disownFiles()
   }
 
-  /** New and empty, with all its files: the first sync of the directory covers their names. */
+  /** Starts an empty segment with all its files, so that one directory fsync covers them. */
   create(): void {
     this.begin()
     this.makeFile()
     this.flushIndexes(false)
   }
 
-  /** Its files have not got their lasting names yet. */
+  path(suffix: string): string {
+    return join(this.directory, segmentFileName(this.baseOffset, suffix) + this.#nameSuffix)
+  }
+
+  /** The files do not have their final names yet. */
   get isTemporary(): boolean {
     return this.#nameSuffix !== ''
   }
 
-  get isReleased(): boolean {
-    return this.#isReleased
+  /** The caller has renamed the files, none of which is open. */
+  renamed(nameSuffix: string): void {
+    this.#nameSuffix = nameSuffix
+    this.#indexes?.moved()
   }
 
-  get directory(): string {
-    return this.#directory
-  }
+  // Sizes
 
-  path(suffix: string): string {
-    return join(this.#directory, segmentFileName(this.baseOffset, suffix) + this.#nameSuffix)
-  }
-
-  /** Bytes appended. */
+  /** Bytes appended, written or not. */
   get size(): number {
-    if (this.#size === UNKNOWN) {
+    if (this.#size === UNKNOWN_SIZE) {
       this.#size = this.file().size()
       this.#inheritedSize = this.#size
     }
@@ -138,277 +120,89 @@ export class Segment {
   }
 
   get writtenSize(): number {
-    return this.size - this.#pendingSize - this.#inPoolSize
+    return this.size - this.#buffer.size
   }
 
   get unwrittenSize(): number {
-    return this.#pendingSize + this.#inPoolSize
-  }
-
-  /** A write is under way in the pool: until it ends, nothing above writtenSize may be cut. */
-  get isWriting(): boolean {
-    return this.#inPool !== null
-  }
-
-  /** Appended and not known to be in the file, or left behind by a failed write. */
-  get hasUnwritten(): boolean {
-    return this.#pendingSize > 0 || this.#inPoolSize > 0 || this.#isTorn
-  }
-
-  get indexes(): SegmentIndexes {
-    this.#indexes ??= new SegmentIndexes(this.#environment, this, this.#isNew)
-    return this.#indexes
-  }
-
-  /** Most of thousands of logs never have so much that indexes are made. */
-  isIndexFull(indexBytes: number): boolean {
-    return (this.#indexes !== null || !this.#isNew) && this.indexes.isFull(indexBytes)
-  }
-
-  /** Of all batches in the segment; -1 when none has one. */
-  get maxTimestamp(): number {
-    if (this.#maxTimestamp === UNKNOWN) runBlocking(this.loadMaxTimestamp())
-    return this.#maxTimestamp
-  }
-
-  get offsetOfMaxTimestamp(): number {
-    if (this.#maxTimestamp === UNKNOWN) runBlocking(this.loadMaxTimestamp())
-    return this.#offsetOfMaxTimestamp
-  }
-
-  /** The max timestamp of the first batch, from which rolling by time counts; -1 while there is none. */
-  get firstTimestamp(): number {
-    if (this.#firstTimestamp !== UNKNOWN) return this.#firstTimestamp
-    const scanner = new SegmentScanner(this.file(), 0, this.writtenSize)
-    this.#firstTimestamp = scanner.next() ? scanner.maxTimestamp : NO_TIMESTAMP
-    scanner.close()
-    return this.#firstTimestamp
+    return this.#buffer.size
   }
 
   canHold(lastOffset: number): boolean {
     return lastOffset - this.baseOffset <= MAX_RELATIVE_OFFSET
   }
 
-  /** Queues the bytes, and holds them until they are written; `note` follows for each batch in them. */
+  // Appending and writing
+
+  /** Buffers the bytes. The caller then calls `note` for each batch in them. */
   append(bytes: Uint8Array): void {
-    retain(bytes)
-    if (this.#pendingSize === 0) this.#pending = [bytes]
-    else this.#pending.push(bytes)
-    this.#pendingSize += bytes.length
+    this.#buffer.append(bytes)
     this.#size = this.size + bytes.length
   }
 
-  /** Tells the indexes of a batch that begins at `position`. */
+  /** Updates the indexes and timestamps for a batch that starts at `position`. */
   note(position: number, size: number, lastOffset: number, maxTimestamp: number, indexIntervalBytes: number): void {
-    if (position === 0) this.#firstTimestamp = maxTimestamp
     if (maxTimestamp < 0) this.untimedMs = this.#environment.host.clock.now()
-    if (maxTimestamp > this.maxTimestamp) {
-      this.#maxTimestamp = maxTimestamp
-      this.#offsetOfMaxTimestamp = lastOffset
-    }
+    this.#timestamps.noteBatch(position, lastOffset, maxTimestamp)
     if (this.#bytesSinceIndexEntry > indexIntervalBytes) {
       this.indexes.offset.append(lastOffset, position)
-      this.indexes.time.maybeAppend(this.#maxTimestamp, this.#offsetOfMaxTimestamp)
+      this.indexes.time.maybeAppend(this.maxTimestamp, this.offsetOfMaxTimestamp)
       this.#bytesSinceIndexEntry = 0
     }
     this.#bytesSinceIndexEntry += size
   }
 
-  /**
-   * All of it, what is under way in the pool included. Throws DiskError; then the file may hold a part of it:
-   * discardPending() cuts that off.
-   */
+  /** A write is in flight in the thread pool: until it completes, nothing above writtenSize may be truncated. */
+  get isWriting(): boolean {
+    return this.#buffer.isWriting
+  }
+
+  /** Some appended bytes are not known to be in the file, or a failed write may have left bytes there. */
+  get hasUnwritten(): boolean {
+    return this.#buffer.size > 0 || this.#buffer.isTorn
+  }
+
+  /** Writes all unwritten bytes on the event loop. After a DiskError, `discardPending` removes a partial write. */
   writePending(): void {
-    const overtaken = this.#inPool !== null && this.#inPoolSize > 0 ? this.#inPool : []
-    if (this.#pendingSize === 0 && overtaken.length === 0) return
-    const file = this.#intactFile()
-    this.#isTorn = true
-    file.writeSync(overtaken.length === 0 ? this.#pending : [...overtaken, ...this.#pending], this.writtenSize)
-    this.#isTorn = false
-    this.#inPoolSize = 0
-    this.#forgetPending()
+    if (this.#buffer.size > 0) this.#buffer.writeSync(this.#file, this.writtenSize)
   }
 
-  /**
-   * What is pending, in the pool, where nothing is under way yet. At `done` it still counts as unwritten, unless it has
-   * been overtaken: keepWritten() or discardPending() follows.
-   */
-  startWriting(done: (error: DiskError | null, isOvertaken: boolean) => void): void {
-    const file = this.#intactFile()
-    const chunks = this.#pending
-    const position = this.writtenSize
-    this.#inPool = chunks
-    this.#inPoolSize = this.#pendingSize
-    this.#pending = NO_CHUNKS
-    this.#pendingSize = 0
-    this.pin()
-    file.write(chunks, position, (error) => {
-      releaseAll(chunks)
-      this.#inPool = null
-      const isOvertaken = this.#inPoolSize === 0
-      if (error !== null && !isOvertaken) this.#isTorn = true
-      this.unpin()
-      done(error, isOvertaken)
-    })
+  /** Starts a write in the thread pool. Unless it is superseded, `keepWritten` or `discardPending` follows `done`. */
+  startWriting(done: WriteDone): void {
+    this.#buffer.startWrite(this.#file, this.writtenSize, done)
   }
 
-  /**
-   * The file, for a write. Throws DiskError if somebody has removed or truncated it: records written then would be
-   * acknowledged and lost, or would lie behind a hole.
-   */
-  #intactFile(): DiskFile {
-    const file = this.file(true)
-    const nowMs = this.#environment.host.clock.monotonic()
-    const isDue = nowMs >= this.#nextFileCheckMs
-    // A handle that was opened after the removal has created an empty file.
-    if (((isDue ? file.currentSize() : file.size()) ?? -1) < this.writtenSize) {
-      throw new DiskError('missing', file.path, 'was removed or truncated while in use; restart the broker')
-    }
-    if (isDue) this.#nextFileCheckMs = Math.floor(nowMs) + FILE_CHECK_MS
-    return file
-  }
-
-  /** What is not on its way to the file yet never will be. */
-  dropPending(): void {
-    if (this.#pendingSize === 0) return
-    this.#size -= this.#pendingSize
-    this.#forgetPending()
-  }
-
-  #forgetPending(): void {
-    releaseAll(this.#pending)
-    this.#pending = NO_CHUNKS
-    this.#pendingSize = 0
-  }
-
-  /** What the pool was given is in the file. */
+  /** Counts the completed write in the thread pool as written. */
   keepWritten(): void {
-    this.#inPoolSize = 0
-    if (this.#pendingSize === 0) this.#isTorn = false
+    this.#buffer.confirmWritten()
   }
 
-  /** Gives up what is pending and what a failed write left behind. Nothing may be under way. */
+  /** Drops the unwritten bytes that are not in flight. Needs no file. */
+  dropPending(): void {
+    this.#size -= this.#buffer.dropPending()
+  }
+
+  /** Drops all unwritten bytes, and truncates what a failed write left in the file. No write may be in flight. */
   discardPending(): void {
-    // What the pool was given may be in the file, though nobody is told so. Should the cut fail, it is still due.
-    this.#isTorn ||= this.#inPoolSize > 0
     this.#size = this.writtenSize
-    this.#inPoolSize = 0
-    this.#forgetPending()
-    if (this.#isTorn) runBlocking(this.#cut())
-    this.#isTorn = false
+    this.#buffer.discard()
+    // If the truncation fails, the buffer stays torn and the next call tries again.
+    if (this.#buffer.isTorn) runBlocking(this.#cut())
+    this.#buffer.isTorn = false
   }
 
-  /**
-   * Synced at once: otherwise a crash could bring parts of the old end back among what is appended next, each with a
-   * checksum that is right.
-   */
-  *#cut(): Coroutine {
-    const file = this.file()
-    if (file.size() <= this.#size) return
-    this.cutRecipients(this.#size)
-    file.truncate(this.#size)
-    yield syncOfFile(file)
+  // Indexes and timestamps
+
+  get indexes(): SegmentIndexes {
+    this.#indexes ??= new SegmentIndexes(this.#environment, this, this.#isNew)
+    return this.#indexes
   }
 
-  /**
-   * The file, open. Valid until control returns to the event loop, unless pinned. On a disk that takes no writes any
-   * more it can still be read, unless it `isToBeWritten`.
-   */
-  file(isToBeWritten = false): DiskFile {
-    if (this.#isReleased) throw new Error(`assertion: ${this.path(LOG_SUFFIX)} is used after its release`)
-    if (isToBeWritten && this.#isReadOnly) this.closeFile()
-    this.#file ??= this.#open(isToBeWritten)
-    this.#environment.files.touch(this)
-    return this.#file
+  /** Does not create the indexes of a new segment: most of thousands of logs stay too small to need them. */
+  isIndexFull(indexBytes: number): boolean {
+    return (this.#indexes !== null || !this.#isNew) && this.indexes.isFull(indexBytes)
   }
 
-  #open(isToBeWritten: boolean): DiskFile {
-    const { host } = this.#environment
-    const path = this.path(LOG_SUFFIX)
-    this.#isReadOnly = false
-    try {
-      return host.disk.open(path, 'write')
-    } catch (error) {
-      if (!(error instanceof DiskError) || error.reason !== 'denied' || isToBeWritten) throw error
-      this.#isReadOnly = true
-      return host.disk.open(path, 'read')
-    }
-  }
-
-  pin(): void {
-    this.#pins++
-  }
-
-  unpin(): void {
-    this.#pins--
-    if (this.#pins > 0 || this.#whenUnpinned === null) return
-    const run = this.#whenUnpinned
-    this.#whenUnpinned = null
-    run()
-  }
-
-  closeFile(): boolean {
-    if (this.#pins > 0) return false
-    this.#file?.close()
-    this.#file = null
-    return true
-  }
-
-  addRecipient(recipient: Recipient): void {
-    this.#recipients ??= new Set()
-    this.#recipients.add(recipient)
-  }
-
-  removeRecipient(recipient: Recipient): void {
-    this.#recipients?.delete(recipient)
-  }
-
-  /** Whoever is being sent what lies from `size` on gets no more of it. */
-  cutRecipients(size: number): void {
-    if (this.#recipients !== null) for (const recipient of this.#recipients) recipient.onCut(size)
-  }
-
-  #releaseRecipients(): void {
-    if (this.#recipients !== null) for (const recipient of this.#recipients) recipient.onRelease()
-  }
-
-  /** Closes, and runs `then` once no I/O is under way any more: at once in most cases. */
-  release(then: () => void): void {
-    this.#releaseRecipients()
-    this.#isReleased = true
-    const run = (): void => {
-      this.closeFile()
-      this.#leaveBounds()
-      then()
-    }
-    if (this.#pins === 0) run()
-    else this.#whenUnpinned = run
-  }
-
-  /** Gives back what was needed to open the log: most logs are not used for long after a start. */
-  rest(): void {
-    if (this.hasUnwritten || this.#indexes?.areEntriesFlushed === false || !this.closeFile()) return
-    this.#leaveBounds()
-    this.#indexes?.rest()
-  }
-
-  /** Closes the file whatever is under way, and forgets what is not written. */
-  abandon(): void {
-    this.#releaseRecipients()
-    this.#isReleased = true
-    this.dropPending()
-    this.#file?.close()
-    this.#file = null
-    this.#leaveBounds()
-  }
-
-  /** Of open files and of the memory of indexes. */
-  #leaveBounds(): void {
-    this.#environment.files.forget(this)
-    this.#indexes?.leaveMemory()
-  }
-
-  /** Brings the files beside the log up to date: when the segment ends, or the broker. */
+  /** Brings the index files up to date, when the segment is rolled or the broker stops. */
   flushIndexes(sync: boolean): void {
     if (this.size > 0) this.indexes.time.maybeAppend(this.maxTimestamp, this.offsetOfMaxTimestamp)
     this.indexes.flush(sync)
@@ -418,12 +212,46 @@ export class Segment {
     return !this.indexes.isFlushed(this.size > 0)
   }
 
-  /** A position from which to look for `offset`: at or before the batch that holds it. */
+  /** The highest timestamp of all batches; -1 if none has one. */
+  get maxTimestamp(): number {
+    return this.#timestamps.max
+  }
+
+  get offsetOfMaxTimestamp(): number {
+    return this.#timestamps.offsetOfMax
+  }
+
+  /** Loads `maxTimestamp` without blocking the event loop. */
+  loadMaxTimestamp(): Coroutine {
+    return this.#timestamps.loadMax()
+  }
+
+  /** The max timestamp of the first batch, from which segment.ms counts; -1 if there is none. */
+  get firstTimestamp(): number {
+    return this.#timestamps.first
+  }
+
+  // Reading
+
+  /** The open file, valid until control returns to the event loop unless the segment is pinned. */
+  file(isForWriting = false): DiskFile {
+    return this.#file.open(isForWriting)
+  }
+
+  pin(): void {
+    this.#file.pin()
+  }
+
+  unpin(): void {
+    this.#file.unpin()
+  }
+
+  /** A position at or before the batch that holds `offset`. */
   positionFor(offset: number): number {
     return Math.min(this.indexes.offset.lookup(offset), this.writtenSize)
   }
 
-  /** Where the batch with `offset` begins, when a reader has come that far; -1 otherwise. */
+  /** The position of the batch with `offset`, if an earlier read ended there; -1 otherwise. */
   rememberedPosition(offset: number): number {
     return this.#readPositions === null ? -1 : this.#readPositions.find(offset)
   }
@@ -433,48 +261,46 @@ export class Segment {
     this.#readPositions.add(offset, position)
   }
 
-  /** Removes whole batches with offsets from `offset` on; returns where the rest ends. Nothing may be pending. */
+  addObserver(observer: SegmentObserver): void {
+    this.#observers ??= new Set()
+    this.#observers.add(observer)
+  }
+
+  removeObserver(observer: SegmentObserver): void {
+    this.#observers?.delete(observer)
+  }
+
+  /** Stops the readers of the bytes from `size` on. */
+  notifyCut(size: number): void {
+    if (this.#observers !== null) for (const observer of this.#observers) observer.onCut(size)
+  }
+
+  #notifyRelease(): void {
+    if (this.#observers !== null) for (const observer of this.#observers) observer.onRelease()
+  }
+
+  // Truncation and recovery
+
+  /** Removes whole batches with offsets from `offset` on, and returns the new end offset. Nothing may be unwritten. */
   truncateTo(offset: number): number {
     const start = Math.min(this.indexes.offset.lookup(offset - 1), this.size)
     const scanner = new SegmentScanner(this.file(), start, this.size)
     let position = this.size
-    let isCut = false
+    let isInsideBatch = false
     let next = this.baseOffset
     while (scanner.next()) {
       if (scanner.lastOffset >= offset) {
         position = scanner.position
-        isCut = scanner.magic === 2 && scanner.baseOffset < offset
+        isInsideBatch = scanner.magic === 2 && scanner.baseOffset < offset
         break
       }
       next = scanner.lastOffset + 1
     }
     scanner.close()
-    this.#size = position
-    runBlocking(this.#cut())
+    runBlocking(this.cutFile(position))
     this.forgetFrom(offset)
-    // Between batches `offset` itself is the end, also where compaction has left a gap before it.
-    return isCut ? next : offset
-  }
-
-  /** What the indexes and the fields here say of batches from `offset` on, which are not in the file. */
-  forgetFrom(offset: number): void {
-    this.indexes.truncateTo(offset)
-    if (this.damage.length > 0) this.damage = this.damage.filter((damage) => damage.offset < offset)
-    this.#bytesSinceIndexEntry = 0
-    this.#maxTimestamp = UNKNOWN
-    this.#firstTimestamp = UNKNOWN
-    this.#readPositions = null
-  }
-
-  /** Recovery begins to build the indexes from nothing. */
-  resetForRecovery(): void {
-    this.indexes.reset()
-    this.#inheritedSize = 0
-    this.#bytesSinceIndexEntry = 0
-    this.#maxTimestamp = NO_TIMESTAMP
-    this.#offsetOfMaxTimestamp = this.baseOffset
-    this.#firstTimestamp = NO_TIMESTAMP
-    this.#readPositions = null
+    // Between batches `offset` itself is the end, even if compaction has left a gap before it.
+    return isInsideBatch ? next : offset
   }
 
   *cutFile(size: number): Coroutine {
@@ -482,48 +308,73 @@ export class Segment {
     yield* this.#cut()
   }
 
+  /** Fsyncs at once: otherwise a crash could mix batches of the old end, with valid checksums, into later appends. */
+  *#cut(): Coroutine {
+    const file = this.file()
+    if (file.size() <= this.#size) return
+    this.notifyCut(this.#size)
+    file.truncate(this.#size)
+    yield syncOfFile(file)
+  }
+
+  /** Removes the batches from `offset` on, which are not in the file, from the indexes and cached values. */
+  forgetFrom(offset: number): void {
+    this.indexes.truncateTo(offset)
+    if (this.damage.length > 0) this.damage = this.damage.filter((damage) => damage.offset < offset)
+    this.#bytesSinceIndexEntry = 0
+    this.#timestamps.invalidate()
+    this.#readPositions = null
+  }
+
+  /** Recovery is about to rebuild the indexes from scratch. */
+  resetForRecovery(): void {
+    this.indexes.reset()
+    this.#inheritedSize = 0
+    this.#bytesSinceIndexEntry = 0
+    this.#timestamps.clear()
+    this.#readPositions = null
+  }
+
   /** A repair has scanned the whole file and rebuilt the indexes. `latest`: the batch with the highest timestamp. */
   repaired(latest: TimeEntry, damage: readonly Damage[]): void {
-    if (this.unwrittenSize === 0 || latest.timestamp > this.#maxTimestamp) {
-      this.#maxTimestamp = latest.timestamp
-      this.#offsetOfMaxTimestamp = latest.offset
-    }
+    this.#timestamps.scanned(latest, this.unwrittenSize > 0)
     this.damage = damage
     this.repairCount++
     this.#inheritedSize = 0
     this.#readPositions = null
   }
 
-  get #lastIndexedPosition(): number {
-    const index = this.indexes.offset
-    return index.isSane(this.size) ? index.lastPosition : 0
+  // Closing
+
+  get isReleased(): boolean {
+    return this.#file.isReleased
   }
 
-  /** Its files have other names now; none of them is open. */
-  renamed(nameSuffix: string): void {
-    this.#nameSuffix = nameSuffix
-    this.#indexes?.moved()
+  /** Closes the file until it is needed again. Returns false if it is pinned. */
+  closeFile(): boolean {
+    return this.#file.closeFile()
   }
 
-  /**
-   * From the time index, then from the batches after the last entry of the offset index: with that entry the time index
-   * was told of all before it, by Kafka too. An empty time index tells nothing: it may have been lost.
-   */
-  *loadMaxTimestamp(): Coroutine {
-    if (this.#maxTimestamp !== UNKNOWN) return
-    const { size, indexes } = this
-    yield* indexes.time.load('last')
-    yield* indexes.offset.load('last')
-    // An append meanwhile could not wait, and has found it out itself.
-    if (this.#maxTimestamp !== UNKNOWN) return
-    let latest = indexes.time.lastBelow(Number.POSITIVE_INFINITY)
-    // Of a new log there may be no file, nor a directory for it.
-    if (this.writtenSize > 0) {
-      const start = indexes.time.count === 0 ? 0 : Math.min(this.#lastIndexedPosition, this.writtenSize)
-      latest = yield* latestBatch(this.file(), start, this.writtenSize, latest)
-    }
-    if (this.size !== size) return
-    this.#maxTimestamp = latest.timestamp
-    this.#offsetOfMaxTimestamp = latest.offset
+  /** Frees the file handle and indexes that opening the log needed: most logs are idle after a start. */
+  unload(): void {
+    if (this.hasUnwritten || this.#indexes?.areEntriesFlushed === false || !this.#file.unload()) return
+    this.#indexes?.unload()
+  }
+
+  /** Closes the segment for good, and calls `done` once no I/O is in flight: usually at once. */
+  release(done: () => void): void {
+    this.#notifyRelease()
+    this.#file.release(() => {
+      this.#indexes?.releaseMemory()
+      done()
+    })
+  }
+
+  /** Closes the segment for good even if I/O is in flight, and drops what is not written. */
+  abandon(): void {
+    this.#notifyRelease()
+    this.dropPending()
+    this.#file.abandon()
+    this.#indexes?.releaseMemory()
   }
 }
