@@ -93,7 +93,7 @@ export function partitionDirectoryName(topic: string, partition: number): string
 }
 
 /** `uniqueId`: 32 hex digits. A long topic name is cut so that the whole stays a legal file name. */
-export function setAsideDirectoryName(
+export function suffixedDirectoryName(
   topic: string,
   partition: number,
   uniqueId: string,

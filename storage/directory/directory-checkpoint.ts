@@ -3,14 +3,14 @@
 //   map     version 7 ──change──► 8 ──change──► 9
 //   file    ……… version 7 ────────── being written: 8 ──► written: 8        9 is due
 //
-// `write` is durable at return. With `keep`, for what an answer or a deletion waits for, the pool waits for the disk,
+// `write` is durable at return. With `persist`, for what an answer or a deletion waits for, the pool waits for the disk,
 // and the promise resolves then. So it is with `writeLater`, for whose end nobody waits: a crash that finds an older
 // high watermark or recovery point costs a little more scanning, nothing else. A write of the pool that is overtaken by
 // a `write` gives up before its rename: it would bring older lines back.
 //
 // A line must not outlive its log: a topic that is deleted and created again would begin where the dead one's
 // DeleteRecords ended, and recovery would trust its recovery point. So names whose lines may still be in the file are
-// remembered, and `settle` rewrites it before a new log gets such a name.
+// remembered, and `purge` rewrites it before a new log gets such a name.
 
 import { DiskError, type DiskFile } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
@@ -107,7 +107,7 @@ export class DirectoryCheckpoint {
   }
 
   /** A new log is about to get this name. Throws DiskError. */
-  settle(name: string, logs: Iterable<Log>): void {
+  purge(name: string, logs: Iterable<Log>): void {
     if (this.#dead.has(name)) this.write(logs)
   }
 
@@ -121,7 +121,7 @@ export class DirectoryCheckpoint {
   }
 
   /** Resolves when what the logs say now is durable, to null, or to what prevents it. */
-  async keep(logs: Iterable<Log>): Promise<DiskError | null> {
+  async persist(logs: Iterable<Log>): Promise<DiskError | null> {
     this.#collect(logs)
     const wanted = this.#version
     // The one under way may have begun before.

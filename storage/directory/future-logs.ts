@@ -9,7 +9,7 @@
 
 import { DiskError } from '../../host/disk.ts'
 import type { StorageEnvironment } from '../environment.ts'
-import { join, parsePartitionDirectory, partitionDirectoryName, setAsideDirectoryName } from '../file-names.ts'
+import { join, parsePartitionDirectory, partitionDirectoryName, suffixedDirectoryName } from '../file-names.ts'
 import { Log } from '../log/log.ts'
 import type { LogConfig } from '../log/log-config.ts'
 import { randomHex } from './meta-properties.ts'
@@ -43,7 +43,7 @@ export class FutureLogs {
   }
 
   /** Renames the copy to the partition's own directory; false: there is none. Throws DiskError. */
-  giveLeft(name: string): boolean {
+  promoteLeftover(name: string): boolean {
     const left = this.#left.get(name)
     if (left === undefined) return false
     const { disk, logger } = this.#environment.host
@@ -68,7 +68,7 @@ export class FutureLogs {
 
   open(topic: string, topicId: string, partition: number, config: LogConfig): Log {
     const environment = this.#environment
-    const name = setAsideDirectoryName(topic, partition, randomHex(environment.host.random), 'future')
+    const name = suffixedDirectoryName(topic, partition, randomHex(environment.host.random), 'future')
     const log = Log.open({ environment, directory: join(this.#path, name), topic, partition, topicId, config })
     this.#logs.set(partitionDirectoryName(topic, partition), log)
     return log

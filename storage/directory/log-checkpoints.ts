@@ -91,8 +91,8 @@ export class LogCheckpoints {
   }
 
   /** Throws DiskError. */
-  settle(name: string, logs: () => Iterable<Log>): void {
-    for (const each of this.all) each.settle(name, logs())
+  purge(name: string, logs: () => Iterable<Log>): void {
+    for (const each of this.all) each.purge(name, logs())
   }
 
   forget(topic: string, partition: number): void {

@@ -1,0 +1,63 @@
+// When the checkpoints of a log directory are written, and what a failure to write one means.
+
+import type { DiskError } from '../../host/disk.ts'
+import type { DirectoryCheckpoint } from './directory-checkpoint.ts'
+import type { DirectoryState } from './directory-state.ts'
+
+export class CheckpointWriter {
+  readonly #state: DirectoryState
+  readonly #syncNewLogs: () => Promise<DiskError | null>
+  #isLogStartScheduled = false
+
+  /** `syncNewLogs` makes the directories of new logs durable: a checkpoint line without a directory is dropped. */
+  constructor(state: DirectoryState, syncNewLogs: () => Promise<DiskError | null>) {
+    this.#state = state
+    this.#syncNewLogs = syncNewLogs
+  }
+
+  /** Writes a checkpoint on the event loop, if it has changed. Returns null once it is durable. */
+  write(checkpoint: DirectoryCheckpoint): DiskError | null {
+    return this.#state.attempt('checkpoint', () => checkpoint.write(this.#state.logs()))
+  }
+
+  /** If the logs are not known to be fsynced, the last recovery points stay. */
+  writeAll(areLogsSynced: boolean): void {
+    const { all, recoveryPoints } = this.#state.checkpoints
+    for (const checkpoint of all) if (areLogsSynced || checkpoint !== recoveryPoints) this.write(checkpoint)
+  }
+
+  /** Writes a checkpoint in the thread pool. Nobody waits for it. */
+  writeLater(checkpoint: DirectoryCheckpoint): void {
+    const state = this.#state
+    if (state.fault === null) checkpoint.writeLater(state.logs(), (error) => state.reportFailure('checkpoint', error))
+  }
+
+  /** One write covers all log start offsets that move in the same event-loop turn. */
+  scheduleLogStartOffsets(): void {
+    if (this.#isLogStartScheduled) return
+    this.#isLogStartScheduled = true
+    this.#state.environment.host.timers.endOfTurn(() => {
+      this.#isLogStartScheduled = false
+      if (!this.#state.isClosed) void this.persistLogStartOffsets()
+    })
+  }
+
+  async persistLogStartOffsets(): Promise<DiskError | null> {
+    const state = this.#state
+    const syncError = await this.#syncNewLogs()
+    if (state.fault !== null) return state.fault
+    const freeSpaceFor = state.environment.space.spender(state.path, 'checkpoint')
+    const persist = () => state.checkpoints.logStartOffsets.persist(state.logs())
+    let error = syncError ?? (await persist())
+    while (syncError === null && !state.isClosed && freeSpaceFor(error)) error = await persist()
+    if (error !== null) state.reportFailure('checkpoint', error)
+    return error
+  }
+
+  async persistRecoveryPoints(): Promise<DiskError | null> {
+    const state = this.#state
+    const error = await state.checkpoints.recoveryPoints.persist(state.logs())
+    if (error !== null) state.reportFailure('checkpoint', error)
+    return error
+  }
+}

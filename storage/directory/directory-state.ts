@@ -1,0 +1,83 @@
+// What the parts of a log directory share: the registry of its logs, its checkpoints and journal, and whether it has
+// failed. Only the files of this folder see it; everybody else goes through `LogDirectory`.
+
+import { DiskError } from '../../host/disk.ts'
+import { Journal } from '../durability/journal/journal.ts'
+import type { StorageEnvironment } from '../environment.ts'
+import { partitionDirectoryName } from '../file-names.ts'
+import type { Log } from '../log/log.ts'
+import { LogCheckpoints } from './log-checkpoints.ts'
+
+export class DirectoryState {
+  readonly environment: StorageEnvironment
+  readonly path: string
+  readonly wasCleanShutdown: boolean
+  /** Logs by the name of their directory; null for a directory that has not been opened. */
+  readonly partitions = new Map<string, Log | null>()
+  readonly checkpoints: LogCheckpoints
+  readonly journal: Journal
+  isClosed = false
+  readonly #onOffline: (error: DiskError) => void
+  #fault: DiskError | null = null
+
+  constructor(
+    environment: StorageEnvironment,
+    path: string,
+    wasCleanShutdown: boolean,
+    onOffline: (error: DiskError) => void,
+  ) {
+    this.environment = environment
+    this.path = path
+    this.wasCleanShutdown = wasCleanShutdown
+    this.#onOffline = onOffline
+    this.checkpoints = new LogCheckpoints(environment.host, path, wasCleanShutdown)
+    this.journal = new Journal(environment, path, wasCleanShutdown, (error) => this.goOffline(error))
+  }
+
+  /** Why the directory is offline; null while it is not. */
+  get fault(): DiskError | null {
+    return this.#fault
+  }
+
+  log(topic: string, partition: number): Log | null {
+    return this.partitions.get(partitionDirectoryName(topic, partition)) ?? null
+  }
+
+  *logs(): IterableIterator<Log> {
+    for (const log of this.partitions.values()) if (log !== null) yield log
+  }
+
+  /** Removes a partition from the registry and the checkpoints. */
+  forget(topic: string, partition: number): void {
+    this.partitions.delete(partitionDirectoryName(topic, partition))
+    this.checkpoints.forget(topic, partition)
+  }
+
+  /** Runs a disk operation unless the directory is offline. Returns its error, which has been reported, or null. */
+  attempt(operation: string, run: () => void): DiskError | null {
+    if (this.#fault !== null) return this.#fault
+    try {
+      run()
+      return null
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      this.reportFailure(operation, error)
+      return error
+    }
+  }
+
+  /** A full disk or a lack of file descriptors is transient. Any other error takes the directory offline. */
+  reportFailure(operation: string, error: DiskError): void {
+    const transient = error.reason === 'full' || error.reason === 'exhausted'
+    this.environment.host.logger.error(`${operation} failed`, { directory: this.path, error: error.message, transient })
+    if (!transient) this.goOffline(error)
+  }
+
+  goOffline(error: DiskError): void {
+    if (this.#fault !== null) return
+    this.#fault = error
+    // Logs that stayed online would acknowledge changes that no checkpoint can record.
+    for (const log of this.logs()) log.goOffline(error)
+    this.#onOffline(error)
+  }
+}

@@ -1,0 +1,134 @@
+// Opens the logs of a log directory, and completes their recovery: once everything recovered is durable, the files
+// and journal records that another recovery would have needed are released. Source: LogManager.loadLog.
+
+import type { Coroutine } from '../../host/scheduling/coroutines.ts'
+import { join, partitionDirectoryName } from '../file-names.ts'
+import { Log } from '../log/log.ts'
+import type { LogConfig } from '../log/log-config.ts'
+import type { DirectoryListener, LogOptions } from '../log/log-options.ts'
+import { isOfTopic, readTopicId } from '../log/partition-metadata.ts'
+import type { CheckpointWriter } from './checkpoint-writer.ts'
+import type { DirectoryState } from './directory-state.ts'
+import type { PartitionDirectories } from './partition-directories.ts'
+
+/** What the caller knows about a log. It overrides the checkpoints. */
+export type KnownLog = Partial<
+  Pick<LogOptions, 'recoveryPoint' | 'logStartOffset' | 'highWatermark' | 'cleanedOffset' | 'cleanShutdown'>
+>
+
+const RECOVERED_CHECK_MS = 2
+
+export class LogOpener {
+  readonly #state: DirectoryState
+  readonly #directories: PartitionDirectories
+  readonly #checkpointWriter: CheckpointWriter
+  readonly #listener: DirectoryListener
+  /** Logs opened after an unclean shutdown whose recovered records may not be durable yet. */
+  readonly #recovering: Log[] = []
+  /** Paths of segments that compaction had replaced, with their partition. They are removed after recovery. */
+  readonly #leftovers = new Map<string, string>()
+  /** A log has lost its end: the next recovery must not assume that new appends there were fsynced. */
+  #isRecoveryPointAhead = false
+
+  constructor(state: DirectoryState, directories: PartitionDirectories, checkpointWriter: CheckpointWriter) {
+    this.#state = state
+    this.#directories = directories
+    this.#checkpointWriter = checkpointWriter
+    this.#listener = {
+      onRecordsDeleted: () => checkpointWriter.scheduleLogStartOffsets(),
+      onTruncated: () => checkpointWriter.write(state.checkpoints.recoveryPoints),
+      onDiskFailed: (error) => state.goOffline(error),
+    }
+  }
+
+  *open(topic: string, topicId: string, partition: number, config: LogConfig, known: KnownLog): Coroutine<Log> {
+    const state = this.#state
+    const { environment, partitions, checkpoints, journal } = state
+    const name = partitionDirectoryName(topic, partition)
+    const open = state.log(topic, partition)
+    if (open !== null) {
+      if (open.topicId !== topicId) throw new Error(`assertion: ${name} is open as ${open.topicId}, not ${topicId}`)
+      return open
+    }
+    journal.opening(topicId, partition)
+    const isTopicIdSound = partitions.has(name) && this.#checkTopicId(topic, topicId, partition)
+    // The check may have marked the directory stray, and dropped its checkpoint lines.
+    const isOnDisk = partitions.has(name)
+    if (!isOnDisk) checkpoints.purge(name, () => state.logs())
+    const checkpointed = checkpoints.of(topic, partition)
+    const log = yield* Log.opening({
+      environment,
+      directory: join(state.path, name),
+      topic,
+      partition,
+      topicId,
+      config,
+      ...checkpointed,
+      isTopicIdSound,
+      cleanShutdown: isOnDisk && state.wasCleanShutdown,
+      journal,
+      removeOnceRecovered: (path) => this.#leftovers.set(path, name),
+      directoryListener: this.#listener,
+      ...known,
+    })
+    if (state.fault !== null) {
+      log.abandon()
+      throw state.fault
+    }
+    partitions.set(name, log)
+    journal.opened(topicId, partition)
+    this.#isRecoveryPointAhead ||= log.logEndOffset < (checkpointed.recoveryPoint ?? 0)
+    if (log.durableEndOffset < log.logEndOffset) this.#recovering.push(log)
+    return log
+  }
+
+  /** Returns whether partition.metadata holds `topicId`. The directory of another topic is marked stray. */
+  #checkTopicId(topic: string, topicId: string, partition: number): boolean {
+    const { environment, path, checkpoints, wasCleanShutdown } = this.#state
+    const { disk, logger } = environment.host
+    const directory = join(path, partitionDirectoryName(topic, partition))
+    if (readTopicId(disk, directory) === topicId) return true
+    const { recoveryPoints } = checkpoints
+    const wasSynced = wasCleanShutdown || !recoveryPoints.isSound || recoveryPoints.offset(topic, partition) !== 0
+    if (!isOfTopic(disk, directory, topicId, wasSynced)) {
+      logger.warn('a partition that is not of this topic is set aside', { directory, topicId })
+      this.#directories.markStray(topic, partition)
+    } else if (wasCleanShutdown) {
+      logger.warn('partition.metadata is missing or damaged, and is rewritten', { directory, topicId })
+    }
+    return false
+  }
+
+  async whenRecovered(): Promise<void> {
+    const state = this.#state
+    const { timers } = state.environment.host
+    const hasRecovered = this.#recovering.length > 0
+    for (;;) {
+      // Logs are fsynced in this order, so checking the last ones is enough; there may be thousands.
+      while (this.#recovering.at(-1)?.isSyncing === false) this.#recovering.pop()
+      if (state.isClosed) return
+      if (this.#recovering.length === 0) break
+      await new Promise<void>((resolve) => timers.after(RECOVERED_CHECK_MS, resolve))
+    }
+    if (hasRecovered) this.removeLeftovers()
+    if (this.#isRecoveryPointAhead) this.#checkpointWriter.writeAll(true)
+    state.checkpoints.forgetLost()
+    // An offline log needs the journal for its next recovery.
+    if (![...state.logs()].some((log) => log.isOffline)) state.journal.recovered()
+  }
+
+  /** Does nothing during recovery. On a full disk the files stay until the next checkpoint interval. */
+  removeLeftovers(): void {
+    const state = this.#state
+    if (this.#recovering.length > 0 || this.#leftovers.size === 0) return
+    // These files distinguish compaction gaps from damage, so the recovery points must first move past the gaps.
+    if (this.#checkpointWriter.write(state.checkpoints.recoveryPoints) !== null || state.fault !== null) return
+    const isWanted = (): boolean => !state.isClosed
+    for (const [path, name] of this.#leftovers) {
+      // A log that could not be opened yet still needs its recovery.
+      if (state.partitions.get(name) === null) continue
+      state.environment.removals.add({ path, isDirectory: false, what: 'a replaced segment', isWanted })
+      this.#leftovers.delete(path)
+    }
+  }
+}

@@ -1,0 +1,119 @@
+// The partition directories of a log directory: finding them at startup, renaming them to -delete or -stray, and
+// removing the deleted ones. Source: LogManager.asyncDelete.
+
+import { DiskError } from '../../host/disk.ts'
+import {
+  join,
+  METADATA_LOG,
+  type PartitionDirectoryName,
+  parsePartitionDirectory,
+  partitionDirectoryName,
+  suffixedDirectoryName,
+} from '../file-names.ts'
+import type { Log } from '../log/log.ts'
+import { removeUnreadableTopicId } from '../log/partition-metadata.ts'
+import { isForeign } from './claimed-directory.ts'
+import type { DirectoryState } from './directory-state.ts'
+import type { FutureLogs } from './future-logs.ts'
+import { randomHex } from './meta-properties.ts'
+
+export class PartitionDirectories {
+  readonly #state: DirectoryState
+  #isSyncScheduled = false
+
+  constructor(state: DirectoryState) {
+    this.#state = state
+  }
+
+  /** Registers the partitions and future logs on disk, and resumes the removal of deleted partitions. */
+  scan(futures: FutureLogs): void {
+    const { environment, path, partitions, checkpoints } = this.#state
+    for (const entry of environment.host.disk.list(path)) {
+      // As in Kafka, the metadata log is not one of the directory's logs.
+      if (!entry.isDirectory || entry.name === METADATA_LOG) continue
+      const parsed = parsePartitionDirectory(entry.name)
+      if (parsed === null) continue
+      if (parsed.kind === 'partition') partitions.set(entry.name, null)
+      else if (parsed.kind === 'delete') this.#removeLater(join(path, entry.name), 0)
+      else if (parsed.kind === 'future') futures.found(parsed.topic, parsed.partition, entry.name)
+    }
+    checkpoints.retain((name) => partitions.has(name))
+  }
+
+  unopened(): PartitionDirectoryName[] {
+    const found: PartitionDirectoryName[] = []
+    for (const [name, log] of this.#state.partitions) {
+      const parsed = log === null ? parsePartitionDirectory(name) : null
+      if (parsed !== null && !this.#isForeign(name)) found.push(parsed)
+    }
+    return found
+  }
+
+  #isForeign(name: string): boolean {
+    const { environment, path } = this.#state
+    try {
+      return isForeign(environment.host.disk, join(path, name))
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      // A directory that cannot be listed may be a partition that still needs recovery.
+      return false
+    }
+  }
+
+  delete(log: Log): void {
+    const state = this.#state
+    const name = partitionDirectoryName(log.topic, log.partition)
+    if (state.partitions.get(name) !== log) throw new Error(`assertion: ${name} is not open in ${state.path}`)
+    log.abandon()
+    if (!log.hasDirectory) {
+      state.forget(log.topic, log.partition)
+      return
+    }
+    state.partitions.set(name, null)
+    state.attempt(`deletion of ${name}`, () => {
+      const path = this.#rename(log.topic, log.partition, 'delete')
+      this.#removeLater(path, log.config.fileDeleteDelayMs)
+    })
+  }
+
+  markStray(topic: string, partition: number): void {
+    const state = this.#state
+    const name = partitionDirectoryName(topic, partition)
+    if (state.log(topic, partition) !== null) throw new Error(`assertion: ${name} is marked stray while it is open`)
+    removeUnreadableTopicId(state.environment.host.disk, join(state.path, name))
+    this.#rename(topic, partition, 'stray')
+  }
+
+  #rename(topic: string, partition: number, kind: 'delete' | 'stray'): string {
+    const state = this.#state
+    const { disk, random } = state.environment.host
+    const path = join(state.path, suffixedDirectoryName(topic, partition, randomHex(random), kind))
+    disk.rename(join(state.path, partitionDirectoryName(topic, partition)), path)
+    state.forget(topic, partition)
+    this.#scheduleSync()
+    return path
+  }
+
+  /** One directory fsync covers all renames of a turn. If a crash undoes them, the next start finds stray partitions. */
+  #scheduleSync(): void {
+    if (this.#isSyncScheduled) return
+    this.#isSyncScheduled = true
+    const state = this.#state
+    const { disk, timers } = state.environment.host
+    timers.endOfTurn(() => {
+      this.#isSyncScheduled = false
+      if (state.isClosed) return
+      disk.syncDirectoryLater(state.path, (error) => {
+        if (error !== null && !state.isClosed) state.reportFailure('directory fsync', error)
+      })
+    })
+  }
+
+  #removeLater(path: string, delayMs: number): void {
+    const { host, removals } = this.#state.environment
+    const isWanted = (): boolean => !this.#state.isClosed
+    const removal = { path, isDirectory: true, what: 'a deleted partition', isWanted }
+    host.timers.after(delayMs, () => removals.add(removal))
+    this.#state.journal.eraseLater(delayMs)
+  }
+}
