@@ -70,15 +70,15 @@ export class FetchContext {
   }
 
   /** The targets that go into the answer. Called once, when all have their answers. */
-  tell(): readonly FetchTarget[] {
+  responseTargets(): readonly FetchTarget[] {
     if (this.#session === null) return unknownLast(this.targets)
-    let told = NO_TARGETS
+    let included = NO_TARGETS
     for (const target of this.targets) {
-      if (!remember(target) && !this.#isFull) continue
-      if (told === NO_TARGETS) told = [target]
-      else told.push(target)
+      if (!recordSent(target) && !this.#isFull) continue
+      if (included === NO_TARGETS) included = [target]
+      else included.push(target)
     }
-    return unknownLast(told)
+    return unknownLast(included)
   }
 
   /** The targets are not used any more: the answer is encoded, or nobody waits for it. Idempotent. */
@@ -88,7 +88,7 @@ export class FetchContext {
     this.#isEnded = true
     if (session === null || session.targets !== this.targets) return
     session.isBusy = false
-    session.targets = this.#isFull ? unknownLast(session.targets) : inTurn(session.targets)
+    session.targets = this.#isFull ? unknownLast(session.targets) : rotateServed(session.targets)
   }
 }
 
@@ -269,7 +269,7 @@ function refused(errorCode: number): FetchContext {
 }
 
 /** Notes what the client is told of a partition; false when there is nothing new to tell. */
-function remember(target: FetchTarget): boolean {
+function recordSent(target: FetchTarget): boolean {
   if (target.errorCode !== ErrorCode.NONE) {
     target.sentHighWatermark = -1
     return true
@@ -293,7 +293,7 @@ function unknownLast<Targets extends readonly FetchTarget[]>(targets: Targets): 
 }
 
 /** Those that had records after those that had none. A new array: the old one may still be read from. */
-function inTurn(targets: FetchTarget[]): FetchTarget[] {
+function rotateServed(targets: FetchTarget[]): FetchTarget[] {
   const count = targets.length
   let withRecords = 0
   for (const target of targets) if (target.recordsSize > 0) withRecords++

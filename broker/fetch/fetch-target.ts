@@ -25,7 +25,7 @@ export interface AskedPartition {
 export const NO_RECORDS: readonly Chunk[] = []
 
 /** The topic or its partition is not there: that is told when the fetch ends, and ends none that waits for others. */
-export function isNowhere(errorCode: number): boolean {
+export function isUnknownPartition(errorCode: number): boolean {
   return errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION || errorCode === ErrorCode.UNKNOWN_TOPIC_ID
 }
 

@@ -63,7 +63,8 @@ export class DirectoryAssignments {
     if (problem === null) {
       // One that a partition refuses is of a replica that is gone; one that was added meanwhile is another.
       for (const [key, assignment] of some) if (this.#waiting.get(key) === assignment) this.#waiting.delete(key)
-    } else if (!this.#isStopped) this.#logger.warn('the controller does not take where replicas lie', { problem })
+    } else if (!this.#isStopped)
+      this.#logger.warn('the controller has not accepted the assignment of replicas to log directories', { problem })
     if (this.#waiting.size > 0) this.#schedule(problem === null ? COLLECT_MS : RETRY_MS)
   }
 }

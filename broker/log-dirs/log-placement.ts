@@ -133,8 +133,10 @@ export class LogPlacement {
         if (isUnavailable(topic, partition)) continue
         const served = find(topic, partition)?.log.directory
         const fields = { topic, partition, in: directory.path }
-        if (served === undefined) logger.warn('a partition that no topic has is set aside', fields)
-        else logger.error('a partition lies in two log directories: one is set aside', { ...fields, served })
+        if (served === undefined)
+          logger.warn('a partition directory belongs to no topic and is marked as stray', fields)
+        else
+          logger.error('a partition exists in two log directories: one copy is marked as stray', { ...fields, served })
         directory.markStray(topic, partition)
       }
     }

@@ -113,7 +113,10 @@ function refuseWithoutMetadata(disk: Disk, online: readonly LogDirectory[], meta
   for (const { path } of online) {
     if (path === metadataPath || !disk.exists(`${path}/${METADATA_LOG}`)) continue
     const advice = `set metadata.log.dir=${path}, or move it away if it is not the one in use`
-    throw new StorageFault(`${path}/${METADATA_LOG}`, `is not where metadata is looked for, ${metadataPath}: ${advice}`)
+    throw new StorageFault(
+      `${path}/${METADATA_LOG}`,
+      `is not in the metadata log directory, ${metadataPath}: ${advice}`,
+    )
   }
   if (hasMetadataLog(disk, `${metadataPath}/${METADATA_LOG}`)) return
   const partitionCount = online.reduce((count, { logCount }) => count + logCount, 0)
@@ -121,7 +124,7 @@ function refuseWithoutMetadata(disk: Disk, online: readonly LogDirectory[], meta
   if (partitionCount === 0 && online.every(({ previousBrokerEpoch }) => previousBrokerEpoch < 0)) return
   const places = online.map(({ path }) => path).join(', ')
   const lost = `is gone or empty, though a broker has been served from ${places} (partitions there: ${partitionCount})`
-  const advice = 'restore it from a copy, say with metadata.log.dir where it is, or begin anew in an empty directory'
+  const advice = 'restore it from a copy, set metadata.log.dir to its location, or start with an empty directory'
   throw new StorageFault(`${metadataPath}/${METADATA_LOG}`, `${lost}, and nothing can be served without it: ${advice}`)
 }
 

@@ -149,7 +149,7 @@ export class ReplicaMove implements LogListener {
           const found = slices.length === 0 ? null : firstOffset(slices[0]!)
           isOvertaken = nextOffset === STALE_READ
           if (found !== null) first = found
-          else failure = `no first batch is found: error ${errorCode}`
+          else failure = `cannot find the first batch: error ${errorCode}`
           releaseAll(slices)
           resolve()
         })
@@ -177,7 +177,7 @@ export class ReplicaMove implements LogListener {
     this.#pace.copied(pieceSize)
     await new Promise<void>((resolve) => {
       log.read(from, pieceSize, log.writtenEndOffset, true, (errorCode, slices, size) => {
-        if (errorCode !== ErrorCode.NONE) failure = `reading answers error ${errorCode}`
+        if (errorCode !== ErrorCode.NONE) failure = `the read failed with error ${errorCode}`
         else failure = this.#append(slices)
         copiedSize = size
         releaseAll(slices)
@@ -198,7 +198,7 @@ export class ReplicaMove implements LogListener {
     for (const slice of slices) {
       if (this.#isOver) return null
       const { errorCode, errorMessage } = this.#future.appendAsFollower(slice)
-      if (errorCode !== ErrorCode.NONE) return errorMessage ?? `appending answers error ${errorCode}`
+      if (errorCode !== ErrorCode.NONE) return errorMessage ?? `the append failed with error ${errorCode}`
     }
     return null
   }
@@ -217,7 +217,7 @@ export class ReplicaMove implements LogListener {
     const { partition, target } = this
     const log = this.#log
     if (partition.isClosed || log.isOffline) {
-      this.cancel('the partition is gone')
+      this.cancel('the partition is no longer on this broker')
       return true
     }
     if (!this.#copyRest(log)) return false
@@ -269,7 +269,12 @@ export class ReplicaMove implements LogListener {
     this.#log.isCopied = false
     this.target.futures.forget(this.#future, true)
     const { topic, index } = this.partition
-    this.#host.logger.warn('a log does not move', { topic, partition: index, to: this.target.path, reason })
+    this.#host.logger.warn('a move between log directories has stopped', {
+      topic,
+      partition: index,
+      to: this.target.path,
+      reason,
+    })
     this.#onEnd(this, false)
   }
 

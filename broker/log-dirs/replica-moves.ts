@@ -93,7 +93,10 @@ export class ReplicaMoves {
       return ErrorCode.NONE
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
-      this.#host.logger.error('a log cannot begin to move', { path: target.path, error: error.message })
+      this.#host.logger.error('a move between log directories cannot start', {
+        path: target.path,
+        error: error.message,
+      })
       return ErrorCode.KAFKA_STORAGE_ERROR
     }
   }
@@ -118,14 +121,14 @@ export class ReplicaMoves {
   restart(partition: MovableReplica): void {
     const move = this.#moves.get(partition)
     if (move === undefined) return
-    move.cancel('its log is truncated; the move starts again')
+    move.cancel('the log was truncated; the move restarts')
     this.#host.timers.endOfTurn(() => {
       if (!partition.isClosed && !this.#isStopped && !this.#moves.has(partition)) this.begin(partition, move.target)
     })
   }
 
   cancel(partition: MovableReplica): void {
-    this.#moves.get(partition)?.cancel('it is wanted elsewhere, or not at all')
+    this.#moves.get(partition)?.cancel('a later request replaced or cancelled the move')
   }
 
   directoryFailed(directory: LogDirectory): void {

@@ -13,7 +13,7 @@ import type { Partition } from '../replication/partition.ts'
 
 const NONE: readonly never[] = []
 /** Of clients that have none: in Kafka nothing waits when there is one replica, here the disk is waited for. */
-const MIN_PATIENCE_MS = 1000
+const MIN_TIMEOUT_MS = 1000
 
 /** One partition of a produce request; fields as in ProduceResponse. */
 export class ProducedPartition implements OffsetWaiter {
@@ -49,10 +49,10 @@ export interface ProducedTopic {
 }
 
 export abstract class DelayedProduce extends Deadline {
-  /** Set before `answerWhenDone`. */
+  /** Set before `respondWhenDone`. */
   responses: readonly ProducedTopic[] = NONE
   readonly #deadlines: Deadlines
-  /** One more than there are until `answerWhenDone`. */
+  /** One more than there are until `respondWhenDone`. */
   #pendingCount = 1
 
   constructor(deadlines: Deadlines) {
@@ -60,7 +60,7 @@ export abstract class DelayedProduce extends Deadline {
     this.#deadlines = deadlines
   }
 
-  /** Called once, after `answerWhenDone`, when every partition has its final error code. */
+  /** Called once, after `respondWhenDone`, when every partition has its final error code. */
   protected abstract onDone(): void
 
   /** Waits for what ends at `endOffset` to be visible (acks=all) or written (acks=1). */
@@ -91,7 +91,7 @@ export abstract class DelayedProduce extends Deadline {
   }
 
   respondWhenDone(timeoutMs: number): void {
-    if (this.#pendingCount > 1) this.#deadlines.add(this, Math.max(timeoutMs, MIN_PATIENCE_MS))
+    if (this.#pendingCount > 1) this.#deadlines.add(this, Math.max(timeoutMs, MIN_TIMEOUT_MS))
     this.countDown()
   }
 

@@ -31,15 +31,15 @@ const ABORTABLE_SINCE = 11
 const ADDS_SINCE = 12
 
 /** Why a partition's batch is refused. */
-export interface Refusal {
+export interface PartitionError {
   readonly errorCode: number
   readonly message: string | null
   /** As the log itself would refuse it: its start is told as well. */
-  readonly isOfLog?: boolean
+  readonly includesLogStart?: boolean
 }
 
 /** What the coordinator is asked about. */
-interface Question {
+interface VerificationRequest {
   readonly participant: Participant
   /** By partition, the first sequence number. */
   readonly asked: ReadonlyMap<Partition, number>
@@ -52,12 +52,12 @@ export function inTransaction(
   context: TransactionalProduceContext,
   request: ProduceRequest & { readonly transactionalId: string },
   apiVersion: number,
-  run: (refusalOf: (partition: Partition) => Refusal | null, errorOfAll: number) => void,
+  run: (refusalOf: (partition: Partition) => PartitionError | null, errorOfAll: number) => void,
   fail: () => void,
 ): void {
   const { verifier } = context
   const mode = modeOf(apiVersion)
-  const first = questionOf(context, request, apiVersion, mode)
+  const first = verificationRequest(context, request, apiVersion, mode)
   const isSimple = typeof first === 'number' || first === null || first.asked.size === 0
   if (isSimple && !verifier.hasQueue(request.transactionalId)) {
     run(() => null, typeof first === 'number' ? first : ErrorCode.NONE)
@@ -69,26 +69,26 @@ export function inTransaction(
   verifier.enqueue(request.transactionalId, async () => {
     try {
       // Those before it may have settled it.
-      const question = questionOf(context, request, apiVersion, mode)
-      if (typeof question === 'number' || question === null || question.asked.size === 0) {
-        run(() => null, typeof question === 'number' ? question : ErrorCode.NONE)
+      const toVerify = verificationRequest(context, request, apiVersion, mode)
+      if (typeof toVerify === 'number' || toVerify === null || toVerify.asked.size === 0) {
+        run(() => null, typeof toVerify === 'number' ? toVerify : ErrorCode.NONE)
         return
       }
-      const verification = await verifier.verify(question.participant, [...question.asked.keys()], mode)
+      const verification = await verifier.verify(toVerify.participant, [...toVerify.asked.keys()], mode)
       run((partition) => {
-        const sequence = question.asked.get(partition)
+        const sequence = toVerify.asked.get(partition)
         if (sequence === undefined) {
-          const wasOpen = question.found.get(partition)
+          const wasOpen = toVerify.found.get(partition)
           if (wasOpen === undefined) return APPEARED
           // It may have ended since.
-          const isOver = wasOpen && verifier.isNeeded(partition, question.participant, mode)
-          const errorCode = isOver ? endedError(partition, question.participant) : ErrorCode.NONE
-          return errorCode === ErrorCode.NONE ? null : refusal(errorCode, mode)
+          const isOver = wasOpen && verifier.isNeeded(partition, toVerify.participant, mode)
+          const errorCode = isOver ? endedError(partition, toVerify.participant) : ErrorCode.NONE
+          return errorCode === ErrorCode.NONE ? null : verificationError(errorCode, mode)
         }
         const errorCode = verification(partition)
-        if (errorCode !== ErrorCode.NONE) return refusal(errorCode, mode)
+        if (errorCode !== ErrorCode.NONE) return verificationError(errorCode, mode)
         // A producer that the log does not know begins with the first of its batches (KIP-890).
-        const isGap = mode === 'add' && sequence !== 0 && lastEpoch(partition, question.participant.producerId) < 0
+        const isGap = mode === 'add' && sequence !== 0 && lastEpoch(partition, toVerify.participant.producerId) < 0
         return isGap ? GAP : null
       }, ErrorCode.NONE)
     } catch (error) {
@@ -102,12 +102,12 @@ export function inTransaction(
 }
 
 /** It was not there when the coordinator was asked: its topic has been created since, or its log could be opened. */
-const APPEARED: Refusal = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, message: null }
+const APPEARED: PartitionError = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, message: null }
 
-const GAP: Refusal = {
+const GAP: PartitionError = {
   errorCode: ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
   message: 'the log does not know the producer, whose first sequence number is not 0',
-  isOfLog: true,
+  includesLogStart: true,
 }
 
 function modeOf(apiVersion: number): VerificationMode {
@@ -116,12 +116,12 @@ function modeOf(apiVersion: number): VerificationMode {
 }
 
 /** null: no batch is part of a transaction. A number: an error for all of them. */
-function questionOf(
+function verificationRequest(
   context: TransactionalProduceContext,
   { topicData, transactionalId }: ProduceRequest & { readonly transactionalId: string },
   apiVersion: number,
   mode: VerificationMode,
-): Question | number | null {
+): VerificationRequest | number | null {
   let participant: Participant | null = null
   const asked = new Map<Partition, number>()
   const found = new Map<Partition, boolean>()
@@ -173,7 +173,7 @@ const NO_GUARD = () => null
  * A transactional batch may wait for its validation while the transaction ends. Appended behind the marker, it would
  * open a transaction that no marker closes. The returned function is called in the turn of the append; null: append.
  */
-export function transactionGuard(partition: Partition, batch: Uint8Array): () => Refusal | null {
+export function transactionGuard(partition: Partition, batch: Uint8Array): () => PartitionError | null {
   if (batch.length < RECORDS || !isTransactional(batch)) return NO_GUARD
   const view = viewOf(batch)
   const guard = markerGuard(partition, {
@@ -189,7 +189,7 @@ export function transactionGuard(partition: Partition, batch: Uint8Array): () =>
 }
 
 /** Older clients do not expect a coordinator's errors here; they repeat a batch that lacks replicas. */
-function refusal(errorCode: number, mode: VerificationMode): Refusal {
+function verificationError(errorCode: number, mode: VerificationMode): PartitionError {
   switch (errorCode) {
     case ErrorCode.COORDINATOR_LOAD_IN_PROGRESS:
     case ErrorCode.COORDINATOR_NOT_AVAILABLE:

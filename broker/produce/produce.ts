@@ -17,7 +17,7 @@ import type { Partition } from '../replication/partition.ts'
 import { DelayedProduce, ProducedPartition } from './delayed-produce.ts'
 import {
   inTransaction,
-  type Refusal,
+  type PartitionError,
   type TransactionalProduceContext,
   transactionGuard,
 } from './produce-in-transaction.ts'
@@ -29,7 +29,7 @@ export interface ProduceContext extends TransactionalProduceContext {
   readonly validations: ValidationQueue
 }
 
-const BROKEN_FRAME = 'a batch of the request has an unknown magic, or a size that no batch has'
+const BROKEN_FRAME = 'a batch of the request has an unknown magic byte or an invalid size'
 /** Errors that Kafka tells without the log's start, though the partition is known. */
 const WITHOUT_LOG_START: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
@@ -52,7 +52,7 @@ export abstract class Produce extends DelayedProduce {
   /** Monotonic; 0: no compressed batch has come yet. */
   #endMs = 0
   /** What the coordinator of its transaction has against a partition; null: nothing. */
-  #transactionRefusal: (partition: Partition) => Refusal | null = NOT_REFUSED
+  #transactionError: (partition: Partition) => PartitionError | null = NOT_REFUSED
 
   /** `apiVersion`: the version of Produce whose rules apply. */
   constructor(context: ProduceContext, acks: number, apiVersion: number, mayWriteInternal: boolean) {
@@ -73,8 +73,8 @@ export abstract class Produce extends DelayedProduce {
       this.#appendAll(request, errorOfAll)
       return
     }
-    const run = (refusalOf: (partition: Partition) => Refusal | null, error: number): void => {
-      this.#transactionRefusal = refusalOf
+    const run = (refusalOf: (partition: Partition) => PartitionError | null, error: number): void => {
+      this.#transactionError = refusalOf
       this.#appendAll(request, error)
     }
     inTransaction(this.#context, { ...request, transactionalId }, this.#apiVersion, run, () => this.onBug())
@@ -105,13 +105,13 @@ export abstract class Produce extends DelayedProduce {
     if (isCompressed(batch) || this.#context.validations.mayConcern(partition)) {
       this.#validateAndAppend(partition, batch, produced)
     } else {
-      this.#append(partition, batch, 'client', this.#transactionRefusal(partition), produced)
+      this.#append(partition, batch, 'client', this.#transactionError(partition), produced)
     }
   }
 
   #validateAndAppend(partition: Partition, batch: Uint8Array, produced: ProducedPartition): void {
-    const endedRefusal = transactionGuard(partition, batch)
-    const append = (acceptance: Acceptance, refused: Refusal | null): void => {
+    const transactionEndedError = transactionGuard(partition, batch)
+    const append = (acceptance: Acceptance, refused: PartitionError | null): void => {
       this.#append(partition, acceptance, 'validated-client', refused, produced)
       // The producer's batches that are in flight behind this one must not be appended before it is sent again.
       if (produced.errorCode === ErrorCode.KAFKA_STORAGE_ERROR) partition.log.producers.refused(batch)
@@ -119,13 +119,13 @@ export abstract class Produce extends DelayedProduce {
     const isOverdue = isCompressed(batch) && this.#isOverdue()
     const acceptance = this.#context.validations.accept(partition, batch, isOverdue, (later) => {
       const isAwaited = this.resume(produced, () =>
-        append(later, this.#transactionRefusal(partition) ?? endedRefusal()),
+        append(later, this.#transactionError(partition) ?? transactionEndedError()),
       )
       // The request has timed out, and the same holds.
       if (!isAwaited) partition.log.producers.refused(batch)
     })
     if (acceptance === null) this.postpone(produced)
-    else append(acceptance, this.#transactionRefusal(partition))
+    else append(acceptance, this.#transactionError(partition))
   }
 
   /** Its batches before this one have taken long: they had to be decompressed. */
@@ -139,14 +139,14 @@ export abstract class Produce extends DelayedProduce {
     partition: Partition,
     batch: Acceptance,
     origin: AppendOrigin,
-    refused: Refusal | null,
+    refused: PartitionError | null,
     produced: ProducedPartition,
   ): void {
     const { acks } = this
     produced.errorCode = refused?.errorCode ?? this.#requestError(partition)
     produced.errorMessage = refused?.message ?? null
     const { log } = partition
-    if (refused?.isOfLog) produced.logStartOffset = log.logStartOffset
+    if (refused?.includesLogStart) produced.logStartOffset = log.logStartOffset
     if (produced.errorCode !== ErrorCode.NONE) return
     const result = batch instanceof Uint8Array ? partition.appendAsLeader(batch, origin, acks) : batch
     produced.errorCode = result.errorCode

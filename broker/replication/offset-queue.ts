@@ -14,12 +14,12 @@ const FIRST_CAPACITY = 2
 const MAX_IDLE_CAPACITY = 1024
 
 /** Until something waits. Never changed. */
-const NOTHING: never[] = []
+const EMPTY: never[] = []
 
 export class OffsetQueue<T> {
   /** As long as each other, a power of two; empty until something waits. */
-  #endOffsets: number[] = NOTHING
-  #entries: (T | undefined)[] = NOTHING
+  #endOffsets: number[] = EMPTY
+  #entries: (T | undefined)[] = EMPTY
   #head = 0
   #count = 0
 
@@ -75,8 +75,8 @@ export class OffsetQueue<T> {
 
   #restOf(): void {
     if (this.#entries.length > FIRST_CAPACITY && this.#entries.length <= MAX_IDLE_CAPACITY) return
-    this.#entries = NOTHING
-    this.#endOffsets = NOTHING
+    this.#entries = EMPTY
+    this.#endOffsets = EMPTY
     this.#head = 0
   }
 

@@ -70,7 +70,7 @@ export class DeadLetters {
     for (let pauseMs = FIRST_PAUSE_MS; next !== null && !isCancelled(); ) {
       const settings = this.#dependencies.settings(groupId)
       if (settings.topic === '') {
-        logger.warn('share: the group has no dead letter topic any more; records are archived without a copy', fields)
+        logger.warn('share: the group no longer has a dead letter topic; records are archived without a copy', fields)
         return
       }
       const from: Position = next
@@ -152,7 +152,7 @@ export class DeadLetters {
 
 function checkSettings({ topic, prefix, createsTopics, isAllowedByTopic }: DeadLetterSettings): void {
   if (topic.startsWith('__')) throw new Error(`the dead letter topic ${topic} begins with __`)
-  if (isAllowedByTopic === false) throw new Error(`the topic ${topic} does not take dead letters`)
+  if (isAllowedByTopic === false) throw new Error(`the topic ${topic} is not enabled as a dead letter topic`)
   if (isAllowedByTopic === undefined && !createsTopics) {
     throw new Error(`the dead letter topic ${topic} does not exist and may not be created`)
   }

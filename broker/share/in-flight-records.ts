@@ -147,7 +147,7 @@ export class InFlightRecords {
     const left = this.#acquireAgain(ask, from, upTo, limit)
     if (left > 0 && upTo >= this.#nextOffset) this.#acquireNew(ask, fetched, from, upTo, left)
     if (aborted !== null) this.#archiveAborted(aborted)
-    return this.#told(from, upTo)
+    return this.#acquiredRanges(from, upTo)
   }
 
   /** Those that are available again. Returns how many more may be acquired. */
@@ -220,23 +220,23 @@ export class InFlightRecords {
   }
 
   /** What the current acquisition has got; neighbours that were cut from one batch are told as one. */
-  #told(from: number, upTo: number): AcquiredRecords[] {
+  #acquiredRanges(from: number, upTo: number): AcquiredRecords[] {
     const { runs } = this.#runs
-    const told: AcquiredRecords[] = []
+    const ranges: AcquiredRecords[] = []
     let before: InFlightRun | null = null
     for (let index = this.#runs.indexFrom(from); index < runs.length && runs[index]!.first <= upTo; index++) {
       const run = runs[index]!
       if (run.acquisition !== this.#acquisitions || run.state !== state.ACQUIRED) continue
-      const last = told[told.length - 1]
+      const last = ranges[ranges.length - 1]
       const isSame =
         before?.batchFirst === run.batchFirst &&
         last?.lastOffset === run.first - 1 &&
         last.deliveryCount === run.deliveryCount
       if (isSame) last.lastOffset = run.last
-      else told.push({ firstOffset: run.first, lastOffset: run.last, deliveryCount: run.deliveryCount })
+      else ranges.push({ firstOffset: run.first, lastOffset: run.last, deliveryCount: run.deliveryCount })
       before = run
     }
-    return told
+    return ranges
   }
 
   /** Compaction has taken away what was available there. */
@@ -286,7 +286,7 @@ export class InFlightRecords {
         ? this.#runs.runs[this.#runs.indexFrom(Math.max(firstOffset, this.#startOffset))]
         : undefined
       const isWholeTwice = twice?.isWhole === true
-      const found = this.#acknowledgeFault(memberId, one)
+      const found = this.#acknowledgeProblem(memberId, one)
       if (found !== null) return found
       if (isTwice) return isWholeTwice ? fault.NOT_ACQUIRED : fault.OFFSET_NOT_ACQUIRED
       // What it has only renewed is acquired still.
@@ -305,7 +305,7 @@ export class InFlightRecords {
     return null
   }
 
-  #acknowledgeFault(memberId: string, { firstOffset, lastOffset, types }: Acknowledgement): ApiError | null {
+  #acknowledgeProblem(memberId: string, { firstOffset, lastOffset, types }: Acknowledgement): ApiError | null {
     const start = this.#startOffset
     // Gone meanwhile with the start of the log.
     if (lastOffset < start) return null

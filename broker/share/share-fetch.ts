@@ -18,7 +18,7 @@ import { releaseAll } from '../../host/memory/slab.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { STALE_READ } from '../../storage/log/log-reader.ts'
 import type { FetchMemory } from '../fetch/delayed-fetch.ts'
-import { isNowhere } from '../fetch/fetch-target.ts'
+import { isUnknownPartition } from '../fetch/fetch-target.ts'
 import { Deadline, type Deadlines } from '../replication/deadlines.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { PartitionWatcher } from '../replication/watchers.ts'
@@ -190,7 +190,7 @@ export class ShareFetch extends Deadline {
     let size = 0
     let isSomewhere = false
     for (const { share, errorCode } of this.#targets) {
-      if (isNowhere(errorCode)) continue
+      if (isUnknownPartition(errorCode)) continue
       isSomewhere = true
       if (share === null || errorCode !== ErrorCode.NONE || share.errorCode !== ErrorCode.NONE) return true
       const { records } = share
@@ -327,7 +327,7 @@ export class ShareFetch extends Deadline {
 
   #onAllTried(): void {
     this.#isTrying = false
-    const somewhere = this.#targets.filter(({ errorCode }) => !isNowhere(errorCode))
+    const somewhere = this.#targets.filter(({ errorCode }) => !isUnknownPartition(errorCode))
     const hasError = somewhere.length === 0 || somewhere.some(({ errorCode }) => errorCode !== ErrorCode.NONE)
     // The next fetch goes on behind what was passed over.
     const hasMore = this.#targets.some(({ emptyReads }) => emptyReads >= MAX_EMPTY_READS)

@@ -78,7 +78,7 @@ export class SharePartition {
     this.key = options.key
     this.partition = options.partition
     this.leaderEpoch = options.partition.leaderEpoch
-    this.#load().catch((error: unknown) => this.#onBug('its state cannot be loaded', error))
+    this.#load().catch((error: unknown) => this.#onBug('cannot load the delivery state', error))
   }
 
   /** Null: it is not loaded yet, or fenced. */
@@ -146,7 +146,7 @@ export class SharePartition {
     )
     if (this.#errorCode !== ErrorCode.NONE) return
     if (errorCode !== ErrorCode.NONE) {
-      this.#log('its state cannot be read', errorCode, errorMessage)
+      this.#log('cannot read the delivery state', errorCode, errorMessage)
       // Who fetches has no word for a coordinator that is not there, only for another leader.
       const isTransient = clientError(errorCode) === ErrorCode.COORDINATOR_NOT_AVAILABLE
       this.fence(isTransient ? ErrorCode.NOT_LEADER_OR_FOLLOWER : clientError(errorCode))
@@ -172,7 +172,7 @@ export class SharePartition {
       return await initialOffset(partition.log, settings(), host.clock)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
-      this.#log('where it begins cannot be read', ErrorCode.KAFKA_STORAGE_ERROR, error.message)
+      this.#log('cannot determine the start offset', ErrorCode.KAFKA_STORAGE_ERROR, error.message)
       return UNREADABLE
     }
   }
@@ -242,11 +242,11 @@ export class SharePartition {
         this.#openCount--
         if (this.#isEvicting) this.evictWhenIdle()
       })
-      .catch((error: unknown) => this.#onBug('a change of its state failed', error))
+      .catch((error: unknown) => this.#onBug('a delivery state update failed', error))
   }
 
   #onWriteFailed({ errorCode, errorMessage }: StateResponse): void {
-    this.#log('a change of its state was refused', errorCode, errorMessage)
+    this.#log('a delivery state update was rejected', errorCode, errorMessage)
     if (FENCING.has(errorCode)) this.fence(clientError(errorCode))
   }
 

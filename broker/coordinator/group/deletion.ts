@@ -128,7 +128,7 @@ export function deleteOffsetsOfLostTopics(machine: GroupMachine): GroupOutcome {
     }
   }
   if (lost.size > 0) {
-    host.logger.info('group: offsets of topics that are gone are deleted', {
+    host.logger.info('group: deleted the offsets of deleted topics', {
       offsets: records.length,
       topics: lost.size,
     })

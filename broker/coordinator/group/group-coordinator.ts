@@ -323,6 +323,13 @@ export class GroupCoordinator implements GroupShards {
     return partition !== undefined && this.#runtime.shard(partition)?.machine?.groups.get(groupId) instanceof ShareGroup
   }
 
+  /** Whether the committed state has no such group. False while its shard is loading or has uncommitted records. */
+  isKnownAbsent(groupId: string): boolean {
+    const partition = this.partitionOf(groupId)
+    const machine = partition === undefined ? undefined : this.#runtime.shard(partition)?.committedMachine
+    return machine !== undefined && !machine.groups.has(groupId)
+  }
+
   deleteGroup(groupId: string): Promise<DeleteGroupResponse> {
     return this.run<DeleteGroupResponse>(
       groupId,

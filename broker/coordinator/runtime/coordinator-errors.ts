@@ -4,13 +4,13 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 
 /** For answers that say why; those of some APIs do not. */
-export function coordinatorRefusal(errorCode: number): { errorCode: number; errorMessage: string | null } {
+export function coordinatorApiError(errorCode: number): { errorCode: number; errorMessage: string | null } {
   return { errorCode, errorMessage: MESSAGES.get(errorCode) ?? null }
 }
 
 const MESSAGES: ReadonlyMap<number, string> = new Map([
   [ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, 'The coordinator is loading its state.'],
-  [ErrorCode.COORDINATOR_NOT_AVAILABLE, 'The coordinator cannot do it now.'],
+  [ErrorCode.COORDINATOR_NOT_AVAILABLE, 'The coordinator is temporarily unavailable.'],
   [ErrorCode.NOT_COORDINATOR, 'This broker is not the coordinator.'],
 ])
 

@@ -48,7 +48,10 @@ export class CoordinatorRuntime<M extends StateMachine<R>, R> {
     this.#hasWarned = true
     const { host, topic } = this.#options
     const fields = { topic, from: this.#partitionCount, to: count }
-    host.logger.warn('coordinator: its topic has more partitions; after a restart most keys begin anew', fields)
+    host.logger.warn(
+      'coordinator: the internal topic gained partitions; a restart loses the state of most keys',
+      fields,
+    )
   }
 
   shard(partition: number): Shard<M, R> | undefined {

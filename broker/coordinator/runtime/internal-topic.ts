@@ -49,7 +49,7 @@ export class InternalTopic {
   }
 
   #warn(fields: { readonly error: string; readonly message?: string }): void {
-    this.#logger.warn('coordinator: a topic cannot be created', { topic: this.name, ...fields })
+    this.#logger.warn('coordinator: an internal topic cannot be created', { topic: this.name, ...fields })
   }
 }
 

@@ -22,7 +22,7 @@ export class Reply<T> {
 
   /** The first answer counts; a second one is a bug. */
   send(response: T): void {
-    if (this.#response !== null) throw new Error('assertion: a request was answered twice')
+    if (this.#response !== null) throw new Error('assertion: a request got two responses')
     this.#response = { value: response }
     this.#owner.onSent(this)
   }
@@ -33,7 +33,7 @@ export class Reply<T> {
 
   /** For the shard: the answer is safe to give. */
   deliver(): void {
-    if (this.#response === null) throw new Error('assertion: an answer is delivered before it is given')
+    if (this.#response === null) throw new Error('assertion: a response is delivered before it is set')
     this.#resolve(this.#response.value)
   }
 

@@ -100,6 +100,11 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
     return this.#phase === 'active' ? this.#machine : undefined
   }
 
+  /** The state, if all of it is committed: what is read from it can be sent to a client without waiting. */
+  get committedMachine(): M | undefined {
+    return this.#committedOffset >= this.#endOffset ? this.machine : undefined
+  }
+
   /** Runs an event; the promise is kept when the answer is safe to give. `onError` words an error as an answer. */
   run<T>(event: (machine: M, reply: Reply<T>) => Outcome<R>, onError: (errorCode: number) => T): Promise<T> {
     if (this.#phase === 'loading') return Promise.resolve(onError(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS))
@@ -350,7 +355,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
     const type = JSON.stringify(fields)
     if (this.#unknownTypes.has(type)) return
     this.#unknownTypes.add(type)
-    this.#options.host.logger.warn('coordinator: records of an unknown type are kept and not applied', {
+    this.#options.host.logger.warn('coordinator: records of an unknown type are retained but not applied', {
       partition: this.#options.name,
       offset,
       ...fields,

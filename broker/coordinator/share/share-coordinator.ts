@@ -6,7 +6,7 @@ import type { Host } from '../../../host/host.ts'
 import type { ShareRecordInput } from '../../../protocol/messages/share-state/share-records.ts'
 import type { Codec } from '../../../protocol/records/layout.ts'
 import { SHARE_TOPIC } from '../../metadata/internal-topics.ts'
-import { coordinatorErrorOf, coordinatorRefusal } from '../runtime/coordinator-errors.ts'
+import { coordinatorApiError, coordinatorErrorOf } from '../runtime/coordinator-errors.ts'
 import type { CoordinatorPartition } from '../runtime/coordinator-partition.ts'
 import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts'
 import type { Reply } from '../runtime/reply.ts'
@@ -149,5 +149,5 @@ export function isCoordinatorKey(key: string): boolean {
 }
 
 export function stateError(errorCode: number): StateResponse {
-  return failed(errorCode, coordinatorRefusal(errorCode).errorMessage)
+  return failed(errorCode, coordinatorApiError(errorCode).errorMessage)
 }

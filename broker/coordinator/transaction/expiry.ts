@@ -25,7 +25,7 @@ function abortTimedOut(machine: TransactionMachine): TransactionOutcome {
     const fenced = fence(machine, transaction)
     if (fenced === undefined) continue
     aborted.push(fenced)
-    machine.host.logger.info('transaction: aborted, for it takes longer than its producer has said', {
+    machine.host.logger.info('transaction: aborted because it exceeded its timeout', {
       transactionalId: transaction.transactionalId,
       timeoutMs: transaction.timeoutMs,
     })

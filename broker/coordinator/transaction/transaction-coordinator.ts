@@ -238,7 +238,7 @@ function takeProducerId(host: Host, producerIds: ProducerIds): bigint | undefine
   const id = producerIds.take()
   if (id !== undefined) return id
   producerIds.replenish().catch((error: unknown) => {
-    host.logger.error('transaction: no producer ids', { error: String(error) })
+    host.logger.error('transaction: cannot allocate producer ids', { error: String(error) })
   })
   return undefined
 }

@@ -39,7 +39,7 @@ export class TransactionStateMachine implements TransactionMachine, StateMachine
   replay({ transactionalId, transaction }: TransactionRecord): void {
     if (transaction === null) this.transactions.delete(transactionalId)
     else this.transactions.set(transactionalId, transaction)
-    if (transaction === null || !isDeciding(transaction)) this.#tellIdle(transactionalId)
+    if (transaction === null || !isDeciding(transaction)) this.#notifyIdle(transactionalId)
   }
 
   /** Nobody writes to this log in transactions. */
@@ -68,7 +68,7 @@ export class TransactionStateMachine implements TransactionMachine, StateMachine
     }
   }
 
-  #tellIdle(transactionalId: string): void {
+  #notifyIdle(transactionalId: string): void {
     const waiters = this.#idleWaiters.get(transactionalId)
     if (waiters === undefined) return
     this.#idleWaiters.delete(transactionalId)

@@ -32,7 +32,7 @@ export const describeConfigs = controlHandler('DescribeConfigs', (services, requ
     const found =
       described < MAX_DESCRIBED
         ? describe(services, resourceType, resourceName)
-        : invalidRequest(`more than ${MAX_DESCRIBED} settings in one answer; ask for fewer resources at a time`)
+        : invalidRequest(`more than ${MAX_DESCRIBED} settings in one response; request fewer resources at a time`)
     if ('errorCode' in found) return { ...found, resourceType, resourceName, configs: [] }
     described += found.length
     const keys = (configurationKeys?.length ?? 0) === 0 ? null : new Set(configurationKeys)

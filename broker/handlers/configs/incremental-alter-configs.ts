@@ -7,14 +7,14 @@ import { RESOURCE } from '../../metadata/image.ts'
 import { controlHandler } from '../handler.ts'
 import { askController } from '../topics/controller-request.ts'
 import { alterLoggers } from './loggers.ts'
-import { kindFault, preliminaryFaults, respondToEach } from './resources.ts'
+import { kindProblem, preliminaryFaults, respondToEach } from './resources.ts'
 
 export const incrementalAlterConfigs = controlHandler('IncrementalAlterConfigs', (services, request, client) => {
   const { nodeId, loggers } = services
   const faults = preliminaryFaults(request.resources, (resource) =>
     resource.resourceType === RESOURCE.brokerLogger && !client.isForwarded
       ? alterLoggers(resource, nodeId, loggers, request.validateOnly)
-      : kindFault(resource, services, client),
+      : kindProblem(resource, services, client),
   )
   return respondToEach(request.resources, faults, (resources, onNoResponse) =>
     askController(services, 'IncrementalAlterConfigs', { ...request, resources }, onNoResponse, { client }),

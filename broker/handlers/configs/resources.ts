@@ -89,7 +89,7 @@ function valuesFault({ configs }: AlteredResource): Fault | null {
   return invalidRequest(`Null value not supported for : ${nulls.map(({ name }) => name).join(', ')}`)
 }
 
-export function kindFault(
+export function kindProblem(
   resource: AlteredResource,
   { config, nodeId }: ControlServices,
   { isForwarded }: RequestContext,

@@ -46,10 +46,10 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
   }
   const delayed = services.fetches.prepare(targets, limits, follower, () => {
     if (quotas.isActive && follower === null && respondIfThrottled(services, context, call)) return
-    const told = context.tell()
+    const included = context.responseTargets()
     let hasFailed = false
-    for (let index = 0; index < told.length; index++) {
-      const target = told[index]!
+    for (let index = 0; index < included.length; index++) {
+      const target = included[index]!
       setAbortedTransactions(target, limits.readCommitted)
       if (target.partition !== null && follower === null) target.partition.bytesOut += target.recordsSize
       if (target.errorCode !== ErrorCode.NONE && !USUAL_FETCH_ERRORS.has(target.errorCode)) hasFailed = true
@@ -63,8 +63,8 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
       throttleTimeMs: NOT_THROTTLED,
       errorCode: ErrorCode.NONE,
       sessionId: context.sessionId,
-      responses: byTopic(told),
-      nodeEndpoints: call.apiVersion >= LEADERS_SINCE ? nameLeaders(told, services, call) : NOTHING,
+      responses: byTopic(included),
+      nodeEndpoints: call.apiVersion >= LEADERS_SINCE ? nameLeaders(included, services, call) : NOTHING,
     })
     context.end()
   })

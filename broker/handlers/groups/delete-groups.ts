@@ -11,13 +11,20 @@ import { deleteShareState } from '../share/delete-share-state.ts'
 
 export const deleteGroups = handler('DeleteGroups', async (services, { groupsNames }) => {
   const { groups } = services
-  const results = await mapInWindows([...new Set(groupsNames)], async (groupId) => {
+  const results = Array.from(new Set(groupsNames), notFound)
+  // An unknown group needs no coordinator event, whose promises and closures take many times the size of its id.
+  const candidates = results.filter(({ groupId }) => !groups.isKnownAbsent(groupId))
+  await mapInWindows(candidates, async (result) => {
+    const { groupId } = result
     const deletion = groups.isShareGroup(groupId) ? deleteShareGroup(services, groupId) : groups.deleteGroup(groupId)
-    const { errorCode, errorMessage } = await deletion
-    return { groupId, errorCode, errorMessage }
+    Object.assign(result, await deletion)
   })
   return { results }
 })
+
+function notFound(groupId: string): ApiError & { readonly groupId: string } {
+  return { groupId, errorCode: ErrorCode.GROUP_ID_NOT_FOUND, errorMessage: null }
+}
 
 async function deleteShareGroup(services: Services, groupId: string): Promise<ApiError> {
   const { refusal, codes } = await deleteShareState(services, groupId, null)

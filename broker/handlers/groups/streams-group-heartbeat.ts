@@ -21,7 +21,7 @@ export const streamsGroupHeartbeat = handler('StreamsGroupHeartbeat', async (ser
   if (!isGroupProtocolEnabled(services, 'streams', 'streams.version')) {
     return heartbeatError(ErrorCode.UNSUPPORTED_VERSION).response
   }
-  const wrong = namesFault(request)
+  const wrong = namesProblem(request)
   if (wrong !== null) return heartbeatError(ErrorCode.STREAMS_INVALID_TOPOLOGY, wrong).response
   const { groups } = services
   const { response, missingTopics } = await heartbeat(groups, context, request)
@@ -39,7 +39,7 @@ export const streamsGroupHeartbeat = handler('StreamsGroupHeartbeat', async (ser
 })
 
 /** Topics that no application may use, or that cannot be. */
-function namesFault({ topology }: RequestOf<'StreamsGroupHeartbeat'>): string | null {
+function namesProblem({ topology }: RequestOf<'StreamsGroupHeartbeat'>): string | null {
   const names = new Set<string>()
   for (const subtopology of topology?.subtopologies ?? []) {
     const { sourceTopics, repartitionSinkTopics, repartitionSourceTopics, stateChangelogTopics } = subtopology

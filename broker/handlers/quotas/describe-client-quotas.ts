@@ -14,7 +14,7 @@ type Component = RequestOf<'DescribeClientQuotas'>['components'][number]
 const MATCH = { exact: 0, default: 1, any: 2 } as const
 
 export const describeClientQuotas = handler('DescribeClientQuotas', (services, { components, strict }) => {
-  const wrong = filterFault(components)
+  const wrong = filterProblem(components)
   if (wrong !== null) return { ...wrong, entries: null }
   // Strictly nothing is what no entity has.
   const isAsked = (entity: QuotaEntity) =>
@@ -30,7 +30,7 @@ function isMatch({ entityType, matchType, match }: Component, entity: QuotaEntit
   return entry !== undefined && (matchType === MATCH.any || entry.entityName === match)
 }
 
-function filterFault(components: readonly Component[]): Fault | null {
+function filterProblem(components: readonly Component[]): Fault | null {
   const seen = new Set<string>()
   for (const component of components) {
     const { entityType } = component
@@ -41,7 +41,7 @@ function filterFault(components: readonly Component[]): Fault | null {
     if (!ENTITIES.includes(entityType)) {
       return fault(ErrorCode.UNSUPPORTED_VERSION, `Unsupported entity type ${entityType}`)
     }
-    const wrong = matchFault(component)
+    const wrong = matchProblem(component)
     if (wrong !== null) return invalid(wrong)
     if (seen.has(ENTITY.ip) && seen.size > 1) {
       return invalid('An IP filter component is not to be used with a user or client-id component.')
@@ -50,7 +50,7 @@ function filterFault(components: readonly Component[]): Fault | null {
   return null
 }
 
-function matchFault({ matchType, match }: Component): string | null {
+function matchProblem({ matchType, match }: Component): string | null {
   if (matchType === MATCH.exact) {
     return match === null ? 'Request specified MATCH_TYPE_EXACT, but set match string to null.' : null
   }

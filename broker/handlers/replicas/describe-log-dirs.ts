@@ -69,7 +69,7 @@ function space({ host }: Services, path: string) {
     return { totalBytes: BigInt(totalSize), usableBytes: BigInt(freeSize) }
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
-    host.logger.warn('cannot tell the space of a log directory', { path, error: error.message })
+    host.logger.warn('cannot read the free space of a log directory', { path, error: error.message })
     return { totalBytes: -1n, usableBytes: -1n }
   }
 }

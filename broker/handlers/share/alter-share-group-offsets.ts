@@ -7,14 +7,14 @@ import { ZERO_UUID } from '../../../protocol/wire.ts'
 import { fault } from '../../controller/decision.ts'
 import { initializeState } from '../../coordinator/group/share/requests.ts'
 import { type Alteration, beginAlteration, stateInitialized } from '../../coordinator/group/share/state-plans.ts'
-import { coordinatorRefusal } from '../../coordinator/runtime/coordinator-errors.ts'
+import { coordinatorApiError } from '../../coordinator/runtime/coordinator-errors.ts'
 import type { TopicsImage } from '../../metadata/image.ts'
 import { handler } from '../handler.ts'
 import { hasShareGroups, NO_SHARE_GROUPS } from './enabled.ts'
 
 const UNKNOWN = 'This server does not host this topic-partition.'
 
-const NO_NAME = fault(ErrorCode.INVALID_GROUP_ID, 'The group has no name.')
+const NO_NAME = fault(ErrorCode.INVALID_GROUP_ID, 'The group id must not be empty.')
 
 export const alterShareGroupOffsets = handler('AlterShareGroupOffsets', async (services, request) => {
   if (!hasShareGroups(services)) return { ...NO_SHARE_GROUPS, responses: [] }
@@ -31,7 +31,7 @@ export const alterShareGroupOffsets = handler('AlterShareGroupOffsets', async (s
   const { refusal, stateEpoch } = await groups.run<Alteration>(
     groupId,
     (machine, reply) => beginAlteration(machine, groupId, known, reply),
-    (errorCode) => ({ refusal: coordinatorRefusal(errorCode), stateEpoch: -1 }),
+    (errorCode) => ({ refusal: coordinatorApiError(errorCode), stateEpoch: -1 }),
   )
   if (refusal !== null) return { ...refusal, responses: [] }
   const topics = known.map((topic) => ({ ...topic, stateEpoch }))

@@ -7,7 +7,7 @@ import { handler } from '../handler.ts'
 import { deleteShareState } from './delete-share-state.ts'
 import { hasShareGroups, NO_SHARE_GROUPS } from './enabled.ts'
 
-const NO_NAME = fault(ErrorCode.INVALID_GROUP_ID, 'The group has no name.')
+const NO_NAME = fault(ErrorCode.INVALID_GROUP_ID, 'The group id must not be empty.')
 
 export const deleteShareGroupOffsets = handler('DeleteShareGroupOffsets', async (services, request) => {
   if (!hasShareGroups(services)) return { ...NO_SHARE_GROUPS, responses: [] }

@@ -3,7 +3,7 @@
 import type { ApiError } from '../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { beginDeletion, type Deletion, endDeletion } from '../../coordinator/group/share/state-plans.ts'
-import { coordinatorRefusal } from '../../coordinator/runtime/coordinator-errors.ts'
+import { coordinatorApiError } from '../../coordinator/runtime/coordinator-errors.ts'
 import type { Services } from '../../services.ts'
 
 const NO_TOPIC = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
@@ -17,7 +17,7 @@ export async function deleteShareState(
   const { refusal, topics, groupEpoch } = await groups.run<Deletion>(
     groupId,
     (machine, reply) => beginDeletion(machine, groupId, topicIds, reply),
-    (errorCode) => ({ refusal: coordinatorRefusal(errorCode), topics: new Map(), groupEpoch: -1 }),
+    (errorCode) => ({ refusal: coordinatorApiError(errorCode), topics: new Map(), groupEpoch: -1 }),
   )
   const codes = new Map<string, number>()
   if (refusal !== null) return { refusal, codes }

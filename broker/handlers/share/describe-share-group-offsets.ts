@@ -4,7 +4,7 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
 import { type KnownState, knownState } from '../../coordinator/group/share/state-plans.ts'
-import { coordinatorRefusal } from '../../coordinator/runtime/coordinator-errors.ts'
+import { coordinatorApiError } from '../../coordinator/runtime/coordinator-errors.ts'
 import { mapInWindows, OUTER_WINDOW_SIZE } from '../../coordinator/runtime/in-windows.ts'
 import { fetchEndOffsets } from '../../replication/end-offsets.ts'
 import type { Services } from '../../services.ts'
@@ -37,7 +37,7 @@ async function describe(
     : await services.groups.run<KnownState>(
         groupId,
         (machine, reply) => knownState(machine, groupId, reply),
-        (errorCode) => ({ topics: new Map(), refusal: coordinatorRefusal(errorCode) }),
+        (errorCode) => ({ topics: new Map(), refusal: coordinatorApiError(errorCode) }),
       )
   if (known.refusal !== null) return { groupId, topics: [], ...known.refusal }
   const all = [...known.topics.values()].map(({ name, partitions }) => {

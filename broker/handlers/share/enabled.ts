@@ -5,7 +5,7 @@ import { fault } from '../../controller/decision.ts'
 import type { Services } from '../../services.ts'
 
 /** For answers that have words for it. */
-export const NO_SHARE_GROUPS = fault(ErrorCode.UNSUPPORTED_VERSION, 'share.version is 0: there are no share groups.')
+export const NO_SHARE_GROUPS = fault(ErrorCode.UNSUPPORTED_VERSION, 'Share groups are disabled: share.version is 0.')
 
 export function hasShareGroups({ metadata }: Services): boolean {
   return (metadata.image.features.get('share.version') ?? 0) > 0

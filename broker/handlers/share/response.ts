@@ -7,16 +7,16 @@ import { currentLeader, leaderEndpoints } from '../data/current-leader.ts'
 
 export const NO_LEADER = { leaderId: 0, leaderEpoch: 0 }
 
-interface Told {
+interface PartitionResult {
   readonly topicId: string
   readonly partitionIndex: number
   readonly errorCode: number
   currentLeader: { readonly leaderId: number; readonly leaderEpoch: number }
 }
 
-export function byTopic<T extends Told>(told: readonly T[]): { topicId: string; partitions: T[] }[] {
+export function byTopic<T extends PartitionResult>(results: readonly T[]): { topicId: string; partitions: T[] }[] {
   const topics = new Map<string, T[]>()
-  for (const one of told) {
+  for (const one of results) {
     const partitions = topics.get(one.topicId)
     if (partitions === undefined) topics.set(one.topicId, [one])
     else partitions.push(one)
@@ -25,9 +25,9 @@ export function byTopic<T extends Told>(told: readonly T[]): { topicId: string; 
 }
 
 /** Fills in the leaders, and returns where they are. */
-export function nameLeaders(services: Services, listener: string, told: readonly Told[]) {
+export function nameLeaders(services: Services, listener: string, results: readonly PartitionResult[]) {
   const leaderIds = new Set<number>()
-  for (const one of told) {
+  for (const one of results) {
     if (one.errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER && one.errorCode !== ErrorCode.FENCED_LEADER_EPOCH) continue
     one.currentLeader = currentLeader(services, '', one.topicId, one.partitionIndex)
     leaderIds.add(one.currentLeader.leaderId)

@@ -28,19 +28,19 @@ export const shareAcknowledge = deferredHandler('ShareAcknowledge', (services, r
   if (typeof session === 'number') return refuse(session)
   const options = { mayRenew: call.apiVersion >= RENEWAL_SINCE, isRenewal: request.isRenewAck }
   acknowledgeAll(services, shares, session, request.topics, options, (responses) => {
-    const tell = () => {
-      const told = responses.map((one) => ({ ...one, currentLeader: NO_LEADER }))
-      const nodeEndpoints = nameLeaders(services, call.listener, told)
+    const sendResponse = () => {
+      const results = responses.map((one) => ({ ...one, currentLeader: NO_LEADER }))
+      const nodeEndpoints = nameLeaders(services, call.listener, results)
       call.respond({
         throttleTimeMs: NOT_THROTTLED,
         errorCode: ErrorCode.NONE,
         errorMessage: null,
         acquisitionLockTimeoutMs: shares.settingsOf(groupId).lockDurationMs,
-        responses: byTopic(told),
+        responses: byTopic(results),
         nodeEndpoints,
       })
     }
-    if (epoch === FINAL_EPOCH) shares.sessions.close(session, tell)
-    else tell()
+    if (epoch === FINAL_EPOCH) shares.sessions.close(session, sendResponse)
+    else sendResponse()
   })
 })

@@ -92,7 +92,7 @@ function serve(services: Services, request: Request, call: Call<'ShareFetch'>, s
     if (acknowledged === null || fetched === null) return
     reading?.release()
     const [targets, responses] = [fetched, acknowledged]
-    const end = () => tell(services, request, call, session, targets, responses)
+    const end = () => sendResponse(services, request, call, session, targets, responses)
     if (isFinal) shares.sessions.close(session, end)
     else end()
   }
@@ -137,7 +137,7 @@ function serve(services: Services, request: Request, call: Call<'ShareFetch'>, s
   else host.timers.endOfTurn(() => fetch.start())
 }
 
-function tell(
+function sendResponse(
   services: Services,
   request: Request,
   call: Call<'ShareFetch'>,
@@ -152,19 +152,19 @@ function tell(
     // A partition that is named twice has one answer: what was refused is not to look as if it had been taken.
     if ((acknowledgements.get(key)?.errorCode ?? ErrorCode.NONE) === ErrorCode.NONE) acknowledgements.set(key, one)
   }
-  const told = []
+  const results = []
   for (const { topicId, index: partitionIndex, errorCode, records, acquired } of targets) {
     const key = `${topicId}:${partitionIndex}`
     const acknowledgement = acknowledgements.get(key)
     acknowledgements.delete(key)
     const isNews = acquired.length > 0 || errorCode !== ErrorCode.NONE || acknowledgement !== undefined
     if (isNews || isFull)
-      told.push(toldPartition(topicId, partitionIndex, errorCode, acknowledgement, records, acquired))
+      results.push(partitionResult(topicId, partitionIndex, errorCode, acknowledgement, records, acquired))
   }
   for (const one of acknowledgements.values()) {
-    told.push(toldPartition(one.topicId, one.partitionIndex, ErrorCode.NONE, one, [], []))
+    results.push(partitionResult(one.topicId, one.partitionIndex, ErrorCode.NONE, one, [], []))
   }
-  const nodeEndpoints = nameLeaders(services, call.listener, told)
+  const nodeEndpoints = nameLeaders(services, call.listener, results)
   let size = 0
   for (const { topicId, index, records } of targets) {
     let recordsSize = 0
@@ -179,12 +179,12 @@ function tell(
     errorCode: ErrorCode.NONE,
     errorMessage: null,
     acquisitionLockTimeoutMs: services.shares.settingsOf(session.groupId).lockDurationMs,
-    responses: byTopic(told),
+    responses: byTopic(results),
     nodeEndpoints,
   })
 }
 
-function toldPartition(
+function partitionResult(
   topicId: string,
   partitionIndex: number,
   errorCode: number,

@@ -58,7 +58,7 @@ export const readShareGroupState = handler('ReadShareGroupState', async ({ share
 const MAX_BATCHES = 20_000
 const TOO_MANY_BATCHES = {
   errorCode: ErrorCode.INVALID_REQUEST,
-  errorMessage: `More than ${MAX_BATCHES} state batches of a partition.`,
+  errorMessage: `More than ${MAX_BATCHES} state batches for one partition.`,
 }
 
 export const writeShareGroupState = handler('WriteShareGroupState', async ({ shareCoordinator }, request) => {

@@ -11,7 +11,7 @@ const COMPRESSION_TYPES = [4, 3, 1, 2]
 
 export const getTelemetrySubscriptions = handler('GetTelemetrySubscriptions', (services, request, context) => {
   const { telemetry } = services
-  const found = telemetry.subscribe(request.clientInstanceId, askerOf(context))
+  const found = telemetry.subscribe(request.clientInstanceId, clientInfoOf(context))
   if (typeof found === 'number') {
     return {
       errorCode: found,
@@ -37,10 +37,10 @@ export const getTelemetrySubscriptions = handler('GetTelemetrySubscriptions', (s
 })
 
 export const pushTelemetry = handler('PushTelemetry', (services, request, context) => ({
-  errorCode: services.telemetry.push(request, askerOf(context)),
+  errorCode: services.telemetry.push(request, clientInfoOf(context)),
 }))
 
-function askerOf(context: RequestContext): ClientInfo {
+function clientInfoOf(context: RequestContext): ClientInfo {
   return {
     client_id: context.clientId ?? '',
     client_software_name: context.clientSoftwareName,

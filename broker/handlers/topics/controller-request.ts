@@ -38,7 +38,7 @@ export async function askController<Name extends ControllerApi>(
     if (error instanceof TooManyRecords) return onNoResponse(fault(ErrorCode.UNKNOWN_SERVER_ERROR, error.message))
     if (error instanceof EnvelopeRefused) return onNoResponse(refusalOf(error))
     if (!(error instanceof NotCommitted)) throw error
-    services.host.logger.warn('the controller did not answer', { api: name, error: error.message })
+    services.host.logger.warn('the controller did not respond', { api: name, error: error.message })
     return onNoResponse(TIMED_OUT)
   }
 }

@@ -30,12 +30,12 @@ export function partitionView(
   partition: PartitionImage,
   partitionIndex: number,
   listener: string,
-  tellsListener: boolean,
+  reportsMissingListener: boolean,
 ): PartitionView {
   const { leader } = partition
   const isReachable = image.brokers.endpoint(leader, listener) !== undefined
   const isAlive = image.brokers.get(leader)?.fenced === false
-  const missing = isAlive && tellsListener ? ErrorCode.LISTENER_NOT_FOUND : ErrorCode.LEADER_NOT_AVAILABLE
+  const missing = isAlive && reportsMissingListener ? ErrorCode.LISTENER_NOT_FOUND : ErrorCode.LEADER_NOT_AVAILABLE
   return {
     errorCode: isReachable ? ErrorCode.NONE : missing,
     partitionIndex,

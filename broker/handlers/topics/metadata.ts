@@ -96,9 +96,9 @@ function topicRow(
   { apiVersion, listener }: RequestContext,
 ): TopicRow {
   const { image } = services.metadata
-  const tellsListener = apiVersion >= LISTENER_ERROR_SINCE
+  const reportsMissingListener = apiVersion >= LISTENER_ERROR_SINCE
   const partitions = topic.partitions.map((partition, index) => {
-    const row = partitionView(image, partition, index, listener, tellsListener)
+    const row = partitionView(image, partition, index, listener, reportsMissingListener)
     return apiVersion > 0 || row.errorCode !== ErrorCode.NONE ? row : withoutUnreachable(services, row, listener)
   })
   return { ...topicHead(topic), partitions, topicAuthorizedOperations: topicOperations(request) }

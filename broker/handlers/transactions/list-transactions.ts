@@ -3,7 +3,7 @@
 
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { loadRegexEngine, regexFault, regexMatcher } from '../../coordinator/group/consumer/regex.ts'
+import { loadRegexEngine, regexMatcher, regexProblem } from '../../coordinator/group/consumer/regex.ts'
 import { TRANSACTION_STATES } from '../../coordinator/transaction/transaction.ts'
 import { handler } from '../handler.ts'
 
@@ -13,7 +13,7 @@ export const listTransactions = handler('ListTransactions', async ({ transaction
   const { stateFilters, producerIdFilters, durationFilter, transactionalIdPattern: pattern } = request
   const unknownStateFilters = stateFilters.filter((state) => !KNOWN_STATES.has(state))
   if (pattern !== null) await loadRegexEngine()
-  if (pattern !== null && regexFault(pattern) !== null) {
+  if (pattern !== null && regexProblem(pattern) !== null) {
     return { errorCode: ErrorCode.INVALID_REGULAR_EXPRESSION, unknownStateFilters: [], transactionStates: [] }
   }
   const { errorCode, transactions: listed } = await transactions.list({

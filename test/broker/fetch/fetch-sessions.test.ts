@@ -39,7 +39,7 @@ function response(targets: readonly FetchTarget[], changes: Record<number, Parti
 }
 
 function tellAndEnd(context: FetchContext): readonly FetchTarget[] {
-  const told = context.tell()
+  const told = context.responseTargets()
   context.end()
   return told
 }

@@ -158,7 +158,7 @@ function addMember(
   if (group.state === 'PreparingRebalance' && group.previousState === 'Empty') group.newMemberAdded = true
   group.add(member, request.protocolType, reply)
   extendSession(machine, group, memberId, NEW_MEMBER_JOIN_TIMEOUT_MS)
-  return rebalanceOrCompleteJoin(machine, group, `${memberId} joins: ${request.reason ?? 'no reason given'}`)
+  return rebalanceOrCompleteJoin(machine, group, `${memberId} joined: ${request.reason ?? 'no reason given'}`)
 }
 
 function rejoin(machine: GroupMachine, group: ClassicGroup, request: JoinRequest, reply: JoinReply): GroupOutcome {
@@ -174,7 +174,7 @@ function rejoin(machine: GroupMachine, group: ClassicGroup, request: JoinRequest
     return NOTHING
   }
   updateMember(group, member, request, reply)
-  return rebalanceOrCompleteJoin(machine, group, `${memberId} joins again: ${request.reason ?? 'no reason given'}`)
+  return rebalanceOrCompleteJoin(machine, group, `${memberId} rejoined: ${request.reason ?? 'no reason given'}`)
 }
 
 function updateMember(group: ClassicGroup, member: ClassicMember, request: JoinRequest, reply: JoinReply): void {
@@ -213,7 +213,7 @@ function replaceStaticMember(
     return { records: [groupRecord(group)], applied: response, refused }
   }
   group.park(member, reply)
-  const reason = `instance ${request.groupInstanceId} comes back as ${memberId}`
+  const reason = `instance ${request.groupInstanceId} rejoined as ${memberId}`
   // The leader may be assigning to the old member id right now.
   if (group.state !== 'PreparingRebalance') return prepareRebalance(machine, group, reason)
   return completeJoinIfAllJoined(machine, group)

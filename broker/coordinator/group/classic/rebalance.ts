@@ -239,7 +239,7 @@ function onSessionExpired(machine: GroupMachine, group: ClassicGroup, memberId: 
   const member = group.members.get(memberId)
   if (member === undefined || member.isExcusedFromHeartbeat) return NOTHING
   removeMember(machine, group, member)
-  if (group.state !== 'PreparingRebalance') return rebalanceOrCompleteJoin(machine, group, `${memberId} is gone`)
+  if (group.state !== 'PreparingRebalance') return rebalanceOrCompleteJoin(machine, group, `${memberId} was removed`)
   return completeJoinIfNobodyIsMissing(machine, group)
 }
 

@@ -56,8 +56,8 @@ export function joinConsumers(
   if (isApiError(entered)) return refuse(entered.errorCode)
   const subscription = readSubscription(protocols[0]!.metadata)
   if (subscription === null) return refuse(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
-  const speaker: MemberUpdate = { group, ...entered, after: joined(entered.before, request, subscription) }
-  const member = take(machine, speaker, subscription, draft)
+  const update: MemberUpdate = { group, ...entered, after: joined(entered.before, request, subscription) }
+  const member = take(machine, update, subscription, draft)
   if (typeof member === 'number') return refuse(member)
   return {
     records: draft.records,
@@ -79,22 +79,22 @@ export function joinConsumers(
 /** The member after its step, or as it joins the classic group that follows; a number: why it may not. */
 function take(
   machine: GroupMachine,
-  speaker: MemberUpdate,
+  update: MemberUpdate,
   subscription: Subscription,
   draft: Draft,
 ): ConsumerMember | number {
-  const { group, after, replaces } = speaker
+  const { group, after, replaces } = update
   const replaced = replaces ?? (after.instanceId === null ? undefined : group.staticMember(after.instanceId))
   const downgrades = replaced !== undefined && canDowngradeReplacing(machine, group, replaced)
-  const subscribed = subscribe(machine, speaker, draft, true)
+  const subscribed = subscribe(machine, update, draft, true)
   if (isApiError(subscribed)) return subscribed.errorCode
   if (!downgrades) {
     const owned = withIds(machine.topics, subscription.ownedPartitions)
     const { hasSubscriptionChanged } = subscribed
-    const target = targetOf(machine, speaker, subscribed, draft)
-    return approach(machine, speaker, target, hasSubscriptionChanged, owned, draft) ?? ErrorCode.UNKNOWN_MEMBER_ID
+    const target = targetOf(machine, update, subscribed, draft)
+    return approach(machine, update, target, hasSubscriptionChanged, owned, draft) ?? ErrorCode.UNKNOWN_MEMBER_ID
   }
-  const reason = `the last member of the newer protocol, ${replaced.memberId}, has come back with the classic one`
+  const reason = `the last consumer protocol member, ${replaced.memberId}, rejoined with the classic protocol`
   downgrade(machine, group, [], { leaving: replaced, joining: after }, reason, draft)
   return after
 }

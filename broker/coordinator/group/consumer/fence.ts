@@ -22,7 +22,7 @@ export function fenceMembers(
 ): GroupOutcome {
   if (!canDowngradeWithout(machine, group, members)) return removeMembers(machine, group, members)
   const draft: Draft = { records: [], whenApplied: [] }
-  downgrade(machine, group, members, null, `${members.length} members leave, the last ones of their protocol`, draft)
+  downgrade(machine, group, members, null, `the last ${members.length} consumer protocol members left`, draft)
   return {
     records: draft.records,
     applied: () => runAll(draft),
@@ -44,7 +44,7 @@ function downgradeRest(machine: GroupMachine, groupId: string): GroupOutcome {
   const group = consumerGroup(machine, groupId)
   if (group === undefined || !canDowngradeWithout(machine, group, [])) return NOTHING
   const draft: Draft = { records: [], whenApplied: [] }
-  downgrade(machine, group, [], null, 'many members have left, the last ones of their protocol', draft)
+  downgrade(machine, group, [], null, 'the last consumer protocol members left', draft)
   return { records: draft.records, applied: () => runAll(draft), refused: () => {} }
 }
 

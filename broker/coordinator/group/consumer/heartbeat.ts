@@ -35,12 +35,12 @@ export function heartbeat(machine: GroupMachine, request: HeartbeatRequest, repl
   if (isApiError(group)) return refuseHeartbeat(reply, group)
   const entered = enterMember(machine, group, { ...request, owned: request.topicPartitions, isClassic: false }, draft)
   if (isApiError(entered)) return refuseHeartbeat(reply, entered)
-  const speaker: MemberUpdate = { group, ...entered, after: told(entered.before, request) }
-  const subscribed = subscribe(machine, speaker, draft, false)
+  const update: MemberUpdate = { group, ...entered, after: updatedMember(entered.before, request) }
+  const subscribed = subscribe(machine, update, draft, false)
   if (isApiError(subscribed)) return refuseHeartbeat(reply, subscribed)
-  const target = targetOf(machine, speaker, subscribed, draft)
+  const target = targetOf(machine, update, subscribed, draft)
   const { hasSubscriptionChanged } = subscribed
-  const member = approach(machine, speaker, target, hasSubscriptionChanged, request.topicPartitions, draft)
+  const member = approach(machine, update, target, hasSubscriptionChanged, request.topicPartitions, draft)
   if (member === null) return refuseHeartbeat(reply, LOST)
   return {
     records: draft.records,
@@ -48,7 +48,7 @@ export function heartbeat(machine: GroupMachine, request: HeartbeatRequest, repl
     applied: () => {
       runAll(draft)
       extendSession(machine, groupId, member)
-      reply.send(responseFor(machine, request, speaker.before, member))
+      reply.send(responseFor(machine, request, update.before, member))
     },
     refused: (errorCode) => reply.sendError(errorCode),
   }
@@ -61,7 +61,7 @@ const LOST: ApiError = {
 }
 
 /** What a heartbeat leaves out is as it was. */
-function told(member: ConsumerMember, request: HeartbeatRequest): ConsumerMember {
+function updatedMember(member: ConsumerMember, request: HeartbeatRequest): ConsumerMember {
   const { instanceId, rackId, rebalanceTimeoutMs, serverAssignor, subscribedTopicNames, subscribedTopicRegex } = request
   return {
     ...member,
@@ -86,13 +86,13 @@ function responseFor(
   const { memberEpoch, rebalanceTimeoutMs, subscribedTopicNames, subscribedTopicRegex, topicPartitions } = request
   const hasSubscription = subscribedTopicNames !== null || subscribedTopicRegex !== null
   const isFull = rebalanceTimeoutMs !== -1 && hasSubscription && topicPartitions !== null
-  const isTold = memberEpoch === 0 || isFull || !equalEpochAssignments(before.assigned, member.assigned)
+  const sendsAssignment = memberEpoch === 0 || isFull || !equalEpochAssignments(before.assigned, member.assigned)
   return {
     errorCode: ErrorCode.NONE,
     errorMessage: null,
     memberId: member.memberId,
     memberEpoch: member.memberEpoch,
     heartbeatIntervalMs: membershipConfig(machine.config, 'consumer', request.groupId).heartbeatIntervalMs,
-    assignment: isTold ? { topicPartitions: toTopicPartitions(member.assigned) } : null,
+    assignment: sendsAssignment ? { topicPartitions: toTopicPartitions(member.assigned) } : null,
   }
 }

@@ -26,7 +26,7 @@ export function defaultAssignor(machine: GroupMachine): string {
   return machine.config.get('group.consumer.assignors')?.[0] ?? 'uniform'
 }
 
-/** With what the speaker asks for now. */
+/** With what the update asks for now. */
 export function preferredAssignor(machine: GroupMachine, { group, before, after }: MemberUpdate): string {
   const counts = new Map(group.assignorCounts)
   if (before.serverAssignor !== null) count(counts, before.serverAssignor, -1)
@@ -34,7 +34,7 @@ export function preferredAssignor(machine: GroupMachine, { group, before, after 
   return mostWanted(counts) ?? defaultAssignor(machine)
 }
 
-export function hasAssignorChanged(machine: GroupMachine, speaker: MemberUpdate): boolean {
-  const preferred = speaker.group.preferredAssignor ?? defaultAssignor(machine)
-  return preferred !== preferredAssignor(machine, speaker)
+export function hasAssignorChanged(machine: GroupMachine, update: MemberUpdate): boolean {
+  const preferred = update.group.preferredAssignor ?? defaultAssignor(machine)
+  return preferred !== preferredAssignor(machine, update)
 }

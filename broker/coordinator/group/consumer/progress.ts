@@ -23,7 +23,7 @@ import {
 } from './consumer-records.ts'
 import { hasAssignorChanged, type MemberUpdate, type Subscribed } from './member-update.ts'
 import { reconcile } from './reconcile.ts'
-import { regexFault } from './regex.ts'
+import { regexProblem } from './regex.ts'
 import { refreshRegexes } from './regex-refresh.ts'
 import { isHomogeneous, retarget } from './target.ts'
 import { awaitRevocation, endRevocation } from './timers.ts'
@@ -33,36 +33,36 @@ type RegexChange = 'none' | 'updated' | 'updated and resolved'
 /** Stores what the member asks for; the group epoch grows if that, or the topics behind it, have changed. */
 export function subscribe(
   machine: GroupMachine,
-  speaker: MemberUpdate,
+  update: MemberUpdate,
   draft: Draft,
   isClassic: boolean,
 ): Subscribed | ApiError {
-  const { group, before, after } = speaker
+  const { group, before, after } = update
   const { groupId } = group
   let haveTopicsChanged = false
   if (!equalMembers(before, after)) {
     draft.records.push(memberRecord(groupId, after))
     haveTopicsChanged = !equalSets(before.subscribedTopicNames, after.subscribedTopicNames)
   }
-  const regexChange = changeRegex(machine, speaker, draft)
+  const regexChange = changeRegex(machine, update, draft)
   if (typeof regexChange === 'object') return regexChange
   const hasRegexChanged = regexChange !== 'none'
   // Matches of a new expression are not known yet: the epoch grows when they are. A classic member has none.
   const bump =
-    takesTwoPlaces(speaker) ||
+    takesTwoPlaces(update) ||
     (isClassic
       ? haveTopicsChanged || hasRegexChanged
-      : haveTopicsChanged || regexChange === 'updated and resolved' || hasAssignorChanged(machine, speaker))
+      : haveTopicsChanged || regexChange === 'updated and resolved' || hasAssignorChanged(machine, update))
   const hasSubscriptionChanged = haveTopicsChanged || hasRegexChanged
   // One that subscribes to nothing changes no subscription, and is a member nevertheless.
-  const isNew = !group.members.has(after.memberId) && speaker.replaces === null
+  const isNew = !group.members.has(after.memberId) && update.replaces === null
   const memberCount = group.members.size + (isNew ? 1 : 0)
   if (!bump && !group.hasMetadataExpired(machine.host.clock.monotonic())) {
     const { groupEpoch, subscriptions, regexCounts: regexes } = group
     const isAlike = () => !hasRegexChanged && isHomogeneous(subscriptions, regexes, memberCount)
     return { groupEpoch, hasSubscriptionChanged, isHomogeneous: isAlike }
   }
-  return { ...refreshMetadata(machine, speaker, draft, bump, memberCount), hasSubscriptionChanged }
+  return { ...refreshMetadata(machine, update, draft, bump, memberCount), hasSubscriptionChanged }
 }
 
 /** A static member comes back under the id of another member: what that one had must go to somebody. */
@@ -70,8 +70,8 @@ function takesTwoPlaces({ group, after, replaces }: MemberUpdate): boolean {
   return replaces !== null && replaces.memberId !== after.memberId && group.members.has(after.memberId)
 }
 
-function changeRegex(machine: GroupMachine, speaker: MemberUpdate, draft: Draft): RegexChange | ApiError {
-  const { group, before, after } = speaker
+function changeRegex(machine: GroupMachine, update: MemberUpdate, draft: Draft): RegexChange | ApiError {
+  const { group, before, after } = update
   const [old, next] = [regexOf(before), regexOf(after)]
   let change: RegexChange = 'none'
   let isNew = false
@@ -83,7 +83,7 @@ function changeRegex(machine: GroupMachine, speaker: MemberUpdate, draft: Draft)
     if (next === null) {
       if (old !== null) change = 'updated and resolved'
     } else if (!group.regexCounts.has(next)) {
-      const fault = regexFault(next)
+      const fault = regexProblem(next)
       if (fault !== null) return { errorCode: ErrorCode.INVALID_REGULAR_EXPRESSION, errorMessage: fault }
       isNew = true
     } else if (group.resolvedRegexes.has(next)) change = 'updated and resolved'
@@ -140,16 +140,16 @@ export function isTargetDue(machine: GroupMachine, group: ConsumerGroup, groupEp
   )
 }
 
-/** The target that the speaker is to go for: a new one, if one is due and the last one is not too young. */
-export function targetOf(machine: GroupMachine, speaker: MemberUpdate, subscribed: Subscribed, draft: Draft): Target {
-  const { group, after, replaces } = speaker
+/** The target that the update is to go for: a new one, if one is due and the last one is not too young. */
+export function targetOf(machine: GroupMachine, update: MemberUpdate, subscribed: Subscribed, draft: Draft): Target {
+  const { group, after, replaces } = update
   const last = { epoch: group.assignmentEpoch, target: group.targetOf(replaces?.memberId ?? after.memberId) }
   if (!isTargetDue(machine, group, subscribed.groupEpoch)) return last
-  const targets = retarget(machine, speaker, subscribed, draft)
+  const targets = retarget(machine, update, subscribed, draft)
   return { epoch: subscribed.groupEpoch, target: targets.get(after.memberId) ?? NO_PARTITIONS }
 }
 
-/** The speaker's next step; null: it must be fenced. */
+/** The update's next step; null: it must be fenced. */
 export function approach(
   machine: GroupMachine,
   { group, after }: MemberUpdate,

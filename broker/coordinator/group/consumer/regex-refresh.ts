@@ -50,7 +50,7 @@ export function refreshRegexes(
   const run = (): void => machine.timers.post(step)
   loadRegexEngine().then(run, (error: unknown) => {
     group.isResolving = false
-    machine.host.logger.error('group: the engine of regular expressions cannot be loaded', { error: String(error) })
+    machine.host.logger.error('group: the regular expression engine cannot be loaded', { error: String(error) })
   })
 }
 

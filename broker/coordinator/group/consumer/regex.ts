@@ -22,11 +22,11 @@ export function isRegexEngineLoaded(): boolean {
 const MAX_LENGTH = 4096
 
 /** Null: valid; else what is wrong, as Kafka words it. */
-export function regexFault(regex: string): string | null {
+export function regexProblem(regex: string): string | null {
   if (regex.length > MAX_LENGTH) {
-    return `SubscribedTopicRegex has ${regex.length} characters, of which ${MAX_LENGTH} are allowed.`
+    return `SubscribedTopicRegex has ${regex.length} characters; the maximum is ${MAX_LENGTH}.`
   }
-  if (programSize(regex) > MAX_PROGRAM_SIZE) return 'SubscribedTopicRegex repeats too much too often.'
+  if (programSize(regex) > MAX_PROGRAM_SIZE) return 'SubscribedTopicRegex is too complex: reduce its repetition counts.'
   const compiled = compile(regex)
   if (typeof compiled !== 'string') return null
   return `SubscribedTopicRegex \`${regex}\` is not a valid regular expression: ${compiled}.`

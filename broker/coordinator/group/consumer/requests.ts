@@ -18,18 +18,18 @@ export async function consumerGroupHeartbeat(
   context: GroupRequestContext,
   request: RequestOf<'ConsumerGroupHeartbeat'>,
 ): Promise<HeartbeatResponse> {
-  const fault = heartbeatFault(groups.config, context.apiVersion, request) ?? groups.loadHashPackage()
+  const fault = heartbeatProblem(groups.config, context.apiVersion, request) ?? groups.loadHashPackage()
   if (fault !== null) return heartbeatError(fault.errorCode, fault.errorMessage)
   if (request.subscribedTopicRegex !== null && request.subscribedTopicRegex !== '') await loadRegexEngine()
-  const told = { ...request, ...clientOf(context) }
+  const withClient = { ...request, ...clientOf(context) }
   return groups.run<HeartbeatResponse>(
     request.groupId,
-    (machine, reply) => heartbeat(machine, told, reply),
+    (machine, reply) => heartbeat(machine, withClient, reply),
     (errorCode) => heartbeatError(errorCode),
   )
 }
 
-function heartbeatFault(
+function heartbeatProblem(
   config: GroupConfig,
   apiVersion: number,
   request: RequestOf<'ConsumerGroupHeartbeat'>,
@@ -41,7 +41,7 @@ function heartbeatFault(
   if (isBlank(instanceId)) return invalid("InstanceId can't be empty.")
   if (isBlank(rackId)) return invalid("RackId can't be empty.")
   if (memberEpoch === 0) {
-    const fault = joinFault(request)
+    const fault = joinProblem(request)
     if (fault !== null) return invalid(fault)
   } else if (memberEpoch === LEAVE_STATIC_EPOCH) {
     if (instanceId === null) return invalid("InstanceId can't be null.")
@@ -55,7 +55,7 @@ function heartbeatFault(
   }
 }
 
-function joinFault(request: RequestOf<'ConsumerGroupHeartbeat'>): string | null {
+function joinProblem(request: RequestOf<'ConsumerGroupHeartbeat'>): string | null {
   if (request.rebalanceTimeoutMs === -1) return 'RebalanceTimeoutMs must be provided in first request.'
   if (request.topicPartitions?.length !== 0) return 'TopicPartitions must be empty when (re-)joining.'
   if (request.subscribedTopicNames === null && request.subscribedTopicRegex === null) {

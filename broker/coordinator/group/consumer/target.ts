@@ -28,14 +28,14 @@ export function isHomogeneous(
 /** The new targets of all members, by member id. */
 export function retarget(
   machine: GroupMachine,
-  speaker: MemberUpdate,
+  update: MemberUpdate,
   subscribed: Subscribed,
   { records }: Draft,
 ): ReadonlyMap<string, Assignment> {
-  const { group, after, replaces } = speaker
+  const { group, after, replaces } = update
   const { groupId } = group
-  const members = assignedMembers(machine, speaker)
-  const assign = ASSIGNORS[preferredAssignor(machine, speaker)] ?? assignUniform
+  const members = assignedMembers(machine, update)
+  const assign = ASSIGNORS[preferredAssignor(machine, update)] ?? assignUniform
   const partitionCount = (topicId: string) => machine.topics.partitionCount(machine.topics.nameOf(topicId) ?? '')
   const targets = assign({
     members: withoutNonsense(members, partitionCount),

@@ -29,7 +29,7 @@ export function shareHeartbeatError(errorCode: number, errorMessage: string | nu
   }
 }
 
-export function shareRefusal(reply: Reply<ShareHeartbeat>, { errorCode, errorMessage }: ApiError): GroupOutcome {
+export function shareApiError(reply: Reply<ShareHeartbeat>, { errorCode, errorMessage }: ApiError): GroupOutcome {
   reply.send(shareHeartbeatError(errorCode, errorMessage))
   return NOTHING
 }

@@ -14,7 +14,7 @@ import { membershipConfig } from '../modern/membership-config.ts'
 import { metadataHash } from '../modern/metadata-hash.ts'
 import { LEAVE_EPOCH, METADATA_REFRESH_MS } from '../modern/modern-group.ts'
 import { inPiecesByTarget } from '../modern/target-pieces.ts'
-import { type ShareHeartbeat, type ShareHeartbeatResponse, shareRefusal } from './heartbeat-response.ts'
+import { type ShareHeartbeat, type ShareHeartbeatResponse, shareApiError } from './heartbeat-response.ts'
 import { leaveShareGroup } from './leave.ts'
 import { newShareGroup, type ShareGroup, shareGroup } from './share-group.ts'
 import { newShareMember, type ShareMember } from './share-member.ts'
@@ -43,13 +43,13 @@ export function shareHeartbeat(
   const { groupId, memberId, memberEpoch } = request
   if (memberEpoch === LEAVE_EPOCH) return leaveShareGroup(machine, request, reply)
   const group = shareGroup(machine, groupId) ?? (memberEpoch === 0 ? newShareGroup(machine, groupId) : undefined)
-  if (group === undefined) return shareRefusal(reply, groupNotFound(machine, groupId, 'share'))
+  if (group === undefined) return shareApiError(reply, groupNotFound(machine, groupId, 'share'))
   const full = fullError(group, machine.config.get('group.share.max.size'), memberId, null)
-  if (full !== null) return shareRefusal(reply, full)
+  if (full !== null) return shareApiError(reply, full)
   const known = group.members.get(memberId)
-  if (known === undefined && memberEpoch !== 0) return shareRefusal(reply, notAMember(groupId, memberId))
+  if (known === undefined && memberEpoch !== 0) return shareApiError(reply, notAMember(groupId, memberId))
   if (known !== undefined && ![0, known.memberEpoch, known.previousMemberEpoch].includes(memberEpoch)) {
-    return shareRefusal(reply, fencedEpoch('share', known, memberEpoch))
+    return shareApiError(reply, fencedEpoch('share', known, memberEpoch))
   }
   return progress(machine, group, known ?? newShareMember(memberId), request, reply)
 }
@@ -64,28 +64,28 @@ function progress(
   const { groupId } = group
   const { rackId, subscribedTopicNames: names, clientId, clientHost } = request
   const records: GroupRecord[] = []
-  const told: ShareMember = {
+  const updated: ShareMember = {
     ...before,
     rackId: rackId ?? before.rackId,
     subscribedTopicNames: names === null ? before.subscribedTopicNames : new Set(names),
     clientId,
     clientHost,
   }
-  const hasSubscriptionChanged = !equalSets(before.subscribedTopicNames, told.subscribedTopicNames)
-  if (hasSubscriptionChanged || !isSameMember(before, told) || !group.members.has(before.memberId)) {
-    records.push(memberRecord(groupId, told))
+  const hasSubscriptionChanged = !equalSets(before.subscribedTopicNames, updated.subscribedTopicNames)
+  if (hasSubscriptionChanged || !isSameMember(before, updated) || !group.members.has(before.memberId)) {
+    records.push(memberRecord(groupId, updated))
   }
   const { groupEpoch, topics } = refreshMetadata(
     machine,
     group,
     before,
-    told,
+    updated,
     hasSubscriptionChanged || group.hasNewState,
     records,
   )
   const toInitialize = partitionsToInitialize(machine, group, topics, groupEpoch, records)
-  const target = targetOf(machine, group, told, groupEpoch, records)
-  const after = approach(group, told, target, records)
+  const target = targetOf(machine, group, updated, groupEpoch, records)
+  const after = approach(group, updated, target, records)
   return {
     records,
     ...inPiecesByTarget(records),
@@ -164,28 +164,28 @@ interface Target {
 function targetOf(
   machine: GroupMachine,
   group: ShareGroup,
-  speaker: ShareMember,
+  update: ShareMember,
   groupEpoch: number,
   records: GroupRecord[],
 ): Target {
   const { groupId } = group
-  const last = { epoch: group.assignmentEpoch, assignment: group.targetOf(speaker.memberId), isNew: false }
+  const last = { epoch: group.assignmentEpoch, assignment: group.targetOf(update.memberId), isNew: false }
   if (group.assignmentEpoch >= groupEpoch) return last
   const { assignmentIntervalMs } = membershipConfig(machine.config, 'share', groupId)
   // What was initialised meanwhile is waited for: by members that have nothing.
   if (group.isTargetYoung(machine.now(), assignmentIntervalMs) && !group.hasNewState) return last
-  const targets = assignSimple(assignable(machine, group, speaker), assignablePartitions(machine, group))
+  const targets = assignSimple(assignable(machine, group, update), assignablePartitions(machine, group))
   for (const [memberId, target] of targets) {
     if (!equalAssignments(group.targetOf(memberId), target) || !group.targetAssignment.has(memberId)) {
       records.push(targetRecord(groupId, memberId, target))
     }
   }
   records.push(targetEpochRecord(groupId, groupEpoch, machine.now()))
-  return { epoch: groupEpoch, assignment: targets.get(speaker.memberId) ?? NO_PARTITIONS, isNew: true }
+  return { epoch: groupEpoch, assignment: targets.get(update.memberId) ?? NO_PARTITIONS, isNew: true }
 }
 
-function assignable(machine: GroupMachine, group: ShareGroup, speaker: ShareMember) {
-  const members = new Map(group.members).set(speaker.memberId, speaker)
+function assignable(machine: GroupMachine, group: ShareGroup, update: ShareMember) {
+  const members = new Map(group.members).set(update.memberId, update)
   return [...members.values()].map(({ memberId, subscribedTopicNames }) => ({
     memberId,
     topicIds: new Set([...subscribedTopicNames].flatMap((name) => machine.topics.idOf(name) ?? [])),

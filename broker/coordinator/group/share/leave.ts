@@ -9,7 +9,7 @@ import { forgetMember } from '../model/member-timers.ts'
 import { notAMember } from '../modern/entry.ts'
 import { metadataHash } from '../modern/metadata-hash.ts'
 import { LEAVE_EPOCH } from '../modern/modern-group.ts'
-import { type ShareHeartbeat, shareRefusal } from './heartbeat-response.ts'
+import { type ShareHeartbeat, shareApiError } from './heartbeat-response.ts'
 import { type ShareGroup, shareGroup } from './share-group.ts'
 import type { ShareMember } from './share-member.ts'
 import { groupEpochRecord, removalRecords, targetEpochRecord } from './share-records.ts'
@@ -33,9 +33,9 @@ export function leaveShareGroup(
   reply: Reply<ShareHeartbeat>,
 ): GroupOutcome {
   const group = shareGroup(machine, groupId)
-  if (group === undefined) return shareRefusal(reply, groupNotFound(machine, groupId, 'share'))
+  if (group === undefined) return shareApiError(reply, groupNotFound(machine, groupId, 'share'))
   const member = group.members.get(memberId)
-  if (member === undefined) return shareRefusal(reply, notAMember(groupId, memberId))
+  if (member === undefined) return shareApiError(reply, notAMember(groupId, memberId))
   return {
     records: removeMember(machine, group, member),
     applied: () => {

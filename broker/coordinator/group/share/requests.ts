@@ -3,7 +3,7 @@
 
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { coordinatorRefusal } from '../../runtime/coordinator-errors.ts'
+import { coordinatorApiError } from '../../runtime/coordinator-errors.ts'
 import type { ShareStateClient } from '../../share/share-state-client.ts'
 import { describeEach, type GroupShards } from '../model/group-shards.ts'
 import { clientOf, type GroupRequestContext, isBlank } from '../model/request-context.ts'
@@ -27,15 +27,15 @@ export async function shareGroupHeartbeat(
   if (isBlank(memberId) || memberId.length > MAX_MEMBER_ID_LENGTH) {
     return shareHeartbeatError(ErrorCode.INVALID_REQUEST).response
   }
-  const fault = heartbeatFault(request)
+  const fault = heartbeatProblem(request)
   if (fault !== null) return shareHeartbeatError(ErrorCode.INVALID_REQUEST, fault).response
   const loadError = groups.loadHashPackage()
   if (loadError !== null) return shareHeartbeatError(loadError.errorCode, loadError.errorMessage).response
-  const told = { ...request, ...clientOf(context) }
+  const withClient = { ...request, ...clientOf(context) }
   const beat = (epoch: number) =>
     groups.run<ShareHeartbeat>(
       request.groupId,
-      (machine, reply) => shareHeartbeat(machine, { ...told, memberEpoch: epoch }, reply),
+      (machine, reply) => shareHeartbeat(machine, { ...withClient, memberEpoch: epoch }, reply),
       (errorCode) => shareHeartbeatError(errorCode),
     )
   const { response, toInitialize } = await beat(request.memberEpoch)
@@ -95,7 +95,7 @@ export async function initializeState(
   return (topicId, partition) => codes.get(`${topicId}:${partition}`) ?? ErrorCode.UNKNOWN_SERVER_ERROR
 }
 
-function heartbeatFault(request: RequestOf<'ShareGroupHeartbeat'>): string | null {
+function heartbeatProblem(request: RequestOf<'ShareGroupHeartbeat'>): string | null {
   const { groupId, memberEpoch, rackId, subscribedTopicNames } = request
   if (isBlank(groupId)) return "GroupId can't be empty."
   if (isBlank(rackId)) return "RackId can't be empty."
@@ -108,6 +108,6 @@ function heartbeatFault(request: RequestOf<'ShareGroupHeartbeat'>): string | nul
 
 export function describeShareGroups(groups: GroupShards, groupIds: readonly string[]): Promise<DescribedShareGroup[]> {
   return describeEach(groups, groupIds, describeShareGroup, (groupId, errorCode) =>
-    describeShareGroupError(groupId, errorCode, coordinatorRefusal(errorCode).errorMessage),
+    describeShareGroupError(groupId, errorCode, coordinatorApiError(errorCode).errorMessage),
   )
 }

@@ -68,7 +68,7 @@ export function beginAlteration(
   reply: Reply<Alteration>,
 ): GroupOutcome {
   const group = shareGroup(machine, groupId) ?? newShareGroup(machine, groupId)
-  const fault = emptyFault(machine, groupId, group)
+  const fault = emptyProblem(machine, groupId, group)
   if (group === undefined || fault !== null) {
     reply.send({ refusal: fault, stateEpoch: -1 })
     return NOTHING
@@ -111,7 +111,7 @@ export function beginDeletion(
   reply: Reply<Deletion>,
 ): GroupOutcome {
   const group = shareGroup(machine, groupId)
-  const fault = emptyFault(machine, groupId, group)
+  const fault = emptyProblem(machine, groupId, group)
   if (group === undefined || fault !== null) {
     reply.send({ refusal: fault, topics: new Map(), groupEpoch: -1 })
     return NOTHING
@@ -160,7 +160,7 @@ export function endDeletion(
   return change(group, { ...group.state, deleting }, reply)
 }
 
-function emptyFault(machine: GroupMachine, groupId: string, group: ShareGroup | undefined): ApiError | null {
+function emptyProblem(machine: GroupMachine, groupId: string, group: ShareGroup | undefined): ApiError | null {
   if (group === undefined) return groupNotFound(machine, groupId, 'share')
   const fault = group.deleteError()
   return fault && { ...fault, errorMessage: 'The group is not empty.' }

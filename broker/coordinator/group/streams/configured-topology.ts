@@ -8,7 +8,7 @@ import {
   decidePartitionCounts,
   type PartitionCounts,
   STATUS,
-  type TopicFault,
+  type TopicStatus,
   taskCount,
   wrongPartitions,
 } from './partition-counts.ts'
@@ -31,14 +31,14 @@ export interface ConfiguredTopology {
   /** Internal ones, with the partitions that they shall have. */
   readonly missingTopics: readonly TopicInfo[]
   /** null: tasks may be given out. */
-  readonly fault: TopicFault | null
+  readonly fault: TopicStatus | null
 }
 
 /** A refusal: a topology of which nothing can be made. */
 export function configureTopology(topics: TopicLookup, topology: Topology): ConfiguredTopology | ApiError {
   const version = topics.version()
   const { epoch, subtopologies } = topology
-  const unready = (fault: TopicFault): ConfiguredTopology => {
+  const unready = (fault: TopicStatus): ConfiguredTopology => {
     return { version, epoch, subtopologies: new Map(), missingTopics: [], fault }
   }
   const missingSource = missingSourceTopics(topics, subtopologies)
@@ -71,14 +71,14 @@ export function configureTopology(topics: TopicLookup, topology: Topology): Conf
 
 const UNUSABLE: ApiError = { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: null }
 
-function missingSourceTopics(topics: TopicLookup, subtopologies: readonly Subtopology[]): TopicFault | null {
+function missingSourceTopics(topics: TopicLookup, subtopologies: readonly Subtopology[]): TopicStatus | null {
   const names = subtopologies.flatMap(({ sourceTopics }) => sourceTopics)
   const missing = [...new Set(names)].filter((name) => topics.idOf(name) === undefined).sort()
   if (missing.length === 0) return null
   return { statusCode: STATUS.missingSourceTopics, statusDetail: `Source topics ${summary(missing)} are missing.` }
 }
 
-function missingInternalTopics(missing: readonly TopicInfo[]): TopicFault | null {
+function missingInternalTopics(missing: readonly TopicInfo[]): TopicStatus | null {
   if (missing.length === 0) return null
   const names = missing.map(({ name }) => name)
   return {
@@ -87,7 +87,7 @@ function missingInternalTopics(missing: readonly TopicInfo[]): TopicFault | null
   }
 }
 
-function differentCount({ name, partitions }: TopicInfo, count: number): TopicFault {
+function differentCount({ name, partitions }: TopicInfo, count: number): TopicStatus {
   return wrongPartitions(
     `Existing topic ${name} has different number of partitions: expected ${partitions}, found ${count}`,
   )

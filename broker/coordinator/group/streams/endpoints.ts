@@ -11,17 +11,17 @@ import { sorted, type TaskPartitions } from './tasks.ts'
 type EndpointPartitions = NonNullable<HeartbeatResponse['partitionsByUserEndpoint']>[number]
 type TopicPartitions = NonNullable<EndpointPartitions['activePartitions']>[number]
 
-/** Of all members that have an endpoint, the speaker last. */
+/** Of all members that have an endpoint, the update last. */
 export function partitionsByEndpoint(
   topics: TopicLookup,
   { group, replaces }: MemberUpdate,
-  speaker: StreamsMember,
+  update: StreamsMember,
   configured: ConfiguredTopology,
 ): EndpointPartitions[] {
   const others = [...group.members.values()].filter(
-    ({ memberId }) => memberId !== speaker.memberId && memberId !== replaces?.memberId,
+    ({ memberId }) => memberId !== update.memberId && memberId !== replaces?.memberId,
   )
-  return [...others, speaker].flatMap(({ userEndpoint, assigned: { active, standby, warmup } }) => {
+  return [...others, update].flatMap(({ userEndpoint, assigned: { active, standby, warmup } }) => {
     if (userEndpoint === null) return []
     const partitionsOf = (tasks: ReadonlyMap<string, TaskPartitions>) => inputsOf(topics, configured, tasks)
     const standbyPartitions = [...partitionsOf(standby), ...partitionsOf(warmup)]

@@ -21,7 +21,7 @@ import {
   refuseHeartbeat,
 } from './heartbeat-response.ts'
 import { leaveStreamsGroup } from './leave.ts'
-import { STATUS, type TopicFault } from './partition-counts.ts'
+import { STATUS, type TopicStatus } from './partition-counts.ts'
 import { approach, type MemberUpdate, type Prepared, prepare, type StreamsDraft, targetOf } from './progress.ts'
 import { assignmentConfigs, rackAwareTags, streamsConfig } from './streams-config.ts'
 import { type StreamsGroup, streamsGroup } from './streams-group.ts'
@@ -42,22 +42,22 @@ export function heartbeat(machine: GroupMachine, request: HeartbeatRequest, repl
   if (isApiError(entered)) return refuseHeartbeat(reply, entered)
   const topology = topologyOf(group, request)
   if (isApiError(topology)) return refuseHeartbeat(reply, topology)
-  const speaker: MemberUpdate = { group, ...entered, after: told(entered.before, request), topology }
-  tellStale(speaker, draft)
-  const prepared = prepare(machine, speaker, draft)
+  const update: MemberUpdate = { group, ...entered, after: updatedMember(entered.before, request), topology }
+  reportStaleTopology(update, draft)
+  const prepared = prepare(machine, update, draft)
   if (isApiError(prepared)) return refuseHeartbeat(reply, prepared)
-  const invalidTask = taskFault(prepared.configured, request)
+  const invalidTask = taskProblem(prepared.configured, request)
   if (invalidTask !== null) return refuseHeartbeat(reply, invalid(invalidTask))
   const { taskOffsets, taskEndOffsets } = request
   const offsets = reportOffsets(group.taskOffsets.get(memberId) ?? NO_OFFSETS, taskOffsets, taskEndOffsets)
   if (typeof offsets === 'string') return refuseHeartbeat(reply, invalid(offsets))
-  const target = targetOf(machine, speaker, prepared, draft)
-  const member = approach(machine, speaker, target, ownedBy(request), draft)
+  const target = targetOf(machine, update, prepared, draft)
+  const member = approach(machine, update, target, ownedBy(request), draft)
   if (member === null) return refuseHeartbeat(reply, LOST)
   const wasEmpty = group.isEmpty
-  const endpointEpoch = group.endpointEpoch + (hasEndpointChanged(speaker, member) ? 1 : 0)
+  const endpointEpoch = group.endpointEpoch + (hasEndpointChanged(update, member) ? 1 : 0)
   const isKnown = machine.groups.has(groupId)
-  const response = responseFor(machine, request, speaker, member, prepared, { endpointEpoch, isKnown }, draft)
+  const response = responseFor(machine, request, update, member, prepared, { endpointEpoch, isKnown }, draft)
   return {
     records: draft.records,
     ...inPiecesByTarget(draft.records),
@@ -104,7 +104,7 @@ function topologyOf(group: StreamsGroup, { topology }: HeartbeatRequest): Topolo
 }
 
 /** What a heartbeat leaves out is as it was, but for the endpoint of a member that joins. */
-function told(member: StreamsMember, request: HeartbeatRequest): StreamsMember {
+function updatedMember(member: StreamsMember, request: HeartbeatRequest): StreamsMember {
   const { instanceId, rackId, rebalanceTimeoutMs, topology, processId, userEndpoint, clientTags } = request
   const isJoining = request.memberEpoch === 0
   const endpoint = userEndpoint && { host: userEndpoint.host, port: userEndpoint.port }
@@ -122,7 +122,7 @@ function told(member: StreamsMember, request: HeartbeatRequest): StreamsMember {
   }
 }
 
-function tellStale({ group, after }: MemberUpdate, { status }: StreamsDraft): void {
+function reportStaleTopology({ group, after }: MemberUpdate, { status }: StreamsDraft): void {
   const epoch = group.topology?.epoch ?? -1
   if (after.topologyEpoch >= epoch) return
   const statusDetail =
@@ -130,7 +130,7 @@ function tellStale({ group, after }: MemberUpdate, { status }: StreamsDraft): vo
   status.push({ statusCode: STATUS.staleTopology, statusDetail })
 }
 
-function taskFault({ fault, subtopologies }: ConfiguredTopology, request: HeartbeatRequest): string | null {
+function taskProblem({ fault, subtopologies }: ConfiguredTopology, request: HeartbeatRequest): string | null {
   if (fault !== null) return null
   for (const ids of [request.activeTasks, request.standbyTasks, request.warmupTasks]) {
     for (const { subtopologyId, partitions } of ids ?? []) {
@@ -160,7 +160,7 @@ function hasEndpointChanged({ before }: MemberUpdate, member: StreamsMember): bo
 function responseFor(
   machine: GroupMachine,
   request: HeartbeatRequest,
-  speaker: MemberUpdate,
+  update: MemberUpdate,
   member: StreamsMember,
   { configured }: Prepared,
   { endpointEpoch, isKnown }: { readonly endpointEpoch: number; readonly isKnown: boolean },
@@ -169,12 +169,10 @@ function responseFor(
   const { groupId } = request
   const config = streamsConfig(machine.config, groupId)
   const { active, standby, warmup } = member.assigned
-  const isTold =
-    request.memberEpoch === 0 ||
-    !isSameHeld(speaker.before.assigned, member.assigned) ||
-    hasMissedTasks(request, member)
+  const sendsAssignment =
+    request.memberEpoch === 0 || !isSameHeld(update.before.assigned, member.assigned) || hasMissedTasks(request, member)
   if (configured.fault !== null) status.push(configured.fault)
-  const shutdownBy = speaker.group.shutdownRequestedBy ?? (request.shutdownApplication ? request.memberId : null)
+  const shutdownBy = update.group.shutdownRequestedBy ?? (request.shutdownApplication ? request.memberId : null)
   if (shutdownBy !== null) status.push(shutdown(shutdownBy))
   status.push(...missingTags(machine, request, member))
   const response = {
@@ -186,15 +184,15 @@ function responseFor(
     taskOffsetIntervalMs: config.taskOffsetIntervalMs,
     acceptableRecoveryLag: BigInt(config.acceptableRecoveryLag),
     status,
-    activeTasks: isTold ? toTaskIds(active) : null,
-    standbyTasks: isTold ? toTaskIds(standby) : null,
-    warmupTasks: isTold ? toTaskIds(warmup) : null,
+    activeTasks: sendsAssignment ? toTaskIds(active) : null,
+    standbyTasks: sendsAssignment ? toTaskIds(standby) : null,
+    warmupTasks: sendsAssignment ? toTaskIds(warmup) : null,
     // A group that is about to exist counts from 0 again.
     endpointInformationEpoch: isKnown ? endpointEpoch : 0,
     partitionsByUserEndpoint:
       endpointEpoch === request.endpointInformationEpoch
         ? null
-        : partitionsByEndpoint(machine.topics, speaker, member, configured),
+        : partitionsByEndpoint(machine.topics, update, member, configured),
   }
   return { response, missingTopics: configured.fault === null ? [] : configured.missingTopics }
 }
@@ -208,7 +206,7 @@ function hasMissedTasks(request: HeartbeatRequest, { assigned }: StreamsMember):
   return owned !== null && !isSame(owned, assigned)
 }
 
-function shutdown(memberId: string): TopicFault {
+function shutdown(memberId: string): TopicStatus {
   const statusDetail =
     `Streams group member ${memberId} encountered a fatal error and requested a shutdown for the entire ` +
     'application.'
@@ -216,7 +214,7 @@ function shutdown(memberId: string): TopicFault {
 }
 
 /** v1+: of clients that know the status. */
-function missingTags(machine: GroupMachine, request: HeartbeatRequest, { clientTags }: StreamsMember): TopicFault[] {
+function missingTags(machine: GroupMachine, request: HeartbeatRequest, { clientTags }: StreamsMember): TopicStatus[] {
   if (request.apiVersion < 1) return []
   const missing = rackAwareTags(assignmentConfigs(machine.config, request.groupId)).filter(
     (tag) => !clientTags.has(tag),

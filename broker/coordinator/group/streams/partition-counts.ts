@@ -8,7 +8,7 @@ import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { Subtopology } from './topology.ts'
 
 /** What the members are told, again and again, until it is put right. */
-export interface TopicFault {
+export interface TopicStatus {
   readonly statusCode: number
   readonly statusDetail: string
 }
@@ -29,7 +29,7 @@ export type PartitionCounts = ReadonlyMap<string, number>
 /** Of a topic that exists or has been decided on; 0: of neither. */
 type CountOf = (topic: string) => number
 
-export function wrongPartitions(statusDetail: string): TopicFault {
+export function wrongPartitions(statusDetail: string): TopicStatus {
   return { statusCode: STATUS.incorrectlyPartitionedTopics, statusDetail }
 }
 
@@ -42,7 +42,7 @@ const invalid = (errorMessage: string): ApiError => ({ errorCode: ErrorCode.STRE
 export function decidePartitionCounts(
   subtopologies: readonly Subtopology[],
   existing: CountOf,
-): PartitionCounts | TopicFault | ApiError {
+): PartitionCounts | TopicStatus | ApiError {
   const decided = new Map<string, number>()
   const countOf: CountOf = (topic) => existing(topic) || (decided.get(topic) ?? 0)
   const fault =
@@ -107,7 +107,7 @@ function copartition(
   subtopologies: readonly Subtopology[],
   countOf: CountOf,
   decided: Map<string, number>,
-): TopicFault | ApiError | null {
+): TopicStatus | ApiError | null {
   const sources = subtopologies.flatMap(({ repartitionSourceTopics }) => repartitionSourceTopics)
   const fixed = new Set(sources.filter(({ partitions }) => partitions !== 0).map(({ name }) => name))
   const flexible = new Set(sources.filter(({ partitions }) => partitions === 0).map(({ name }) => name))
@@ -140,7 +140,7 @@ function enforce(
   topics: ReadonlySet<string>,
   { fixed, fixedCounts, flexible }: RepartitionTopics,
   countOf: CountOf,
-): Map<string, number> | TopicFault {
+): Map<string, number> | TopicStatus {
   if (topics.size === 0) return new Map()
   const names = [...topics].sort()
   const repartition = names.filter((name) => fixed.has(name) || flexible.has(name))

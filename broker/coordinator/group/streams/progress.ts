@@ -9,7 +9,7 @@ import type { GroupRecord } from '../model/group-records.ts'
 import type { Draft } from '../modern/draft.ts'
 import { metadataHash } from '../modern/metadata-hash.ts'
 import { type ConfiguredTopology, configureTopology } from './configured-topology.ts'
-import { STATUS, type TopicFault } from './partition-counts.ts'
+import { STATUS, type TopicStatus } from './partition-counts.ts'
 import { reconcile } from './reconcile.ts'
 import { assignSticky } from './sticky-assignor.ts'
 import { assignmentConfigs, equalConfigs, standbyReplicas, streamsConfig } from './streams-config.ts'
@@ -47,7 +47,7 @@ export interface MemberUpdate {
 
 /** With what is wrong with the group, as the answer is to tell. */
 export interface StreamsDraft extends Draft {
-  readonly status: TopicFault[]
+  readonly status: TopicStatus[]
 }
 
 export interface Prepared {
@@ -56,8 +56,8 @@ export interface Prepared {
 }
 
 /** Stores what the member asks for; the group epoch grows if that, or what a target depends on, has changed. */
-export function prepare(machine: GroupMachine, speaker: MemberUpdate, draft: StreamsDraft): Prepared | ApiError {
-  const { group, before, after, topology } = speaker
+export function prepare(machine: GroupMachine, update: MemberUpdate, draft: StreamsDraft): Prepared | ApiError {
+  const { group, before, after, topology } = update
   const { groupId } = group
   let bump = false
   if (!equalMetadata(before, after) || !equalPlace(before, after)) {
@@ -102,14 +102,9 @@ export interface Target {
   readonly target: TaskSets
 }
 
-/** The target that the speaker is to go for: a new one, if one is due and nothing holds it up. */
-export function targetOf(
-  machine: GroupMachine,
-  speaker: MemberUpdate,
-  prepared: Prepared,
-  draft: StreamsDraft,
-): Target {
-  const { group, after, replaces } = speaker
+/** The target that the update is to go for: a new one, if one is due and nothing holds it up. */
+export function targetOf(machine: GroupMachine, update: MemberUpdate, prepared: Prepared, draft: StreamsDraft): Target {
+  const { group, after, replaces } = update
   const { initialRebalanceDelayMs, assignmentIntervalMs } = streamsConfig(machine.config, group.groupId)
   if (group.isDelayed || (group.isEmpty && initialRebalanceDelayMs > 0)) {
     draft.status.push(delayed('initial rebalance delay'))
@@ -121,11 +116,11 @@ export function targetOf(
     draft.status.push(delayed('assignment interval'))
     return last
   }
-  const targets = retarget(machine, group, prepared, speaker, draft.records)
+  const targets = retarget(machine, group, prepared, update, draft.records)
   return { epoch: prepared.groupEpoch, target: targets.get(after.memberId) ?? NO_TASKS }
 }
 
-const delayed = (reason: string): TopicFault => ({
+const delayed = (reason: string): TopicStatus => ({
   statusCode: STATUS.assignmentDelayed,
   statusDetail: `Assignment delayed due to the configured ${reason}.`,
 })
@@ -135,14 +130,14 @@ export function retarget(
   machine: GroupMachine,
   group: StreamsGroup,
   { groupEpoch, configured }: Prepared,
-  speaker: MemberUpdate | null,
+  update: MemberUpdate | null,
   records: GroupRecord[],
 ): ReadonlyMap<string, TaskSets> {
   const { groupId } = group
   const members = new Map(group.members)
-  const replaces = speaker?.replaces ?? null
+  const replaces = update?.replaces ?? null
   if (replaces !== null) members.delete(replaces.memberId)
-  if (speaker !== null) members.set(speaker.after.memberId, speaker.after)
+  if (update !== null) members.set(update.after.memberId, update.after)
   const targets =
     configured.fault === null
       ? assignSticky({
@@ -155,7 +150,7 @@ export function retarget(
       : new Map<string, TaskSets>()
   for (const memberId of members.keys()) {
     // A static member that comes back has had its former target written under its new id by now.
-    const wasId = replaces !== null && memberId === speaker?.after.memberId ? replaces.memberId : memberId
+    const wasId = replaces !== null && memberId === update?.after.memberId ? replaces.memberId : memberId
     const old = group.targetAssignment.get(wasId)
     const target = targets.get(memberId) ?? NO_TASKS
     if (old === undefined || !isSame(target, old)) records.push(targetRecord(groupId, memberId, target))
@@ -164,7 +159,7 @@ export function retarget(
   return targets
 }
 
-/** The speaker's next step; null: it must be fenced. */
+/** The update's next step; null: it must be fenced. */
 export function approach(
   machine: GroupMachine,
   { group, after }: MemberUpdate,

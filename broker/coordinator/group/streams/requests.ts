@@ -18,17 +18,17 @@ export async function streamsGroupHeartbeat(
   context: GroupRequestContext,
   request: Heartbeat,
 ): Promise<HeartbeatResult> {
-  const fault = heartbeatFault(request) ?? groups.loadHashPackage()
+  const fault = heartbeatProblem(request) ?? groups.loadHashPackage()
   if (fault !== null) return heartbeatError(fault.errorCode, fault.errorMessage)
-  const told = { ...request, apiVersion: context.apiVersion, ...clientOf(context) }
+  const withClient = { ...request, apiVersion: context.apiVersion, ...clientOf(context) }
   return groups.run<HeartbeatResult>(
     request.groupId,
-    (machine, reply) => heartbeat(machine, told, reply),
+    (machine, reply) => heartbeat(machine, withClient, reply),
     (errorCode) => heartbeatError(errorCode),
   )
 }
 
-function heartbeatFault(request: Heartbeat): ApiError | null {
+function heartbeatProblem(request: Heartbeat): ApiError | null {
   const { topology, memberEpoch, activeTasks, standbyTasks, warmupTasks } = request
   if (topology?.subtopologies.some(({ sourceTopicRegex }) => sourceTopicRegex.length > 0)) {
     return invalid('Regular expressions for source topics are not supported yet.')
@@ -38,20 +38,20 @@ function heartbeatFault(request: Heartbeat): ApiError | null {
   if (isBlank(request.instanceId)) return invalid("InstanceId can't be empty.")
   if (isBlank(request.rackId)) return invalid("RackId can't be empty.")
   if (memberEpoch === 0) {
-    const fault = joinFault(request)
+    const fault = joinProblem(request)
     if (fault !== null) return fault
   } else if (memberEpoch === LEAVE_STATIC_EPOCH) {
     if (request.instanceId === null) return invalid("InstanceId can't be null.")
   } else if (memberEpoch < LEAVE_STATIC_EPOCH) {
     return invalid(`MemberEpoch is ${memberEpoch}, but must be greater than or equal to -2.`)
   }
-  const told = [activeTasks, standbyTasks, warmupTasks].filter((tasks) => tasks !== null).length
-  if (told !== 0 && told !== 3) return invalid('If one task-type is non-null, all must be non-null.')
+  const listCount = [activeTasks, standbyTasks, warmupTasks].filter((tasks) => tasks !== null).length
+  if (listCount !== 0 && listCount !== 3) return invalid('If one task-type is non-null, all must be non-null.')
   if (memberEpoch !== 0 && topology !== null) return invalid('Topology can only be provided when (re-)joining.')
   return null
 }
 
-function joinFault(request: Heartbeat): ApiError | null {
+function joinProblem(request: Heartbeat): ApiError | null {
   const { rebalanceTimeoutMs, activeTasks, standbyTasks, warmupTasks, topology } = request
   if (rebalanceTimeoutMs === -1) return invalid('RebalanceTimeoutMs must be provided in first request.')
   if ((activeTasks?.length ?? 0) > 0) return invalid('ActiveTasks must be empty when (re-)joining.')
