@@ -88,6 +88,9 @@ t.test('below 3.7-IV2 a start writes nothing about log directories, which its re
     const file = node.host.disk.open(`${directory}/${snapshotFileName({ endOffset: 0, epoch: 0 })}`, 'write')
     file.writeSync([...snapshotBatches([level], 0, 1, 1, null)], 0)
     file.close()
+    const meta = node.host.disk.open('/a/meta.properties', 'write')
+    meta.writeSync([Buffer.from('version=1\nnode.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\n')], 0)
+    meta.close()
     const properties = { listeners: 'PLAINTEXT://broker:9092', 'log.dirs': dirs }
     const ends: number[] = []
     for (const host of [node.host, null]) {

@@ -71,7 +71,11 @@ t.test('Jepsen, TigerBeetle: what can never be done is refused for good: more th
   t.same(configResources, [], 'nothing of it is there')
   t.equal((await client.request('Metadata', 12, { topics: null })).topics.length, 0)
   const half = { resources: resources.slice(0, COUNT / 2), validateOnly: false }
-  t.match(await codesOf('IncrementalAlterConfigs', 1, half, ({ responses }) => responses), [COUNT / 2, ErrorCode.NONE])
+  t.match(await codesOf('IncrementalAlterConfigs', 1, half, ({ responses }) => responses), [
+    COUNT / 2,
+    ErrorCode.NONE,
+    null,
+  ])
   await client.createTopic('orders')
 })
 
@@ -83,7 +87,7 @@ t.test('10 MiB of names are looked up, once each', async (t) => {
     await codesOf('DeleteTopics', 6, { topics: [...named, named[0]!], timeoutMs: 1000 }, ({ responses }) =>
       responses.filter(({ errorCode }) => errorCode !== ErrorCode.INVALID_REQUEST),
     ),
-    [count - 1, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
+    [count - 1, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, /does not host this topic-partition/],
     'what is asked for twice is refused',
   )
   const counts = NAMES.map((name) => ({ name, count: 2, assignments: null }))
@@ -94,19 +98,20 @@ t.test('10 MiB of names are looked up, once each', async (t) => {
       { topics: counts, timeoutMs: 1000, validateOnly: false },
       (one) => one.results,
     ),
-    [count, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
+    [count, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, null],
   )
   const topics = NAMES.map((name) => {
     return { name: `${name}._`, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }
   })
   const create = (some: typeof topics) =>
     codesOf('CreateTopics', 7, { topics: some, timeoutMs: 1000, validateOnly: true }, (one) => one.topics)
-  t.match(await create(topics), [count, ErrorCode.POLICY_VIOLATION])
-  t.match(await create(topics.slice(0, 10_000)), [10_000, ErrorCode.INVALID_TOPIC_EXCEPTION])
+  t.match(await create(topics), [count, ErrorCode.POLICY_VIOLATION, /Excessively large number of partitions/])
+  t.match(await create(topics.slice(0, 10_000)), [10_000, ErrorCode.INVALID_TOPIC_EXCEPTION, /Topic name is invalid/])
   const users = NAMES.map((name) => ({ name }))
   t.match(await codesOf('DescribeUserScramCredentials', 0, { users }, ({ results }) => results), [
     count,
     ErrorCode.RESOURCE_NOT_FOUND,
+    /user credential that does not exist/,
   ])
 })
 

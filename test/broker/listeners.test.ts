@@ -23,7 +23,10 @@ t.test('whoever connects to a listener is told the addresses of that listener', 
     [9094, { host: 'example.com', port: 443 }],
   ] as const) {
     const client = await connect(world, port)
-    const { brokers, topics } = await client.request('Metadata', 12, { topics: null, allowAutoTopicCreation: false })
+    const { brokers, topics } = await client.request('Metadata', 12, {
+      topics: [{ name: 't' }],
+      allowAutoTopicCreation: false,
+    })
     t.match(brokers, [address])
     t.match(topics, [{ partitions: [{ errorCode: ErrorCode.NONE, leaderId: 1 }] }])
     t.match((await client.request('DescribeCluster', 2, { includeClusterAuthorizedOperations: false })).brokers, [
@@ -35,7 +38,10 @@ t.test('whoever connects to a listener is told the addresses of that listener', 
   }
   t.equal(world.broker.bootstrap, 'broker:9092')
   const untold = await connect(world, 9096)
-  const { brokers, topics } = await untold.request('Metadata', 12, { topics: null, allowAutoTopicCreation: false })
+  const { brokers, topics } = await untold.request('Metadata', 12, {
+    topics: [{ name: 't' }],
+    allowAutoTopicCreation: false,
+  })
   t.same(brokers, [])
   t.match(topics, [{ partitions: [{ errorCode: ErrorCode.LISTENER_NOT_FOUND }] }])
   await world.stop()

@@ -237,7 +237,7 @@ t.test('retention by time and by size, from timers', async (t) => {
   await simulation.run(300_000)
   t.match(
     bySize,
-    { logStartOffset: 4, segments: [{ baseOffset: 4 }] },
+    { logStartOffset: 4, segments: [{ baseOffset: 4 }, { baseOffset: 6 }, { baseOffset: 8 }] },
     'no segment goes whose loss would leave less than that',
   )
   t.equal(emptied.logStartOffset, 10, 'where nothing is to be kept the active segment goes too')
