@@ -281,7 +281,7 @@ t.test('what was aborted is told of records that are deleted while they are read
   await world.simulation.run(50)
   const topics = [{ name: TOPIC, partitions: [{ partitionIndex: 0, offset: 5n }] }]
   await admin.request('DeleteRecords', 2, { topics, timeoutMs: 1000 })
-  t.notMatch(texts(await read), ['aborted letter'])
+  t.notOk(texts(await read).includes('aborted letter'))
 })
 
 t.test('trap 32: the latest offset for readers of committed records is the last stable one', async (t) => {

@@ -69,6 +69,6 @@ t.test(
     t.equal(await new StreamThread(world, 'app', 'a', { topology, endpoint }).heartbeat(), 0)
     const group = await describeStreams(world, 'app')
     t.equal(group.topology?.subtopologies?.[0]?.sourceTopics.length, 130_000)
-    t.notMatch(Object.keys(group.members[0]?.userEndpoint ?? {}), ['unknownTaggedFields'])
+    t.strictSame(Object.keys(group.members[0]?.userEndpoint ?? {}), ['host', 'port'])
   },
 )
