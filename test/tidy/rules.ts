@@ -148,6 +148,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   milena: ['test', 'bench'],
   tap: ['test'],
   'tap-parser': ['test'],
+  tcompare: ['test'],
 }
 
 /** May use what the machine offers. */

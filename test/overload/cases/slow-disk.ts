@@ -65,9 +65,8 @@ export function tellProduced(producers: readonly LoadProducer[], seconds: number
     const rate = (acknowledged / MIB / seconds).toFixed(0)
     const gap = Math.max(...those.map(({ longestGapMs }) => longestGapMs)).toFixed(0)
     const responses = quantiles(those.flatMap(({ ackMs }) => ackMs))
-    print(
-      `acks=${isIdempotent ? 'all' : '1'}: ${rate} MiB/s, ${responses}; ${timedOut} timed out, longest silence ${gap} ms`,
-    )
+    const acks = isIdempotent ? 'all' : '1'
+    print(`acks=${acks}: ${rate} MiB/s, ${responses}; ${timedOut} timed out, longest silence ${gap} ms`)
   }
   const errors = new Set(producers.flatMap((producer) => [...producer.errors]))
   if (errors.size > 0) throw new Error(`producers were answered error codes ${[...errors].join(', ')}`)
