@@ -1,4 +1,5 @@
-// Many logs, a journal that is written over all the time, two records of it under way, faults of the disk, and crashes.
+// Crashes under load: many logs, a small journal that is overwritten and erased often, two records in flight, and disk
+// faults.
 //
 // SEED=n replays one seed; SEEDS=n runs that many.
 
@@ -35,6 +36,8 @@ class Run {
   drains = 0
   #opened: ReturnType<typeof open>
   #logs: Log[] = []
+  /** The partition that the next #deletePartition deletes. */
+  #doomed: Log | null = null
 
   constructor(t: Test, seed: number) {
     this.#t = t
@@ -67,6 +70,7 @@ class Run {
   async life(where: string): Promise<void> {
     const { random, simulation, models } = this
     this.#where = where
+    this.#doomed = null
     const segmentBytes = random.pick([30_000, 1_000_000])
     this.#logs = models.map((model, partition) => this.#openLog(model, partition, segmentBytes))
     if (random.chance(0.8)) await simulation.complete(this.#opened.directory.whenRecovered())
@@ -121,6 +125,7 @@ class Run {
     const { random, models } = this
     if (random.chance(0.03)) this.#opened.directory.checkpoint()
     if (random.chance(0.02)) this.#truncate()
+    if (random.chance(0.03)) this.#deletePartition()
     for (let count = random.below(6); count > 0 && !this.#isOffline; count--) {
       const partition = random.below(models.length)
       const value = `${this.#serial++}`
@@ -134,6 +139,15 @@ class Run {
       models[partition]!.values.push(value)
       if (random.chance(0.9)) log.requestSync()
     }
+  }
+
+  /** Deletes a partition outside the model, which makes the journal drain and erase its files. */
+  #deletePartition(): void {
+    if (this.#isOffline) return
+    if (this.#doomed !== null) this.#opened.directory.deleteLog(this.#doomed)
+    this.#doomed = this.#opened.log(100 + this.#serial++, { fileDeleteDelayMs: this.random.pick([0, 10]) })
+    this.#doomed.append(record('deleted'), 1, 'client')
+    this.#doomed.requestSync()
   }
 
   #truncate(): void {
