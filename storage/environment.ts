@@ -1,4 +1,4 @@
-// What all logs of a broker share: the host, and the bounds that hold for all of them together.
+// What all logs of a broker share: the host, the schedulers of writes and fsyncs, and the resource limits.
 
 import type { Host } from '../host/host.ts'
 import { CoroutineQueue } from '../host/scheduling/coroutines.ts'
@@ -17,21 +17,21 @@ export interface StorageOptions {
   readonly tailCacheSize: number
   /** Bytes of index entries in memory. */
   readonly indexMemorySize: number
-  /** Of segments. Fewer stay open while the process is short of file descriptors. */
+  /** Open segment files. Fewer stay open while the process is short of file descriptors. */
   readonly maxOpenFiles: number
-  /** Syncs under way at once; the pool that the command starts has 64 threads, and cold reads and writes need some. */
+  /** Concurrent fsyncs in a round. The command's thread pool has 64 threads, and cold reads and writes need some. */
   readonly maxConcurrentSyncs: number
-  /** A write that takes as long has waited for the device: then the pool writes for a while, not the event loop. */
+  /** A write that takes this long has blocked on the device. The thread pool then writes for a while. */
   readonly slowWriteMs: number
-  /** Of one log, in bytes; less than that waits for the device too seldom. */
+  /** The smallest write of one log that goes to the thread pool, in bytes. Smaller writes rarely block. */
   readonly poolWriteFromSize: number
   /** producer.id.expiration.ms, which may change while the logs are open. */
   producerIdExpirationMs: number
-  /** milena.journal.size, of each log directory; 0: none. */
+  /** milena.journal.size, in bytes per log directory. 0 disables the journal. */
   readonly journalSize: number
-  /** It is begun when as many syncs have been waited for that it could have spared. */
+  /** The journal is created after this many awaited fsyncs that it could have saved. */
   readonly journalAfterSyncs: number
-  /** From so many bytes on, what waits is written and synced while the record before it is. */
+  /** When this many bytes wait, a second journal record starts while the first is in flight. */
   readonly journalConcurrentFromSize: number
 }
 
@@ -48,7 +48,7 @@ const defaultStorageOptions: StorageOptions = {
   journalConcurrentFromSize: 16 * 1024,
 }
 
-/** A sync holds up to five files that cannot be closed meanwhile; all syncs together get a third of the limit. */
+/** An fsync holds up to five open files. This gives all fsyncs together a third of the descriptor limit. */
 const DESCRIPTORS_PER_SYNC = 16
 
 export interface StorageEnvironment {
@@ -58,7 +58,7 @@ export interface StorageEnvironment {
   readonly indexMemory: IndexMemory
   readonly tailCache: TailCache
   readonly reads: ReadPolicy
-  /** Two queues: a search may read a gigabyte, for which no fetch shall wait. */
+  /** Separate queues, because a search by time may read a gigabyte and must not delay a fetch's index load. */
   readonly indexLoads: CoroutineQueue
   readonly timeSearches: CoroutineQueue
   readonly writer: WriteCoalescer
@@ -66,7 +66,7 @@ export interface StorageEnvironment {
   readonly directorySyncs: DirectorySyncs
   readonly space: DiskSpace
   readonly removals: FileRemovals
-  /** Directories of logs that are open, or that could not be closed in order. */
+  /** The directories of logs that are open, or that could not be closed cleanly. */
   readonly unclosed: Set<string>
 }
 

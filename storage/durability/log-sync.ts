@@ -1,19 +1,21 @@
-// What of one log is not on disk yet, and the syncs that bring it there: the log's half of group commit.
+// Tracks which bytes and files of one log are not durable, and schedules the syncs that make them so. sync-choice.ts
+// chooses between the journal, a group commit and a background fsync.
 //
-//   written(segment)  ended(segment)  topicIdWritten  namesAdded   what the next sync has to take along
+//   written(segment)  ended(segment)  topicIdWritten  namesAdded   what the next fsync must cover
 //   want(offset) ──► queue ──► GroupCommit ──► startSync ──► SyncRun ──► finishSync ──► durableEndOffset, listener
 //
-// One sync runs at a time; it is for everything written when it starts. A truncation while it runs caps what it makes
-// durable.
+// One fsync of the log's own files runs at a time, and covers everything written before it starts. A truncation during
+// it lowers the offset that it makes durable.
 //
-//   fileEndOffset ≤ durableEndOffset     what is between is small, and in the journal: the log's own file is synced
-//                                        when somebody has time, and the recovery point waits for that
+//   fileEndOffset ≤ durableEndOffset ≤ writtenEndOffset ≤ logEndOffset
 //
-// A new log is left to the journal too: until its names are synced with its own files, all that is durable of it is
-// there, and recovery begins it anew. Not so a log that has rolled: which segments it had is known by their names.
+// The records between the first two offsets are durable in the journal alone; the recovery point follows fileEndOffset.
+// A new log may use the journal too: until its directory entries are fsynced, the journal holds all its durable records
+// and recovery recreates the log. A log that has rolled must fsync its new directory entries first, because only the
+// file names say which segments it has.
 //
-// Write-behind: the kernel keeps back what nobody wants synced and then writes it all at once, while every sync waits
-// for the device. So where syncs are waited for, a log syncs its file unasked, a little at a time.
+// Write-behind: the kernel accumulates dirty pages and then writes them all at once, while every fsync waits for the
+// device. So on a broker with awaited fsyncs, each log fsyncs its file in the background, a little at a time.
 
 import { DiskError } from '../../host/disk.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
@@ -32,26 +34,26 @@ import { chooseSync } from './sync-choice.ts'
 import { syncOfDirectory, syncOfPath } from './sync-files.ts'
 import { SyncRun } from './sync-run.ts'
 
-/** After a sync for which there was no file handle left. */
+/** The backoff after an fsync that could not open its file, for lack of file descriptors. */
 const RETRY_AFTER_MS = 100
-/** Write-behind begins at so many bytes: a millisecond of a disk. docs/decisions/group-commit.md has the numbers. */
+/** Write-behind starts at this many dirty bytes, a millisecond of disk time (docs/decisions/group-commit.md). */
 const WRITE_BEHIND_SIZE = 512 * 1024
-/** … and when so many syncs have been waited for since the log's last one: a commit of offsets now and then is not. */
+/** Write-behind also requires this many awaited fsyncs since the log's last one. Rare offset commits stay below it. */
 const WRITE_BEHIND_AFTER_SYNCS = 10
 
-/** Which a crash could lose: of files in the log's directory, or its own too. */
-type NewNames = 'none' | 'files' | 'directory'
+/** The directory entries that a crash could lose: those of the log's files, or that of its directory as well. */
+type NewEntries = 'none' | 'files' | 'directory'
 
-const syncsOf: Readonly<Record<NewNames, number>> = { none: 0, files: 1, directory: 2 }
+const directorySyncCounts: Readonly<Record<NewEntries, number>> = { none: 0, files: 1, directory: 2 }
 
 const NOT_JOURNALED = -1
-/** Most logs have nothing to sync. Never changed. */
+/** Shared empty arrays, never modified: most logs have nothing to sync. */
 const NONE: readonly string[] = []
 const NO_SEGMENTS: Segment[] = []
 
 export interface SyncedLog {
   readonly segments: readonly Segment[]
-  /** Those before it have ended: the files beside them are whole. */
+  /** The segment being written. All earlier segments are complete, and so are their index files. */
   readonly writing: Segment
   readonly tail: Tail
   readonly directory: string
@@ -59,7 +61,7 @@ export interface SyncedLog {
   readonly partition: number
   readonly writtenEndOffset: number
   readonly logEndOffset: number
-  /** The leader epochs of what is below, to be synced with a segment that has ended. Throws DiskError. */
+  /** Writes the leader epochs below `endOffset`, to be fsynced with a rolled segment. Throws DiskError. */
   writeEpochs(endOffset: number): NextCheckpoint | null
   /** durableEndOffset has moved. */
   onSynced(): void
@@ -69,7 +71,7 @@ export interface SyncedLog {
 export class LogSync implements Syncable, JournaledLog {
   lastSyncMs: number
   #durableEndOffset: number
-  /** The same of the log's own files. */
+  /** The offset up to which the log's own files are durable. */
   #fileEndOffset: number
   readonly #environment: StorageEnvironment
   readonly #log: SyncedLog
@@ -81,25 +83,25 @@ export class LogSync implements Syncable, JournaledLog {
   #isRetryDue = false
   #retryLogLimiter: LogRateLimiter | null = null
   readonly #journal: Journal | null
-  /** Waits for the journal, or is in its record under way. */
+  /** The log waits for a journal record, or is in one that is in flight. */
   #isJournaling = false
-  /** Of that record. */
+  /** The end offset of the log's latest journal entry. */
   #journaledEndOffset = 0
-  /** The journal wants its room back. */
+  /** A background fsync is due: the log must stop depending on the journal, or an fsync has to be retried. */
   #isOwnFileDue = false
-  /** Written since the last sync of its own files began, and GroupCommit.awaitedCount then. */
+  /** Bytes written since the last fsync of the log's own files started. */
   #unsyncedSize = 0
-  #awaitedCountThen: number
+  #awaitedCountAtLastSync: number
   #run: SyncRun | null = null
-  /** Written to, or ended, since their last sync; oldest first. */
+  /** The segments written or rolled since their last fsync, oldest first. */
   #segments: Segment[] = NO_SEGMENTS
-  /** Since the last sync. Not its path: thousands of logs wait for theirs up to a minute. */
+  /** partition.metadata needs an fsync. A flag costs less than its path, and thousands of logs may wait a minute. */
   #isTopicIdWritten = false
-  /** The run has it. */
-  #isTopicIdUnderWay = false
-  #newNames: NewNames = 'none'
-  /** How often names were added: tells a sync of names whether others came while it ran. */
-  #namesVersion = 0
+  /** The fsync in flight covers partition.metadata. */
+  #isTopicIdInFlight = false
+  #newEntries: NewEntries = 'none'
+  /** Counts added directory entries, so that a directory fsync can detect entries added while it ran. */
+  #entriesVersion = 0
 
   constructor(environment: StorageEnvironment, log: SyncedLog, endOffset: number, journal: Journal | null) {
     this.#environment = environment
@@ -108,18 +110,17 @@ export class LogSync implements Syncable, JournaledLog {
     this.#durableEndOffset = endOffset
     this.#fileEndOffset = endOffset
     this.#wanted = endOffset
-    this.#awaitedCountThen = environment.commits.awaitedCount
+    this.#awaitedCountAtLastSync = environment.commits.awaitedCount
     this.lastSyncMs = environment.host.clock.now()
   }
 
-  /** Survives a loss of power. */
+  /** Records below this offset survive a power loss. */
   get durableEndOffset(): number {
     return this.#durableEndOffset
   }
 
   /**
-   * What the recovery-point checkpoint may say: a segment below it is not looked at any more, nor are the files beside
-   * it.
+   * The value for the recovery-point checkpoint. Recovery checks neither the segments below it nor their index files.
    */
   get recoveryPoint(): number {
     const { writing } = this.#log
@@ -130,7 +131,7 @@ export class LogSync implements Syncable, JournaledLog {
     return point
   }
 
-  /** The log was opened after an unclean stop, and found whole; of it this may be in the page cache alone. */
+  /** After an unclean stop: `segments` were found intact, but may be in the page cache alone. */
   recovered(durableEndOffset: number, segments: readonly Segment[]): void {
     this.#durableEndOffset = durableEndOffset
     this.#fileEndOffset = durableEndOffset
@@ -153,8 +154,8 @@ export class LogSync implements Syncable, JournaledLog {
   }
 
   /**
-   * Its bytes may be synced, the files beside it are not: they are, without being asked for, so that the recovery point
-   * can follow.
+   * The segment has rolled. It is fsynced in the background with its index files, so that the recovery point can pass
+   * it.
    */
   ended(segment: Segment): void {
     this.#changed(segment)
@@ -165,11 +166,11 @@ export class LogSync implements Syncable, JournaledLog {
     this.#isTopicIdWritten = true
   }
 
-  /** `isNew`: the log's directory is. Otherwise files in it are. */
+  /** Files were created in the log's directory. `isNew`: the directory itself is new too. */
   namesAdded(isNew: boolean): void {
-    this.#namesVersion++
-    if (isNew) this.#newNames = 'directory'
-    else if (this.#newNames === 'none') this.#newNames = 'files'
+    this.#entriesVersion++
+    if (isNew) this.#newEntries = 'directory'
+    else if (this.#newEntries === 'none') this.#newEntries = 'files'
   }
 
   get #paths(): readonly string[] {
@@ -180,14 +181,14 @@ export class LogSync implements Syncable, JournaledLog {
     return join(this.#log.directory, PARTITION_METADATA)
   }
 
-  /** With names that a crash could lose. */
+  /** The directories with entries that a crash could lose. */
   get #directories(): readonly string[] {
     const { directory } = this.#log
-    if (this.#newNames === 'none') return NONE
-    return this.#newNames === 'files' ? [directory] : [parentOf(directory), directory]
+    if (this.#newEntries === 'none') return NONE
+    return this.#newEntries === 'files' ? [directory] : [parentOf(directory), directory]
   }
 
-  /** What is below `endOffset` is wanted on disk. Nothing starts before `queue`. */
+  /** Requests that the records below `endOffset` become durable. Nothing starts until `queue` is called. */
   want(endOffset: number): void {
     if (this.#wanted < endOffset) this.#wanted = endOffset
   }
@@ -232,58 +233,58 @@ export class LogSync implements Syncable, JournaledLog {
 
   get #isWriteBehindDue(): boolean {
     if (this.#unsyncedSize < WRITE_BEHIND_SIZE) return false
-    return this.#environment.commits.awaitedCount - this.#awaitedCountThen >= WRITE_BEHIND_AFTER_SYNCS
+    return this.#environment.commits.awaitedCount - this.#awaitedCountAtLastSync >= WRITE_BEHIND_AFTER_SYNCS
   }
 
-  get #isUndurable(): boolean {
+  get #hasWantedBytes(): boolean {
     return Math.min(this.#wanted, this.#log.writtenEndOffset) > this.#durableEndOffset
   }
 
-  get #hasNewNames(): boolean {
-    return this.#newNames !== 'none' || (this.#run !== null && this.#run.directories.length > 0)
+  get #hasNewEntries(): boolean {
+    return this.#newEntries !== 'none' || (this.#run !== null && this.#run.directories.length > 0)
   }
 
-  /** Only the journal knows of its names: they shall not stay so for long. */
+  /** Starts a background fsync if the log has journaled records and directory entries that are not durable. */
   settleNames(): void {
-    if (this.#newNames !== 'none' && this.#fileEndOffset < this.#durableEndOffset) this.syncOwnFile()
+    if (this.#newEntries !== 'none' && this.#fileEndOffset < this.#durableEndOffset) this.syncOwnFile()
   }
 
-  /** Some of it is durable in the journal alone, and a crash could lose the names by which it is found without. */
+  /** Some records are durable in the journal alone, and a crash could lose the log's directory entries. */
   get needsNames(): boolean {
-    return this.#hasNewNames && (this.#fileEndOffset < this.#durableEndOffset || this.#isJournaling)
+    return this.#hasNewEntries && (this.#fileEndOffset < this.#durableEndOffset || this.#isJournaling)
   }
 
   /**
-   * If only the journal knows of the log, so does its directory in the end: before a second segment, and before anybody
-   * relies on a checkpoint that knows it by its name. Throws DiskError.
+   * Fsyncs the directory entries of a log that only the journal could restore. This is required before the log gets a
+   * second segment, and before a checkpoint that names the log is relied on. Throws DiskError.
    */
   *syncNames(): Coroutine {
     if (!this.needsNames) return
     const { disk } = this.#environment.host
-    const version = this.#namesVersion
+    const version = this.#entriesVersion
     const directories = new Set([...this.#directories, ...(this.#run?.directories ?? [])])
-    if (this.#isTopicIdWritten || this.#isTopicIdUnderWay) yield syncOfPath(disk, this.#topicIdPath)
+    if (this.#isTopicIdWritten || this.#isTopicIdInFlight) yield syncOfPath(disk, this.#topicIdPath)
     for (const path of directories) yield syncOfDirectory(disk, path)
-    if (version !== this.#namesVersion) return
+    if (version !== this.#entriesVersion) return
     this.#isTopicIdWritten = false
-    this.#newNames = 'none'
+    this.#newEntries = 'none'
   }
 
   // For the journal
 
-  /** Of what the journal would take; NOT_JOURNALED: it is for the log's own file. */
+  /** The size of the log's next journal entry, or NOT_JOURNALED. An idle journal counts the call as missed fsyncs. */
   #journalEntrySize(): number {
     const journal = this.#journal
-    if (journal === null || (this.#hasNewNames && this.#log.segments.length > 1)) return NOT_JOURNALED
+    if (journal === null || (this.#hasNewEntries && this.#log.segments.length > 1)) return NOT_JOURNALED
     const { tail, writtenEndOffset } = this.#log
     const index = tail.indexOf(this.#durableEndOffset)
     const size = index < 0 ? -1 : tail.sizeFrom(index, writtenEndOffset, journal.maxEntrySize)
     if (size < 0 || size > journal.maxEntrySize) return NOT_JOURNALED
-    const syncs = this.#segments.length + (this.#isTopicIdWritten ? 1 : 0) + syncsOf[this.#newNames]
+    const syncs = this.#segments.length + (this.#isTopicIdWritten ? 1 : 0) + directorySyncCounts[this.#newEntries]
     return journal.admits(syncs) ? size : NOT_JOURNALED
   }
 
-  /** As much as there is room for, whole chunks. */
+  /** Adds as many whole chunks of the tail cache as fit. */
   fillEntry(record: JournalRecord): number {
     const { tail, topicId, partition, writtenEndOffset } = this.#log
     const { maxEntrySize } = this.#journal ?? { maxEntrySize: 0 }
@@ -322,7 +323,7 @@ export class LogSync implements Syncable, JournaledLog {
     this.queue()
   }
 
-  /** What the journal holds from `offset` on will not come back. Throws DiskError: then nothing has happened. */
+  /** Cancels the log's journal entries from `offset` on. Throws DiskError: then nothing has changed. */
   beginTruncation(offset: number): void {
     const { topicId, partition } = this.#log
     if (topicId !== null) this.#journal?.truncate(this, topicId, partition, offset)
@@ -331,7 +332,7 @@ export class LogSync implements Syncable, JournaledLog {
   // For GroupCommit
 
   get isAwaited(): boolean {
-    return !this.#isJournaling && this.#isUndurable
+    return !this.#isJournaling && this.#hasWantedBytes
   }
 
   startSync(ended: (log: Syncable) => void): void {
@@ -347,29 +348,29 @@ export class LogSync implements Syncable, JournaledLog {
     const segments = this.#segments
     const paths = this.#paths
     const directories = this.#directories
-    // Its first sync takes the epochs along, if nobody waits for it: thousands of logs need not do so at a stop.
-    const isFirst = this.#newNames !== 'none' && !this.isAwaited
+    // A first fsync in the background includes the leader epochs, which saves thousands of logs that work at a stop.
+    const isFirst = this.#newEntries !== 'none' && !this.isAwaited
     this.#segments = NO_SEGMENTS
     this.#hasRolledSegment = false
     this.#isOwnFileDue = false
     this.#unsyncedSize = 0
-    this.#awaitedCountThen = this.#environment.commits.awaitedCount
-    this.#isTopicIdUnderWay = this.#isTopicIdWritten
+    this.#awaitedCountAtLastSync = this.#environment.commits.awaitedCount
+    this.#isTopicIdInFlight = this.#isTopicIdWritten
     this.#isTopicIdWritten = false
-    this.#newNames = 'none'
+    this.#newEntries = 'none'
     let sidePaths = paths
     for (const segment of segments) {
       if (segment !== writing) sidePaths = [...sidePaths, ...sideFiles(disk, segment, all)]
     }
     const run = new SyncRun(writtenEndOffset, this.#environment, segments, sidePaths, directories, () => ended(this))
     this.#run = run
-    // Recovery will not look at the batches of what has ended any more.
+    // Recovery will not scan a rolled segment again, so it cannot rebuild that segment's leader epochs.
     const hasEnded = segments.some((segment) => segment !== writing)
     if (isFirst || hasEnded) this.#addEpochs(run, hasEnded)
     run.start()
   }
 
-  /** On a full disk only epochs that `areNeeded` are written: retention waits for the sync of a segment that ended. */
+  /** On a full disk the epochs are written only if they `areNeeded`: retention waits for a rolled segment's fsync. */
   #addEpochs(run: SyncRun, areNeeded: boolean): void {
     const { space } = this.#environment
     const write = () => this.#log.writeEpochs(run.endOffset)
@@ -387,21 +388,22 @@ export class LogSync implements Syncable, JournaledLog {
     if (run === null) return
     this.#run = null
     const { error } = run
-    if (error?.reason === 'exhausted') this.#again(run, error)
-    this.#isTopicIdUnderWay = false
-    if (error?.reason !== 'exhausted') this.#ended(run.endOffset, error)
+    if (error?.reason === 'exhausted') this.#retry(run, error)
+    this.#isTopicIdInFlight = false
+    if (error?.reason !== 'exhausted') this.#completed(run.endOffset, error)
   }
 
-  /** Nothing is known to be lost, some of it is not synced: all of it is wanted again. */
-  #again(run: SyncRun, error: DiskError): void {
+  /** The run could not open or write a file. No data is lost, so all its work is scheduled again. */
+  #retry(run: SyncRun, error: DiskError): void {
     const { clock, logger, timers } = this.#environment.host
     const { segments, writing } = this.#log
     this.#retryLogLimiter ??= new LogRateLimiter(clock)
-    if (this.#retryLogLimiter.take()) logger.warn('a sync is tried again', { error: error.message })
+    if (this.#retryLogLimiter.take())
+      logger.warn('an fsync could not be completed and will be retried', { error: error.message })
     const unsynced = new Set([...run.segments, ...this.#segments])
     this.#segments = [...unsynced].filter((segment) => segments.includes(segment))
     this.#hasRolledSegment = this.#segments.some((segment) => segment !== writing)
-    this.#isTopicIdWritten ||= this.#isTopicIdUnderWay
+    this.#isTopicIdWritten ||= this.#isTopicIdInFlight
     if (run.directories.length > 0) this.namesAdded(run.directories.includes(parentOf(this.#log.directory)))
     this.#isOwnFileDue = true
     this.#isRetryDue = true
@@ -411,7 +413,7 @@ export class LogSync implements Syncable, JournaledLog {
     })
   }
 
-  #ended(endOffset: number, error: Error | null): void {
+  #completed(endOffset: number, error: Error | null): void {
     if (this.#isAbandoned) return
     if (error !== null) {
       this.#isStopped = true
@@ -441,12 +443,12 @@ export class LogSync implements Syncable, JournaledLog {
     throw new Error(`assertion: the end offsets of ${directory} are out of order: ${offsets}`)
   }
 
-  /** Files beside segments are about to be renamed or removed. */
+  /** Closes the index files of an fsync in flight, before they are renamed or removed. */
   releaseFiles(): void {
     this.#run?.closeSideFiles()
   }
 
-  /** The log ends at `offset` now, with its segments as they are. */
+  /** The log and its list of segments have been truncated to `offset`. */
   truncated(offset: number): void {
     const { segments } = this.#log
     this.#run?.cap(offset)
@@ -461,17 +463,17 @@ export class LogSync implements Syncable, JournaledLog {
     if (active !== undefined && !this.#segments.includes(active)) this.#segments.push(active)
   }
 
-  /** Segments were deleted: what is left of them is in the log. */
+  /** Segments have been removed from the log, and need no fsync. */
   deleted(): void {
     this.#segments = this.#segments.filter((segment) => this.#log.segments.includes(segment))
   }
 
-  /** No sync starts any more. */
+  /** Prevents any further sync from starting. */
   stop(): void {
     this.#isStopped = true
   }
 
-  /** The files belong to somebody else now: what becomes of a sync under way matters to nobody. */
+  /** The log no longer owns its files, so the result of an fsync in flight is ignored. */
   abandon(): void {
     this.#isStopped = true
     this.#isAbandoned = true
@@ -479,13 +481,13 @@ export class LogSync implements Syncable, JournaledLog {
     this.#journal?.forget(this)
   }
 
-  /** For a close: everything is on disk. */
+  /** A close has fsynced everything. */
   allSynced(endOffset: number): void {
     this.#durableEndOffset = endOffset
     this.#fileEndOffset = endOffset
   }
 
-  /** For a close, after `stop`: all that is not on disk, what a sync under way may yet bring there included. */
+  /** Everything that a close must fsync, including the work of an fsync in flight. Call it after `stop`. */
   take(): { segments: ReadonlySet<Segment>; paths: string[]; directories: string[] } {
     const { disk } = this.#environment.host
     const { segments } = this.#log

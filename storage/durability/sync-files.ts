@@ -1,18 +1,18 @@
-// Syncs of files and directories: one, as a step (host/scheduling/coroutines.ts), or many through the pool, some at a
-// time, since a file system's journal takes several together.
+// Helpers that fsync files and directories: a single one as a coroutine step (host/scheduling/coroutines.ts), or many
+// in the thread pool. Many run concurrently, because a journaling file system commits several fsyncs together.
 
 import { type Disk, DiskError, type DiskFile } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
 import type { IoWait } from '../../host/scheduling/coroutines.ts'
 import { parentOf } from '../file-names.ts'
 
-/** 48 files of 4 KiB: 38 µs of CPU each; 12 at once 57. The pool that the command starts has 64 threads. */
-const AT_ONCE = 48
+/** CPU per 4 KiB file: 38 µs with 48 concurrent fsyncs, 57 µs with 12. The command's thread pool has 64 threads. */
+const MAX_CONCURRENT = 48
 
 type Start = (path: string, ended: (path: string, error: DiskError | null) => void) => void
 type OnError = (path: string, error: DiskError) => void
 
-/** Resolves to false when one could not be synced; `onError` has been told which. */
+/** Resolves to false if any fsync failed. `onError` is called for each such path. */
 export function syncFiles(disk: Disk, paths: readonly string[], onError: OnError): Promise<boolean> {
   return syncAll(paths, (path, ended) => start(disk, path, ended), onError)
 }
@@ -36,7 +36,7 @@ export function syncOfDirectory(disk: Disk, path: string): IoWait {
   return { inLoop: () => disk.syncDirectory(path), inPool: (done) => disk.syncDirectoryLater(path, done) }
 }
 
-/** Durable at return. Throws DiskError. */
+/** The file is durable on return. Throws DiskError. */
 export function syncFile(disk: Disk, path: string): void {
   const file = disk.open(path, 'write')
   try {
@@ -46,29 +46,29 @@ export function syncFile(disk: Disk, path: string): void {
   }
 }
 
-/** A directory with a name that outlives a crash, unless what it stands in may not be read. Throws DiskError. */
+/** Creates a directory and fsyncs its parent. An unreadable parent is only logged. Throws DiskError. */
 export function makeDurably({ disk, logger }: Host, path: string): void {
   disk.makeDirectory(path)
   try {
     disk.syncDirectory(path.includes('/') ? parentOf(path) : '.')
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
-    logger.warn('the name of a directory is not synced', { path, error: error.message })
+    logger.warn('cannot fsync the parent of a new directory', { path, error: error.message })
   }
 }
 
-/** A loop over a queue, because a sync whose file cannot be opened ends within the call that starts it. */
+/** Uses a loop and not recursion, because an fsync whose file cannot be opened completes synchronously. */
 function syncAll(paths: readonly string[], startSync: Start, onError: OnError): Promise<boolean> {
   return new Promise((resolve) => {
     const waiting = paths.toReversed()
-    let maxRunning = AT_ONCE
+    let maxRunning = MAX_CONCURRENT
     let running = 0
     let isStarting = false
     let isClean = true
     const ended = (path: string, error: DiskError | null, wasAlone: boolean): void => {
       running--
       if (error?.reason === 'exhausted' && !wasAlone) {
-        // The syncs under way hold descriptors: this one is repeated with fewer beside it.
+        // The fsyncs in flight hold file descriptors, so this one is retried with less concurrency.
         maxRunning = Math.max(1, Math.min(running, maxRunning - 1))
         waiting.push(path)
       } else if (error !== null) {
@@ -95,7 +95,7 @@ function start(disk: Disk, path: string, ended: (path: string, error: DiskError 
   try {
     const file = disk.open(path, 'write')
     file.sync((error) => ended(path, error))
-    // The sync still ends; the file's directory may be renamed meanwhile.
+    // The fsync still completes after the close, and the file's directory can be renamed meanwhile.
     file.close()
   } catch (error) {
     if (!(error instanceof DiskError)) throw error

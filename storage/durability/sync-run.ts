@@ -1,7 +1,6 @@
-// One sync of one log: its segments written to since the last one, in parallel, with the files beside those that
-// ended meanwhile, then the directories that have new names. Done when all are. In nearly all cases that is one file,
-// so nothing is made for each but the run itself. What cannot be opened has not been synced, and that is no more than
-// that: unlike after a sync that failed, another may bring it to the disk.
+// One fsync of a log's own files. First, in parallel, the segments written since the last one and the index files of
+// those that rolled; then the directories with new entries. Nearly always that is a single file, so the run allocates
+// nothing per file. A file that cannot be opened can be fsynced by a later run; after a failed fsync it cannot.
 
 import { type Disk, DiskError, type DiskFile } from '../../host/disk.ts'
 import type { StorageEnvironment } from '../environment.ts'
@@ -11,7 +10,7 @@ import type { Segment } from '../segment/segment.ts'
 import type { DirectorySyncs } from './commit/directory-syncs.ts'
 
 export class SyncRun {
-  /** What is durable when the run ends well. */
+  /** The offset up to which the log is durable if the run succeeds. */
   endOffset: number
   error: DiskError | null = null
   readonly segments: readonly Segment[]
@@ -23,7 +22,7 @@ export class SyncRun {
   readonly #pinned: Segment[] = []
   #sideFiles: DiskFile[] | null = null
   #epochs: NextCheckpoint | null = null
-  #left = 0
+  #pendingCount = 0
   #areFilesSynced = false
 
   constructor(
@@ -43,32 +42,32 @@ export class SyncRun {
     this.#done = done
   }
 
-  /** The log was truncated meanwhile: what is appended after that is not what is being synced. */
+  /** The log was truncated during the run. Records appended from `offset` on are not covered by it. */
   cap(offset: number): void {
     if (offset < this.endOffset) this.endOffset = offset
   }
 
-  /** The files beside segments are about to be renamed or removed. Their syncs still end. */
+  /** Closes the index files before they are renamed or removed. Their fsyncs still complete. */
   closeSideFiles(): void {
     if (this.#sideFiles !== null) for (const file of this.#sideFiles) file.close()
     this.#sideFiles = null
   }
 
-  /** Before the start: to be synced with the files, and in its place before the directories are. */
+  /** Call it before `start`. The checkpoint is fsynced with the files, and renamed before the directory fsyncs. */
   addEpochs(epochs: NextCheckpoint): void {
     this.#epochs = epochs
     const directory = parentOf(epochs.path)
     if (!this.directories.includes(directory)) this.directories = [...this.directories, directory]
   }
 
-  /** The directory belongs to somebody else now. */
+  /** The log no longer owns its directory, so the checkpoint must not be renamed into it. */
   dropEpochs(): void {
     this.#epochs = null
   }
 
   start(): void {
-    // Held until all have started, since the last to end goes on.
-    this.#left = 1
+    // One extra count until all fsyncs have started, because the last completion starts the next phase.
+    this.#pendingCount = 1
     for (const segment of this.segments) this.#syncSegment(segment)
     for (const path of this.sidePaths) this.#syncPath(path)
     if (this.#epochs !== null) this.#syncPath(this.#epochs.path)
@@ -80,7 +79,7 @@ export class SyncRun {
     if (file === null) return
     segment.pin()
     this.#pinned.push(segment)
-    this.#left++
+    this.#pendingCount++
     file.sync(this.#onEnded)
   }
 
@@ -97,7 +96,7 @@ export class SyncRun {
     if (file === null) return
     this.#sideFiles ??= []
     this.#sideFiles.push(file)
-    this.#left++
+    this.#pendingCount++
     file.sync(this.#onEnded)
   }
 
@@ -111,13 +110,13 @@ export class SyncRun {
 
   #notOpened(error: unknown): null {
     if (!(error instanceof DiskError)) throw error
-    this.#note(error)
+    this.#recordError(error)
     return null
   }
 
   readonly #onEnded = (error: DiskError | null): void => {
-    if (error !== null) this.#note(error)
-    if (--this.#left > 0) return
+    if (error !== null) this.#recordError(error)
+    if (--this.#pendingCount > 0) return
     if (this.#areFilesSynced) this.#done()
     else this.#filesSynced()
   }
@@ -140,19 +139,19 @@ export class SyncRun {
     }
   }
 
-  /** What could not be written or renamed has lost nothing: all of it is tried again. */
+  /** A failed write or rename of the checkpoint has lost no data, so the whole run is retried. */
   postpone(error: DiskError): void {
-    this.#note(new DiskError('exhausted', error.path, error.message))
+    this.#recordError(new DiskError('exhausted', error.path, error.message))
   }
 
-  /** The names of files whose bytes are on disk: in this order, a name never leads to nothing. */
+  /** Directories are fsynced after the files, so that a durable entry never points to missing data. */
   #syncDirectories(): void {
-    this.#left = this.directories.length
+    this.#pendingCount = this.directories.length
     for (const directory of this.directories) this.#directorySyncs.sync(directory, this.#onEnded)
   }
 
-  /** A failed sync counts more than a file that could not be opened. */
-  #note(error: DiskError): void {
+  /** A failed fsync takes precedence over a file that could not be opened. */
+  #recordError(error: DiskError): void {
     if (this.error === null || this.error.reason === 'exhausted') this.error = error
   }
 }

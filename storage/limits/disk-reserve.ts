@@ -1,12 +1,12 @@
-// A file in each log directory that holds space for a full disk. It is given up piece by piece for the writes that a
-// start and the cures need: the metadata log, checkpoints, and the new segment that lets retention delete the last one.
+// A file in each log directory that reserves space for a full disk. It is released piece by piece for the writes that
+// startup and cleanup need: the metadata log, checkpoints, and the new segment that lets retention delete the last one.
 //
 //   whole ── such a write finds no room: the file is shortened ──► spent: the directory's logs refuse appends
 //     ▲                                                              │ deletions, the operator
 //     └───────────── there is room again, the file is refilled ◀─────┘
 //
-// Piece by piece, because any other writer on the file system may take what has been freed. The file is written, not
-// only extended: a hole would hold nothing. None is kept on a disk in memory, which is never full.
+// The pieces are small because any other writer on the file system may take the freed space. The file is filled with
+// zeros, since a sparse file would reserve nothing. An in-memory disk is never full, and has no reserve.
 
 import { DiskError, type DiskFile, type Space } from '../../host/disk.ts'
 import type { Host, Timer } from '../../host/host.ts'
@@ -21,7 +21,7 @@ const PIECE_SIZE = 16 * 1024
 const USABLE_SIZE = 1024 * 1024
 /** With less free space the disk counts as full even before a write has failed. */
 const NEARLY_NO_SIZE = 64 * 1024
-/** What can wait, such as growing the journal, leaves this much free: else it would take what a deletion frees. */
+/** Optional writes, such as journal preallocation, leave this much free, so as not to take what a deletion frees. */
 const AMPLE_SIZE = 32 * 1024 * 1024
 const LARGEST_DISK = 2 ** 50
 /** Assumed where a file system reports no sizes: there only failed writes show that it is full. */
@@ -37,7 +37,7 @@ export type ReserveUse = keyof typeof KEPT_SIZES
 
 export class DiskReserve {
   readonly directory: string
-  /** Some of the reserve has been given up: the logs of the directory refuse appends until it is refilled. */
+  /** Part of the reserve has been released. The directory's logs refuse appends until it is refilled. */
   isSpent = false
   readonly #host: Host
   readonly #path: string
@@ -152,7 +152,7 @@ export class DiskReserve {
     try {
       const file = this.#host.disk.open(this.#path, 'write')
       this.#isRefilling = true
-      // In the pool: a start does not wait for it.
+      // The write runs in the thread pool, so that startup does not wait for it.
       file.write([new Uint8Array(SIZE - this.#size)], this.#size, (error) => {
         if (error === null) file.sync((failure) => this.#refilled(file, failure))
         else this.#refilled(file, error)

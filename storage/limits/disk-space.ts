@@ -40,7 +40,7 @@ export class DiskSpace {
     return (error) => isNoSpace(error) && this.reserveOf(directory)?.release(use, ++failureCount) === true
   }
 
-  /** Repeats `write` while it fails for lack of space and the reserve has some to give. */
+  /** Retries `write` while it fails for lack of space and the reserve can release more. */
   spendOn<Result>(directory: string, use: ReserveUse, write: () => Result): Result {
     const freeSpaceFor = this.spender(directory, use)
     for (;;) {

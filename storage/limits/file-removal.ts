@@ -1,14 +1,13 @@
-// Files that nobody needs any more go one after another, in the host's pool, large ones in steps from their ends:
+// Removes obsolete files one at a time in the thread pool. Large files are truncated in steps first:
 //
 //   1 GiB ──► 1,008 ──► 992 ──► … ──► 16 MiB ──► gone
 //
-// Measured, ext4 mounted with `discard`: to remove 1 GiB takes 300 ms, in which the loop would answer nobody; the pool
-// leaves the loop alone, but syncs of other files wait 80 to 130 ms for the file system. In steps those stay at 2 ms,
-// and 1 GiB is gone in a second.
+// On ext4 with `discard`, removing 1 GiB takes 300 ms. Doing it in the pool keeps the event loop free, but still stalls
+// the fsyncs of other files for 80 to 130 ms. With steps those stay at 2 ms, and 1 GiB is gone in a second.
 //
-// A file that is cut has its last name for certain, so that no crash brings it back under its old one: the directory is
-// synced first. One that a backup has a link to is not cut: the backup would be. What a stop or a fault leaves is
-// removed by the next start.
+// The directory is fsynced before a file is truncated, so that a crash cannot bring the shortened file back under its
+// previous name. A file with another hard link, such as a backup, is not truncated. The next start removes whatever a
+// stop or an error leaves behind.
 
 import { type DiskCallback, DiskError, type DiskFile } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
@@ -19,11 +18,11 @@ const PAUSE_MS = 10
 
 export interface Removal {
   readonly path: string
-  /** With all files in it; otherwise a file. */
+  /** A directory is removed with all its files. */
   readonly isDirectory: boolean
-  /** For the log, should it fail. */
+  /** Describes the path in the warning about a failed removal. */
   readonly what: string
-  /** False: its directory has been closed meanwhile, and the path is not ours any more. */
+  /** Returns false once the log directory is closed: the path may then belong to another broker. */
   readonly isWanted?: () => boolean
 }
 
@@ -80,7 +79,7 @@ export class FileRemovals {
       try {
         await this.#shrink(removal, file)
       } catch (error) {
-        // No more than help: what is not cut goes as a whole.
+        // Shrinking is only an optimization: the file is removed whole below.
         if (!(error instanceof DiskError)) throw error
       } finally {
         file.close()

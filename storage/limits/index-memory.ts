@@ -1,13 +1,13 @@
-// Bounds the memory of all indexes together. What is loaded stands in the order of its last loading or growing; beyond
-// the limit the oldest go. One active index alone can take segment.index.bytes.
+// Limits the memory of all indexes together. Above the limit, the indexes that were loaded or appended to least
+// recently are unloaded. One active index alone can take segment.index.bytes.
 
 import { DiskError } from '../../host/disk.ts'
 
-/** An index, as far as its memory goes. */
+/** An index whose memory can be reclaimed. */
 export interface Unloadable {
   /** Bytes held in memory. */
   readonly memorySize: number
-  /** Writes what is in memory alone, and lets go of it. Throws DiskError. */
+  /** Writes the entries that exist only in memory, and frees the memory. Throws DiskError. */
   unload(): void
 }
 
@@ -38,7 +38,7 @@ export class IndexMemory {
       try {
         oldest.unload()
       } catch (error) {
-        // A full disk does not take its new entries: they stay in memory, beyond the limit, until it does.
+        // On a full disk the unwritten entries stay in memory, above the limit, until they can be written.
         if (!(error instanceof DiskError)) throw error
         break
       }

@@ -1,9 +1,9 @@
-// Bounds the open segment files of all logs together: a partition at rest holds none. The segment used longest ago
-// gives its handle back first; it is opened again when needed. A segment with I/O under way is pinned and keeps it.
-// Below that bound, files are closed in the same order whenever the process runs short of descriptors.
+// Limits the open segment files of all logs together, so that an idle partition needs none. The least recently used
+// file is closed first, and reopened on demand. A segment with I/O in flight is pinned and stays open. Below the limit,
+// files are closed in the same order whenever the process runs short of descriptors.
 
 export interface FileHolder {
-  /** False: I/O is under way. */
+  /** Returns false if I/O is in flight. */
   closeFile(): boolean
 }
 
@@ -33,8 +33,8 @@ export class OpenFiles {
   }
 
   /**
-   * Closes the idle file that was used longest ago. False: there is none. The file used last stays open, because its
-   * user may be the one who is opening an index beside it.
+   * Closes the least recently used idle file, or returns false if there is none. The most recently used file stays
+   * open, because its user may be the caller, opening that segment's index.
    */
   closeIdleFile(): boolean {
     for (const oldest of this.#holders) {

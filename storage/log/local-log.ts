@@ -1,16 +1,16 @@
-// The segments of one log, and how far what was appended has come: appended, written, synced. Knows bytes, offsets and
-// files; producers, leader epochs and what readers may see are Log's. Source: LocalLog.
+// The segments of one log and its three end offsets: appended, written, durable. This class handles bytes, offsets and
+// files; Log handles producers, leader epochs and visibility. Kafka's counterpart is LocalLog.
 //
 //   segments   [ 0 ……… ][ 1200 ……… ][ 2400 ………………… active ]
 //                         durableEnd ≤ writtenEnd    ≤ logEnd
 //                         (synced)     (in the file)   (appended)
 //
-// Invariants: base offsets rise; a new segment begins where the last one ended. It begins in memory, and takes appends
-// at once; when the one before is in its file to the end, that one's indexes are written and the new one gets a file:
+// Invariants: base offsets increase, and a new segment begins where the previous one ends. A new segment accepts
+// appends in memory immediately. It gets its file when the previous segment and its indexes are completely written:
 //
 //   segments   [ 0 ……… ][ 1200 ……… ████ ][ 2400 ██████ ][ 3600 ██ active ]     █ not written
-//              in files             │      └──────── #unborn ────────┘
-//                                   └ written first: in the loop, or in the pool while the device keeps writers waiting
+//              in files             │      └─── #pendingSegments ────┘
+//                                   └ written first: on the event loop, or in the thread pool while the device is slow
 
 import { DiskError } from '../../host/disk.ts'
 import { runBlocking } from '../../host/scheduling/coroutines.ts'
@@ -29,13 +29,13 @@ import type { LoadedLog } from './recovery.ts'
 
 const MAX_JITTER_MS = 0xffffffff
 
-/** A segment without a file, and how the snapshot at its begin is written. */
-interface UnbornSegment {
+/** A segment that has no file yet, and the function that writes the producer snapshot at its base offset. */
+interface PendingSegment {
   readonly segment: Segment
   readonly writeSnapshot: () => void
 }
 
-const NO_SEGMENTS: readonly UnbornSegment[] = []
+const NO_SEGMENTS: readonly PendingSegment[] = []
 
 export interface SyncOwner extends Pick<SyncedLog, 'onSynced' | 'onSyncFailed'> {
   readonly config: LogConfig
@@ -50,21 +50,23 @@ export class LocalLog implements SyncedLog {
   segments: Segment[]
   logEndOffset: number
   writtenEndOffset: number
-  /** Grows when offsets are taken back, and when the files go: a read under way then answers with nothing. */
+  /** Incremented by every truncation and by `abandon`. A read in flight that sees a change returns nothing. */
   truncationCount = 0
   readonly topicId: string | null
   readonly partition: number
   readonly #environment: StorageEnvironment
   readonly #owner: SyncOwner
   readonly #epochs: LeaderEpochCache
-  /** Small and needed to make room: always written in the loop, where a full disk is dealt with. */
+  /**
+   * The log may use the disk reserve. It is small, and is always written on the event loop, which handles a full disk.
+   */
   readonly spendsReserve: boolean
   #hasDirectory: boolean
   #hasTopicId: boolean
   #rollJitterMs = 0
   #isAbandoned = false
-  /** The last of the segments, oldest first. */
-  #unborn: readonly UnbornSegment[] = NO_SEGMENTS
+  /** The suffix of `segments` that has no files yet, oldest first. */
+  #pendingSegments: readonly PendingSegment[] = NO_SEGMENTS
 
   constructor(
     { environment, directory, topicId, partition, config, journal, spendsReserve }: LogOptions,
@@ -90,31 +92,31 @@ export class LocalLog implements SyncedLog {
     if (!loaded.hasDirectory) return
     this.#writeTopicId()
     if (!loaded.hasDurableNames) {
-      this.#addNames()
+      this.#directoryCreated()
       if (loaded.hasTopicId) this.sync.topicIdWritten()
     }
     if (loaded.unsynced.length > 0) this.sync.recovered(loaded.durableEndOffset, loaded.unsynced)
   }
 
-  /** False: nothing was ever appended, and nothing of the log is on disk. */
+  /** False if nothing was ever appended, so that the log has nothing on disk. */
   get hasDirectory(): boolean {
     return this.#hasDirectory
   }
 
   /**
-   * With the first append. A topic of thousands of partitions is created without touching the disk, and what nobody
-   * writes to costs nothing at the next start; Kafka makes the directories that it misses.
+   * The directory is created by the first write. So creating a topic of thousands of partitions touches no disk, and an
+   * unused partition costs nothing at the next start. Kafka creates any directory that it finds missing.
    */
   #makeDirectory(): void {
     if (this.#hasDirectory && this.#hasTopicId) return
     if (!this.#hasDirectory) this.#environment.host.disk.makeDirectory(this.directory)
-    // What follows may fail, and then is tried again with the next append.
+    // If the steps below fail, the next append retries them.
     this.#hasDirectory = true
-    this.#addNames()
+    this.#directoryCreated()
     this.#writeTopicId()
   }
 
-  #addNames(): void {
+  #directoryCreated(): void {
     this.#environment.directorySyncs.added(parentOf(this.directory))
     this.sync.namesAdded(true)
   }
@@ -136,7 +138,7 @@ export class LocalLog implements SyncedLog {
     return this.#owner.config
   }
 
-  /** Compaction may have left gaps between its offsets. */
+  /** Compaction may have left gaps between the log's offsets. */
   get mayHaveGaps(): boolean {
     return this.#owner.cleanedOffset !== null || this.config.cleanupPolicy.includes('compact')
   }
@@ -145,26 +147,26 @@ export class LocalLog implements SyncedLog {
     return this.segments[this.segments.length - 1]!
   }
 
-  /** The oldest segment that may have bytes to be written, or has not got its indexes written. */
+  /** The oldest segment that may have unwritten bytes or unwritten indexes. */
   get writing(): Segment {
-    return this.segments[this.segments.length - 1 - this.#unborn.length]!
+    return this.segments[this.segments.length - 1 - this.#pendingSegments.length]!
   }
 
-  /** Bytes. */
+  /** The bytes that are appended but not written. */
   get unwrittenSize(): number {
     let size = this.writing.unwrittenSize
-    for (const { segment } of this.#unborn) size += segment.unwrittenSize
+    for (const { segment } of this.#pendingSegments) size += segment.unwrittenSize
     return size
   }
 
-  /** What comes next to the file is on its way there, in the pool. */
+  /** A write is in flight in the thread pool. */
   get isWriting(): boolean {
     return this.writing.isWriting
   }
 
-  /** Something has yet to be written, or was left behind by a failed write. */
+  /** Some bytes are still to be written, or were left behind by a failed write. */
   get hasUnwritten(): boolean {
-    return this.#unborn.length > 0 || this.active.hasUnwritten
+    return this.#pendingSegments.length > 0 || this.active.hasUnwritten
   }
 
   get size(): number {
@@ -199,15 +201,15 @@ export class LocalLog implements SyncedLog {
     )
   }
 
-  /** By the records' time where they have one: so a log replayed into a new broker rolls as it did before. */
+  /** Uses record timestamps where they exist, so that a log copied to a new broker rolls at the same points. */
   #waitedForRoll(segment: Segment, maxTimestamp: number): number {
     const first = segment.firstTimestamp
     return first >= 0 ? maxTimestamp - first : this.#environment.host.clock.now() - segment.createdMs
   }
 
   /**
-   * Writes what is not in the file, in the loop; a write under way in the pool is overtaken. Throws DiskError: then
-   * `takeBackUnwritten` is due.
+   * Writes all unwritten bytes on the event loop, superseding a pool write in flight. Throws DiskError: the caller must
+   * then call `rollBackUnwritten`.
    */
   write(): void {
     if (!this.spendsReserve) this.#writeAll()
@@ -216,9 +218,9 @@ export class LocalLog implements SyncedLog {
 
   #writeAll(): void {
     if (this.hasUnwritten) this.#makeDirectory()
-    while (this.#unborn.length > 0) {
+    while (this.#pendingSegments.length > 0) {
       this.#writePending(this.writing)
-      this.#finishEnded()
+      this.#finishRolled()
     }
     this.#writePending(this.active)
   }
@@ -229,25 +231,25 @@ export class LocalLog implements SyncedLog {
       segment.writePending()
       this.sync.written(segment, size)
     }
-    this.writtenEndOffset = this.#unborn[0]?.segment.baseOffset ?? this.logEndOffset
+    this.writtenEndOffset = this.#pendingSegments[0]?.segment.baseOffset ?? this.logEndOffset
   }
 
   /**
-   * What is pending of the oldest segment that has any, in the pool. After an error `takeBackUnwritten` is due.
-   * Returns how much it is.
+   * Writes the unwritten bytes of the oldest such segment in the thread pool, and returns their size. After an error
+   * the caller must call `rollBackUnwritten`.
    */
   startWrite(done: (error: DiskError | null) => void): number {
     this.#makeDirectory()
-    this.#finishEnded()
+    this.#finishRolled()
     const segment = this.writing
     const size = segment.unwrittenSize
-    const endOffset = this.#unborn[0]?.segment.baseOffset ?? this.logEndOffset
-    segment.startWriting((error, isOvertaken) => {
-      // Hidden meanwhile: the log has gone offline, or goes back to before this write once it can.
+    const endOffset = this.#pendingSegments[0]?.segment.baseOffset ?? this.logEndOffset
+    segment.startWriting((error, isSuperseded) => {
+      // The bytes were hidden during the write: the log is offline, or will be rolled back to before them.
       const isHidden = endOffset > this.logEndOffset
-      if (isOvertaken || isHidden || segment.isReleased) {
+      if (isSuperseded || isHidden || segment.isReleased) {
         if (error !== null)
-          this.#environment.host.logger.warn('a write that nobody waits for failed', about(segment, error))
+          this.#environment.host.logger.warn('a superseded or cancelled write failed', about(segment, error))
         done(null)
         return
       }
@@ -256,7 +258,7 @@ export class LocalLog implements SyncedLog {
         this.sync.written(segment, size)
         this.writtenEndOffset = endOffset
       }
-      done(error ?? this.#errorOf(() => this.#finishEnded()))
+      done(error ?? this.#errorOf(() => this.#finishRolled()))
     })
     return size
   }
@@ -271,63 +273,63 @@ export class LocalLog implements SyncedLog {
     }
   }
 
-  /** Nothing above writtenEndOffset can be cut off while the pool may still write there. Throws DiskError. */
+  /** Throws DiskError during a pool write, which could put back bytes that a truncation removes. */
   checkNotWriting(): void {
     if (!this.segments.some((segment) => segment.isWriting)) return
-    throw new DiskError('exhausted', this.directory, 'a write is still under way')
+    throw new DiskError('exhausted', this.directory, 'a write is still in flight')
   }
 
   get isActiveEmpty(): boolean {
     return this.active.size === 0 && this.active.baseOffset === this.logEndOffset
   }
 
-  /** All of it is written. Throws DiskError: then nothing has happened. */
+  /** Starts a new segment with its file. Everything must be written. Throws DiskError: then nothing has changed. */
   roll(config: LogConfig, writeSnapshot: () => void): void {
     this.beginSegment(config, writeSnapshot)
     try {
-      this.#finishEnded()
+      this.#finishRolled()
     } catch (error) {
-      this.#dropUnborn()
+      this.#dropPendingSegments()
       throw error
     }
   }
 
-  /** The active segment ends, in memory. `writeSnapshot`: of the producers as they are now; it may throw DiskError. */
+  /** Rolls in memory. `writeSnapshot` writes the producer state as of this call, and may throw DiskError. */
   beginSegment(config: LogConfig, writeSnapshot: () => void): void {
     const segment = new Segment(this.#environment, this.directory, this.logEndOffset)
     segment.begin()
     this.segments.push(segment)
-    this.#unborn = [...this.#unborn, { segment, writeSnapshot }]
+    this.#pendingSegments = [...this.#pendingSegments, { segment, writeSnapshot }]
     this.#drawJitter(config)
   }
 
-  /** Those that are in their files to the end get the files beside them, and the next one its own. Throws DiskError. */
-  #finishEnded(): void {
+  /** Writes the indexes of each completely written segment, and creates the next one's file. Throws DiskError. */
+  #finishRolled(): void {
     for (;;) {
-      const next = this.#unborn[0]
+      const next = this.#pendingSegments[0]
       const ended = this.writing
       if (next === undefined || ended.unwrittenSize > 0) return
       ended.flushIndexes(false)
       this.sync.ended(ended)
       next.writeSnapshot()
-      // Of a log that is filled in its first minute, once: the wait is bearable.
+      // This blocks only once, and only for a log that fills a segment within its first minute.
       runBlocking(this.sync.syncNames())
       next.segment.makeFile()
       this.sync.namesAdded(false)
-      this.#unborn = this.#unborn.slice(1)
+      this.#pendingSegments = this.#pendingSegments.slice(1)
     }
   }
 
-  /** The segment in which the last written offset lies is the active one again. Throws DiskError. */
-  #dropUnborn(): void {
-    const dropped = this.#unborn.map(({ segment }) => segment)
+  /** Makes the last segment that has a file the active one again. Throws DiskError. */
+  #dropPendingSegments(): void {
+    const dropped = this.#pendingSegments.map(({ segment }) => segment)
     if (dropped.length === 0) return
-    this.#unborn = NO_SEGMENTS
+    this.#pendingSegments = NO_SEGMENTS
     this.segments = this.segments.slice(0, -dropped.length)
     const { disk } = this.#environment.host
     for (const segment of dropped) {
       segment.discardPending()
-      // Its file may have been made, and something else not.
+      // The file exists if its creation failed halfway.
       if (disk.exists(segment.path(LOG_SUFFIX))) runBlocking(removeSegments(this.#environment, [segment]))
       else segment.abandon()
     }
@@ -338,29 +340,26 @@ export class LocalLog implements SyncedLog {
     this.#rollJitterMs = bound > 0 ? this.#environment.host.random.below(bound) : 0
   }
 
-  // Taking away
+  // Truncation and deletion
 
-  /** After a failed write: what is not in the file was never appended. Nothing is written: the disk may be full. */
+  /** Undoes the appends that a failed write left unwritten. It writes nothing, because the disk may be full. */
   rollBackUnwritten(): void {
     this.checkNotWriting()
     this.#beginTruncation()
-    this.#dropUnborn()
+    this.#dropPendingSegments()
     for (const segment of this.segments) if (segment.hasUnwritten) segment.discardPending()
     this.active.forgetFrom(this.writtenEndOffset)
     this.#truncated(this.writtenEndOffset)
   }
 
-  /** As takeBackUnwritten as far as it needs no file: for a log that is not appended to any more. */
+  /** The in-memory part of `rollBackUnwritten`, for a log that accepts no more appends. */
   hideUnwritten(): void {
     this.logEndOffset = this.writtenEndOffset
     this.tail.clear()
     for (const segment of this.segments) segment.dropPending()
   }
 
-  /**
-   * Removes what is from `offset` on, whole batches. Returns where the log ends now. Nothing may be pending, or under
-   * way in the pool.
-   */
+  /** Removes whole batches from `offset` on, and returns the new end offset. No bytes may be unwritten or in flight. */
   truncateTo(offset: number): number {
     this.sync.beginTruncation(offset)
     this.#beginTruncation()
@@ -386,7 +385,7 @@ export class LocalLog implements SyncedLog {
     this.#makeDirectory()
     const dropped = this.segments
     this.segments = []
-    this.#unborn = NO_SEGMENTS
+    this.#pendingSegments = NO_SEGMENTS
     runBlocking(removeSegments(this.#environment, dropped))
     this.segments = [newSegment(this.#environment, this.directory, offset)]
     this.sync.namesAdded(false)
@@ -406,8 +405,8 @@ export class LocalLog implements SyncedLog {
   }
 
   /**
-   * It is below `offset` as a whole and may go: the snapshot at the begin of what is kept must be on disk before the
-   * batches that it stands for are deleted.
+   * Whether the oldest segment lies entirely below `offset` and the recovery point. The producer snapshot of the next
+   * segment must be durable before the batches that it summarizes are deleted.
    */
   isOldestDeletable(offset: number): boolean {
     return (
@@ -415,7 +414,7 @@ export class LocalLog implements SyncedLog {
     )
   }
 
-  /** Its files go when nobody reads them any more. */
+  /** The segment's files are removed after `delayMs`, when no reader uses them. */
   deleteOldest(delayMs: number): void {
     this.sync.releaseFiles()
     const oldest = this.segments[0]!
@@ -424,7 +423,10 @@ export class LocalLog implements SyncedLog {
     deleteSegment(this.#environment, oldest, delayMs, () => this.#isAbandoned)
   }
 
-  /** Its file has lost its name at return. False: somebody is reading it. Throws DiskError: then it stays, too. */
+  /**
+   * Also renames the segment's file before returning. Returns false if the file is in use. After false or a DiskError
+   * the segment remains.
+   */
   deleteOldestNow(delayMs: number): boolean {
     const oldest = this.segments[0]!
     if (!oldest.closeFile()) return false
@@ -434,7 +436,10 @@ export class LocalLog implements SyncedLog {
     return true
   }
 
-  /** One for several that stand side by side; their files are the caller's. False: they do not, or not any more. */
+  /**
+   * Replaces adjacent segments with `cleaned`; the caller handles their files. Returns false if they are not adjacent
+   * in the log any more.
+   */
   replaceSegments(cleaned: Segment, old: readonly Segment[]): boolean {
     const first = this.segments.indexOf(old[0]!)
     if (first < 0 || old.some((segment, index) => this.segments[first + index] !== segment)) return false
@@ -448,7 +453,7 @@ export class LocalLog implements SyncedLog {
 
   // Closing
 
-  /** Writes what is not written; no sync starts any more. What has to be synced: files, then directories. */
+  /** Writes all unwritten bytes and stops further syncs. Returns the files and directories to fsync, in that order. */
   prepareClose(): { paths: string[]; directories: string[] } {
     this.sync.stop()
     this.write()
@@ -470,7 +475,7 @@ export class LocalLog implements SyncedLog {
     for (const segment of this.segments) segment.release(() => {})
   }
 
-  /** Lets go of all files without writing. Reads and syncs under way still end. */
+  /** Releases all files without writing. Reads and fsyncs in flight still complete. */
   abandon(): void {
     this.#isAbandoned = true
     this.truncationCount++
@@ -481,7 +486,7 @@ export class LocalLog implements SyncedLog {
   }
 }
 
-/** What is to be compacted in time must have left the active segment by then. */
+/** A record must leave the active segment within max.compaction.lag.ms, or it could not be compacted in time. */
 const maxSegmentMs = ({ segmentMs, maxCompactionLagMs, cleanupPolicy }: LogConfig): number =>
   maxCompactionLagMs < segmentMs && cleanupPolicy.includes('compact') ? maxCompactionLagMs : segmentMs
 

@@ -1,29 +1,30 @@
-// Who reads batches that are not in memory any more: the host's pool, or the event loop itself.
+// Decides whether batches outside the tail cache are read on the event loop or in the thread pool.
 //
-// Most such reads find their bytes in the operating system's page cache, for what consumers ask for was written lately.
-// Then the way through the pool is the dearer part: two threads to wake, and bytes that lie in the cache of another
-// processor when they are to be sent. One consumer of one partition costs 0.38–0.48 CPU s/GB with the pool, 0.26–0.31
-// without. But a loop that waits for a disk keeps everybody waiting. So
+// Most such reads hit the page cache, because consumers ask for recent data. The thread pool is then the main cost: two
+// threads must wake, and the bytes end up in another core's cache. One consumer of one partition costs 0.38–0.48 CPU
+// s/GB with the pool, and 0.26–0.31 without. But a blocked event loop stalls every client. So:
 //
-//   a segment is read by the pool ──▶ as fast as memory? the loop reads on in it ──▶ it had to wait: the pool again,
-//                                                                                    in all segments, for a second
+//   the pool reads a segment ──▶ as fast as memory? the event loop takes over ──▶ a read blocked: the pool again,
+//                                                                                 for all segments, for a second
 //
-// Readers go forward, and what lies further on was written later: it is in memory too, as a rule. When others have
-// taken the page cache away meanwhile, the loop waits for one or two reads. A fetch of many partitions has one read of
-// a turn, the pool the others: there it brings nothing, since the pool reads while the loop sends. Parts of files
-// (segment-part.ts) are read by the loop as they are sent, whatever their number.
+// Readers move forward to data that was written later, which is normally cached too. If it has been evicted, the event
+// loop blocks for one or two reads. A fetch of many partitions gets about one read per turn on the event loop; the rest
+// go to the pool, which reads while the loop sends. File parts (segment-part.ts) are always read on the event loop, as
+// they are sent.
 
 import type { Clock, Timers } from '../../host/host.ts'
 
-/** As fast as memory, with what the pool and a busy loop add. */
+/** The time of a page cache hit, including the overhead of the pool and a busy event loop. */
 const QUICK_MS = 0.25
 const QUICK_MS_PER_BYTE = 1 / 1024 / 1024
-/** A read of the loop that takes longer may have waited; twice within SLOW_AGAIN_MS it has, or once VERY_SLOW_MS. */
+/**
+ * A slower read on the event loop may have blocked. Two within SLOW_AGAIN_MS, or one of VERY_SLOW_MS, count as proof.
+ */
 const SLOW_MS = 4
 const SLOW_AGAIN_MS = 2000
 const VERY_SLOW_MS = 20
 const POOL_FOR_MS = 1000
-/** Of a turn: what clients commonly ask for of one partition, a quarter of a millisecond. */
+/** Bytes read on the event loop per turn: a typical fetch of one partition, or a quarter of a millisecond. */
 const MAX_TURN_SIZE = 1536 * 1024
 
 export class ReadPolicy {
@@ -33,9 +34,9 @@ export class ReadPolicy {
   readonly #quick = new WeakSet<object>()
   #poolUntilMs = Number.NEGATIVE_INFINITY
   #lastSlowMs = Number.NEGATIVE_INFINITY
-  /** Read by the loop in this turn. */
+  /** Bytes read on the event loop in this turn. */
   #turnSize = 0
-  /** Of files that were about to go: read, and not sent yet. */
+  /** Bytes that were read ahead from files about to be removed, and are not sent yet. */
   restSize = 0
 
   constructor(host: { readonly clock: Clock; readonly timers: Timers }) {
@@ -43,17 +44,17 @@ export class ReadPolicy {
     this.#timers = host.timers
   }
 
-  /** For `readInLoop` and `readInPool`. */
+  /** The start time to pass to `readInLoop` or `readInPool`. */
   now(): number {
     return this.#clock.monotonic()
   }
 
-  /** It is read as fast as memory. */
+  /** Whether reads of the segment are expected to hit the page cache. */
   isQuick(segment: object): boolean {
     return this.#quick.has(segment) && this.now() >= this.#poolUntilMs
   }
 
-  /** Whether the loop reads `size` bytes of the segment now; `readInLoop` follows. */
+  /** Whether to read `size` bytes of the segment on the event loop. If so, call `readInLoop` afterwards. */
   isLoop(segment: object, size: number): boolean {
     if (size > MAX_TURN_SIZE - this.#turnSize || !this.isQuick(segment)) return false
     if (this.#turnSize === 0) this.#timers.endOfTurn(this.#endTurn)
@@ -76,7 +77,7 @@ export class ReadPolicy {
     this.#lastSlowMs = now
   }
 
-  /** Nothing could be read of it. */
+  /** A read of the segment has failed. */
   failed(segment: object): void {
     this.#quick.delete(segment)
   }

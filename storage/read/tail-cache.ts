@@ -1,26 +1,26 @@
-// The batches appended last, in memory, so that a consumer at the end of a log never touches the disk. Each log has a
-// tail; one bound holds for all of them together, and what was appended first, wherever, is dropped first.
+// Keeps the most recently appended batches in memory, so that a consumer at the end of a log never reads the disk. Each
+// log has a tail. One limit covers all tails, and the oldest chunk of any log is evicted first.
 //
 //   log A   ······│ a1 │ a2 │ a3 │        TailCache, in the order of appending: a1 b1 a2 b2 a3 …
 //   log B        ···│ b1 │ b2 │           over the limit, a1 goes: always the head of its own tail
 //
-// A chunk is what one append gave: one batch of a client, or several of a leader. The bytes are the log's: nobody
-// changes them, and the tail holds them until they are dropped. A slice keeps all of its memory alive, so the bound
-// counts slabs: what was cut from one came at one time and is dropped at one time, unless compaction, or the end of a
-// log, takes most of it away and leaves a few slices. Of other memory a small slice of a large frame is copied.
+// A chunk is the bytes of one append: one batch from a client, or several from a leader. Chunks are immutable, and the
+// tail retains them until eviction. A slice keeps its whole buffer alive, so the limit counts slabs. The slices of a
+// slab arrive and are evicted at about the same time, unless compaction or a log's close removes most of them. A small
+// slice of a large buffer that is not a slab is copied.
 //
-// The queue holds a tail once for each chunk. Those of a tail that was emptied are stale: skipped when they come to the
-// head, swept out when they are as many as the others.
+// The queue holds a tail once for each of its chunks. The entries of a cleared tail are stale: they are skipped at the
+// head of the queue, and swept out when they make up half of it.
 
 import { isPooled, releaseCached, retainCached } from '../../host/memory/slab.ts'
 
-/** Drained heads are cut off the arrays in pieces of this many. */
+/** Evicted entries are cut off the front of an array once there are this many. */
 const COMPACT_AT = 64
-/** Up to so many, arrays have no room to spare: of thousands of logs most keep less. */
+/** Arrays up to this length are allocated without spare capacity. Among thousands of logs, most tails are shorter. */
 const FEW = 4
 const NOTHING = new Uint8Array(0)
 
-/** Of the many tails that are empty. Never changed. */
+/** Shared by all empty tails, and never modified. */
 const NO_CHUNKS: Uint8Array[] = []
 const NO_OFFSETS: number[] = []
 
@@ -29,10 +29,10 @@ export class Tail {
   #chunks: Uint8Array[] = NO_CHUNKS
   /** Each chunk ends where the next one begins. */
   #baseOffsets: number[] = NO_OFFSETS
-  /** Of the last chunk. */
+  /** The end offset of the last chunk. */
   #endOffset = 0
   #head = 0
-  /** Entries in the cache's queue whose chunks are gone; before all others of this tail. */
+  /** This tail's entries in the cache's queue whose chunks are gone. They precede its live entries. */
   staleCount = 0
 
   constructor(cache: TailCache) {
@@ -43,22 +43,22 @@ export class Tail {
     return this.#chunks.length - this.#head
   }
 
-  /** The lowest offset that is here; Infinity when none is. */
+  /** The lowest cached offset; Infinity if the tail is empty. */
   get startOffset(): number {
     return this.#head < this.#baseOffsets.length ? this.#baseOffsets[this.#head]! : Number.POSITIVE_INFINITY
   }
 
-  /** Offsets that are left out, as a replica's copy of a compacted log does, begin the tail anew. */
+  /** A gap in the offsets, as in a replica of a compacted log, clears the tail first. */
   append(chunk: Uint8Array, baseOffset: number, endOffset: number): void {
     if (baseOffset !== this.#endOffset) this.clear()
     this.#endOffset = endOffset
     const bytes = ownBytes(chunk)
     if (this.#chunks === NO_CHUNKS) {
-      // Of one element: an array that is pushed to makes room for sixteen more.
+      // A literal has the exact size, while `push` would allocate room for sixteen more elements.
       this.#chunks = [bytes]
       this.#baseOffsets = [baseOffset]
     } else if (this.#chunks.length < FEW) {
-      // As [...these, one] would too.
+      // `concat` allocates the exact size. A spread would over-allocate, as `push` does.
       this.#chunks = this.#chunks.concat([bytes])
       this.#baseOffsets = this.#baseOffsets.concat(baseOffset)
     } else {
@@ -68,12 +68,12 @@ export class Tail {
     this.#cache.added(this, retainCached(bytes))
   }
 
-  /** The chunk that holds `offset`, which is not below startOffset; for use with chunkAt. */
+  /** The index of the chunk that holds `offset`, which must not be below startOffset. */
   find(offset: number): number {
     const baseOffsets = this.#baseOffsets
     let low = this.#head
     let high = baseOffsets.length - 1
-    // A consumer at the end is the usual one.
+    // Most consumers read the last chunk.
     if (high >= low && baseOffsets[high]! <= offset) return high
     while (low <= high) {
       const middle = (low + high) >>> 1
@@ -83,14 +83,14 @@ export class Tail {
     return high
   }
 
-  /** Of the chunk that begins at `offset`; -1 when none does. */
+  /** The index of the chunk that begins at `offset`; -1 if there is none. */
   indexOf(offset: number): number {
     if (this.startOffset > offset) return -1
     const index = this.find(offset)
     return this.#baseOffsets[index] === offset ? index : -1
   }
 
-  /** Bytes of the chunks from `index` on that end at `endOffset` or before; no more are counted than `limit` allows. */
+  /** The bytes of the chunks from `index` on that end at or before `endOffset`. Counting stops above `limit`. */
   sizeFrom(index: number, endOffset: number, limit: number): number {
     let size = 0
     while (index < this.#chunks.length && this.endOffsetAt(index) <= endOffset && size <= limit) {
@@ -99,12 +99,12 @@ export class Tail {
     return size
   }
 
-  /** undefined past the last. */
+  /** Returns undefined past the last chunk. */
   chunkAt(index: number): Uint8Array | undefined {
     return this.#chunks[index]
   }
 
-  /** Of a chunk that is there. */
+  /** `index` must be that of a cached chunk. */
   baseOffsetAt(index: number): number {
     return this.#baseOffsets[index]!
   }
@@ -126,7 +126,7 @@ export class Tail {
     this.#cache.forget(this, count)
   }
 
-  /** What ends at or below `offset` has been compacted: readers see what is left in the files. */
+  /** Evicts the chunks that end at or below `offset`, so that readers see the compacted files. */
   clearBelow(offset: number): void {
     let count = 0
     while (this.#head < this.#chunks.length && this.endOffsetAt(this.#head) <= offset) {
@@ -136,12 +136,12 @@ export class Tail {
     if (count > 0) this.#cache.forget(this, count)
   }
 
-  /** Called by the cache alone, and above. How much memory that gives back. */
+  /** Evicts the oldest chunk and returns the bytes freed. Only TailCache and `clearBelow` may call it. */
   dropOldest(): number {
     const chunk = this.#chunks[this.#head]
     if (chunk === undefined) throw new Error('assertion: a tail without a chunk is asked to drop one')
     const size = releaseCached(chunk)
-    // The array is cut later, and memory of the collector's must not wait for that.
+    // The array is compacted later. Clearing the element lets the garbage collector free the chunk earlier.
     this.#chunks[this.#head] = NOTHING
     this.#head++
     if (this.#head >= COMPACT_AT && this.#head * 2 >= this.#chunks.length) {
@@ -153,7 +153,7 @@ export class Tail {
   }
 }
 
-/** What a chunk costs besides its bytes: headers of the array, the entries here. */
+/** The memory that a chunk needs on top of its bytes: the typed array's header and the cache's entries. */
 const CHUNK_OVERHEAD = 200
 
 export class TailCache {
@@ -161,7 +161,7 @@ export class TailCache {
   #queue: Tail[] = []
   #head = 0
   #size = 0
-  /** Of the queue's entries. */
+  /** The number of stale entries in the queue. */
   #staleCount = 0
 
   /** `limit` in bytes; 0 keeps nothing. */
@@ -173,7 +173,7 @@ export class TailCache {
     return this.#size
   }
 
-  /** Chunks here, and stale entries not swept out yet; for tests. */
+  /** The number of cached chunks plus stale entries, for tests. */
   get queueLength(): number {
     return this.#queue.length - this.#head
   }
@@ -197,7 +197,7 @@ export class TailCache {
     this.#size -= size + CHUNK_OVERHEAD
   }
 
-  /** The tail has been emptied by its log, of `count` chunks. */
+  /** The tail has dropped `count` chunks by itself, so their queue entries are stale. */
   forget(tail: Tail, count: number): void {
     tail.staleCount += count
     this.#staleCount += count
@@ -214,7 +214,7 @@ export class TailCache {
   }
 }
 
-/** Node cuts small buffers out of shared ones of this size: such a slice keeps little alive. */
+/** Node allocates small buffers from shared pools of this size, so such a slice keeps little memory alive. */
 const POOL_SIZE = 8192
 
 function ownBytes(chunk: Uint8Array): Uint8Array {

@@ -1,18 +1,18 @@
-// Syncs of directories that many logs share: a log directory, in which thousands of partitions come in one turn. Each
-// of their first syncs needs its own name there to be durable; one sync serves all that were added before it began.
+// Coalesces the fsyncs of a log directory, in which thousands of partitions may be created at once. The first fsync of
+// each needs its directory entry to be durable, and one directory fsync covers all entries added before it began.
 //
 //   added  added  added   sync ─────────────┐ for all three
-//                              added  added  sync ─────────┐ for these: it begins when the one before has ended
+//                              added  added  sync ─────────┐ for these two, after the first has completed
 //
-// A directory that nobody has told of here is synced at each call.
+// A directory that was never passed to `added` is fsynced on every call.
 
 import type { Disk, DiskCallback, DiskError } from '../../../host/disk.ts'
 
 interface SharedDirectory {
-  /** Has names that no sync which began after them has ended. */
+  /** The directory has entries that no fsync covers, completed or in flight. */
   isDirty: boolean
   isRunning: boolean
-  /** For the sync after the one under way. */
+  /** The callbacks that wait for the fsync after the one in flight. */
   waiting: DiskCallback[]
 }
 
@@ -24,14 +24,14 @@ export class DirectorySyncs {
     this.#disk = disk
   }
 
-  /** A name has come into it. */
+  /** An entry has been added to the directory. */
   added(path: string): void {
     const shared = this.#shared.get(path)
     if (shared === undefined) this.#shared.set(path, { isDirty: true, isRunning: false, waiting: [] })
     else shared.isDirty = true
   }
 
-  /** `done` once the names that are in it now are durable: at once when they are. */
+  /** Calls `done` when the directory's present entries are durable; synchronously if they already are. */
   sync(path: string, done: DiskCallback): void {
     const shared = this.#shared.get(path)
     if (shared === undefined) this.#disk.syncDirectoryLater(path, done)

@@ -1,33 +1,32 @@
-// Group commit, in rounds: all logs that want a sync when a round begins are synced together, `maxConcurrent` at once;
-// what is appended meanwhile is the next round's. The more comes in, the longer a round and the more a sync is for.
+// Group commit, in rounds. All logs that wait when a round begins are fsynced together, `maxConcurrent` at a time;
+// later appends belong to the next round. Under more load a round takes longer and each fsync covers more.
 //
-//   log A   append append ── sync ──────┐ answers   ── sync ── …
+//   log A   append append ── sync ──────┐ responses ── sync ── …
 //   log B          append ── sync ────┐ │           ── sync ── …
 //   log C                  append append append     ── sync ── …
 //                         └── round 1 ──┘           └─ round 2
 //
-// Together, because a journaling file system then commits once for many of them and flushes the device once. What comes
-// of a turn is done at its end: ends are handed on (so that all answers they set free leave in one write a connection),
-// then logs are written, then the next round begins with both. docs/decisions/group-commit.md has the numbers.
+// Concurrent fsyncs let a journaling file system commit, and flush the device, once for many logs. The work happens at
+// the end of each event-loop turn, in this order: completed fsyncs are reported (so their responses leave in one write
+// per connection), logs are written, and the next round begins. Measurements: docs/decisions/group-commit.md.
 //
-// A round is as long as its longest sync. One that may be long must not hold up who waits: syncs that nobody waits for
-// (of a segment that ended, perhaps with a gigabyte that the kernel has kept back) run beside the rounds, and a round
-// that lasts too long does not keep the next one from beginning. The journal's records run beside them as well: they
-// are short, and commit nothing of the file system.
+// A round lasts as long as its slowest fsync, so slow ones are kept out of it. Background fsyncs (of a rolled segment,
+// perhaps with a gigabyte of dirty pages) run outside the rounds, and a round that lasts too long does not delay the
+// next. Journal records also run outside the rounds: they are short, and commit no file system metadata.
 
 import type { Timers } from '../../../host/host.ts'
 
-/** Syncs beside the rounds: a few, since they take the device from those that are waited for. */
-const MAX_UNAWAITED = 2
-/** Far above the 1 to 5 ms of a busy round, far below what a client notices as a stall. */
+/** Concurrent background fsyncs. They are few, because they compete with awaited fsyncs for the device. */
+const MAX_BACKGROUND = 2
+/** The next round begins after this time at the latest. A busy round takes 1 to 5 ms; clients notice far more. */
 const LONG_ROUND_MS = 20
 
 export interface Syncable {
-  /** Somebody waits for it. */
+  /** A caller waits for this sync. Otherwise it runs in the background. */
   readonly isAwaited: boolean
-  /** Starts the sync and calls `ended` with itself, now or later, whatever came of it. */
+  /** Starts the sync. Must call `ended` with itself, synchronously or later, on success and on failure. */
   startSync(ended: (log: Syncable) => void): void
-  /** Follows `ended` at the end of the turn. May call `add` again. */
+  /** Called after `ended`, at the end of the event-loop turn. It may call `add` again. */
   finishSync(): void
 }
 
@@ -35,23 +34,23 @@ export class GroupCommit {
   readonly #timers: Timers
   readonly #maxConcurrent: number
   #write: (() => void) | null = null
-  /** For the next round. */
+  /** The logs for the next round. */
   #waiting: Syncable[] = []
-  /** This round; those from `#next` on have not started. */
+  /** The logs of the current round. Those from `#next` on have not started. */
   #round: Syncable[] = []
   #next = 0
   #running = 0
   #ended: Syncable[] = []
-  #unawaited: Syncable[] = []
-  #runningUnawaited = 0
-  #beside: Syncable[] = []
+  #background: Syncable[] = []
+  #runningBackground = 0
+  #immediate: Syncable[] = []
   #isWatched = false
   #isScheduled = false
   #isStarting = false
-  /** Since the process began; for metrics and tests. */
+  /** Syncs started since the process began, for metrics and tests. */
   startedCount = 0
   roundCount = 0
-  /** Of those started: the ones that somebody waited for. */
+  /** The started syncs that were awaited. */
   awaitedCount = 0
 
   constructor(timers: Timers, maxConcurrent: number) {
@@ -59,28 +58,30 @@ export class GroupCommit {
     this.#maxConcurrent = maxConcurrent
   }
 
-  /** The caller stands at most once in the queue. */
+  /** A log must not be added again before its sync has started. */
   add(log: Syncable): void {
     this.#waiting.push(log)
     if (this.#isRoundOver || !log.isAwaited) this.#schedule()
     else this.#watchRound()
   }
 
-  /** At the end of this turn, whatever the round. */
+  /** Starts the sync at the end of this event-loop turn, outside the rounds. */
   addImmediate(sync: Syncable): void {
-    this.#beside.push(sync)
+    this.#immediate.push(sync)
     this.#schedule()
   }
 
-  /** Somebody waits for it now, who did not when it was added. */
+  /** Moves a queued background sync into the next round, because a caller has begun to wait for it. */
   requestFlush(log: Syncable): void {
-    const index = this.#unawaited.indexOf(log)
+    const index = this.#background.indexOf(log)
     if (index < 0) return
-    this.#unawaited.splice(index, 1)
+    this.#background.splice(index, 1)
     this.add(log)
   }
 
-  /** Once, at the end of this turn, before a round begins: the logs that are written then can be in it. */
+  /**
+   * Runs `write` once at the end of this turn, before a round begins, so that the logs it writes can join that round.
+   */
   writeFirst(write: () => void): void {
     this.#write = write
     this.#schedule()
@@ -108,7 +109,7 @@ export class GroupCommit {
         this.#ended = ended.slice(index)
         this.#schedule()
       } else if (this.#write !== null) {
-        // Not everything was written this turn.
+        // Some logs are left to be written in the next turn.
         this.#schedule()
       }
       this.#startWhatIsDue()
@@ -119,7 +120,7 @@ export class GroupCommit {
     return this.#running === 0 && this.#next === this.#round.length
   }
 
-  /** Somebody waits for the next round, and this one may turn out to be long. */
+  /** Begins the next round after LONG_ROUND_MS if the current one is still running. */
   #watchRound(): void {
     if (this.#isWatched) return
     this.#isWatched = true
@@ -132,13 +133,14 @@ export class GroupCommit {
   }
 
   #startWhatIsDue(): void {
-    for (let count = this.#beside.length; count > 0; count--) this.#start(this.#beside.shift()!, this.#onBesideEnded)
-    this.#startUnawaited()
+    for (let count = this.#immediate.length; count > 0; count--)
+      this.#start(this.#immediate.shift()!, this.#onImmediateEnded)
+    this.#startBackground()
     if (this.#isRoundOver) this.#beginRound()
     else this.#startSyncs()
   }
 
-  /** With what has not started of the one before. */
+  /** The new round includes the logs of the previous one that have not started. */
   #beginRound(): void {
     if (this.#waiting.length > 0) {
       this.#round = this.#isRoundOver ? this.#waiting : [...this.#round.slice(this.#next), ...this.#waiting]
@@ -149,19 +151,19 @@ export class GroupCommit {
     this.#startSyncs()
   }
 
-  /** Takes them out of what waits for a round; the few that may run do. */
-  #startUnawaited(): void {
+  /** Moves the logs that are not awaited to the background queue, and starts as many as the limit allows. */
+  #startBackground(): void {
     if (!this.#waiting.every(isAwaited)) {
-      this.#unawaited = this.#unawaited.concat(this.#waiting.filter((log) => !log.isAwaited))
+      this.#background = this.#background.concat(this.#waiting.filter((log) => !log.isAwaited))
       this.#waiting = this.#waiting.filter(isAwaited)
     }
-    while (this.#runningUnawaited < MAX_UNAWAITED && this.#unawaited.length > 0) {
-      this.#runningUnawaited++
-      this.#start(this.#unawaited.shift()!, this.#onUnawaitedEnded)
+    while (this.#runningBackground < MAX_BACKGROUND && this.#background.length > 0) {
+      this.#runningBackground++
+      this.#start(this.#background.shift()!, this.#onBackgroundEnded)
     }
   }
 
-  /** A loop, since a sync may end at once: thousands must not nest. */
+  /** Uses a loop and not recursion, because thousands of syncs may complete synchronously. */
   #startSyncs(): void {
     if (this.#isStarting) return
     this.#isStarting = true
@@ -181,9 +183,9 @@ export class GroupCommit {
     try {
       log.startSync(ended)
     } catch (error) {
-      // A bug, which must not stop the syncs of other logs.
+      // A bug in one log must not stop the syncs of other logs.
       if (ended === this.#onEnded) this.#running--
-      else if (ended === this.#onUnawaitedEnded) this.#runningUnawaited--
+      else if (ended === this.#onBackgroundEnded) this.#runningBackground--
       this.#schedule()
       throw error
     }
@@ -196,13 +198,13 @@ export class GroupCommit {
     this.#schedule()
   }
 
-  readonly #onBesideEnded = (sync: Syncable): void => {
+  readonly #onImmediateEnded = (sync: Syncable): void => {
     this.#ended.push(sync)
     this.#schedule()
   }
 
-  readonly #onUnawaitedEnded = (log: Syncable): void => {
-    this.#runningUnawaited--
+  readonly #onBackgroundEnded = (log: Syncable): void => {
+    this.#runningBackground--
     this.#ended.push(log)
     this.#schedule()
   }

@@ -1,18 +1,18 @@
-// One write a segment and event-loop turn: logs that were appended to in a turn are written at its end, or in the next
-// one where that takes too long, and those that want a sync are in the round of group commit that begins then. Those
-// that the pool writes (write-place.ts) queue up here.
+// Coalesces appends into one write per segment and event-loop turn. Logs are written at the end of the turn, or in the
+// next one if the time budget is spent; those that want an fsync join the group commit that begins then. Writes that go
+// to the thread pool (write-policy.ts) are queued here.
 
 import type { Clock } from '../../../host/host.ts'
 import type { GroupCommit } from './group-commit.ts'
-import { type WritePlaceOptions, WritePolicy } from './write-policy.ts'
+import { WritePolicy, type WritePolicyOptions } from './write-policy.ts'
 
 export interface CoalescedLog {
   writeTurn(): void
-  /** False: nothing was started after all. Otherwise `wroteInPool` follows. */
+  /** Returns false if no write was started. Otherwise the log calls `wroteInPool` when the write completes. */
   startInPool(): boolean
 }
 
-/** Bounds what is appended and not written, by not reading from producers. */
+/** Limits the bytes that are appended but not written, by backpressure on producers. */
 export interface UnwrittenMemory {
   chargeUnwritten(size: number): void
   releaseUnwritten(size: number): void
@@ -20,9 +20,9 @@ export interface UnwrittenMemory {
 
 export const UNBOUNDED: UnwrittenMemory = { chargeUnwritten: () => {}, releaseUnwritten: () => {} }
 
-/** Each keeps a file open, and a thread of the pool from a cold read or a sync; on a slow disk more do not help. */
-const MAX_UNDER_WAY = 12
-/** Of a turn. Then sockets have theirs: twelve batches of 1 MiB are 20 ms of copying into the page cache. */
+/** Concurrent pool writes. Each holds a file and a thread that reads and fsyncs need; more do not help a slow disk. */
+const MAX_IN_FLIGHT = 12
+/** The time budget for writes per turn, so that sockets are served: copying twelve 1 MiB batches takes 20 ms. */
 const MAX_TURN_MS = 2
 
 export class WriteCoalescer {
@@ -30,18 +30,18 @@ export class WriteCoalescer {
   readonly place: WritePolicy
   readonly #commits: GroupCommit
   readonly #clock: Clock
-  #underWay = 0
+  #inFlight = 0
   #queued: CoalescedLog[] = []
   #waiting: CoalescedLog[] = []
 
-  constructor(commits: GroupCommit, clock: Clock, options: WritePlaceOptions, memory: UnwrittenMemory = UNBOUNDED) {
+  constructor(commits: GroupCommit, clock: Clock, options: WritePolicyOptions, memory: UnwrittenMemory = UNBOUNDED) {
     this.#commits = commits
     this.#clock = clock
     this.place = new WritePolicy(clock, options)
     this.memory = memory
   }
 
-  /** The log calls this once a turn. */
+  /** A log calls this at most once per turn. */
   add(log: CoalescedLog): void {
     this.#waiting.push(log)
     if (this.#waiting.length === 1) this.#commits.writeFirst(this.#run)
@@ -55,7 +55,7 @@ export class WriteCoalescer {
     const startMs = this.#clock.monotonic()
     for (let index = 0; index < logs.length; index++) {
       const log = logs[index]!
-      // With this one, should it take as long as those before it.
+      // The estimate includes this log, at the average time of the previous ones.
       const spentMs = count === 0 ? 0 : ((this.#clock.monotonic() - startMs) * (count + 1)) / count
       if (spentMs <= MAX_TURN_MS) {
         log.writeTurn()
@@ -70,25 +70,25 @@ export class WriteCoalescer {
     this.#commits.writeFirst(this.#run)
   }
 
-  /** It is started now, or when one of those under way has ended. */
+  /** Starts the log's pool write immediately, or when one in flight has completed. */
   queue(log: CoalescedLog): void {
-    if (this.#underWay < MAX_UNDER_WAY) this.#start(log)
+    if (this.#inFlight < MAX_IN_FLIGHT) this.#start(log)
     else this.#queued.push(log)
   }
 
   #start(log: CoalescedLog): void {
-    this.#underWay++
-    if (!log.startInPool()) this.#underWay--
+    this.#inFlight++
+    if (!log.startInPool()) this.#inFlight--
   }
 
-  /** What was started, whatever came of it. */
+  /** A pool write has completed or failed. */
   wroteInPool(startMs: number, size: number): void {
-    this.#underWay--
+    this.#inFlight--
     this.place.wroteInPool(startMs, size)
     if (this.#queued.length === 0) return
     const queued = this.#queued
     let started = 0
-    while (started < queued.length && this.#underWay < MAX_UNDER_WAY) this.#start(queued[started++]!)
+    while (started < queued.length && this.#inFlight < MAX_IN_FLIGHT) this.#start(queued[started++]!)
     queued.splice(0, started)
   }
 }

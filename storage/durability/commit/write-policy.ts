@@ -1,44 +1,43 @@
-// Who writes to files: the event loop, or the host's pool. A write goes to the page cache, as fast as memory, until the
-// device cannot keep up: then whoever writes waits for it, and a loop that waits keeps everybody waiting. What that
-// depends on, the device, is common to all logs. (Reads: storage/read/read-policy.ts.)
+// Decides whether a file is written on the event loop or in the thread pool. A write to the page cache is as fast as
+// memory until the device falls behind; then it blocks, and a blocked event loop stalls every client. All logs share
+// the device, so they share this decision. For reads see storage/read/read-policy.ts.
 
 import type { Clock } from '../../../host/host.ts'
 
 /**
- * How long the pool writes when two writes have waited for the device, the second within SLOW_AGAIN_MS: one alone may
- * be a thread that was not given its processor, unless it is VERY_SLOW_MS. Then the loop tries again, if the pool has
- * not waited meanwhile either.
+ * How long the pool takes over after two slow writes within SLOW_AGAIN_MS, or one of VERY_SLOW_MS. A single slow write
+ * may only mean that the thread was descheduled. Slow writes in the pool extend the period.
  */
 const POOL_FOR_MS = 1000
 const SLOW_AGAIN_MS = 2000
 const VERY_SLOW_MS = 50
-/** A large write may take this much longer. */
+/** The extra time that a large write may take without counting as slow. */
 const SLOW_MS_PER_BYTE = 5 / 1024 / 1024
 
-export interface WritePlaceOptions {
+export interface WritePolicyOptions {
   readonly slowWriteMs: number
   readonly poolWriteFromSize: number
 }
 
 export class WritePolicy {
   readonly #clock: Clock
-  readonly #options: WritePlaceOptions
+  readonly #options: WritePolicyOptions
   #lastSlowMs = Number.NEGATIVE_INFINITY
   #poolUntilMs = Number.NEGATIVE_INFINITY
-  /** Until then small writes are left to the pool too: it has waited for the device itself. */
+  /** Until this time small writes go to the pool too, because a pool write was slow. */
   #smallUntilMs = Number.NEGATIVE_INFINITY
 
-  constructor(clock: Clock, options: WritePlaceOptions) {
+  constructor(clock: Clock, options: WritePolicyOptions) {
     this.#clock = clock
     this.#options = options
   }
 
-  /** For `wroteInLoop` and `wroteInPool`. */
+  /** The start time to pass to `wroteInLoop` or `wroteInPool`. */
   now(): number {
     return this.#clock.monotonic()
   }
 
-  /** For `size` bytes to be written now. */
+  /** Whether a write of `size` bytes should go to the thread pool. */
   isPool(size: number): boolean {
     if (this.#poolUntilMs < 0) return false
     return this.now() < (size >= this.#options.poolWriteFromSize ? this.#poolUntilMs : this.#smallUntilMs)

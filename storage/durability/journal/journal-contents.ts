@@ -1,7 +1,7 @@
-// What the journal holds after a crash, by log, in the order in which it was appended.
+// Parses the journal's files after a crash into entries per log, in append order.
 //
-// A record that is torn was promised to nobody; what stands behind it may yet count, since a truncation does not wait
-// for the record under way. So the search goes on, sector by sector.
+// A torn record was never acknowledged, but a later one may be valid, because records do not wait for one in flight. So
+// the scan continues after it, sector by sector.
 
 import { viewOf } from '../../../protocol/records/batch.ts'
 import { crc32c } from '../../../protocol/records/crc32c.ts'
@@ -21,7 +21,7 @@ import {
 export interface JournalEntry {
   readonly baseOffset: number
   readonly batches: Uint8Array
-  /** Batches that reach it or go beyond have been truncated since. */
+  /** Batches at or beyond this offset were cancelled by a later truncation record. */
   endOffset: number
 }
 
@@ -30,7 +30,7 @@ const decoder = new TextDecoder('latin1')
 export class JournalContents {
   readonly #entries = new Map<string, JournalEntry[]>()
 
-  /** Files in the order of their generations. Returns where the last record ends, and the positions of damaged ones. */
+  /** Add the older file first. Returns the end of the last record, and the positions of damaged records. */
   addFile(bytes: Uint8Array, head: JournalHead): { end: number; damaged: number[] } {
     const damaged: number[] = []
     const view = viewOf(bytes)
@@ -48,10 +48,6 @@ export class JournalContents {
       }
     }
     return { end, damaged }
-  }
-
-  get logCount(): number {
-    return this.#entries.size
   }
 
   get isEmpty(): boolean {
@@ -94,8 +90,8 @@ function keyOf(topicId: string, partition: number): string {
 }
 
 /**
- * The head that the file's first record implies; null when that is not sound. A generation starts at the front, so this is
- * the latest one. Later sectors are not searched: they may hold a client's bytes.
+ * The head that the file's first record implies, or null if that record is damaged. A generation starts at the front,
+ * so the first record belongs to the latest one. Later sectors are not searched: they may hold a client's bytes.
  */
 export function headOfRecords(bytes: Uint8Array): JournalHead | null {
   if (bytes.length < SECTOR_SIZE + RECORD_HEADER_SIZE) return null
@@ -105,7 +101,7 @@ export function headOfRecords(bytes: Uint8Array): JournalHead | null {
   return recordSize(bytes, view, SECTOR_SIZE, head) > 0 ? head : null
 }
 
-/** Two of the three fields that mark a record of this generation are there. */
+/** Whether two of the three fields that mark a record of this generation are present. */
 function resemblesRecord(view: DataView, position: number, { generation, salt }: JournalHead): boolean {
   const hasMagic = view.getUint32(position + at.MAGIC) === RECORD_MAGIC
   const hasGeneration = view.getUint32(position + at.RECORD_GENERATION) === generation
@@ -113,7 +109,7 @@ function resemblesRecord(view: DataView, position: number, { generation, salt }:
   return hasSalt ? hasMagic || hasGeneration : hasMagic && hasGeneration
 }
 
-/** 0: there is none of this generation. */
+/** Returns 0 if no intact record of this generation starts at `position`. */
 function recordSize(bytes: Uint8Array, view: DataView, position: number, head: JournalHead): number {
   if (view.getUint32(position + at.MAGIC) !== RECORD_MAGIC) return 0
   if (view.getUint32(position + at.RECORD_GENERATION) !== head.generation) return 0

@@ -1,38 +1,38 @@
-// One of the journal's two files: which generation is in it, how far it is written, and which logs need it.
+// One of the journal's two files: its generation, its write position, and the logs that depend on it.
 
 import type { Disk, DiskCallback, DiskError, DiskFile } from '../../../host/disk.ts'
 import { decodeHead, encodeHead, type JournalHead, SECTOR_SIZE } from './journal-layout.ts'
 
-/** Written at a time while the file is made, each synced before the next: no other sync waits long behind it. */
-const FILL_SIZE = 1024 * 1024
+/** Preallocation writes and fsyncs this much at a time, so that no other fsync waits long behind it. */
+const PART_SIZE = 1024 * 1024
 
 export class JournalFile<Log> {
   readonly path: string
-  /** 0: none yet. */
+  /** 0 until the file has a head. */
   generation = 0
   salt = 0
-  /** Where the next record goes. Beyond the end: a generation is to begin before. */
+  /** The position of the next record. Infinity means that a new generation must begin first. */
   position = Number.POSITIVE_INFINITY
-  /** Up to where logs rely on it: gone when their own files are synced up to there. */
+  /** The logs that depend on this file, each with the offset up to which it must fsync its own files to be removed. */
   readonly dependents = new Map<Log, number>()
   /** Records written to this file whose result has not been handled. */
   recordsInFlight = 0
   readonly #disk: Disk
   #file: DiskFile | null = null
   /**
-   * For what makes it longer, beside the records: that something was lost is told once to each handle, to whichever of
-   * its syncs asks first (Linux), and a record must not count as synced because the filling was told.
+   * A separate handle for preallocation. Linux reports a writeback error once per handle, to the first fsync that asks.
+   * With a shared handle the preallocation could consume the error, and a lost record would count as durable.
    */
-  #filler: DiskFile | null = null
-  /** For the same reason: for syncs that run beside another one. */
-  #syncer: DiskFile | null = null
+  #preallocator: DiskFile | null = null
+  /** A separate handle for the second of two concurrent fsyncs, so that each of them sees a writeback error. */
+  #secondHandle: DiskFile | null = null
   #size = 0
   #isHeadDue = false
-  /** Its head says that it counts. */
+  /** The head marks the file's records as valid. */
   #isInUse = false
   #isClosed = false
-  /** Calls in the pool, and who waits until there are none. */
-  #underWay = 0
+  /** The operations in flight in the thread pool. */
+  #inFlight = 0
   readonly #onQuiet: (() => void)[] = []
 
   constructor(disk: Disk, path: string) {
@@ -48,7 +48,7 @@ export class JournalFile<Log> {
     return this.#isInUse
   }
 
-  /** For good. What the pool was writing may still come to it. */
+  /** Closing is final, but a write in flight may still reach the file. */
   get isClosed(): boolean {
     return this.#isClosed
   }
@@ -60,14 +60,14 @@ export class JournalFile<Log> {
 
   #open(): DiskFile {
     if (this.#file !== null) return this.#file
-    // It may be another broker's by now.
+    // After the close, another broker may own the file.
     if (this.#isClosed) throw new Error(`assertion: ${this.path} is used after its close`)
     this.#file = this.#disk.open(this.path, 'write')
     this.#size = this.#file.size()
     return this.#file
   }
 
-  /** At a start. */
+  /** Call it once, at startup. */
   readHead(): void {
     const bytes = new Uint8Array(SECTOR_SIZE)
     const head = decodeHead(bytes.subarray(0, this.#open().readSync(bytes, 0)))
@@ -93,13 +93,13 @@ export class JournalFile<Log> {
     return { generation: this.generation, salt: this.salt, isInUse: this.#isInUse }
   }
 
-  /** What stands in it counts no more once the first record of the generation is synced. Throws DiskError. */
+  /** The file's old records become invalid when the first new record is fsynced. Throws DiskError. */
   beginGeneration(generation: number, salt: number): void {
     if (this.dependents.size > 0) {
       throw new Error(`assertion: ${this.path} is overwritten while ${this.dependents.size} logs depend on it`)
     }
-    // Before anything of the generation is written: a handle is not told of what was lost before it was opened.
-    this.#syncer ??= this.#disk.open(this.path, 'write')
+    // Opened before the first write, because a handle does not report errors that precede its opening.
+    this.#secondHandle ??= this.#disk.open(this.path, 'write')
     this.generation = generation
     this.salt = salt
     this.position = SECTOR_SIZE
@@ -107,7 +107,7 @@ export class JournalFile<Log> {
     this.#isHeadDue = true
   }
 
-  /** Durable at return. Throws DiskError. */
+  /** Marks all records as invalid, durably. Throws DiskError. */
   invalidate(): void {
     this.#open().writeSync([encodeHead({ generation: this.generation, salt: this.salt, isInUse: false })], 0)
     this.#open().syncSync()
@@ -115,7 +115,7 @@ export class JournalFile<Log> {
     this.#isInUse = false
   }
 
-  /** In the file at return, with the head of a new generation; not synced. Throws DiskError. */
+  /** Writes a record, and the head if the generation is new. Does not fsync. Throws DiskError. */
   write(record: Uint8Array): void {
     const { position } = this
     this.position += record.length
@@ -123,7 +123,7 @@ export class JournalFile<Log> {
     this.#open().writeSync([record], position)
   }
 
-  /** As `write`, in the pool. */
+  /** As `write`, but the record is written in the thread pool. */
   writeLater(record: Uint8Array, done: DiskCallback): void {
     const { position } = this
     this.position += record.length
@@ -137,45 +137,45 @@ export class JournalFile<Log> {
     this.#isHeadDue = false
   }
 
-  /** `index`: one of two that may run at one time. */
+  /** `index` is 0 or 1, and must differ between concurrent fsyncs. */
   sync(index: number, done: DiskCallback): void {
-    const file = index > 0 && this.#syncer !== null ? this.#syncer : this.#open()
+    const file = index > 0 && this.#secondHandle !== null ? this.#secondHandle : this.#open()
     file.sync(this.#counted(done))
   }
 
   #counted(done: DiskCallback): DiskCallback {
-    this.#underWay++
+    this.#inFlight++
     return (error) => {
-      this.#underWay--
+      this.#inFlight--
       done(error)
-      if (this.#underWay === 0) for (const onQuiet of this.#onQuiet.splice(0)) onQuiet()
+      if (this.#inFlight === 0) for (const onQuiet of this.#onQuiet.splice(0)) onQuiet()
     }
   }
 
   get isQuiet(): boolean {
-    return this.#underWay === 0
+    return this.#inFlight === 0
   }
 
-  /** The pool is done with it. After `close` it stays so. */
+  /** Resolves when no operation is in flight. After `close` no new one starts. */
   async quiet(): Promise<void> {
-    if (this.#underWay > 0) await new Promise<void>((resolve) => this.#onQuiet.push(resolve))
+    if (this.#inFlight > 0) await new Promise<void>((resolve) => this.#onQuiet.push(resolve))
   }
 
   syncSync(): void {
     this.#open().syncSync()
   }
 
-  /** To be filled anew. Throws DiskError. */
+  /** Truncates the file to zero bytes, without an fsync. Throws DiskError. */
   empty(): void {
     this.#open().truncate(0)
     this.#size = 0
   }
 
-  /** Durable at return. It must be void. Throws DiskError. */
+  /** Empties an invalidated file, durably. Throws DiskError. */
   erase(): void {
     if (this.#isInUse) throw new Error(`assertion: ${this.path} is erased before it is invalidated`)
     if (this.size === 0) return
-    this.#closeFiller()
+    this.#closePreallocator()
     this.empty()
     this.syncSync()
   }
@@ -191,41 +191,38 @@ export class JournalFile<Log> {
     }
   }
 
-  /**
-   * More of the zeros that make it `size` long, on the device at `done`: what is written over them commits no size or
-   * block. Throws DiskError.
-   */
+  /** Writes and fsyncs the next part of the zeros that extend the file to `size`. Throws DiskError. */
   preallocate(size: number, done: (error: DiskError | null, isWritten: boolean) => void): void {
     const position = this.size
-    this.#filler ??= this.#disk.open(this.path, 'write')
-    const filler = this.#filler
-    const zeros = new Uint8Array(Math.min(FILL_SIZE, Math.ceil(size / 2), size - position))
+    this.#preallocator ??= this.#disk.open(this.path, 'write')
+    const preallocator = this.#preallocator
+    const zeros = new Uint8Array(Math.min(PART_SIZE, Math.ceil(size / 2), size - position))
     const synced = (error: DiskError | null): void => {
-      if (this.#filler !== filler) return
+      if (this.#preallocator !== preallocator) return
       if (error === null) this.#size = position + zeros.length
-      if (this.#size === size) this.#closeFiller()
+      if (this.#size === size) this.#closePreallocator()
       done(error, true)
     }
     const written = (error: DiskError | null): void => {
-      // Closed meanwhile.
-      if (this.#filler !== filler) return
-      if (error === null) filler.sync(this.#counted(synced))
+      // The file was closed during the write.
+      if (this.#preallocator !== preallocator) return
+      if (error === null) preallocator.sync(this.#counted(synced))
       else done(error, false)
     }
-    filler.write([zeros], position, this.#counted(written))
+    preallocator.write([zeros], position, this.#counted(written))
   }
 
-  #closeFiller(): void {
-    this.#filler?.close()
-    this.#filler = null
+  #closePreallocator(): void {
+    this.#preallocator?.close()
+    this.#preallocator = null
   }
 
   close(): void {
     this.#isClosed = true
-    this.#closeFiller()
-    this.#syncer?.close()
+    this.#closePreallocator()
+    this.#secondHandle?.close()
     this.#file?.close()
-    this.#syncer = null
+    this.#secondHandle = null
     this.#file = null
     this.#size = 0
   }

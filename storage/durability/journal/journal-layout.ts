@@ -1,20 +1,21 @@
-// The two files of a log directory's journal, and what stands in them.
+// The on-disk format of the journal's two files.
 //
-//   .milena-journal-0   │ generation 7 │ record │ record │ record │        full, read again after a crash
-//   .milena-journal-1   │ generation 8 │ record │ record │ ·· generation 6 ··     being written, over what generation 6 has left
-//                       0       512      each begins at a multiple of 512, a sector
+//   .milena-journal-0   │ gen 7 │ record │ record │ record │        full, replayed after a crash
+//   .milena-journal-1   │ gen 8 │ record │ record │ ·· gen 6 ··     being written, over the remains of generation 6
+//                       0       512      each record begins at a sector boundary
 //
 //   head      magic 4 │ CRC-32C 4 │ generation 4 │ salt 4 │ state 4
 //   record    magic 4 │ CRC-32C 4 │ size 4 │ generation 4 │ salt 4 │ entries
 //   entry     topic id 22 │ 2 │ partition 4 │ base offset 8 │ size 4 │ batches
-//             size -1: the log was truncated to `base offset` here, which voids what stands before
+//             size -1: the log was truncated to `base offset` here, which cancels its earlier entries from there on
 //
-// A record is of a generation when it carries the number and the salt of the file's head: what an earlier generation has left counts
-// no more, and no client can send a batch that looks like a record. Checksums run from behind themselves to the end.
+// A record counts only if it has the generation and the random salt of the file's head. So the remains of earlier
+// generations are ignored, and no client can send a batch that passes for a record. Each checksum covers the bytes from
+// the end of its own field to the end of the head or record.
 
 import { crc32c } from '../../../protocol/records/crc32c.ts'
 
-/** No topic may be called so: its partitions 0 and 1 would lie where these files do. */
+/** A forbidden topic name: the directories of its partitions 0 and 1 would collide with the journal's files. */
 export const JOURNAL_NAME = '.milena-journal'
 export const JOURNAL_FILES = [`${JOURNAL_NAME}-0`, `${JOURNAL_NAME}-1`] as const
 
@@ -28,15 +29,15 @@ export const TRUNCATION = -1
 export const at = {
   MAGIC: 0,
   CRC: 4,
-  /** Of a head. */
+  /** Fields of a head. */
   GENERATION: 8,
   SALT: 12,
   STATE: 16,
-  /** Of a record. */
+  /** Fields of a record. */
   SIZE: 8,
   RECORD_GENERATION: 12,
   RECORD_SALT: 16,
-  /** Of an entry. */
+  /** Fields of an entry. */
   PARTITION: 24,
   BASE_OFFSET: 28,
   ENTRY_SIZE: 36,
@@ -45,28 +46,28 @@ export const at = {
 const HEAD_MAGIC = 0x4d4a4c31
 export const RECORD_MAGIC = 0x4d4a5231
 const IN_USE = 1
-const VOID = 0
+const INVALIDATED = 0
 
 export interface JournalHead {
   readonly generation: number
   readonly salt: number
-  /** False: a clean stop has come since, and the logs' own files have everything. */
+  /** False if the file has been invalidated: the logs' own files hold all its records. */
   readonly isInUse: boolean
 }
 
-/** A sector. */
+/** Returns one whole sector. */
 export function encodeHead({ generation, salt, isInUse }: JournalHead): Uint8Array {
   const bytes = new Uint8Array(SECTOR_SIZE)
   const view = new DataView(bytes.buffer)
   view.setUint32(at.MAGIC, HEAD_MAGIC)
   view.setUint32(at.GENERATION, generation)
   view.setUint32(at.SALT, salt)
-  view.setUint32(at.STATE, isInUse ? IN_USE : VOID)
+  view.setUint32(at.STATE, isInUse ? IN_USE : INVALIDATED)
   view.setUint32(at.CRC, crc32c(bytes, at.GENERATION, HEAD_SIZE))
   return bytes
 }
 
-/** null: never used, or damaged. */
+/** Returns null if the file was never used, or its head is damaged. */
 export function decodeHead(bytes: Uint8Array): JournalHead | null {
   if (bytes.length < HEAD_SIZE) return null
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)

@@ -1,4 +1,4 @@
-// One record of the journal while it is put together, in a buffer that serves for all of them.
+// Builds one journal record at a time, in a reused buffer.
 
 import { viewOf } from '../../../protocol/records/batch.ts'
 import { crc32c } from '../../../protocol/records/crc32c.ts'
@@ -29,7 +29,7 @@ export class JournalRecord {
     return this.#size === RECORD_HEADER_SIZE
   }
 
-  /** For the batches of one more entry. */
+  /** The bytes left for the batches of one more entry. */
   get room(): number {
     return this.#bytes.length - this.#size - ENTRY_HEADER_SIZE
   }
@@ -62,7 +62,7 @@ export class JournalRecord {
     this.#view.setInt32(this.#entryAt + at.ENTRY_SIZE, TRUNCATION)
   }
 
-  /** Whole sectors; valid until the next `clear`. */
+  /** Returns the record padded to whole sectors. The bytes are valid until the next `clear`. */
   finish(generation: number, salt: number): Uint8Array {
     const end = toSectors(this.#size)
     const view = this.#view

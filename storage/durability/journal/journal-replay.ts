@@ -1,10 +1,11 @@
-// After a crash: what of a log was durable in the journal alone goes back into its segments, before anybody looks.
+// Selects the journaled batches that recovery must append to a log after a crash, before the log is served.
 //
-//   segments   [ … a b c ✗                cut at the first batch that is not sound
+//   segments   [ … a b c ✗                cut at the first damaged batch
 //   journal        b c │ d e │ f          d, e, f are appended; b and c are there
 //
-// It goes on where the log ends, without a gap. The batch before must be the journal's own: another one means that
-// somebody else, Apache Kafka say, has gone on with the log since. So does a later epoch there than that of the batch.
+// Replay continues at the log's end, without a gap. The log's last batch must match the journal's copy, and the log
+// must not have reached a later leader epoch than the batch. Otherwise another broker, such as Apache Kafka, has
+// appended to the log since.
 
 import {
   batchBaseOffset,
@@ -16,7 +17,7 @@ import {
 import * as layout from '../../../protocol/records/layout.ts'
 import type { JournalEntry } from './journal-contents.ts'
 
-/** A batch as it stands at `at` in `bytes`. */
+/** A batch at position `at` in `bytes`. */
 export interface ReplayedBatch {
   readonly bytes: Uint8Array
   readonly view: DataView
@@ -28,15 +29,15 @@ export interface ReplayedBatch {
 
 export interface Replay {
   readonly batches: readonly ReplayedBatch[]
-  /** Why not all that is in the journal is in the log; null when it is. */
+  /** Why replay stopped early; null if every batch was replayed. */
   readonly reason: string | null
 }
 
-/** Where the log ends by its own files, and the checksum of the last batch there; null when that is not known. */
+/** The end of the log's own files, with the checksum of their last batch (null if unknown). */
 export interface LogEnd {
   readonly offset: number
   readonly lastCrc: number | null
-  /** By the log's own epochs. */
+  /** The leader epoch at `offset`, according to the log's epoch cache. */
   epochOf(offset: number): number
 }
 
@@ -49,16 +50,16 @@ export function batchesBehind(end: LogEnd, entries: readonly JournalEntry[]): Re
     if (batch.lastOffset < next) {
       const isLast = batch.lastOffset + 1 === end.offset && batches.length === 0
       if (isLast && end.lastCrc !== null && end.lastCrc !== crcOf(batch)) {
-        return { batches: [], reason: `the batch at ${batch.baseOffset} is another one in the log` }
+        return { batches: [], reason: `the batch at ${batch.baseOffset} differs between the journal and the log` }
       }
       continue
     }
     if (batch.baseOffset !== next) {
-      return { batches, reason: `the log ends at ${next}, and the journal goes on at ${batch.baseOffset}` }
+      return { batches, reason: `the log ends at ${next}, but the journal continues at ${batch.baseOffset}` }
     }
     const epoch = batchLeaderEpoch(batch.view, batch.at)
     if (epoch < end.epochOf(next)) {
-      return { batches, reason: `the batch at ${next} is of epoch ${epoch}, the log has been in ${end.epochOf(next)}` }
+      return { batches, reason: `the batch at ${next} has epoch ${epoch}, below the log's ${end.epochOf(next)}` }
     }
     batches.push(batch)
     next = batch.lastOffset + 1
@@ -66,7 +67,7 @@ export function batchesBehind(end: LogEnd, entries: readonly JournalEntry[]): Re
   return batches.length === 0 ? NOTHING : { batches, reason: null }
 }
 
-/** Of all batches that the journal has; null when it has none. */
+/** The base offset of the first journaled batch; null if there is none. */
 export function firstOffset(entries: readonly JournalEntry[]): number | null {
   for (const { baseOffset } of batchesOf(entries)) return baseOffset
   return null

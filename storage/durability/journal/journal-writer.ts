@@ -69,7 +69,7 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
     this.#environment.commits.addImmediate(slot)
   }
 
-  /** A second record may start while one is in flight. Only when open: the files of a journal that is off are closed. */
+  /** A second record may start while one is in flight. Not when the journal is off: its files may be closed. */
   get #mayWriteConcurrently(): boolean {
     const { journalConcurrentFromSize } = this.#environment.options
     return this.#journal.state === 'open' && this.#waitingSize >= journalConcurrentFromSize && this.#files.hasRoom

@@ -309,7 +309,7 @@ t.test('nothing is truncated while the pool is writing', async (t) => {
   const { simulation, log } = await setUp()
   append(log, 1)
   await simulation.run(1)
-  t.throws(() => log.truncateTo(1), { message: /still under way/ })
+  t.throws(() => log.truncateTo(1), { message: /still in flight/ })
   t.equal(log.logEndOffset, 2)
   await simulation.run(20)
   log.truncateTo(1)
