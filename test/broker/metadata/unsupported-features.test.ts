@@ -18,6 +18,9 @@ async function refusal(records: readonly MetadataRecord[]): Promise<string> {
   const file = host.disk.open(`${directory}/${snapshotFileName({ endOffset: 0, epoch: 0 })}`, 'write')
   file.writeSync([...snapshotBatches(records, 0, 1, 1, null)], 0)
   file.close()
+  const meta = host.disk.open('/a/meta.properties', 'write')
+  meta.writeSync([Buffer.from('version=1\nnode.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\n')], 0)
+  meta.close()
   const properties = { listeners: 'PLAINTEXT://broker:9092', 'log.dirs': '/a' }
   return simulation.complete(
     Broker.start({ host, properties }).then(
