@@ -1,5 +1,5 @@
-// Incremental fetch sessions (KIP-227): a client names its partitions once; later requests carry what changed, later
-// answers what is new. Kafka: FetchSession, FetchManager.
+// Incremental fetch sessions (KIP-227): a client lists its partitions once; later requests and responses carry only
+// what has changed. Kafka: FetchSession, FetchManager.
 //
 //   id 0, epoch  0   full fetch; a session is opened if there is room
 //   id 0, epoch -1   full fetch, no session
@@ -7,10 +7,9 @@
 //   id n, epoch -1   closes n, full fetch, no session
 //   id n, epoch  k   the k-th incremental fetch of session n; closes n where it leaves no partition
 //
-// A session keeps its targets from fetch to fetch, in the order in which they are read; those that had records in an
-// incremental fetch go to the end, so that under a byte budget all get their turn. One fetch uses them at a time. When
-// another of the session begins before it has ended (its connection was lost, say, and nobody has noticed), that one
-// goes on with copies.
+// A session keeps its targets in read order. Those that had records in an incremental fetch move to the end, so that
+// none starves under a byte limit. One fetch uses the targets at a time. If a second fetch of the session starts before
+// the first has ended (after an unnoticed connection loss, for example), the second works on copies.
 
 import type { Clock, Random } from '../../host/host.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -19,7 +18,7 @@ import { FINAL_EPOCH, INITIAL_EPOCH, MAX_EPOCH, nextEpoch } from './session-epoc
 
 /** A session unused for this long may give its slot to another (Kafka: min.incremental.fetch.session.eviction.ms). */
 const EVICTION_MS = 120_000
-/** Of all sessions, some 250 bytes each; beyond, fetches are served without a session. */
+/** The limit on partitions in all sessions together, about 250 bytes each. Further fetches get no session. */
 const MAX_TARGETS = 1_000_000
 
 export interface ForgottenTopic {
@@ -38,7 +37,7 @@ export interface FetchSessionRequest {
 
 const NO_TARGETS: FetchTarget[] = []
 
-/** The partitions that a request means, and how its answer is to be cut down. */
+/** The partitions that a request covers, and which of them its response includes. */
 export class FetchContext {
   readonly errorCode: number
   readonly targets: readonly FetchTarget[]
@@ -59,7 +58,7 @@ export class FetchContext {
     if (session !== null) session.isBusy = true
   }
 
-  /** It named all partitions that it wants. */
+  /** The request listed all its partitions. */
   get isFull(): boolean {
     return this.#isFull
   }
@@ -69,7 +68,7 @@ export class FetchContext {
     return this.#session?.id ?? 0
   }
 
-  /** The targets that go into the answer. Called once, when all have their answers. */
+  /** The targets that the response includes. Called once, when every target has its result. */
   responseTargets(): readonly FetchTarget[] {
     if (this.#session === null) return unknownLast(this.targets)
     let included = NO_TARGETS
@@ -81,7 +80,7 @@ export class FetchContext {
     return unknownLast(included)
   }
 
-  /** The targets are not used any more: the answer is encoded, or nobody waits for it. Idempotent. */
+  /** Releases the targets, after the response is encoded or the fetch is cancelled. Idempotent. */
   end(): void {
     const session = this.#session
     if (this.#isEnded) return
@@ -95,13 +94,13 @@ export class FetchContext {
 class FetchSession {
   readonly id: number
   readonly usesTopicIds: boolean
-  /** Expected in the next request. */
+  /** The epoch that the next request must carry. */
   epoch = INITIAL_EPOCH + 1
   lastUsed = 0
   targets: FetchTarget[] = []
-  /** A fetch uses the targets. */
+  /** A fetch is using the targets. */
   isBusy = false
-  /** The same targets by topic, and id of the topic, and index. */
+  /** The same targets, keyed by topic name and id, then by partition index. */
   readonly #byTopic = new Map<string, Map<number, FetchTarget>>()
 
   constructor(id: number, usesTopicIds: boolean) {
@@ -146,7 +145,7 @@ class FetchSession {
     if (gone.size > 0) this.targets = this.targets.filter((target) => !gone.has(target))
   }
 
-  /** Leaves the targets to the fetch that uses them. */
+  /** Replaces the targets with copies, and leaves the originals to the fetch that is using them. */
   takeCopies(): void {
     this.isBusy = false
     this.targets = this.targets.map((target) => target.copy())
@@ -163,7 +162,7 @@ export class FetchSessions {
   readonly #random: Random
   /** In order of last use. */
   readonly #sessions = new Map<number, FetchSession>()
-  /** Of all sessions. */
+  /** The number of targets in all sessions. */
   #targetCount = 0
 
   /** `maxSessions`: max.incremental.fetch.session.cache.slots. */
@@ -192,7 +191,7 @@ export class FetchSessions {
     return this.#continue(session, request)
   }
 
-  /** A session that its client is not told of. */
+  /** Closes a session whose id the client will never receive. */
   close(context: FetchContext): void {
     this.#forget(context.sessionId)
   }
@@ -226,7 +225,7 @@ export class FetchSessions {
       return sessionless(request.topics)
     }
     if (session.targets.length > before && this.#targetCount > this.#maxTargets) {
-      // Its client begins anew, without one.
+      // The client starts over without a session.
       this.#forget(session.id)
       return refused(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
     }
@@ -268,7 +267,7 @@ function refused(errorCode: number): FetchContext {
   return new FetchContext(errorCode, NO_TARGETS)
 }
 
-/** Notes what the client is told of a partition; false when there is nothing new to tell. */
+/** Records what the response reports for a partition. False if nothing has changed since the last response. */
 function recordSent(target: FetchTarget): boolean {
   if (target.errorCode !== ErrorCode.NONE) {
     target.sentHighWatermark = -1
@@ -286,13 +285,13 @@ function recordSent(target: FetchTarget): boolean {
 
 const isHere = ({ partition }: FetchTarget): boolean => partition !== null
 
-/** Partitions that are not here come last, as in Kafka's answers and in the sessions that it makes of them. */
+/** Unknown partitions come last, as in Kafka's responses and sessions. */
 function unknownLast<Targets extends readonly FetchTarget[]>(targets: Targets): Targets | FetchTarget[] {
   if (targets.every(isHere)) return targets
   return [...targets.filter(isHere), ...targets.filter((target) => !isHere(target))]
 }
 
-/** Those that had records after those that had none. A new array: the old one may still be read from. */
+/** Moves the targets that had records to the end. Returns a new array, because the old one may still be in use. */
 function rotateServed(targets: FetchTarget[]): FetchTarget[] {
   const count = targets.length
   let withRecords = 0

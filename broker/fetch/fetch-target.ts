@@ -1,12 +1,12 @@
-// One partition of a fetch: what is asked, what was found, and its answer, in one object that lives as long as the
-// session that it is in. Nothing is made for a partition that is fetched again and has nothing new.
+// One partition of a fetch: its request and its response, in one object that lives as long as its session. A partition
+// that is fetched again and has no new records causes no allocation.
 
 import type { Chunk } from '../../host/file-part.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { PartitionWatcher } from '../replication/watchers.ts'
 
-/** As the protocol has it: by topic (then topicId is zero) or, from Fetch v13 on, by topicId (then topic is empty). */
+/** As in the protocol: by name (topicId is zero) or, from Fetch v13, by topicId (topic is empty). */
 export interface AskedTopic {
   readonly topic: string
   readonly topicId: string
@@ -24,12 +24,12 @@ export interface AskedPartition {
 
 export const NO_RECORDS: readonly Chunk[] = []
 
-/** The topic or its partition is not there: that is told when the fetch ends, and ends none that waits for others. */
+/** The topic or partition does not exist. The response reports that, but it does not end the wait for the others. */
 export function isUnknownPartition(errorCode: number): boolean {
   return errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION || errorCode === ErrorCode.UNKNOWN_TOPIC_ID
 }
 
-/** The fetch that waits, and wants to know (delayed-fetch.ts). */
+/** The waiting fetch to notify (delayed-fetch.ts). */
 interface WaitingFetch {
   onProgress(target: FetchTarget): void
 }
@@ -41,7 +41,7 @@ export class FetchTarget implements PartitionWatcher {
   currentLeaderEpoch = -1
   fetchOffset = 0
   lastFetchedEpoch = -1
-  /** Where the log of a follower begins; -1 for consumers. */
+  /** The log start offset of a follower; -1 for consumers. */
   readerLogStartOffset = -1
   maxSize = 0
 
@@ -50,26 +50,26 @@ export class FetchTarget implements PartitionWatcher {
   /** The partition's epoch when this fetch was checked against it. */
   leaderEpoch = -1
 
-  // The answer; fields as in FetchResponse.
+  // The response; fields as in FetchResponse.
   errorCode: number = ErrorCode.NONE
   highWatermark = -1
   lastStableOffset = -1
   logStartOffset = -1
   abortedTransactions: readonly { producerId: bigint; firstOffset: number }[] | null = null
-  /** Held for the answer, until it is given away or they are dropped. */
+  /** Retained until they are handed to the response or dropped. */
   records: readonly Chunk[] = NO_RECORDS
   recordsSize = 0
   /** Set when lastFetchedEpoch diverges from our history (KIP-595). */
   divergingEpoch: { epoch: number; endOffset: number } | undefined = undefined
   currentLeader: { leaderId: number; leaderEpoch: number } | undefined = undefined
 
-  // Of its session: what the client was last told. -1: never, or an error must be told again.
+  // What the session last sent to the client. -1: nothing yet, or an error has to be repeated.
   sentHighWatermark = -1
   sentLogStartOffset = -1
-  /** What the topic of this id was called when it was there; '' as long as it never was. */
+  /** The last known name of the topic with this id; '' if the id was never resolved. */
   knownName = ''
 
-  // While its fetch waits.
+  // Set while the fetch waits.
   fetch: WaitingFetch | null = null
   waitIndex = -1
   hasChanged = false
@@ -90,7 +90,7 @@ export class FetchTarget implements PartitionWatcher {
     this.maxSize = asked.partitionMaxBytes
   }
 
-  /** But for the error code, which is known before anything is read. */
+  /** Keeps the error code, which is set before anything is read. */
   resetResponse(): void {
     this.highWatermark = -1
     this.lastStableOffset = -1
@@ -100,7 +100,7 @@ export class FetchTarget implements PartitionWatcher {
     this.currentLeader = undefined
   }
 
-  /** The same question, of a fetch that goes its own way. */
+  /** A target with the same request fields, for an independent fetch. */
   copy(): FetchTarget {
     const copy = new FetchTarget(this.topic, this.topicId, this.partitionIndex)
     copy.currentLeaderEpoch = this.currentLeaderEpoch
@@ -115,7 +115,7 @@ export class FetchTarget implements PartitionWatcher {
     return copy
   }
 
-  /** Refused: no offsets go with the error. */
+  /** Sets an error. An error response carries no offsets. */
   fail(errorCode: number): void {
     this.errorCode = errorCode
     this.highWatermark = -1

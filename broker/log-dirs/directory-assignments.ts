@@ -1,7 +1,8 @@
-// Tells the controller in which of several log directories replicas lie (KIP-858): it has to know which partitions lose
-// their leader with a directory, and a start with a missing directory which partitions not to begin anew elsewhere.
+// Reports to the controller which log directory holds each replica (KIP-858). The controller needs that to know which
+// partitions lose their leader when a directory fails, and a broker that starts with a directory missing needs it to
+// know which partitions it must not recreate elsewhere.
 //
-// What is new is collected and sent together; what fails is sent again. Source: AssignmentsManager.
+// New assignments are sent in batches, and a failed request is retried. Source: AssignmentsManager.
 
 import type { Logger, Timers } from '../../host/host.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
@@ -10,7 +11,7 @@ import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 type Request = RequestOf<'AssignReplicasToDirs'>
 export type SendAssignments = (directories: Request['directories']) => Promise<ResponseInputOf<'AssignReplicasToDirs'>>
 
-/** As Kafka sends at once. */
+/** Assignments per request, as in Kafka. */
 const MAX_ASSIGNED = 2250
 const COLLECT_MS = 20
 const RETRY_MS = 1000
@@ -61,7 +62,7 @@ export class DirectoryAssignments {
       (error: unknown) => String(error),
     )
     if (problem === null) {
-      // One that a partition refuses is of a replica that is gone; one that was added meanwhile is another.
+      // A partition error means that the replica is gone. An assignment that was replaced meanwhile stays queued.
       for (const [key, assignment] of some) if (this.#waiting.get(key) === assignment) this.#waiting.delete(key)
     } else if (!this.#isStopped)
       this.#logger.warn('the controller has not accepted the assignment of replicas to log directories', { problem })

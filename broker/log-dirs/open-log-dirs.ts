@@ -1,8 +1,10 @@
-// Opens log.dirs. One that cannot be opened is offline, named in the log, and the broker serves the rest; but not
-// without the one that has the metadata log, and not one that another process or another cluster holds: that is a
-// mistake of whoever started the broker. Nor does it begin a new metadata log beside partitions: they would all be set
-// aside, and clients would find an empty broker. (Kafka with a static quorum does so, with a dynamic one it waits for
-// ever.) Source: LogManager.createAndValidateLogDirs, KafkaRaftServer.initializeLogDirs.
+// Opens log.dirs. A directory that cannot be opened is logged and marked offline, and the broker serves the rest. The
+// start fails if that directory holds the metadata log, or if another process or cluster owns a directory, which is an
+// operator's mistake.
+//
+// The start also fails if there are partitions but no metadata log: a new one would mark them all as stray, and clients
+// would find an empty broker. (Kafka does that with a static quorum, and waits for ever with a dynamic one.) Source:
+// LogManager.createAndValidateLogDirs, KafkaRaftServer.initializeLogDirs.
 
 import { type Disk, DiskError, type DiskLock } from '../../host/disk.ts'
 import { claimDirectory } from '../../storage/directory/claimed-directory.ts'
@@ -15,13 +17,13 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import { logDirPath, logDirPaths } from '../config/log-dir-path.ts'
 import { hasMetadataLog } from '../controller/log-check.ts'
 
-/** How late flush.ms may be noticed. */
+/** The longest delay before an expired flush.ms is noticed. */
 const MAX_FLUSH_CHECK_MS = 1_000
 
 export interface LogDirs {
   readonly online: readonly LogDirectory[]
   readonly offlinePaths: readonly string[]
-  /** The one with the metadata log, or the first where that has a directory of its own. */
+  /** The directory with the metadata log, or the first one if the metadata log has its own directory. */
   readonly first: LogDirectory
   /** null on a node that keeps no metadata log. */
   readonly metadata: MetadataDirectory | null
@@ -31,12 +33,12 @@ export interface LogDirs {
 export interface MetadataDirectory {
   readonly path: string
   readonly directoryId: string
-  /** Unknown of a directory of its own, whose log is looked through at each start: log.dirs may have changed since. */
+  /** False for a separate metadata directory: log.dirs may have changed, so its log is scanned at every start. */
   readonly wasCleanShutdown: boolean
   readonly lock: DiskLock | null
 }
 
-/** `onOpen` is told of each before the next is opened. Throws DiskError, StorageFault. */
+/** `onOpen` is called for each directory before the next is opened. Throws DiskError, StorageFault. */
 export function openLogDirs(
   environment: StorageEnvironment,
   config: BrokerConfig,
@@ -82,7 +84,7 @@ export function openLogDirs(
   return { online, offlinePaths, first, metadata }
 }
 
-/** Kafka asks for a meta.properties there too, and for the id in it among the voters. */
+/** Kafka also requires a meta.properties in this directory, and that the id in it is among the voters. */
 function metadataDirectory(
   { host }: StorageEnvironment,
   { nodeId }: BrokerConfig,
@@ -99,7 +101,7 @@ export function hasClusterId(disk: Disk, config: BrokerConfig): boolean {
   return logDirPaths(config.get('log.dirs')).some((path) => clusterIdOf(disk, path) !== null)
 }
 
-/** So that an empty directory in front of the others becomes one of theirs. null also where none can be read. */
+/** Lets an empty directory listed first adopt the cluster id of the others. Null also if the id cannot be read. */
 function clusterIdOf(disk: Disk, path: string): string | null {
   try {
     return disk.exists(path) ? (readMetaProperties(disk, path)?.clusterId ?? null) : null
@@ -120,7 +122,7 @@ function refuseWithoutMetadata(disk: Disk, online: readonly LogDirectory[], meta
   }
   if (hasMetadataLog(disk, `${metadataPath}/${METADATA_LOG}`)) return
   const partitionCount = online.reduce((count, { logCount }) => count + logCount, 0)
-  // A broker that had stopped cleanly had registered, in a metadata log.
+  // A previous broker epoch proves that a metadata log existed: the broker was registered in it.
   if (partitionCount === 0 && online.every(({ previousBrokerEpoch }) => previousBrokerEpoch < 0)) return
   const places = online.map(({ path }) => path).join(', ')
   const lost = `is gone or empty, though a broker has been served from ${places} (partitions there: ${partitionCount})`

@@ -4,9 +4,9 @@
 //   new directory  topic-0.<hex>-future  ◀── what is written ◀──────────────┘
 //   then, in one turn: the rest is copied and synced │ -future becomes topic-0 │ the old one becomes …-delete
 //
-// The names in this order, each synced: a crash leaves two whole logs at most, never none. The turn takes the time of
-// two syncs, of four after DeleteRecords, and until then the old log is all there is. It is not compacted meanwhile: a
-// copy that has a record, and not the tombstone that was behind it, would bring it back. Source:
+// The renames happen in this order, each followed by a directory fsync: a crash leaves one or two complete logs, never
+// none. The final step takes two fsyncs, or four after DeleteRecords, and until then only the old log counts.
+// Compaction is paused meanwhile: a copy that has a record but missed its tombstone would resurrect it. Source:
 // ReplicaAlterLogDirsThread, LogManager.
 
 import { DiskError } from '../../host/disk.ts'
@@ -21,12 +21,12 @@ import type { Log } from '../../storage/log/log.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
 import { STALE_READ } from '../../storage/log/log-reader.ts'
 
-/** What the last turn may copy, and how much of it in one piece. */
+/** The most that the final step may copy, and the size of each of its reads. */
 const MAX_REST_SIZE = 4 * 1024 * 1024
 const REST_PIECE_SIZE = 1024 * 1024
-/** Between two pieces, for those who wait for an answer. */
+/** The pause between two chunks, which lets waiting requests run. */
 const PAUSE_MS = 1
-/** Caught up, and nothing new is written. */
+/** The polling interval when the copy has caught up with what is written. */
 const IDLE_MS = 5
 
 /** A partition as a move needs it. */
@@ -39,11 +39,11 @@ export interface MovableReplica {
   replaceLog(log: Log): void
 }
 
-/** What all moves share. */
+/** The rate limit that all moves share. */
 export interface CopyPace {
   readonly pieceSize: number
   copied(size: number): void
-  /** Before more is copied, or before this is asked again, in ms. 0: go on. */
+  /** Milliseconds to wait before asking again. 0: copy now. */
   readonly pauseMs: number
 }
 
@@ -57,10 +57,10 @@ export class ReplicaMove implements LogListener {
   readonly #pace: CopyPace
   readonly #onEnd: (move: ReplicaMove, isMoved: boolean) => void
   #isOver = false
-  /** Appended, and not durable yet. */
+  /** Resumes the copy once its last append is durable. */
   #waiting: (() => void) | null = null
 
-  /** `onEnd` is told whether the log has moved, or the move has come to nothing. Throws DiskError. */
+  /** `onEnd` receives whether the log has moved or the move was abandoned. Throws DiskError. */
   constructor(
     host: Host,
     partition: MovableReplica,
@@ -103,13 +103,13 @@ export class ReplicaMove implements LogListener {
     return directory === this.#source || directory === this.target
   }
 
-  /** The broker stops: what is there of the copy tells the next start to begin it anew. */
+  /** For shutdown. The partial copy stays on disk, which makes the next start restart the move. */
   stop(): void {
     this.#isOver = true
     this.#future.abandon()
   }
 
-  /** The copy goes; the log stays where it is. */
+  /** Deletes the copy. The log stays where it is. */
   cancel(reason: string): void {
     if (!this.#isOver) this.#giveUp(reason)
   }
@@ -136,7 +136,7 @@ export class ReplicaMove implements LogListener {
     }
   }
 
-  /** Where the first batch begins: it may hold records below the log start offset. */
+  /** Starts the copy at the first batch, which may hold records below the log start offset. */
   async #begin(): Promise<void> {
     const log = this.#log
     const { logStartOffset, writtenEndOffset } = log
@@ -160,7 +160,7 @@ export class ReplicaMove implements LogListener {
       return this.#isOver ? undefined : await this.#begin()
     }
     if (failure !== null) this.cancel(failure)
-    // Also at 0: a log that has never been written to has no directory, and the copy needs one to be renamed.
+    // Also at offset 0: a log that was never written has no directory, and the copy needs one to rename.
     if (!this.#isOver) this.#future.truncateFullyAndStartAt(first)
   }
 
@@ -168,11 +168,11 @@ export class ReplicaMove implements LogListener {
     while (!this.#isOver && this.#pace.pauseMs > 0) await this.#pause(this.#pace.pauseMs)
     const log = this.#log
     const from = Math.max(this.#future.logEndOffset, log.logStartOffset)
-    // All that was yet to be copied has been deleted.
+    // Everything that remained to be copied has been deleted.
     if (from >= log.writtenEndOffset) return await this.#begin()
     let failure: string | null = null
     let copiedSize = 0
-    // Before it is read: the others that have waited do not go on at the same time.
+    // The chunk is charged before it is read, so that other waiting moves do not all proceed at once.
     const { pieceSize } = this.#pace
     this.#pace.copied(pieceSize)
     await new Promise<void>((resolve) => {
@@ -188,12 +188,12 @@ export class ReplicaMove implements LogListener {
     if (failure !== null) return this.cancel(failure)
     if (copiedSize === 0) return await this.#pause(IDLE_MS)
     await this.#synced()
-    // Until they are replicated, the log remembers the transactions that it has seen end.
+    // The log keeps completed transactions in memory until the high watermark passes them.
     if (!this.#isOver) this.#future.updateHighWatermark(this.#future.durableEndOffset)
     await this.#pause(PAUSE_MS)
   }
 
-  /** null: they are in the copy, which holds them. */
+  /** Returns why the append failed, or null once the copy has retained the batches. */
   #append(slices: readonly Uint8Array[]): string | null {
     for (const slice of slices) {
       if (this.#isOver) return null
@@ -212,7 +212,7 @@ export class ReplicaMove implements LogListener {
     })
   }
 
-  /** In one turn. False: too much has come since. */
+  /** Completes the move synchronously. False if too much has been appended meanwhile. */
   #finish(): boolean {
     const { partition, target } = this
     const log = this.#log
@@ -222,9 +222,9 @@ export class ReplicaMove implements LogListener {
     }
     if (!this.#copyRest(log)) return false
     const { logStartOffset, highWatermark, cleanedOffset, logEndOffset } = log
-    // They may have changed since the copy began.
+    // The topic's settings may have changed since the copy began.
     this.#future.config = log.config
-    // From here on there is no way back: what fails now leaves the old log as it is, until it is set aside.
+    // The move cannot be resumed past this point. A failure leaves the old log intact until it is renamed.
     this.#future.close()
     const known = { logStartOffset, highWatermark, cleanedOffset, recoveryPoint: logEndOffset }
     const moved = target.adopt(this.#future, known)
@@ -285,7 +285,7 @@ export class ReplicaMove implements LogListener {
   }
 }
 
-/** Of any magic: a compressed message of an old format bears its last offset. null: it cannot be read. */
+/** Works for every magic: a legacy compressed message carries its last offset. Null if it cannot be read. */
 function firstOffset(bytes: Uint8Array): number | null {
   const cursor = new BatchCursor()
   cursor.reset(bytes, viewOf(bytes), 0, bytes.length)

@@ -1,5 +1,5 @@
-// The moves of partitions between log directories that are under way (KIP-113), and where those are to begin that are
-// not here yet. One at a time of each partition; another wish for it takes the place of the first.
+// The running moves of partitions between log directories (KIP-113), and the preferred directories of partitions that
+// do not exist here yet. A partition has at most one move; a new request replaces the old one.
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
@@ -9,9 +9,9 @@ import { parsePartitionDirectory } from '../../storage/file-names.ts'
 import { type MovableReplica, ReplicaMove } from './replica-move.ts'
 
 const MAX_PAUSE_MS = 1000
-/** Copied at once, at most; of a throttled move no more than a second's worth. */
+/** The most bytes copied in one step. A throttled move copies at most one second's worth. */
 const PIECE_SIZE = 1024 * 1024
-/** Wishes for partitions that are not here: a client may send any. */
+/** The limit on preferred directories for partitions that are not here: a client can name any partition. */
 const MAX_PREFERRED = 10_000
 
 export class ReplicaMoves {
@@ -19,7 +19,7 @@ export class ReplicaMoves {
   readonly #directories: readonly LogDirectory[]
   readonly #onMoved: (partition: MovableReplica, directory: LogDirectory) => void
   readonly #bytesPerSecond: () => number
-  /** Copied ahead of the rate, in bytes, as of a time. */
+  /** The bytes copied ahead of the rate limit, and when that was computed. */
   #owed = { size: 0, at: 0 }
   readonly #moves = new Map<MovableReplica, ReplicaMove>()
   readonly #preferred = new Map<string, LogDirectory>()
@@ -41,7 +41,7 @@ export class ReplicaMoves {
     return this.#moves.values()
   }
 
-  /** Finite: it is multiplied by 0. */
+  /** Always finite, because Infinity times 0 is NaN. */
   get #rate(): number {
     return Math.min(Number.MAX_SAFE_INTEGER, Math.max(1, this.#bytesPerSecond()))
   }
@@ -51,7 +51,7 @@ export class ReplicaMoves {
     return Math.min(PIECE_SIZE, this.#rate)
   }
 
-  /** Fewer than 0: some that were counted before have not been copied. */
+  /** A negative size refunds bytes that were charged but not copied. */
   copied(size: number): void {
     this.#owed = { size: Math.max(0, this.#owedSize() + size), at: this.#host.clock.monotonic() }
   }
@@ -66,7 +66,7 @@ export class ReplicaMoves {
     return Math.max(0, this.#owed.size - (passedMs * this.#rate) / 1000)
   }
 
-  /** Where a partition that is created is wanted. */
+  /** The preferred directory for a new partition. */
   preferred(topic: string, index: number): LogDirectory | undefined {
     const directory = this.#preferred.get(`${topic}-${index}`)
     return directory?.isOffline ? undefined : directory
@@ -76,7 +76,7 @@ export class ReplicaMoves {
     if (this.#preferred.size < MAX_PREFERRED) this.#preferred.set(`${topic}-${index}`, target)
   }
 
-  /** An error code. Where its log is in the directory already, a move to another one ends. */
+  /** Returns an error code. If the log is already in `target`, a move to another directory is cancelled. */
   begin(partition: MovableReplica, target: LogDirectory): number {
     const source = this.#directories.find(
       (directory) => directory.log(partition.topic, partition.index) === partition.log,
@@ -106,7 +106,7 @@ export class ReplicaMoves {
     if (isMoved) this.#onMoved(move.partition, move.target)
   }
 
-  /** What a broker before had begun begins anew. */
+  /** Restarts the moves that were running before the last shutdown. */
   resume(find: (topic: string, index: number) => MovableReplica | undefined): void {
     for (const target of this.#directories) {
       for (const [name, log] of [...target.futures.logs]) {
@@ -117,7 +117,7 @@ export class ReplicaMoves {
     }
   }
 
-  /** The partition's log is about to be truncated, so its copy begins anew after that. */
+  /** The partition's log is about to be truncated, so its copy restarts afterwards. */
   restart(partition: MovableReplica): void {
     const move = this.#moves.get(partition)
     if (move === undefined) return

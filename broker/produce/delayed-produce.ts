@@ -1,10 +1,11 @@
-// A produce request whose appends wait to be committed (Kafka: DelayedProduce). Counts down; answers once, when all are
-// committed or refused, or when the client's time is up: what is not committed by then is appended, but not promised.
+// A produce request whose appends wait to be committed (Kafka: DelayedProduce). It responds once, when every append is
+// committed or has failed, or at the client's timeout. An append that times out stays in the log, unacknowledged.
 //
 //   DelayedProduce ◀── ProducedPartition ──▶ Partition, by the offset that it waits for
-//     #pendingCount      its answer
+//     #pendingCount      its response
 //
-// The objects of the answer are what waits: nothing more is made for a request, and no closure for a partition of it.
+// The response objects are themselves the waiters, so a request needs no further allocation and no closure per
+// partition.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { Deadline, type Deadlines } from '../replication/deadlines.ts'
@@ -12,7 +13,7 @@ import { ACKS_ALL, type OffsetWaiter } from '../replication/leader.ts'
 import type { Partition } from '../replication/partition.ts'
 
 const NONE: readonly never[] = []
-/** Of clients that have none: in Kafka nothing waits when there is one replica, here the disk is waited for. */
+/** The shortest timeout. Kafka never waits with one replica, so clients may send 0; Milena waits for the disk. */
 const MIN_TIMEOUT_MS = 1000
 
 /** One partition of a produce request; fields as in ProduceResponse. */
@@ -52,7 +53,7 @@ export abstract class DelayedProduce extends Deadline {
   /** Set before `respondWhenDone`. */
   responses: readonly ProducedTopic[] = NONE
   readonly #deadlines: Deadlines
-  /** One more than there are until `respondWhenDone`. */
+  /** The pending partitions, plus one until `respondWhenDone` is called. */
   #pendingCount = 1
 
   constructor(deadlines: Deadlines) {
@@ -63,7 +64,7 @@ export abstract class DelayedProduce extends Deadline {
   /** Called once, after `respondWhenDone`, when every partition has its final error code. */
   protected abstract onDone(): void
 
-  /** Waits for what ends at `endOffset` to be visible (acks=all) or written (acks=1). */
+  /** Waits until the records below `endOffset` are visible (acks=all) or written (acks=1). */
   awaitAppend(partition: Partition, endOffset: number, requiredAcks: number, produced: ProducedPartition): void {
     this.#pendingCount++
     produced.isPending = true
@@ -71,13 +72,13 @@ export abstract class DelayedProduce extends Deadline {
     else partition.whenWritten(endOffset, produced)
   }
 
-  /** Its append is not even made yet: `resume` follows. */
+  /** Marks a partition whose append has not been made yet. `resume` must follow. */
   postpone(produced: ProducedPartition): void {
     this.#pendingCount++
     produced.isPending = true
   }
 
-  /** False: the client has been told that there will be none. */
+  /** False if the client has already received an error for the partition, in which case nothing is appended. */
   resume(produced: ProducedPartition, append: () => void): boolean {
     if (!produced.isPending) return false
     produced.isPending = false

@@ -1,6 +1,6 @@
-// The batches of a transactional producer: the first of a transaction in each partition waits until the transaction's
-// coordinator has agreed (coordinator/transaction/verifier.ts), and whatever the producer sends behind it waits as
-// well. All others go their way at once.
+// Transaction verification for Produce. The first batch of a transaction in each partition waits until the transaction
+// coordinator has confirmed it (coordinator/transaction/verifier.ts), and the producer's later batches queue behind it.
+// All other batches are appended at once.
 
 import { release, retain } from '../../host/memory/slab.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -30,24 +30,24 @@ export interface TransactionalProduceContext {
 const ABORTABLE_SINCE = 11
 const ADDS_SINCE = 12
 
-/** Why a partition's batch is refused. */
+/** Why a partition's batch is rejected. */
 export interface PartitionError {
   readonly errorCode: number
   readonly message: string | null
-  /** As the log itself would refuse it: its start is told as well. */
+  /** The response carries the log start offset, as it would if the log had rejected the batch. */
   readonly includesLogStart?: boolean
 }
 
 /** What the coordinator is asked about. */
 interface VerificationRequest {
   readonly participant: Participant
-  /** By partition, the first sequence number. */
+  /** The first sequence number for each partition that needs verification. */
   readonly asked: ReadonlyMap<Partition, number>
-  /** Those of the request that were there, and whether the transaction was open in them. */
+  /** The request's partitions that existed, and whether the transaction was open in each. */
   readonly found: ReadonlyMap<Partition, boolean>
 }
 
-/** Appends by `run`, now or when it may: with the errors of partitions, or with one for all. `fail`: after a bug. */
+/** Calls `run`, now or after verification, with errors per partition or one for all. Calls `fail` after a bug. */
 export function inTransaction(
   context: TransactionalProduceContext,
   request: ProduceRequest & { readonly transactionalId: string },
@@ -68,7 +68,7 @@ export function inTransaction(
   context.requestMemory.chargeUnwritten(heldSize)
   verifier.enqueue(request.transactionalId, async () => {
     try {
-      // Those before it may have settled it.
+      // An earlier request of the producer may have verified the partitions already.
       const toVerify = verificationRequest(context, request, apiVersion, mode)
       if (typeof toVerify === 'number' || toVerify === null || toVerify.asked.size === 0) {
         run(() => null, typeof toVerify === 'number' ? toVerify : ErrorCode.NONE)
@@ -80,14 +80,14 @@ export function inTransaction(
         if (sequence === undefined) {
           const wasOpen = toVerify.found.get(partition)
           if (wasOpen === undefined) return APPEARED
-          // It may have ended since.
+          // The transaction may have ended during the verification.
           const isOver = wasOpen && verifier.isNeeded(partition, toVerify.participant, mode)
           const errorCode = isOver ? endedError(partition, toVerify.participant) : ErrorCode.NONE
           return errorCode === ErrorCode.NONE ? null : verificationError(errorCode, mode)
         }
         const errorCode = verification(partition)
         if (errorCode !== ErrorCode.NONE) return verificationError(errorCode, mode)
-        // A producer that the log does not know begins with the first of its batches (KIP-890).
+        // A producer that the log does not know must start at sequence 0 (KIP-890).
         const isGap = mode === 'add' && sequence !== 0 && lastEpoch(partition, toVerify.participant.producerId) < 0
         return isGap ? GAP : null
       }, ErrorCode.NONE)
@@ -101,7 +101,7 @@ export function inTransaction(
   })
 }
 
-/** It was not there when the coordinator was asked: its topic has been created since, or its log could be opened. */
+/** The partition appeared during the verification: its topic was created, or its log was opened. */
 const APPEARED: PartitionError = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, message: null }
 
 const GAP: PartitionError = {
@@ -115,7 +115,7 @@ function modeOf(apiVersion: number): VerificationMode {
   return apiVersion >= ABORTABLE_SINCE ? 'verify-abortable' : 'verify'
 }
 
-/** null: no batch is part of a transaction. A number: an error for all of them. */
+/** Null if no batch is transactional. A number is an error code for the whole request. */
 function verificationRequest(
   context: TransactionalProduceContext,
   { topicData, transactionalId }: ProduceRequest & { readonly transactionalId: string },
@@ -154,7 +154,7 @@ function verificationRequest(
   return participant === null ? null : { participant, asked, found }
 }
 
-/** The frame that they lie in is given back before they are appended. */
+/** Copies the batches, because the request's frame is released before they are appended. */
 function holdRecords({ topicData }: ProduceRequest): Uint8Array[] {
   const held: Uint8Array[] = []
   for (const { partitionData } of topicData) {
@@ -188,7 +188,7 @@ export function transactionGuard(partition: Partition, batch: Uint8Array): () =>
   }
 }
 
-/** Older clients do not expect a coordinator's errors here; they repeat a batch that lacks replicas. */
+/** Older clients do not expect coordinator errors here, but they retry after NOT_ENOUGH_REPLICAS. */
 function verificationError(errorCode: number, mode: VerificationMode): PartitionError {
   switch (errorCode) {
     case ErrorCode.COORDINATOR_LOAD_IN_PROGRESS:

@@ -30,7 +30,7 @@ export interface ProduceContext extends TransactionalProduceContext {
 }
 
 const BROKEN_FRAME = 'a batch of the request has an unknown magic byte or an invalid size'
-/** Errors that Kafka tells without the log's start, though the partition is known. */
+/** Errors that Kafka returns without the log start offset, although the partition is known. */
 const WITHOUT_LOG_START: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
@@ -40,7 +40,7 @@ const WITHOUT_LOG_START: ReadonlySet<number> = new Set([
   ErrorCode.KAFKA_STORAGE_ERROR,
 ])
 
-/** For batches that have to be decompressed; those behind them have turns of their own. */
+/** The time budget for decompressing batches in one event loop turn. Later batches are deferred. */
 const MAX_TURN_MS = 20
 const NOT_REFUSED = () => null
 
@@ -49,9 +49,9 @@ export abstract class Produce extends DelayedProduce {
   readonly #apiVersion: number
   readonly #mayWriteInternal: boolean
   readonly acks: number
-  /** Monotonic; 0: no compressed batch has come yet. */
+  /** The end of the time budget on the monotonic clock; 0 until the first compressed batch. */
   #endMs = 0
-  /** What the coordinator of its transaction has against a partition; null: nothing. */
+  /** The result of transaction verification for a partition; null if it passed. */
   #transactionError: (partition: Partition) => PartitionError | null = NOT_REFUSED
 
   /** `apiVersion`: the version of Produce whose rules apply. */
@@ -121,14 +121,14 @@ export abstract class Produce extends DelayedProduce {
       const isAwaited = this.resume(produced, () =>
         append(later, this.#transactionError(partition) ?? transactionEndedError()),
       )
-      // The request has timed out, and the same holds.
+      // The request has timed out, so the producer's later batches must wait for this one to be sent again.
       if (!isAwaited) partition.log.producers.refused(batch)
     })
     if (acceptance === null) this.postpone(produced)
     else append(acceptance, this.#transactionError(partition))
   }
 
-  /** Its batches before this one have taken long: they had to be decompressed. */
+  /** Whether decompressing the request's earlier batches has used up its time budget. */
   #isOverdue(): boolean {
     const now = this.#context.host.clock.monotonic()
     if (this.#endMs === 0) this.#endMs = now + MAX_TURN_MS
@@ -164,7 +164,7 @@ export abstract class Produce extends DelayedProduce {
     }
   }
 
-  /** What the request may not do with a batch that is sound as a frame; the log finds what is wrong inside it. */
+  /** Checks a well-framed batch against the rules of the request. The log validates the batch's content. */
   #requestError(partition: Partition): number {
     if (this.acks < ACKS_ALL || this.acks > 1) return ErrorCode.INVALID_REQUIRED_ACKS
     return isInternalTopic(partition.topic) && !this.#mayWriteInternal

@@ -14,10 +14,10 @@ import * as at from '../../protocol/records/layout.ts'
 
 const ZSTD_SINCE = 7
 const ZSTD = at.CODECS.indexOf('zstd')
-/** All that is looked at here is in the lower byte. */
+/** All the attribute bits read here are in the lower byte. */
 const FLAGS = at.ATTRIBUTES + 1
 
-/** What stands at a position. `nothing`: the bytes end before a whole batch does. `corrupt`: no batch looks so. */
+/** What is found at a position. `nothing`: the bytes end before a whole batch does. `corrupt`: an invalid header. */
 type Frame = 'batch' | 'nothing' | 'corrupt'
 
 // Bytes are read one by one: a view for each batch would cost more than all of this.
@@ -36,7 +36,7 @@ function sizeAt(bytes: Uint8Array, position: number): number {
   return length + at.LOG_OVERHEAD
 }
 
-/** Of a batch of magic 2. */
+/** `batch` must have magic 2. */
 export function isTransactional(batch: Uint8Array): boolean {
   return (batch[FLAGS]! & at.TRANSACTIONAL_FLAG) !== 0
 }
@@ -45,7 +45,7 @@ export function isCompressed(batch: Uint8Array): boolean {
   return (batch[FLAGS]! & at.COMPRESSION_MASK) !== 0
 }
 
-/** The error of a request that none of its partitions can be served for; NONE when there is none. */
+/** The error that fails every partition of the request, or NONE. */
 export function requestError({ topicData, transactionalId }: ProduceRequest): number {
   for (const { partitionData } of topicData) {
     for (const { records } of partitionData) {

@@ -101,7 +101,7 @@ export class ValidationQueue {
   }
 
   async #inPool(batch: Uint8Array, config: LogConfig, now: number): Promise<Acceptance> {
-    // A validation that ends hands its place to the first that waits.
+    // A finished validation hands its slot to the first waiting one.
     if (this.#inPoolCount < MAX_IN_POOL) this.#inPoolCount++
     else await new Promise<void>((resolve) => this.#waitingForPool.push(resolve))
     try {

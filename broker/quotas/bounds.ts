@@ -14,12 +14,12 @@ import type { MetadataImage } from '../metadata/image.ts'
 import { entityKey, type QuotaEntity, quotasOf } from '../metadata/kept.ts'
 import { ENTITY } from './names.ts'
 
-/** Clients that are remembered with their bound; beyond them it is looked for anew. */
+/** The size of the cache of resolved quotas per client. */
 const MAX_REMEMBERED = 10_000
 
 export interface Bound {
   readonly limit: number
-  /** All with the same key share the limit. */
+  /** Clients with the same key share the limit. */
   readonly key: string
 }
 
@@ -33,7 +33,7 @@ export class Bounds {
     this.#limits = limits
   }
 
-  /** Of the quotas of one kind; null when none is set. */
+  /** The limits for one kind of quota; null if none is set. */
   static of(image: MetadataImage, quota: string): Bounds | null {
     const limits = new Map<string, number>()
     for (const { entity, values } of quotasOf(image)) {
@@ -43,7 +43,7 @@ export class Bounds {
     return limits.size === 0 ? null : new Bounds(limits)
   }
 
-  /** null: the client is not bounded. */
+  /** Null if no quota applies to the client. */
   find(user: string, clientId: string): Bound | null {
     const key = textKey(`${user}\u0000${clientId}`)
     let bound = this.#remembered.get(key)
@@ -55,7 +55,7 @@ export class Bounds {
     return bound
   }
 
-  /** Of one address. */
+  /** The quota of an IP address. */
   findAddress(ip: string): Bound | null {
     const limit =
       this.#limits.get(entityKey([{ entityType: ENTITY.ip, entityName: ip }])) ??
@@ -65,7 +65,7 @@ export class Bounds {
 
   #look(user: string, clientId: string): Bound | null {
     for (const ofUser of [user, null, undefined]) {
-      // Those that give no client id are not one client with the id ''.
+      // Clients without a client id do not count as one client with the id ''.
       for (const ofClient of clientId === '' ? [undefined] : [clientId, null, undefined]) {
         const limit = this.#limits.get(entityKey(entityOf(ofUser, ofClient)))
         if (limit === undefined) continue

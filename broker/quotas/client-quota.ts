@@ -1,15 +1,14 @@
-// One kind of quota on what clients do by rate: bytes produced, bytes fetched, time of requests. What was done is
-// recorded, and the answer is how long the client is to keep still. Source: ClientQuotaManager,
-// ClientRequestQuotaManager.
+// One kind of rate quota: bytes produced, bytes fetched, or request time. Recording usage returns the client's throttle
+// time. Source: ClientQuotaManager, ClientRequestQuotaManager.
 
 import type { Clock } from '../../host/host.ts'
 import type { Bounds } from './bounds.ts'
 import { WindowedRate, type Windows } from './rate.ts'
 
-/** Rates kept at one time. */
+/** The most rates that are tracked at a time. */
 const MAX_RATES = 10_000
 
-/** Who does it: the name of the principal, and the client id, empty for none. */
+/** The principal's name and the client id, which is empty if there is none. */
 export interface QuotaClient {
   readonly user: string
   readonly clientId: string
@@ -17,7 +16,7 @@ export interface QuotaClient {
 
 const USER_PREFIX = 'User:'
 
-/** Of a principal and client id as requests have them. */
+/** Converts the principal and client id of a request. */
 export function quotaClient(principal: string, clientId: string | null): QuotaClient {
   const user = principal.startsWith(USER_PREFIX) ? principal.slice(USER_PREFIX.length) : principal
   return { user, clientId: clientId ?? '' }
@@ -37,12 +36,12 @@ export class ClientQuota {
     this.#maxThrottleMs = maxThrottleMs
   }
 
-  /** The quotas as they are now; what was recorded stays. */
+  /** Replaces the limits. Recorded usage is kept. */
   set bounds(bounds: Bounds) {
     this.#bounds = bounds
   }
 
-  /** Milliseconds to keep still, in all; 0: within the quota. */
+  /** Returns the total throttle time in milliseconds; 0 within the quota. */
   record({ user, clientId }: QuotaClient, amount: number): number {
     const bound = this.#bounds.find(user, clientId)
     if (bound === null) return 0
@@ -52,13 +51,13 @@ export class ClientQuota {
     return Math.min(rate.excessMs(bound.limit, now), this.#maxThrottleMs)
   }
 
-  /** The amount was not given after all. */
+  /** Refunds an amount that was recorded but not sent. */
   takeBack({ user, clientId }: QuotaClient, amount: number): void {
     const bound = this.#bounds.find(user, clientId)
     if (bound !== null) this.#rates.get(bound.key)?.record(-amount, this.#clock.monotonic())
   }
 
-  /** What fits into all windows but one: more at once could never be within the quota. */
+  /** The quota of all windows but one. A larger single amount could never be within the quota. */
   maxAtOnce({ user, clientId }: QuotaClient): number {
     const bound = this.#bounds.find(user, clientId)
     if (bound === null) return Number.POSITIVE_INFINITY
@@ -76,7 +75,7 @@ export class ClientQuota {
     return rate
   }
 
-  /** The idle ones go; where they are few, so do those that came first, so many that the next look is far off. */
+  /** Evicts idle rates and, if those are few, the oldest ones, enough to make the next eviction rare. */
   #makeRoom(now: number): void {
     for (const [key, rate] of this.#rates) if (rate.isIdle(now)) this.#rates.delete(key)
     for (const key of this.#rates.keys()) {

@@ -1,30 +1,30 @@
-// How fast connections may come (KIP-612). Beyond the rate of the broker or of its listener a new one waits before it
-// is read from; beyond its address's rate, or where too many wait already, it waits and is closed. Source:
+// Connection rate limits (KIP-612). Above the rate of the broker or the listener, a new connection waits before it is
+// read. Above the rate of its IP address, or if too many are waiting, it waits and is then closed. Source:
 // ConnectionQuotas.
 
 import type { Clock } from '../../host/host.ts'
 import type { Bounds } from './bounds.ts'
 import { WindowedRate, type Windows } from './rate.ts'
 
-/** Who would wait for longer comes again instead, or all would wait until their clients give up. */
+/** A connection that would wait longer is closed. Otherwise all would queue until their clients time out. */
 const MAX_WAIT_MS = 10_000
 const COME_AGAIN_MS = 1000
-/** Addresses watched at one time. */
+/** The most IP addresses that are tracked at a time. */
 const MAX_ADDRESSES = 10_000
 
 export interface Admission {
-  /** Milliseconds until it is read from, or closed. */
+  /** Milliseconds until the connection is read or closed. */
   readonly waitMs: number
   readonly isRefused: boolean
 }
 
 const AT_ONCE: Admission = { waitMs: 0, isRefused: false }
 
-/** Of the broker, or of one listener. */
+/** The connection rate of the broker or of one listener. */
 class Entrance {
   readonly #windows: Windows
   readonly #rate: WindowedRate
-  /** When the last one that waits is let in. */
+  /** When the last waiting connection is admitted. */
   #lastTurn = 0
 
   constructor(windows: Windows) {
@@ -32,7 +32,7 @@ class Entrance {
     this.#rate = new WindowedRate(windows)
   }
 
-  /** When one that comes now would be let in. */
+  /** When a connection that arrives now would be admitted. */
   turn(limit: number, now: number): number {
     if (limit === Number.POSITIVE_INFINITY) return now
     this.#rate.record(1, now)
@@ -40,8 +40,8 @@ class Entrance {
     const excess = Math.min(this.#rate.excessMs(limit, now), sizeMs)
     this.#rate.record(-1, now)
     if (excess === 0) return now
-    // One behind the other, or all that come in one second would be let in together after it.
-    // With a rate of 0 it is one a window: nobody could come any more, to set another one.
+    // Connections are spaced out, or all that arrive in one second would be admitted together. A rate of 0 still admits
+    // one per window, so that an operator can connect to change it.
     return Math.max(now + excess, this.#lastTurn + Math.min(1000 / limit, sizeMs))
   }
 
@@ -59,7 +59,7 @@ export class ConnectionRates {
   /** By listener; null: the broker. */
   readonly #entrances = new Map<string | null, Entrance>()
   readonly #byAddress = new Map<string, WindowedRate>()
-  /** null: no address is bounded. */
+  /** Null if no IP address has a quota. */
   bounds: Bounds | null = null
 
   constructor(clock: Clock, windows: Windows, limit: (listener: string | null) => number) {
@@ -89,7 +89,7 @@ export class ConnectionRates {
     return entrance
   }
 
-  /** A refused one is not counted, or an address that goes on trying would never be let in again. */
+  /** A rejected connection is not counted, or an address that keeps retrying would never be admitted again. */
   #ofAddress(ip: string, now: number): number {
     const bound = this.bounds?.findAddress(ip) ?? null
     if (bound === null) return 0

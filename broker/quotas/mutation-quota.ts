@@ -1,6 +1,6 @@
-// The quota on partitions created and deleted (KIP-599). A strict request, of a client that knows the error, is refused
-// what goes beyond: THROTTLING_QUOTA_EXCEEDED. A permissive one, of an older client, is given all it asks for and pays
-// afterwards. Source: ControllerMutationQuotaManager.
+// The quota on partitions created and deleted (KIP-599). For a client that knows the error (strict), mutations above
+// the quota fail with THROTTLING_QUOTA_EXCEEDED. For an older client (permissive) they succeed, and the client is
+// throttled afterwards. Source: ControllerMutationQuotaManager.
 
 import type { Clock } from '../../host/host.ts'
 import type { Mutations } from '../metadata/controller-channel.ts'
@@ -9,7 +9,7 @@ import type { QuotaClient } from './client-quota.ts'
 import type { Windows } from './rate.ts'
 import { TokenBucket } from './token-bucket.ts'
 
-/** Buckets kept at one time; a forgotten one is full again. */
+/** The most buckets that are tracked at a time. An evicted bucket starts full again. */
 const MAX_BUCKETS = 10_000
 
 export const UNLIMITED: Mutations = { admit: () => true, throttleTimeMs: 0 }

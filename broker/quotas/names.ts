@@ -1,14 +1,14 @@
 // Kafka's names of quotas and of what they apply to.
 
 export const QUOTA = {
-  /** Bytes a second. */
+  /** Bytes per second. */
   produce: 'producer_byte_rate',
   fetch: 'consumer_byte_rate',
-  /** Of one thread's time. */
+  /** Percent of one thread's time. */
   request: 'request_percentage',
-  /** Partitions created and deleted a second. */
+  /** Partitions created and deleted per second. */
   mutations: 'controller_mutation_rate',
-  /** Connections a second. */
+  /** Connections per second. */
   connections: 'connection_creation_rate',
 } as const
 

@@ -1,4 +1,4 @@
-// All quotas of a broker. A kind that nobody has set is null, and costs the way of a request one look at it.
+// All quotas of a broker. A kind of quota that is not set is null, and costs a request one null check.
 
 import type { Clock } from '../../host/host.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
@@ -10,19 +10,19 @@ import { MutationQuota } from './mutation-quota.ts'
 import { QUOTA } from './names.ts'
 import type { Windows } from './rate.ts'
 
-/** What the property is when it bounds nothing. */
+/** The property's value for no limit. */
 const NO_CONNECTION_LIMIT = 2_147_483_647
 
 export class Quotas {
   /** Bytes of requests. */
   produce: ClientQuota | null = null
-  /** Bytes of answers. */
+  /** Bytes of responses. */
   fetch: ClientQuota | null = null
-  /** Percent of one thread: of the thread, here. */
+  /** Percent of the main thread's time. */
   request: ClientQuota | null = null
   mutations: MutationQuota | null = null
   readonly connections: ConnectionRates
-  /** Any of the four above is set: answers may have to be held against them. */
+  /** At least one of the four quotas above is set, so responses may have to be throttled. */
   isActive = false
   readonly #clock: Clock
   readonly #windows: Windows

@@ -11,7 +11,7 @@ export interface Windows {
   readonly sizeMs: number
 }
 
-/** The most that an answer can tell: its field is an int32. A quota of next to nothing asks for more. */
+/** The throttle time field is an int32, which a quota close to zero would overflow. */
 export const MAX_THROTTLE_MS = 2 ** 31 - 1
 
 interface Window {
@@ -29,7 +29,7 @@ export class WindowedRate {
     this.#windows = windows
   }
 
-  /** `now`: monotonic milliseconds. A negative amount takes back what was recorded. */
+  /** `now`: monotonic milliseconds. A negative amount is a refund. */
   record(amount: number, now: number): void {
     const { count, sizeMs } = this.#windows
     const newest = this.#filled.at(-1)
@@ -42,13 +42,13 @@ export class WindowedRate {
     newest.last = now
   }
 
-  /** Nothing is left in any window: who is forgotten now loses nothing. */
+  /** All windows have expired, so evicting this rate loses nothing. */
   isIdle(now: number): boolean {
     this.#forgetOld(now)
     return this.#filled.length === 0
   }
 
-  /** Milliseconds of silence that bring the rate down to `limit` a second; 0: it is not above. */
+  /** Milliseconds without traffic that bring the rate down to `limit` per second; 0 if it is within the limit. */
   excessMs(limit: number, now: number): number {
     this.#forgetOld(now)
     const span = this.#spanMs(now)

@@ -1,5 +1,5 @@
-// Permits that come back at a steady rate, up to a burst (KIP-599). Who finds any left may take more than there are;
-// the next must wait until the debt is paid. Source: TokenBucket.
+// Tokens that refill at a steady rate, up to a burst (KIP-599). A caller that finds any token left may overdraw the
+// bucket; the next one must wait until the debt is paid. Source: TokenBucket.
 
 import { MAX_THROTTLE_MS } from './rate.ts'
 
@@ -13,13 +13,13 @@ export class TokenBucket {
     this.#burstSeconds = burstSeconds
   }
 
-  /** `perSecond`: as of now; `now`: monotonic milliseconds. */
+  /** `perSecond`: the current quota; `now`: monotonic milliseconds. */
   take(count: number, perSecond: number, now: number): void {
     this.#refill(perSecond, now)
     this.#tokens -= count
   }
 
-  /** Milliseconds until nothing is owed; 0: nothing is. */
+  /** Milliseconds until the debt is paid; 0 if there is none. */
   debtMs(perSecond: number, now: number): number {
     this.#refill(perSecond, now)
     return this.#tokens < 0 ? Math.min(Math.round((-this.#tokens / perSecond) * 1000), MAX_THROTTLE_MS) : 0

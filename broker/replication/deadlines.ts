@@ -1,26 +1,26 @@
-// When waiting requests have waited long enough: long polls, and produce requests that wait for the disk.
+// Timeouts of waiting requests: long polls, and produce requests that wait for the disk.
 //
 //   500 ms  ● ─ ● ─ ●        a list for each delay: what is added later is due later, so that adding, taking away and
 //   30 s    ● ─ ●            finding the next one are steps at its ends
 //
-// Nearly all of them are taken away long before they are due. So a list has one timer, for what was its head when the
-// timer was set, and it may run in vain: no timer is made and cancelled for each request. Never early, and late by what
-// the host's timers are.
+// Nearly all deadlines are removed long before they are due. Each list therefore has one timer, set for its head at the
+// time, which may fire with nothing to do; no timer is created and cancelled per request. A deadline never fires early,
+// and is only as late as the host's timers.
 
 import type { Clock, Timer, Timers } from '../../host/host.ts'
 
-/** Clients choose delays: lists that nothing waits in are kept, with a running timer, up to this many. */
+/** The number of lists up to which empty ones are kept with their timer. Clients choose the delays. */
 const MAX_LISTS = 64
 
-/** The rows of the lists, linked: to be extended by what waits. */
+/** A node of a linked list. Waiting requests extend this class. */
 export abstract class Deadline {
-  /** For Deadlines alone, like all fields here. */
+  /** Only Deadlines uses the fields of this class. */
   list: DeadlineList | null = null
   earlier: Deadline | null = null
   later: Deadline | null = null
   dueMs = 0
 
-  /** The time is up; it waits no more. */
+  /** Called when the deadline has passed and has been removed from its list. */
   abstract onDue(): void
 }
 
@@ -54,7 +54,7 @@ export class Deadlines {
     if (list.timer === null) this.#arm(list, list.delayMs)
   }
 
-  /** Nothing happens when it is not waiting. */
+  /** Does nothing if the deadline is not scheduled. */
   remove(deadline: Deadline): void {
     const { list } = deadline
     if (list === null) return
@@ -87,7 +87,7 @@ export class Deadlines {
         first.onDue()
       }
     } finally {
-      // What has come due may have begun to wait anew, here too.
+      // An `onDue` callback may have added a deadline to this list again.
       if (list.first === null) this.#forget(list)
       else if (list.timer === null) this.#arm(list, list.first.dueMs - now)
     }

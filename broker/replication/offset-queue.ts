@@ -1,23 +1,22 @@
-// What waits for a log to reach an offset, in the order of appends, which is the order of offsets: a ring, so that what
-// comes and goes all the time leaves nothing for the collector.
+// Waiters for a log to reach an offset, in offset order. A ring buffer, so that steady traffic creates no garbage.
 //
 //   │ 7 8 9 · · · · · 4 5 6 │
 //             ▲       ▲
 //         head + count  head
 
-/** Of most partitions one append at a time waits. */
+/** In most partitions only one append waits at a time. */
 const FIRST_CAPACITY = 2
 /**
- * A ring that a burst has made larger than this goes when it is empty; so does one of the first capacity, 128 bytes,
- * and with it the ring itself, 64 more: there are thousands of partitions, and those that are busy have larger ones.
+ * An empty ring is freed if a burst grew it beyond this capacity. So is one of the first capacity (128 bytes, plus 64
+ * for the queue itself): a broker has thousands of partitions, and the busy ones have larger rings.
  */
 const MAX_IDLE_CAPACITY = 1024
 
-/** Until something waits. Never changed. */
+/** The shared placeholder for an unallocated ring. Never modified. */
 const EMPTY: never[] = []
 
 export class OffsetQueue<T> {
-  /** As long as each other, a power of two; empty until something waits. */
+  /** Both arrays have the same length, a power of two. They are empty until the first push. */
   #endOffsets: number[] = EMPTY
   #entries: (T | undefined)[] = EMPTY
   #head = 0
@@ -27,12 +26,12 @@ export class OffsetQueue<T> {
     return this.#count === 0
   }
 
-  /** Nothing waits, and no room is kept for what will. */
+  /** The queue is empty and has no ring allocated. */
   get isBare(): boolean {
     return this.#entries.length === 0
   }
 
-  /** Usually at the end; an entry for an earlier offset (a duplicate of a batch under way) finds its place. */
+  /** Usually appends. An entry for an earlier offset (a duplicate of an in-flight batch) is inserted in order. */
   push(endOffset: number, entry: T): void {
     if (this.#count === this.#entries.length) this.#grow()
     const mask = this.#entries.length - 1
@@ -59,7 +58,7 @@ export class OffsetQueue<T> {
     return entry
   }
 
-  /** Takes those whose offset lies above `endOffset`, lowest first. */
+  /** Removes and returns the entries above `endOffset`, lowest first. */
   takeAbove(endOffset: number): T[] {
     const mask = this.#entries.length - 1
     const taken: T[] = []

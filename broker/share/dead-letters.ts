@@ -23,13 +23,13 @@ export interface DeadLetter extends OffsetRange {
 
 /** What is configured, read at each attempt. */
 export interface DeadLetterSettings {
-  /** Of the group. */
+  /** The group's dead letter topic. */
   readonly topic: string
   readonly copiesRecords: boolean
-  /** Of the cluster. */
+  /** The prefix that the cluster requires of dead letter topics. */
   readonly prefix: string
   readonly createsTopics: boolean
-  /** Of the topic; undefined: it does not exist. */
+  /** Whether the topic accepts dead letters; undefined if it does not exist. */
   readonly isAllowedByTopic: boolean | undefined
 }
 
@@ -119,7 +119,7 @@ export class DeadLetters {
     throw new Error(`the topic ${name} cannot be created: ${errorName(errorCode)}`)
   }
 
-  /** One batch, as many as the topic takes by one. Returns the first that is not in it; null: there is none. */
+  /** Appends one batch, as large as the topic allows. Returns the first record left out, or null. */
   async #append(
     letters: readonly DeadLetter[],
     from: Position,
@@ -136,7 +136,7 @@ export class DeadLetters {
       const source = sources?.get(offset)
       const headers = headersOf(letters[next.letter]!, offset)
       const whole = { key: source?.key ?? null, value: source?.value ?? null, headers }
-      // What the topic would never take goes without its content, and does not keep the others back.
+      // A record too large for the topic is written without its content, so that it does not block the others.
       const isTooLarge = RECORDS + builder.sizeOf(whole) > maxMessageBytes
       const record = isTooLarge ? { key: null, value: null, headers } : whole
       size += builder.sizeOf(record)

@@ -6,9 +6,10 @@
 //    all of  │ runs: available, acquired, acknowledged, …   │ not fetched
 //    it done │ (in-flight-run.ts)                           │ yet
 //
-// A change that a member asks for is made at once and is pending until it is durable; then `settle` ends it or takes it
-// back. Nobody else is given a record meanwhile, and a record whose change was lost goes back to its member, or is
-// available when its lock has ended. Locks end without waiting, as in Kafka: at worst one delivery more.
+// A change that a member requests is applied at once and stays pending until it is durable; then `settle` completes it
+// or rolls it back. No other member gets the record meanwhile. After a rollback the record returns to its member, or
+// becomes available if its lock has expired. Locks expire without waiting for the write, as in Kafka: at worst a record
+// is delivered once more.
 
 import type { ApiError } from '../../protocol/api-error.ts'
 import * as fault from './acknowledge-errors.ts'
@@ -16,18 +17,18 @@ import { type InFlightRun, InFlightRuns, NOBODY, InFlightRun as Run } from './in
 import type { StateBatch } from './record-state.ts'
 import * as state from './record-state.ts'
 
-/** The group's settings that count here. */
+/** The group settings that affect delivery. */
 export interface DeliverySettings {
   readonly maxDeliveryCount: number
   readonly maxRecordLocks: number
   readonly lockDurationMs: number
-  /** Members may ask for their locks to begin anew. */
+  /** Members may renew their acquisition locks. */
   readonly mayRenew: boolean
   /** Records that are rejected, or released too often, are copied to a dead letter queue before they are archived. */
   readonly hasDeadLetters: boolean
 }
 
-/** Offsets of the batches that were read, in their order; some more may stand behind `count`. */
+/** The offsets of the batches that were read, in order. Entries from `count` on are unused. */
 export interface FetchedBatches {
   readonly count: number
   readonly bases: readonly number[]
@@ -72,7 +73,7 @@ export class InFlightRecords {
   #mayHaveAvailable = false
   #acquisitions = 0
 
-  /** `batches` as they were kept: what is missing between them had been acquired, and is available. */
+  /** `batches` is the persisted state. Offsets missing between them were acquired, and become available. */
   constructor(startOffset: number, batches: readonly StateBatch[], settings: () => DeliverySettings) {
     this.#settings = settings
     this.#startOffset = startOffset
@@ -115,13 +116,13 @@ export class InFlightRecords {
     return this.#nextOffset
   }
 
-  /** False: as many records as the group may have locked are on their way. */
+  /** False if the group has reached its limit of record locks. */
   canAcquire(): boolean {
     if (this.nextFetchOffset() !== this.#nextOffset) return true
     return this.#inFlightCount() < this.#settings().maxRecordLocks
   }
 
-  /** Records that are done with, past the start (KIP-1226): the lag is what comes after the start, less these. */
+  /** The completed records above the start offset (KIP-1226), which do not count towards the lag. */
   deliveryCompleteCount(): number {
     let count = 0
     for (const run of this.#runs.runs) if (state.isTerminal(run.state)) count += run.count
@@ -135,7 +136,7 @@ export class InFlightRecords {
     const lastFetched = fetched.lasts[fetched.count - 1]!
     if (lastFetched < this.#startOffset) return NOTHING
     const free = this.#settings().maxRecordLocks - this.#inFlightCount()
-    // All locks are taken: what is available again may be had all the same.
+    // Records that became available again can be acquired even at the lock limit.
     const isFull = free <= 0
     if (isFull && ask.fetchOffset >= this.#nextOffset) return NOTHING
     const upTo = isFull ? Math.min(lastFetched, this.#nextOffset - 1) : lastFetched
@@ -150,13 +151,13 @@ export class InFlightRecords {
     return this.#acquiredRanges(from, upTo)
   }
 
-  /** Those that are available again. Returns how many more may be acquired. */
+  /** Acquires records for redelivery. Returns how many more may be acquired. */
   #acquireAgain(ask: Acquisition, from: number, upTo: number, limit: number): number {
     const { runs } = this.#runs
     const { maxDeliveryCount } = this.#settings()
     const throttledFrom = Math.max(MIN_THROTTLED_DELIVERIES, Math.ceil(maxDeliveryCount / 2))
     let left = limit
-    /** Of the last run that was given: the rest of it comes along, but for a limit of records. */
+    /** The batch of the last acquired run. The rest of that batch is acquired too, unless a record limit applies. */
     let batchFirst = -1
     if (!this.#mayHaveAvailable) return left
     for (let index = this.#runs.indexFrom(from); index < runs.length; index++) {
@@ -166,7 +167,7 @@ export class InFlightRecords {
       index = this.#runs.cut(index, from)
       const run = runs[index]!
       const isThrottled = run.deliveryCount >= throttledFrom
-      // What has failed often comes alone, so that one bad record does not take the good ones around it along.
+      // A record that has failed often is delivered alone, so that it does not make its neighbours fail.
       if (isThrottled && left < limit) return 0
       let count = Math.min(run.last, upTo) - run.first + 1
       if (ask.isRecordLimit) count = Math.min(count, left)
@@ -219,7 +220,7 @@ export class InFlightRecords {
     run.acquisition = this.#acquisitions
   }
 
-  /** What the current acquisition has got; neighbours that were cut from one batch are told as one. */
+  /** The ranges of the current acquisition. Adjacent runs that were cut from one batch are merged. */
   #acquiredRanges(from: number, upTo: number): AcquiredRecords[] {
     const { runs } = this.#runs
     const ranges: AcquiredRecords[] = []
@@ -239,7 +240,7 @@ export class InFlightRecords {
     return ranges
   }
 
-  /** Compaction has taken away what was available there. */
+  /** Archives the available offsets that compaction has removed. */
   #archiveCompacted(from: number, end: number): void {
     this.#archive(from, end - 1, isAvailable)
     this.#advance()
@@ -268,9 +269,7 @@ export class InFlightRecords {
 
   // Acknowledging
 
-  /**
-   * All of it, or nothing, and why. What has changed is added to `changed`, and pending. `acknowledgements` ascend.
-   */
+  /** Applies all acknowledgements, which ascend, or none. Changed runs become pending and are added to `changed`. */
   acknowledge(
     memberId: string,
     acknowledgements: readonly Acknowledgement[],
@@ -280,7 +279,7 @@ export class InFlightRecords {
     let end = -1
     for (const one of acknowledgements) {
       const { firstOffset, lastOffset, types } = one
-      // What the one before has acknowledged by then; what lies below the start, both pass over.
+      // Overlap with the previous acknowledgement is an error, unless it lies below the start offset.
       const isTwice = firstOffset <= end && end >= this.#startOffset
       const twice = isTwice
         ? this.#runs.runs[this.#runs.indexFrom(Math.max(firstOffset, this.#startOffset))]
@@ -289,7 +288,7 @@ export class InFlightRecords {
       const found = this.#acknowledgeProblem(memberId, one)
       if (found !== null) return found
       if (isTwice) return isWholeTwice ? fault.NOT_ACQUIRED : fault.OFFSET_NOT_ACQUIRED
-      // What it has only renewed is acquired still.
+      // A renewed record is still acquired.
       end = types[types.length - 1] === state.RENEW ? lastOffset - 1 : lastOffset
     }
     for (const { firstOffset, lastOffset, types } of acknowledgements) {
@@ -307,7 +306,7 @@ export class InFlightRecords {
 
   #acknowledgeProblem(memberId: string, { firstOffset, lastOffset, types }: Acknowledgement): ApiError | null {
     const start = this.#startOffset
-    // Gone meanwhile with the start of the log.
+    // The log start offset has moved past these records.
     if (lastOffset < start) return null
     const { runs } = this.#runs
     if (runs.length === 0 || (firstOffset < runs[0]!.first && firstOffset >= start)) return fault.NOT_FOUND
@@ -333,7 +332,7 @@ export class InFlightRecords {
     const { runs } = this.#runs
     const from = Math.max(first, this.#startOffset)
     for (let index = this.#runs.indexFrom(from); index < runs.length; index++) {
-      // A run that the start has moved into is whole while one before it is pending.
+      // A run that contains the start offset stays uncut while an earlier run is pending.
       if (runs[index]!.first > last || last < from) return
       index = this.#runs.cut(index, from)
       const run = runs[index]!
@@ -379,7 +378,7 @@ export class InFlightRecords {
     }
   }
 
-  /** The pending change is durable, or is lost. */
+  /** Completes the pending change if it is durable, and rolls it back otherwise. */
   settle(changed: readonly InFlightRun[], isKept: boolean, nowMs: number): void {
     for (const run of changed) {
       run.isPending = false
@@ -400,7 +399,7 @@ export class InFlightRecords {
     run.memberId = run.previousMemberId
   }
 
-  /** Locks that have ended by now. What has changed is added to `changed`; it is not pending. */
+  /** Expires locks. Changed runs are added to `changed`, but do not become pending. */
   expire(nowMs: number, changed: InFlightRun[]): void {
     for (const run of this.#runs.runs) {
       if (run.state !== state.ACQUIRED || run.lockedUntilMs > nowMs) continue
@@ -421,17 +420,17 @@ export class InFlightRecords {
     return first
   }
 
-  /** The copy in the dead letter queue is written, or never will be. */
+  /** Called when the dead letter is written, or never will be. */
   archive(run: InFlightRun): void {
     if (run.state === state.ARCHIVING) run.state = state.ARCHIVED
   }
 
-  /** After what `archive` has done is durable. */
+  /** Advances the start offset. Called once the change made by `archive` is durable. */
   advance(): void {
     this.#advance()
   }
 
-  /** The log begins there now: what was below cannot be delivered any more. */
+  /** Follows the log start offset: records below it can no longer be delivered. */
   moveStart(logStartOffset: number): void {
     if (logStartOffset <= this.#startOffset) return
     this.#startOffset = logStartOffset
@@ -440,13 +439,13 @@ export class InFlightRecords {
     this.#advance()
   }
 
-  /** But for what is pending, which is dropped when it is settled. */
+  /** Pending runs stay until they are settled. */
   #dropBelowStart(): void {
     const { runs } = this.#runs
     const start = this.#startOffset
     while (runs.length > 0 && runs[0]!.first < start && !runs[0]!.isPending) {
       if (runs[0]!.last >= start) {
-        // The same run, and no other: its dead letters may be under way, after which it is archived.
+        // The run keeps its identity: a dead letter write may be in flight, and archives this object when it ends.
         runs[0]!.first = start
         return
       }
@@ -485,7 +484,7 @@ function endOfBatch(fetched: FetchedBatches, offset: number): number {
   return offset
 }
 
-/** As they are kept; neighbours in the same state are one. `runs` ascend. */
+/** Converts ascending runs to their persisted form, merging neighbours in the same state. */
 export function stateBatches(runs: readonly InFlightRun[]): StateBatch[] {
   const batches: { firstOffset: number; lastOffset: number; deliveryState: number; deliveryCount: number }[] = []
   for (const run of runs) {

@@ -15,22 +15,24 @@ export class InFlightRun {
   last: number
   state: RecordState
   deliveryCount: number
-  /** Who has acquired it; NOBODY in all other states. */
+  /** The member that has acquired the run; NOBODY in all other states. */
   memberId = NOBODY
-  /** Of an acquired run: when its lock ends, on the monotonic clock. */
+  /** When the lock of an acquired run expires, on the monotonic clock. */
   lockedUntilMs = 0
   /** `state` is new and not durable yet: until it is, nobody may change or cut the run. */
   isPending = false
-  /** By its member, with the last acknowledgement; of a run that was loaded that is not known. */
+  /** The last acknowledgement rejected the run. Not known for a run that was loaded. */
   isRejected = false
-  /** Who had it before the change that is pending. */
+  /** The owner before the pending change. */
   previousMemberId = NOBODY
-  /** What it was cut from: where that began, and how many records it had. */
+  /** The first offset and the record count of the batch that the run was cut from. */
   batchFirst: number
   batchCount: number
-  /** Nobody has asked for a part of it, or for each of its offsets: Kafka's messages tell so. */
+  /**
+   * No acknowledgement has addressed a part of the run or its single offsets. Kafka's error messages depend on this.
+   */
   isWhole = true
-  /** Of the acquire call that gave it to its member. */
+  /** The number of the acquire call that gave the run to its member. */
   acquisition = 0
 
   constructor(first: number, last: number, state: RecordState, deliveryCount: number) {
@@ -51,7 +53,7 @@ export class InFlightRun {
 export class InFlightRuns {
   readonly runs: InFlightRun[] = []
 
-  /** Of the first run that ends at `offset` or after it; the count of runs when there is none. */
+  /** The index of the first run that ends at or after `offset`; the number of runs if there is none. */
   indexFrom(offset: number): number {
     const { runs } = this
     // Nearly always it is one of the first.

@@ -1,5 +1,5 @@
-// Where a share group begins with a partition that it has no offset of: share.auto.offset.reset. What it begins at is
-// kept from then on; but for the earliest, which it begins with anew until something is acknowledged.
+// The start offset of a share group in a partition for which it has none: share.auto.offset.reset. The chosen offset is
+// persisted, except for `earliest`, which is resolved again until something is acknowledged.
 
 import type { Clock } from '../../host/host.ts'
 import type { ReadableLog } from '../replication/partition.ts'
@@ -11,7 +11,7 @@ const BY_DURATION = 'by_duration:'
 /** Rejects with DiskError. */
 export async function initialOffset(log: ReadableLog, settings: ShareGroupSettings, clock: Clock): Promise<number> {
   const { autoOffsetReset } = settings
-  // Also for those who read what is committed alone: what is open now was written before they came.
+  // Also with read_committed: transactions that are open now began before the group arrived.
   const end = log.highWatermark
   if (autoOffsetReset === EARLIEST) return log.logStartOffset
   if (!autoOffsetReset.toLowerCase().startsWith(BY_DURATION)) return end
@@ -20,7 +20,7 @@ export async function initialOffset(log: ReadableLog, settings: ShareGroupSettin
   return found === null ? end : Math.min(found.offset, end)
 }
 
-/** Of ISO 8601 as Java's Duration reads it, positive: PnDTnHnMn.nS. */
+/** Parses a positive ISO 8601 duration as Java's Duration does: PnDTnHnMn.nS. */
 export function durationMs(text: string): number {
   const found = /^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$/i.exec(text)
   if (found === null) return 0

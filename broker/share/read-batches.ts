@@ -14,7 +14,7 @@ export class ReadBatches implements FetchedBatches {
   readonly bases: number[] = []
   readonly lasts: number[] = []
   readonly slices: readonly Uint8Array[]
-  /** Of each batch: the slice that it is in, and where. */
+  /** For each batch, the slice that holds it and its position there. */
   readonly #sliceOf: number[] = []
   readonly #positions: number[] = []
   readonly #ends: number[] = []
@@ -37,7 +37,7 @@ export class ReadBatches implements FetchedBatches {
     return this.bases.length
   }
 
-  /** The bytes of the batches that hold any of these offsets; at least one does. The rest is let go of. */
+  /** The bytes of the batches that hold any of these offsets; at least one does. The other bytes are released. */
   keep(firstOffset: number, lastOffset: number): Uint8Array[] {
     let begin = 0
     while (begin < this.count - 1 && this.lasts[begin]! < firstOffset) begin++
@@ -66,7 +66,7 @@ export class ReadBatches implements FetchedBatches {
   }
 }
 
-/** Those of the batches that belong to aborted transactions; `aborted` by first offset. */
+/** The batches that belong to aborted transactions. `aborted` is sorted by first offset. */
 export function abortedBatches(
   batches: ReadBatches,
   aborted: readonly { readonly producerId: bigint; readonly firstOffset: number }[],

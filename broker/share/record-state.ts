@@ -20,10 +20,10 @@ export const GAP = 0
 export const ACCEPT = 1
 export const RELEASE = 2
 export const REJECT = 3
-/** KIP-1222: the lock begins anew. */
+/** KIP-1222: restarts the acquisition lock's timeout. */
 export const RENEW = 4
 
-/** Nothing becomes of it any more. */
+/** Whether the state is final. */
 export function isTerminal(state: RecordState): boolean {
   return state === ACKNOWLEDGED || state === ARCHIVED
 }

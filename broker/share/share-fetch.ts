@@ -9,9 +9,9 @@
 // A partition is read by one fetch at a time: a second one would read the same records in vain. What is read from
 // memory is acquired within the call, so two fetches see each other only when one of them reads from the disk.
 //
-// The bytes that are read are held (host/memory/slab.ts); those of the answer go with it. They count in the memory of fetches
-// until `release`: an answer may have to wait for acknowledgements that came along to be durable. With that memory
-// spent nothing is read, until something comes or the time is up.
+// The bytes that are read are retained (host/memory/slab.ts), and the response takes over those that it carries. They
+// count against fetch memory until `release`, because a response may wait for the request's acknowledgements to be
+// durable. While that memory is exhausted, nothing is read until the fetch is woken or times out.
 
 import { DiskError } from '../../host/disk.ts'
 import { releaseAll } from '../../host/memory/slab.ts'
@@ -55,7 +55,7 @@ interface ReadFrom {
   readonly segments: Partition['log']['segments']
 }
 
-/** What comes after the turn of a target. */
+/** The result of one attempt to read a target. */
 type Turn = typeof DONE | typeof AGAIN | typeof READING
 const DONE = 0
 const AGAIN = 1
@@ -69,7 +69,7 @@ const MIN_READ_SIZE = 64 * 1024
 /** Reads of one partition in a row that bring nothing to acquire: aborted transactions, say. The next fetch goes on. */
 const MAX_EMPTY_READS = 8
 
-/** One partition of a fetch, and its answer. */
+/** One partition of a fetch, and its result. */
 export class ShareFetchTarget implements PartitionWatcher, ShareWaiter {
   readonly topicId: string
   readonly index: number
@@ -108,16 +108,16 @@ export class ShareFetch extends Deadline {
   #isDone = false
   #isTimeUp: boolean
   #isWaiting = false
-  /** It reads; whoever tries again meanwhile is told by this that there is more. */
+  /** An attempt is running. A call of `tryAgain` during it only asks for another attempt. */
   #isTrying = false
   #isStale = false
   #index = 0
   #acquiredCount = 0
   #size = 0
-  /** Of #memory: for what is read, until it is sent. */
+  /** The bytes reserved in #memory for the records read, until they are sent. */
   #granted = 0
 
-  /** `done` is called once, when the answers stand in `targets`; their records are its own, now or later. */
+  /** `done` is called once, now or later, when `targets` hold their results. It takes ownership of their records. */
   constructor(
     targets: readonly ShareFetchTarget[],
     limits: ShareFetchLimits,
@@ -164,7 +164,7 @@ export class ShareFetch extends Deadline {
     this.tryAgain()
   }
 
-  /** The connection is gone: nothing is answered. What was acquired is released with the session. */
+  /** The connection has closed, so there is no response. Acquired records are released with the session. */
   cancel(): void {
     if (this.#isDone) return
     this.#end()
@@ -173,7 +173,7 @@ export class ShareFetch extends Deadline {
     if (!this.#isTrying) this.release()
   }
 
-  /** The answer is about to be sent: its memory counts there. */
+  /** Returns the reserved memory. Called just before the response is sent, which is accounted for separately. */
   release(): void {
     this.#giveBack(this.#granted)
   }
@@ -209,7 +209,7 @@ export class ShareFetch extends Deadline {
     this.#onAllTried()
   }
 
-  /** READING: it goes on from there when the read is over. */
+  /** After READING, the attempt continues when the read completes. */
   #tryTarget(target: ShareFetchTarget): Turn {
     const { share } = target
     if (share === null || target.errorCode !== ErrorCode.NONE) return DONE
@@ -244,19 +244,19 @@ export class ShareFetch extends Deadline {
       share.isReading = false
       const sizeBefore = this.#size
       turn = this.#take(target, share, from, errorCode, slices, size, nextOffset)
-      // Less than nothing: a batch was larger.
+      // The amount is negative if a batch was larger than the reservation.
       this.#giveBack(this.#isDone ? this.#granted : granted - (this.#size - sizeBefore))
       if (!isAsync) return
       if (turn === DONE) this.#index++
       if (!this.#isDone) this.#tryOn()
-      // Those who found it being read.
+      // Wakes the fetches that skipped the partition while it was being read.
       share.wake()
     })
     isAsync = turn === READING
     return turn
   }
 
-  /** What was read. AGAIN: there was nothing to acquire in it, but there is more, or may be. */
+  /** Acquires from what was read. AGAIN: nothing could be acquired, but more records may follow. */
   #take(
     target: ShareFetchTarget,
     share: FetchedShare,
@@ -306,7 +306,7 @@ export class ShareFetch extends Deadline {
     return DONE
   }
 
-  /** undefined: their index cannot be read. */
+  /** Undefined if the transaction index cannot be read. */
   #findAborted(
     target: ShareFetchTarget,
     share: FetchedShare,
@@ -329,7 +329,7 @@ export class ShareFetch extends Deadline {
     this.#isTrying = false
     const somewhere = this.#targets.filter(({ errorCode }) => !isUnknownPartition(errorCode))
     const hasError = somewhere.length === 0 || somewhere.some(({ errorCode }) => errorCode !== ErrorCode.NONE)
-    // The next fetch goes on behind what was passed over.
+    // The next fetch continues after the skipped records.
     const hasMore = this.#targets.some(({ emptyReads }) => emptyReads >= MAX_EMPTY_READS)
     if (this.#acquiredCount > 0 || hasError || hasMore || this.#isTimeUp) {
       this.#end()

@@ -1,4 +1,4 @@
-// The settings of a share group: its own values over those of the server, kept as long as neither changes.
+// The settings of a share group: its overrides on top of the broker's defaults, cached until either changes.
 
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { type ConfigTable, canonicalText, configFault, parseConfig } from '../config/config-row.ts'
@@ -29,7 +29,7 @@ export function shareGroupSettings(
     const isValid = value !== undefined && configFault(name, row, value) === null
     return isValid ? canonicalText(row, value) : (row.default ?? '')
   }
-  // An own value out of the server's bounds counts as the nearest bound.
+  // An override outside the broker's bounds is clamped to them.
   const bounded = (name: Name, server: number, min: number, max: number): number => {
     const value = own.get(name)
     const row = table[name]!

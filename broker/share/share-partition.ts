@@ -19,7 +19,7 @@ import { EARLIEST, initialOffset } from './initial-offset.ts'
 import { ARCHIVING, RENEW, type StateBatch } from './record-state.ts'
 import type { ShareGroupSettings } from './share-group-settings.ts'
 
-/** Where delivery state is kept. Answers come when it is durable. */
+/** Persists delivery state. A call resolves when the state is durable. */
 export interface SharePersister {
   read(key: ShareKey, leaderEpoch: number): Promise<ReadResponse>
   write(key: ShareKey, asked: StateWrite): Promise<StateResponse>
@@ -37,7 +37,7 @@ export interface SharePartitionOptions {
   readonly persister: SharePersister
   readonly deadLetters: DeadLetters
   readonly settings: () => ShareGroupSettings
-  /** It serves nobody any more. */
+  /** Called when the share partition is fenced. */
   readonly onFenced: (partition: SharePartition) => void
 }
 
@@ -46,29 +46,29 @@ export type AcknowledgeDone = (errorCode: number, errorMessage: string | null) =
 /** A first guess of how large records are, until some were seen. */
 const RECORD_SIZE = 1024
 
-/** Instead of an offset: it has to be read from the disk, which has failed. */
+/** Returned in place of an offset that could not be read from disk. */
 export const UNREADABLE = -1
 
 export class SharePartition {
   readonly key: ShareKey
   readonly partition: Partition
   readonly #options: SharePartitionOptions
-  /** That it reads and writes as; the partition's own moves on. */
+  /** The leader epoch used to read and write the state. The partition's own epoch may move on. */
   readonly leaderEpoch: number
   #stateEpoch = 0
   #records: InFlightRecords | null = null
   /** Set once it is fenced. */
   #errorCode: number = ErrorCode.NONE
-  /** A fetch reads from the disk for it: others would read the same. */
+  /** A fetch is reading from disk. A second one would read the same records. */
   isReading = false
-  /** Bytes a record, as seen lately. */
+  /** The recent average size of a record, in bytes. */
   recordSize = RECORD_SIZE
   readonly #waiters = new Set<ShareWaiter>()
-  /** What is visible is on its way to the disk. */
+  /** A flush of the visible records is in flight. */
   #isFlushRequested = false
-  /** Writes of its state, and dead letters, that are not over. */
+  /** The number of state writes and dead letter writes in flight. */
   #openCount = 0
-  /** Nobody of the group is left: it ends when nothing is open. */
+  /** The group has no session left. The share partition is evicted once no write is in flight. */
   #isEvicting = false
   #lockTimer: Timer | null = null
   #lockTimerAt = 0
@@ -86,7 +86,7 @@ export class SharePartition {
     return this.#errorCode === ErrorCode.NONE ? this.#records : null
   }
 
-  /** Why it serves nobody; NONE while it does, or is about to. */
+  /** The error that it was fenced with; NONE while it is loading or active. */
   get errorCode(): number {
     return this.#errorCode
   }
@@ -96,9 +96,8 @@ export class SharePartition {
   }
 
   /**
-   * Members are given what is below; UNREADABLE: what is committed has yet to be read, and cannot be. What a loss of
-   * power could take is not among it: their acknowledgements, which are durable, would count for whatever comes in its
-   * place.
+   * Members get the records below this offset; UNREADABLE if it cannot be read from disk. Records that a power loss
+   * could remove are excluded: their acknowledgements are durable, and would apply to the records that replace them.
    */
   get readableEnd(): number {
     const { log, committedOffset } = this.partition
@@ -111,7 +110,7 @@ export class SharePartition {
     }
   }
 
-  /** Somebody waits for records: those produced with acks=1 are there, and may be lost. */
+  /** Called when a fetch waits: records produced with acks=1 cannot be delivered until they are durable. */
   requestFlush(): void {
     const { partition } = this
     const end = partition.log.highWatermark
@@ -147,7 +146,7 @@ export class SharePartition {
     if (this.#errorCode !== ErrorCode.NONE) return
     if (errorCode !== ErrorCode.NONE) {
       this.#log('cannot read the delivery state', errorCode, errorMessage)
-      // Who fetches has no word for a coordinator that is not there, only for another leader.
+      // ShareFetch has no error for an unavailable coordinator, only one for a change of leader.
       const isTransient = clientError(errorCode) === ErrorCode.COORDINATOR_NOT_AVAILABLE
       this.fence(isTransient ? ErrorCode.NOT_LEADER_OR_FOLLOWER : clientError(errorCode))
       return
@@ -160,7 +159,7 @@ export class SharePartition {
       return
     }
     this.#records = new InFlightRecords(start, batches, settings)
-    // Decided anew at the next load, it would leave out what has come meanwhile; but for the earliest.
+    // Choosing again at the next load would skip records appended meanwhile, except with `earliest`.
     if (startOffset < 0 && this.settings.autoOffsetReset !== EARLIEST) this.#write(this.#records, [], () => {})
     this.#deadLetter(this.#records.runs)
     this.wake()
@@ -177,17 +176,17 @@ export class SharePartition {
     }
   }
 
-  /** Before anything is read or acquired. */
+  /** Must be called before anything is read or acquired. */
   followLogStart(): void {
     this.#records?.moveStart(this.partition.log.logStartOffset)
   }
 
-  /** After records were acquired: their locks are watched. */
+  /** Schedules the lock timeout after records were acquired. */
   watchLocks(): void {
     this.#armLockTimer(this.#now() + this.settings.lockDurationMs)
   }
 
-  /** `done` is called, now or later, when what changed is durable, or why nothing has changed. */
+  /** `done` is called, now or later, when the change is durable or with the error that prevented it. */
   acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[], done: AcknowledgeDone): void {
     const records = this.records
     if (records === null) {
@@ -203,7 +202,7 @@ export class SharePartition {
     if (acknowledgements.some(({ types }) => types.includes(RENEW))) this.watchLocks()
   }
 
-  /** The member is gone: what it has goes to others. */
+  /** Releases the records of a member that has left. */
   release(memberId: string, done: AcknowledgeDone): void {
     const { records } = this
     const changed: InFlightRun[] = []
@@ -217,7 +216,7 @@ export class SharePartition {
     this.#write(records, stateBatches(changed), ({ errorCode, errorMessage }) => {
       records.settle(changed, errorCode === ErrorCode.NONE, this.#now())
       done(clientError(errorCode), errorCode === ErrorCode.NONE ? null : errorMessage)
-      // Where the change is lost, a lock may have ended meanwhile, for the last time; others are watched again.
+      // After a rollback, a lock may have expired on its last delivery. The other locks are watched again.
       this.#deadLetter(changed)
       if (errorCode !== ErrorCode.NONE) this.#watchFirstLock(records)
       this.wake()
@@ -230,7 +229,7 @@ export class SharePartition {
       .write(this.key, {
         stateEpoch: this.#stateEpoch,
         leaderEpoch: this.leaderEpoch,
-        // Where a group begins with the latest may not be on the disk yet: what is kept must not lie beyond the log.
+        // A start offset chosen by `latest` may not be durable yet, and the persisted one must not exceed the log end.
         startOffset: Math.min(records.startOffset, this.partition.committedOffset),
         deliveryCompleteCount: records.deliveryCompleteCount(),
         batches,
@@ -238,7 +237,7 @@ export class SharePartition {
       .then((response) => {
         if (response.errorCode !== ErrorCode.NONE) this.#onWriteFailed(response)
         done(response)
-        // Not before: what was done may have been the last of the group's, and have left dead letters to write.
+        // Decremented last: the callback may have closed the group's last session and left dead letters to write.
         this.#openCount--
         if (this.#isEvicting) this.evictWhenIdle()
       })
@@ -266,7 +265,7 @@ export class SharePartition {
           ? 'Offset rejected by client.'
           : 'Offset delivery count exceeded the threshold.',
     }))
-    // Else somebody who loads what is kept would write them once more.
+    // Counts as in flight, because a share partition that reloaded the state would write the letters again.
     this.#openCount++
     this.#options.deadLetters
       .write(letters, () => this.#errorCode !== ErrorCode.NONE)
@@ -300,7 +299,7 @@ export class SharePartition {
     records.expire(this.#now(), changed)
     this.#watchFirstLock(records)
     if (changed.length === 0) return
-    // The others may be acquired, and in another change, when this one is durable.
+    // The other runs may be acquired and part of another change by the time this one is durable.
     const archiving = changed.filter(({ state }) => state === ARCHIVING)
     this.#write(records, stateBatches(changed), () => {
       this.#deadLetter(archiving)
@@ -314,7 +313,7 @@ export class SharePartition {
     if (at !== Number.POSITIVE_INFINITY && this.#errorCode === ErrorCode.NONE) this.#armLockTimer(at)
   }
 
-  /** It serves nobody from now on; who waits is told. Idempotent. */
+  /** Stops serving, and notifies the waiting fetches. Idempotent. */
   fence(errorCode: number): void {
     if (this.#errorCode !== ErrorCode.NONE) return
     this.#errorCode = errorCode
@@ -324,18 +323,18 @@ export class SharePartition {
     this.wake()
   }
 
-  /** The group has no session any more; whoever comes after this begins with what is kept. */
+  /** The group has no session left. A later session loads the persisted state. */
   evictWhenIdle(): void {
     this.#isEvicting = true
     if (this.#openCount === 0) this.fence(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
-  /** Somebody has come before it was over. */
+  /** A new session has arrived before the eviction. */
   cancelEviction(): void {
     this.#isEvicting = false
   }
 
-  /** Those who come while others are woken wait for the next time. */
+  /** A waiter that is added during the wake-up waits for the next one. */
   wake(): void {
     for (const waiter of [...this.#waiters]) if (this.#waiters.has(waiter)) waiter.onShareProgress()
   }
@@ -360,7 +359,7 @@ export class SharePartition {
   }
 }
 
-/** After these there is no going on with what is in memory. */
+/** Errors after which the state in memory cannot be used. */
 const FENCING: ReadonlySet<number> = new Set([
   ErrorCode.FENCED_LEADER_EPOCH,
   ErrorCode.FENCED_STATE_EPOCH,
@@ -369,7 +368,7 @@ const FENCING: ReadonlySet<number> = new Set([
   ErrorCode.INVALID_REQUEST,
 ])
 
-/** An error of the coordinator as members understand it. */
+/** Maps a coordinator error to one that share consumers understand. */
 function clientError(errorCode: number): number {
   switch (errorCode) {
     case ErrorCode.NONE:

@@ -34,12 +34,12 @@ export class SharePartitions {
     return this.#options.settingsOf(groupId)
   }
 
-  /** What the group has of the partition, if it has been fetched from. */
+  /** The group's share partition, if the group has fetched from it. */
   find(groupId: string, topicId: string, index: number): SharePartition | undefined {
     return this.#byGroup.get(groupId)?.get(`${topicId}:${index}`)
   }
 
-  /** Its state has been set anew, or deleted: whoever comes next begins with that. */
+  /** The persisted state was reset or deleted, so the next fetch must load it again. */
   onStateReplaced(groupId: string, topicId: string, index: number): void {
     this.find(groupId, topicId, index)?.fence(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
@@ -81,7 +81,7 @@ export class SharePartitions {
   }
 
   #release(session: ShareSession, done: () => void): void {
-    // One more than there are, so that it is not over before all have been asked.
+    // Starts at one, so that the count cannot reach zero before every partition has been asked.
     let open = 1
     const end = () => {
       if (--open === 0) done()
@@ -95,7 +95,7 @@ export class SharePartitions {
     end()
   }
 
-  /** What it has is kept elsewhere, but for locks, and nobody is left to hold any. */
+  /** All state but the locks is persisted, and no member is left to hold a lock. */
   #forget(groupId: string): void {
     for (const partition of [...(this.#byGroup.get(groupId)?.values() ?? [])]) {
       partition.evictWhenIdle()

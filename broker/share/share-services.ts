@@ -1,4 +1,4 @@
-// Share groups' delivery put together with the parts of a broker that it lives on.
+// Wires share group delivery to the other parts of the broker.
 
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { CreateTopics } from '../coordinator/runtime/internal-topic.ts'
@@ -23,7 +23,7 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
   const { host, config, metadata, replicas, shareState, createTopics } = dependencies
   const ownValues = (groupId: string) => metadata.image.configs.of(RESOURCE.group, groupId)
   const hasDeadLetters = () => (metadata.image.features.get('share.version') ?? 0) >= DEAD_LETTERS_LEVEL
-  /** Until any configuration changes. */
+  /** A cache, valid until any configuration changes. */
   let known = {
     configs: metadata.image.configs,
     features: metadata.image.features,
@@ -34,7 +34,7 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
     if (known.configs !== configs || known.features !== features) known = { configs, features, byGroup: new Map() }
     let settings = known.byGroup.get(groupId)
     if (settings === undefined) {
-      // Anybody may name a group.
+      // The cache is bounded, because a client can name any group.
       if (known.byGroup.size >= MAX_KNOWN_GROUPS) known.byGroup.clear()
       settings = shareGroupSettings(config, ownValues(groupId), hasDeadLetters())
       known.byGroup.set(groupId, settings)

@@ -9,7 +9,7 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { FINAL_EPOCH, INITIAL_EPOCH, nextEpoch } from '../fetch/session-epochs.ts'
 
-/** Of all sessions, some 250 bytes each. */
+/** The limit on partitions in all sessions together, about 250 bytes each. */
 const MAX_PARTITIONS = 1_000_000
 
 export interface SessionPartition {
@@ -21,7 +21,7 @@ export class ShareSession {
   readonly groupId: string
   readonly memberId: string
   readonly connectionId: number
-  /** Expected in the next request. */
+  /** The epoch that the next request must carry. */
   epoch = INITIAL_EPOCH + 1
   readonly #partitions = new Map<string, SessionPartition>()
   /** Not the epoch: acknowledgements between two fetches raise that as well (KAFKA-21344). */
@@ -52,7 +52,7 @@ export class ShareSession {
     this.#partitions.delete(`${topicId}:${index}`)
   }
 
-  /** From another one with each fetch, so that under a limit all get their turn. */
+  /** Each fetch starts at a different partition, so that none starves under a limit. */
   nextPartitions(): SessionPartition[] {
     const all = [...this.#partitions.values()]
     const start = all.length === 0 ? 0 : this.#fetchCount++ % all.length
@@ -65,7 +65,7 @@ export class ShareSession {
 }
 
 export interface ShareSessionListener {
-  /** The session of the member is gone: what it has goes to others, who can have it when `done` is called. */
+  /** The member's session has ended. Its records are released, and others can acquire them once `done` is called. */
   onMemberGone(session: ShareSession, done: () => void): void
   /** No member of the group has a session. */
   onGroupGone(groupId: string): void
@@ -95,7 +95,7 @@ export class ShareSessions {
   /** Epoch 0. Null: there is no room for one more. */
   open(groupId: string, memberId: string, connectionId: number): ShareSession | null {
     const old = this.get(groupId, memberId)
-    // The member has begun anew: it keeps what it has acquired until its locks end, as in Kafka.
+    // The member has restarted its session. It keeps its records until their locks expire, as in Kafka.
     if (old !== undefined) this.#drop(old)
     if (this.#count >= this.#maxSessions()) return null
     const session = new ShareSession(groupId, memberId, connectionId)
@@ -129,7 +129,7 @@ export class ShareSessions {
     return true
   }
 
-  /** `done` is called, now or later, when others can have what the member had. */
+  /** `done` is called, now or later, when other members can acquire the member's records. */
   close(session: ShareSession, done: () => void = () => {}): void {
     if (this.get(session.groupId, session.memberId) !== session) {
       done()

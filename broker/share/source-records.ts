@@ -1,5 +1,5 @@
-// The records that dead letters are copies of, read again a piece at a time: the letters of one change may be many, and
-// lie in the same batches.
+// Reads the original records of dead letters, one chunk at a time: a change may produce many letters, and they often
+// share batches.
 
 import { releaseAll } from '../../host/memory/slab.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -19,11 +19,11 @@ export interface OffsetRange {
 }
 
 export class SourceRecords {
-  /** Its log is another one once it has moved to another directory, and letters are tried for minutes. */
+  /** The log is looked up for each read: retries can last minutes, and a move between directories replaces it. */
   readonly #partition: { readonly log: ReadableLog }
   /** Ascending. */
   readonly #wanted: readonly OffsetRange[]
-  /** Those that are wanted of the piece that was read last, and where it began and ended. */
+  /** The wanted records of the last chunk read, and the chunk's offset range. */
   #records = new Map<number, RecordInput>()
   #from = 0
   #end = 0
@@ -37,12 +37,12 @@ export class SourceRecords {
     return offset >= this.#from && offset < this.#end
   }
 
-  /** undefined: it is gone, or cannot be read. */
+  /** Undefined if the record was deleted or cannot be read. */
   get(offset: number): RecordInput | undefined {
     return this.#records.get(offset)
   }
 
-  /** The piece that begins with the record. */
+  /** Reads the chunk that starts at this offset. */
   async read(offset: number): Promise<void> {
     this.#records = new Map()
     const { log } = this.#partition
@@ -61,7 +61,7 @@ export class SourceRecords {
         }
       })
     })
-    // It was cut or has moved meanwhile, and the old log has given nothing.
+    // The log was truncated or moved during the read, which returned nothing.
     if (isOvertaken || (end === from && log !== this.#partition.log)) return await this.read(offset)
     this.#from = offset
     this.#end = Math.max(end, offset + 1)
@@ -96,7 +96,7 @@ export class SourceRecords {
   }
 }
 
-/** A producer may have sent what cannot be read, which the checksum does not tell. */
+/** A batch with a valid checksum can still hold records that cannot be parsed. */
 function visitReadable(...[bytes, view, position, visit]: Parameters<typeof visitRecords>): void {
   try {
     visitRecords(bytes, view, position, visit)
