@@ -74,8 +74,10 @@ export class DirectoryRetention {
 
   async #syncNames(): Promise<DiskError | null> {
     const slices = new TimeBudget(this.#host, SLICE_MS)
-    for (const log of [...this.#directory.logs()].filter((log) => log.logStartOffset > 0 && log.names.needsNames)) {
-      const error = await this.#run(slices, log, log.names.syncNames())
+    for (const log of [...this.#directory.logs()].filter(
+      (log) => log.logStartOffset > 0 && log.names.needsDirectorySync,
+    )) {
+      const error = await this.#run(slices, log, log.names.syncDirectoryEntries())
       if (error !== null) return error
     }
     return null

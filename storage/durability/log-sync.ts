@@ -1,7 +1,7 @@
 // Tracks which bytes and files of one log are not durable, and schedules the syncs that make them so. sync-choice.ts
 // chooses between the journal, a group commit and a background fsync.
 //
-//   written(segment)  ended(segment)  topicIdWritten  namesAdded   what the next fsync must cover
+//   written(segment)  ended(segment)  topicIdWritten  entriesAdded   what the next fsync must cover
 //   want(offset) ──► queue ──► GroupCommit ──► startSync ──► SyncRun ──► finishSync ──► durableEndOffset, listener
 //
 // One fsync of the log's own files runs at a time, and covers everything written before it starts. A truncation during
@@ -167,7 +167,7 @@ export class LogSync implements Syncable, JournaledLog {
   }
 
   /** Files were created in the log's directory. `isNew`: the directory itself is new too. */
-  namesAdded(isNew: boolean): void {
+  entriesAdded(isNew: boolean): void {
     this.#entriesVersion++
     if (isNew) this.#newEntries = 'directory'
     else if (this.#newEntries === 'none') this.#newEntries = 'files'
@@ -245,12 +245,12 @@ export class LogSync implements Syncable, JournaledLog {
   }
 
   /** Starts a background fsync if the log has journaled records and directory entries that are not durable. */
-  settleNames(): void {
+  requestDirectorySync(): void {
     if (this.#newEntries !== 'none' && this.#fileEndOffset < this.#durableEndOffset) this.syncOwnFile()
   }
 
   /** Some records are durable in the journal alone, and a crash could lose the log's directory entries. */
-  get needsNames(): boolean {
+  get needsDirectorySync(): boolean {
     return this.#hasNewEntries && (this.#fileEndOffset < this.#durableEndOffset || this.#isJournaling)
   }
 
@@ -258,8 +258,8 @@ export class LogSync implements Syncable, JournaledLog {
    * Fsyncs the directory entries of a log that only the journal could restore. This is required before the log gets a
    * second segment, and before a checkpoint that names the log is relied on. Throws DiskError.
    */
-  *syncNames(): Coroutine {
-    if (!this.needsNames) return
+  *syncDirectoryEntries(): Coroutine {
+    if (!this.needsDirectorySync) return
     const { disk } = this.#environment.host
     const version = this.#entriesVersion
     const directories = new Set([...this.#directories, ...(this.#run?.directories ?? [])])
@@ -404,7 +404,7 @@ export class LogSync implements Syncable, JournaledLog {
     this.#segments = [...unsynced].filter((segment) => segments.includes(segment))
     this.#hasRolledSegment = this.#segments.some((segment) => segment !== writing)
     this.#isTopicIdWritten ||= this.#isTopicIdInFlight
-    if (run.directories.length > 0) this.namesAdded(run.directories.includes(parentOf(this.#log.directory)))
+    if (run.directories.length > 0) this.entriesAdded(run.directories.includes(parentOf(this.#log.directory)))
     this.#isOwnFileDue = true
     this.#isRetryDue = true
     timers.after(RETRY_AFTER_MS, () => {

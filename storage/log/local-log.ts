@@ -118,14 +118,14 @@ export class LocalLog implements SyncedLog {
 
   #directoryCreated(): void {
     this.#environment.directorySyncs.added(parentOf(this.directory))
-    this.sync.namesAdded(true)
+    this.sync.entriesAdded(true)
   }
 
   #writeTopicId(): void {
     if (!this.#hasTopicId && this.topicId !== null) {
       writeTopicId(this.#environment.host.disk, this.directory, this.topicId)
       this.sync.topicIdWritten()
-      this.sync.namesAdded(false)
+      this.sync.entriesAdded(false)
     }
     this.#hasTopicId = true
   }
@@ -313,9 +313,9 @@ export class LocalLog implements SyncedLog {
       this.sync.ended(ended)
       next.writeSnapshot()
       // This blocks only once, and only for a log that fills a segment within its first minute.
-      runBlocking(this.sync.syncNames())
+      runBlocking(this.sync.syncDirectoryEntries())
       next.segment.makeFile()
-      this.sync.namesAdded(false)
+      this.sync.entriesAdded(false)
       this.#pendingSegments = this.#pendingSegments.slice(1)
     }
   }
@@ -388,7 +388,7 @@ export class LocalLog implements SyncedLog {
     this.#pendingSegments = NO_SEGMENTS
     runBlocking(removeSegments(this.#environment, dropped))
     this.segments = [newSegment(this.#environment, this.directory, offset)]
-    this.sync.namesAdded(false)
+    this.sync.entriesAdded(false)
   }
 
   #beginTruncation(): void {

@@ -24,7 +24,7 @@ export function* expire(log: LogState, now: number): Coroutine<RetentionLimit | 
   const isAllGone = (expired: Expiry | null): boolean =>
     expired?.count === local.segments.length || (range.logStartOffset === local.logEndOffset && !local.isActiveEmpty)
   if (log.config.cleanupPolicy.includes('delete')) yield* loadTimes(local, now)
-  if (local.sync.needsNames && isAllGone(expiry())) yield* local.sync.syncNames()
+  if (local.sync.needsDirectorySync && isAllGone(expiry())) yield* local.sync.syncDirectoryEntries()
   const expired = expiry()
   if (isAllGone(expired)) rollIfPossible(log)
   if (expired === null) return null
@@ -63,7 +63,7 @@ export function* deleteWithoutCheckpoint(log: LogState): Coroutine {
 function rollIfPossible(log: LogState): void {
   const { local } = log
   // A roll would block the event loop on the pending directory fsync. The next retention check rolls instead.
-  if (local.sync.needsNames) return
+  if (local.sync.needsDirectorySync) return
   try {
     log.environment.space.spendOn(parentOf(local.directory), 'segment', () => rollExpired(log))
   } catch (error) {

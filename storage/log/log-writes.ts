@@ -86,9 +86,9 @@ export class LogWrites implements CoalescedLog {
     }
     try {
       if (this.#isLeftToPool()) return
-      const startMs = this.#writer.place.now()
+      const startMs = this.#writer.policy.now()
       this.#local.write()
-      this.#writer.place.wroteInLoop(startMs)
+      this.#writer.policy.wroteInLoop(startMs)
     } catch (error) {
       this.#failed(error)
       return
@@ -102,7 +102,7 @@ export class LogWrites implements CoalescedLog {
     const { isWriting, unwrittenSize } = this.#local
     if (unwrittenSize === 0) return false
     if (isWriting || this.#isQueued) return true
-    if (this.#local.spendsReserve || !this.#writer.place.isPool(unwrittenSize)) return false
+    if (this.#local.spendsReserve || !this.#writer.policy.isPool(unwrittenSize)) return false
     this.#isQueued = true
     this.#writer.queue(this)
     return true
@@ -123,7 +123,7 @@ export class LogWrites implements CoalescedLog {
       this.#tellAtEndOfTurn()
       return false
     }
-    this.#startMs = this.#writer.place.now()
+    this.#startMs = this.#writer.policy.now()
     try {
       this.#startedSize = this.#local.startWrite((error) => this.#ended(error))
       return this.#startedSize > 0

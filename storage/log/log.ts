@@ -201,7 +201,7 @@ export class Log {
   }
 
   /** The directory fsyncs of a new log, whose directory is durable only in the journal. */
-  get names(): Pick<LocalLog['sync'], 'needsNames' | 'settleNames' | 'syncNames'> {
+  get names(): Pick<LocalLog['sync'], 'needsDirectorySync' | 'requestDirectorySync' | 'syncDirectoryEntries'> {
     return this.#local.sync
   }
 

@@ -27,7 +27,7 @@ const MAX_TURN_MS = 2
 
 export class WriteCoalescer {
   readonly memory: UnwrittenMemory
-  readonly place: WritePolicy
+  readonly policy: WritePolicy
   readonly #commits: GroupCommit
   readonly #clock: Clock
   #inFlight = 0
@@ -37,7 +37,7 @@ export class WriteCoalescer {
   constructor(commits: GroupCommit, clock: Clock, options: WritePolicyOptions, memory: UnwrittenMemory = UNBOUNDED) {
     this.#commits = commits
     this.#clock = clock
-    this.place = new WritePolicy(clock, options)
+    this.policy = new WritePolicy(clock, options)
     this.memory = memory
   }
 
@@ -84,7 +84,7 @@ export class WriteCoalescer {
   /** A pool write has completed or failed. */
   wroteInPool(startMs: number, size: number): void {
     this.#inFlight--
-    this.place.wroteInPool(startMs, size)
+    this.policy.wroteInPool(startMs, size)
     if (this.#queued.length === 0) return
     const queued = this.#queued
     let started = 0

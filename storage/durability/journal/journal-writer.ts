@@ -113,7 +113,7 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
     this.#preallocation.resumeIfNeeded()
     const file = this.#files.current
     slot.occupy(file)
-    const policy = this.#environment.writer.place
+    const policy = this.#environment.writer.policy
     const bytes = slot.record.finish(file.generation, file.salt)
     try {
       if (policy.isPool(bytes.length)) file.writeLater(bytes, (error) => this.#onWritten(slot, file, error))

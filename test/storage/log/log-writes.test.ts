@@ -21,7 +21,7 @@ async function setUp(seed = 1, slowWriteMs = 0, segmentBytes = 1 << 20) {
   const simulation = simulate(seed)
   const node = simulation.node('a', { disk: { writeLatencyMs: [10, 10] } })
   const environment = createStorageEnvironment(node.host, { tailCacheSize: 0, slowWriteMs, poolWriteFromSize: 1 })
-  environment.writer.place.wroteInLoop(environment.writer.place.now())
+  environment.writer.policy.wroteInLoop(environment.writer.policy.now())
   const options = {
     environment,
     directory,
@@ -112,14 +112,14 @@ t.test(
       await simulation.run(20)
       return isWriting
     }
-    writer.place.wroteInLoop(writer.place.now() - 30)
+    writer.policy.wroteInLoop(writer.policy.now() - 30)
     t.equal(await isInPool(100), false, 'after one')
-    writer.place.wroteInLoop(writer.place.now() - 30)
+    writer.policy.wroteInLoop(writer.policy.now() - 30)
     t.equal(await isInPool(100), true, 'after two')
     t.equal(await isInPool(10), false, 'little')
     await simulation.run(1000)
     t.equal(await isInPool(100), false, 'a second later')
-    writer.place.wroteInLoop(writer.place.now() - 30)
+    writer.policy.wroteInLoop(writer.policy.now() - 30)
     t.equal(await isInPool(100), true, 'slow again')
   },
 )
@@ -167,7 +167,7 @@ t.test('a log that is written while it waits for the pool tells so, and is synce
   const simulation = simulate(15)
   const node = simulation.node('a', { disk: { writeLatencyMs: [10, 10] } })
   const environment = createStorageEnvironment(node.host, { slowWriteMs: 0, poolWriteFromSize: 1 })
-  for (let writes = 0; writes < 2; writes++) environment.writer.place.wroteInLoop(environment.writer.place.now())
+  for (let writes = 0; writes < 2; writes++) environment.writer.policy.wroteInLoop(environment.writer.policy.now())
   // One more than the pool takes at a time.
   const logs = Array.from({ length: 13 }, (_, partition) => {
     const options = { environment, topic: 'topic', partition, config: defaultLogConfig }
@@ -343,7 +343,7 @@ t.test('the pool goes on as long as it has to wait itself, for what is little to
   const environment = createStorageEnvironment(node.host, { slowWriteMs: 30, poolWriteFromSize: 150 })
   const log = Log.open({ environment, directory, topic: 'topic', partition: 0, config: defaultLogConfig })
   const { writer } = environment
-  writer.place.wroteInLoop(writer.place.now() - 60)
+  writer.policy.wroteInLoop(writer.policy.now() - 60)
   for (let round = 0; round < 30; round++) {
     append(log, round, round === 0 ? 100 : 1)
     await simulation.run(1)

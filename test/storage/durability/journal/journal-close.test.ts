@@ -31,7 +31,7 @@ t.test('a write that the pool ends after the close is a failed one, and opens no
       onLeftOut: () => told.push('left out'),
       syncOwnFile: () => {},
     }
-    for (let writes = 0; writes < 2; writes++) environment.writer.place.wroteInLoop(environment.writer.place.now())
+    for (let writes = 0; writes < 2; writes++) environment.writer.policy.wroteInLoop(environment.writer.policy.now())
     journal.add(log, 100)
     await simulation.run(10)
     t.same(told, ['durable'], 'by way of the pool')
