@@ -145,5 +145,8 @@ export const topicConfigs = {
     min: 1,
     doc: 'Age at which the log rolls to a new segment.',
   }),
-  'unclean.leader.election.enable': boolean(false, { server: 'unclean.leader.election.enable' }),
+  'unclean.leader.election.enable': boolean(false, {
+    server: 'unclean.leader.election.enable',
+    doc: 'Whether a replica that may lack committed records is elected when no other can lead.',
+  }),
 }

@@ -1,14 +1,14 @@
-// Brokers: registered, kept alive by heartbeats, fenced. Source: ClusterControlManager, BrokerHeartbeatManager,
+// Broker registration, heartbeats and fencing. Source: ClusterControlManager, BrokerHeartbeatManager,
 // ReplicationControlManager.
 //
 //   (none) ── register ──▶ fenced ── heartbeat that has replayed the registration ──▶ unfenced
 //                            ▲                                                          │
 //                            └──── silence for the session timeout, wantFence, ◀────────┘
-//                                  controlled shutdown done, new incarnation
+//                                  refused connection, controlled shutdown, new incarnation
 
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import type { BrokerImage, MetadataImage, PartitionImage } from '../metadata/image.ts'
+import type { BrokerImage, EndPoint, MetadataImage, PartitionImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import {
   type ControllerState,
@@ -40,7 +40,11 @@ export function registerBroker(state: ControllerState, request: RequestOf<'Broke
   const existing = image.brokers.get(brokerId)
   if (existing !== undefined && existing.incarnationId !== incarnationId) {
     // Of two processes with one id, the registered one stays.
-    if (state.sessions.isLive(brokerId, existing.epoch) && !existing.inControlledShutdown) {
+    if (
+      state.sessions.isLive(brokerId, existing.epoch) &&
+      !existing.inControlledShutdown &&
+      !isRestart(existing, request)
+    ) {
       return refuse(ErrorCode.DUPLICATE_BROKER_REGISTRATION)
     }
   }
@@ -64,6 +68,12 @@ export function registerBroker(state: ControllerState, request: RequestOf<'Broke
   })
   const response = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, brokerEpoch }
   return { records: [...changes, record], response, divisible: true }
+}
+
+/** Two running processes cannot share both the lock of a log directory and a port, so the registered one has ended. */
+function isRestart(existing: BrokerImage, { logDirs, listeners }: RequestOf<'BrokerRegistration'>): boolean {
+  const isTaken = ({ host, port }: EndPoint) => listeners.some((one) => one.host === host && one.port === port)
+  return existing.logDirs.some((directory) => logDirs.includes(directory)) && existing.endPoints.some(isTaken)
 }
 
 /** The previous process of a broker leaves leadership and the ISR, and the ELR too unless it stopped cleanly. */

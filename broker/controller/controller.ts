@@ -22,9 +22,10 @@ import { alterClientQuotas } from './client-quotas.ts'
 import { alterConfigs, incrementalAlterConfigs } from './configs.ts'
 import type { ControllerState, Decision } from './decision.ts'
 import { assignReplicasToDirs } from './directories.ts'
-import { electLeaders } from './elections.ts'
+import { electLeaders, electMissingLeaders, electPreferredLeaders } from './elections.ts'
 import { updateFeatures } from './features.ts'
 import { Observers } from './observers.ts'
+import { Probes } from './probes.ts'
 import { allocateProducerIds } from './producer-ids.ts'
 import type { Quorum } from './quorum.ts'
 import { addRaftVoter, describeQuorum, removeRaftVoter, unregisterController } from './quorum-requests.ts'
@@ -34,7 +35,9 @@ import { Sessions } from './sessions.ts'
 import { type LoadedSizes, Snapshotter } from './snapshotter.ts'
 import { createPartitions, createTopics, deleteTopics } from './topics.ts'
 
-const SESSION_CHECK_MS = 500
+/** How often the controller looks for expired sessions and for scheduled elections that are due. */
+const TICK_MS = 500
+const UNCLEAN_ELECTION = 'unclean.leader.election.enable'
 
 type Decide<Name extends ControllerApi> = (
   state: ControllerState,
@@ -87,7 +90,10 @@ export class Controller {
   readonly #clusterId: string
   readonly #config: BrokerConfig
   readonly #sessions: Sessions
+  readonly #probes: Probes
   readonly #snapshotter: Snapshotter
+  /** When each kind of scheduled election last ran, on the monotonic clock. */
+  readonly #electedAtMs: { preferred: number; missing: number }
   #replay: MetadataReplay
   /** Images after appends that are not committed, the last committed one before them. */
   #images: MetadataImage[] = []
@@ -102,13 +108,24 @@ export class Controller {
     this.#clusterId = options.clusterId
     this.#config = options.config
     this.#sessions = new Sessions(options.host.clock, () => this.#config.get('broker.session.timeout.ms'))
+    this.#probes = new Probes({
+      host: options.host,
+      nodeId: this.quorum.nodeId,
+      listenerName: (
+        this.#config.get('inter.broker.listener.name') ?? this.#config.get('security.inter.broker.protocol')
+      ).toUpperCase(),
+      onRefused: (brokerId, epoch) => this.#fence(brokerId, epoch, 'broker is fenced: it refuses connections'),
+    })
+    const nowMs = options.host.clock.monotonic()
+    this.#electedAtMs = { preferred: nowMs, missing: nowMs }
     this.#replay = new MetadataReplay(MetadataImage.empty)
     this.quorum.listener = {
       onCommit: () => this.#committed(),
       onFailed: (error, final) => this.#failed(error, final),
     }
     this.#snapshotter = new Snapshotter(options.host, this.quorum, this.#config, this.#load())
-    this.#checkSessions()
+    this.#probes.update(this.image.brokers)
+    this.#scheduleTick()
   }
 
   /** All that was appended, committed or not. */
@@ -162,7 +179,13 @@ export class Controller {
       this.quorum.stateVoters()
       this.#catchUp()
     }
-    if (records.length > 0) this.#append(records, divisible ?? false)
+    if (records.length > 0) {
+      this.#append(records, divisible ?? false)
+      this.#probes.update(this.image.brokers)
+      if (records.some((record) => record.type === 'ConfigRecord' && record.value.name === UNCLEAN_ELECTION)) {
+        this.#electedAtMs.missing = Number.NEGATIVE_INFINITY
+      }
+    }
     // Without records too: the answer may rest on what others have appended.
     await this.#whenCommitted(this.image.offset)
     return response
@@ -261,6 +284,7 @@ export class Controller {
   #stop(reason: string): void {
     this.#stopped ??= reason
     this.#timer?.cancel()
+    this.#probes.stop()
     this.#refuse(reason)
     for (const listener of [...this.#commitListeners]) listener()
   }
@@ -301,18 +325,45 @@ export class Controller {
     return { snapshot: bytes?.length ?? 0, log: logSize }
   }
 
-  #checkSessions(): void {
-    this.#timer = this.#host.timers.after(SESSION_CHECK_MS, () => {
-      for (const { brokerId, epoch } of this.#sessions.expired(SESSION_CHECK_MS)) {
-        this.#host.logger.warn('broker is fenced: nothing was heard of it', { brokerId })
-        this.#sessions.end(brokerId)
-        this.#run((state) => fenceStale(state, brokerId, epoch)).catch((error: unknown) => {
-          if (!(error instanceof NotCommitted)) throw error
-          // The broker is still unfenced: a new session makes the controller try again.
-          if (this.image.brokers.get(brokerId)?.epoch === epoch) this.#sessions.touch(brokerId, epoch)
-        })
+  #scheduleTick(): void {
+    this.#timer = this.#host.timers.after(TICK_MS, () => {
+      for (const { brokerId, epoch } of this.#sessions.expired(TICK_MS)) {
+        this.#fence(brokerId, epoch, 'broker is fenced: its session has timed out')
       }
-      if (this.#stopped === null) this.#checkSessions()
+      const config = this.#config
+      this.#electIfDue('missing', config.get('unclean.leader.election.interval.ms'), electMissingLeaders)
+      if (config.get('auto.leader.rebalance.enable')) {
+        const intervalMs = config.get('leader.imbalance.check.interval.seconds') * 1000
+        this.#electIfDue('preferred', intervalMs, electPreferredLeaders)
+      }
+      if (this.#stopped === null) this.#scheduleTick()
     })
+  }
+
+  #fence(brokerId: number, epoch: bigint, message: string): void {
+    const broker = this.image.brokers.get(brokerId)
+    if (broker?.epoch !== epoch) return
+    if (!broker.fenced) this.#host.logger.warn(message, { brokerId })
+    this.#sessions.end(brokerId)
+    this.#run((state) => fenceStale(state, brokerId, epoch)).catch((error: unknown) => {
+      if (!(error instanceof NotCommitted)) throw error
+      // The broker is still unfenced: a new session makes the controller try again.
+      if (this.image.brokers.get(brokerId)?.epoch === epoch) this.#sessions.touch(brokerId, epoch)
+    })
+  }
+
+  #electIfDue(kind: 'preferred' | 'missing', intervalMs: number, elect: typeof electMissingLeaders): void {
+    const nowMs = this.#host.clock.monotonic()
+    if (nowMs - this.#electedAtMs[kind] < intervalMs) return
+    this.#electedAtMs[kind] = nowMs
+    this.#run(elect).then(
+      (hasMore) => {
+        if (hasMore) this.#electedAtMs[kind] = Number.NEGATIVE_INFINITY
+      },
+      (error: unknown) => {
+        if (!(error instanceof NotCommitted)) throw error
+        this.#host.logger.warn('scheduled leader elections failed', { kind, error: error.message })
+      },
+    )
   }
 }

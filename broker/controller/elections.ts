@@ -1,12 +1,11 @@
-// Leaders elected on request (KIP-183, KIP-460): the preferred replica, or, where no in-sync one is left, any that is
-// alive. Source: ReplicationControlManager.electLeaders.
+// Leader elections on request (KIP-183, KIP-460) and on a schedule. Source: ReplicationControlManager.electLeaders.
 
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import type { TopicImage } from '../metadata/image.ts'
+import type { PartitionImage, TopicImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { type Decision, type Fault, fault, NO_FAULT } from './decision.ts'
-import { type ClusterState, NO_LEADER, nextState, recordsFor } from './partition-change.ts'
+import { type ClusterState, NO_LEADER, nextState, partitionsOf, recordsFor } from './partition-change.ts'
 
 type Response = ResponseInputOf<'ElectLeaders'>
 type TopicResult = Response['replicaElectionResults'][number]
@@ -14,6 +13,8 @@ type PartitionResult = TopicResult['partitionResult'][number]
 
 const PREFERRED = 0
 const UNCLEAN = 1
+/** Scheduled elections in one decision, as in Kafka. It bounds how many clients must find a new leader at once. */
+const MAX_SCHEDULED_ELECTIONS = 1000
 
 export function electLeaders(state: ClusterState, request: RequestOf<'ElectLeaders'>): Decision<Response> {
   const { electionType, topicPartitions } = request
@@ -82,4 +83,25 @@ function elect(state: ClusterState, name: string, partitionId: number, type: num
   }
   records.push(...recordsFor(state.image, ref, next))
   return NO_FAULT
+}
+
+/** Gives partitions back to their preferred replicas where those are in sync. The response: whether more may remain. */
+export function electPreferredLeaders(state: ClusterState): Decision<boolean> {
+  return electWhere(state, ({ leader, replicas, isr }) => leader !== replicas[0] && isr.includes(replicas[0]!))
+}
+
+/** Elects a leader for partitions without one, uncleanly where enabled. The response: whether more may remain. */
+export function electMissingLeaders(state: ClusterState): Decision<boolean> {
+  return electWhere(state, ({ leader }) => leader === NO_LEADER)
+}
+
+function electWhere(state: ClusterState, isDue: (partition: PartitionImage) => boolean): Decision<boolean> {
+  const records: MetadataRecord[] = []
+  for (const ref of partitionsOf(state.image)) {
+    if (records.length === MAX_SCHEDULED_ELECTIONS) return { records, response: true }
+    if (!isDue(ref.partition)) continue
+    const next = nextState(state, ref, { election: 'preferred' })
+    if (next.leader !== ref.partition.leader) records.push(...recordsFor(state.image, ref, next))
+  }
+  return { records, response: false }
 }

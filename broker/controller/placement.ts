@@ -1,12 +1,12 @@
-// Where the replicas of new partitions go. One function, so that racks and load can be weighed later without the
-// callers.
+// Chooses the brokers and log directories for the replicas of new partitions.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type BrokerImage, DIRECTORY, type MetadataImage } from '../metadata/image.ts'
-import { type Fault, fault } from './decision.ts'
+import { type Fault, fault, isActive } from './decision.ts'
 
 /**
- * Replica lists of `count` partitions: leaders round robin over the live brokers, followers on the brokers after them.
+ * The replica lists of `count` partitions. Leaders go round robin over the active brokers. Each follower goes to the
+ * rack that has the fewest replicas of its partition; brokers without a rack count as one rack.
  */
 export function placeReplicas(
   image: MetadataImage,
@@ -14,8 +14,8 @@ export function placeReplicas(
   replicationFactor: number,
   firstIndex: number,
 ): number[][] | Fault {
-  const brokers = [...image.brokers.values()].filter(takesReplicas).map((broker) => broker.id)
-  const live = brokers.filter((id) => !image.brokers.get(id)!.fenced).sort((left, right) => left - right)
+  const brokers = [...image.brokers.values()].filter(takesReplicas).sort((left, right) => left.id - right.id)
+  const live = alternateRacks(brokers.filter(isActive))
   if (live.length === 0)
     return unplaced(replicationFactor, 'All brokers are currently fenced or have all their log directories cordoned.')
   if (replicationFactor > brokers.length) {
@@ -24,13 +24,37 @@ export function placeReplicas(
     const why = `only ${brokers.length} broker(s) are registered ${cordoned}`
     return unplaced(replicationFactor, `${target} because ${why}`)
   }
-  // Fenced brokers come last: they take followers only when there are not enough others.
-  const fenced = brokers.filter((id) => image.brokers.get(id)!.fenced)
+  const inactive = brokers.filter((broker) => !isActive(broker))
   return Array.from({ length: count }, (_, index) => {
-    const start = (firstIndex + index) % live.length
-    const order = [...live.slice(start), ...live.slice(0, start), ...fenced]
-    return order.slice(0, replicationFactor)
+    const [leader, ...others] = rotate(live, firstIndex + index)
+    const replicas = [leader!]
+    // Each round pairs a leader with other followers, so that a failed broker's load is spread over the cluster.
+    addFollowers(replicas, rotate(others, Math.floor(index / live.length)), replicationFactor)
+    // Fenced and stopping brokers take followers only when there are too few others.
+    addFollowers(replicas, rotate(inactive, index), replicationFactor)
+    return replicas.map(({ id }) => id)
   })
+}
+
+/** The first broker of every rack, then the second of every rack, and so on. */
+function alternateRacks(brokers: readonly BrokerImage[]): BrokerImage[] {
+  const racks = [...Map.groupBy(brokers, ({ rack }) => rack).values()]
+  const depth = Math.max(0, ...racks.map(({ length }) => length))
+  return Array.from({ length: depth }, (_, place) => racks.flatMap((rack) => rack[place] ?? [])).flat()
+}
+
+function rotate<T>(list: readonly T[], steps: number): T[] {
+  const start = list.length === 0 ? 0 : steps % list.length
+  return [...list.slice(start), ...list.slice(0, start)]
+}
+
+/** Moves brokers from `candidates` to `replicas`. Among equally suited ones the earliest is taken. */
+function addFollowers(replicas: BrokerImage[], candidates: BrokerImage[], replicationFactor: number): void {
+  while (replicas.length < replicationFactor && candidates.length > 0) {
+    const byRack = Map.groupBy(replicas, ({ rack }) => rack)
+    const counts = candidates.map(({ rack }) => byRack.get(rack)?.length ?? 0)
+    replicas.push(...candidates.splice(counts.indexOf(Math.min(...counts)), 1))
+  }
 }
 
 function takesReplicas(broker: BrokerImage): boolean {
@@ -43,7 +67,7 @@ function unplaced(replicationFactor: number, reason: string): Fault {
   return fault(ErrorCode.INVALID_REPLICATION_FACTOR, message)
 }
 
-/** The directory of a new replica: known when the broker has but one, else the broker chooses. */
+/** The directory of a new replica: known if the broker has only one; otherwise the broker chooses. */
 export function directoryFor(broker: BrokerImage | undefined): string {
   const open = broker?.logDirs.filter((directory) => !(broker.cordonedLogDirs ?? []).includes(directory)) ?? []
   return open.length === 1 ? open[0]! : DIRECTORY.unassigned

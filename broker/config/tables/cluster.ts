@@ -5,10 +5,14 @@ import { boolean, className, int, list, long, string, UNLIMITED } from '../confi
 
 export const clusterConfigs = {
   'alter.config.policy.class.name': className(null),
-  'auto.leader.rebalance.enable': boolean(true),
+  'auto.leader.rebalance.enable': boolean(true, {
+    doc: 'Whether the controller periodically gives partitions back to their preferred replicas.',
+  }),
   'broker.heartbeat.interval.ms': int(2000, { doc: 'Interval between broker heartbeats to the controller.' }),
   'broker.id': int(-1, { doc: 'Older name of node.id.' }),
-  'broker.rack': string(null, { doc: 'Rack of this node, reported to clients.' }),
+  'broker.rack': string(null, {
+    doc: 'Rack of this node. Reported to clients; the replicas of a new partition are spread over racks.',
+  }),
   'broker.session.timeout.ms': int(9000, {
     doc: 'Time without a heartbeat after which the controller fences a broker.',
   }),
@@ -50,7 +54,10 @@ export const clusterConfigs = {
   'internal.metadata.delete.delay.millis': long(60_000, { internal: true }),
   'internal.metadata.log.segment.bytes': int(null, { internal: true }),
   'internal.metadata.max.batch.size.in.bytes': int(8_388_608, { internal: true }),
-  'leader.imbalance.check.interval.seconds': long(300, { min: 1 }),
+  'leader.imbalance.check.interval.seconds': long(300, {
+    min: 1,
+    doc: 'Interval between automatic elections of preferred leaders.',
+  }),
   'metadata.log.dir': string(null, { doc: 'Directory of the metadata log; the first of log.dirs when not set.' }),
   'metadata.log.max.record.bytes.between.snapshots': long(20_971_520, {
     min: 1,

@@ -197,6 +197,13 @@ export const logConfigs = {
     doc: 'How long the state of a silent producer is kept.',
   }),
   'producer.purgatory.purge.interval.requests': int(1000),
-  'unclean.leader.election.enable': boolean(false, { dynamic: 'cluster' }),
-  'unclean.leader.election.interval.ms': long(300_000, { min: 1, internal: true }),
+  'unclean.leader.election.enable': boolean(false, {
+    dynamic: 'cluster',
+    doc: 'Whether a replica that may lack committed records is elected when no other can lead.',
+  }),
+  'unclean.leader.election.interval.ms': long(300_000, {
+    min: 1,
+    internal: true,
+    doc: 'Interval between attempts to elect leaders for partitions that have none.',
+  }),
 }
