@@ -1,0 +1,11 @@
+// A child process of file-limit.test.ts: a broker on the directory in its argument. It prints its ports.
+
+import { Broker } from '../../broker/broker.ts'
+
+const broker = await Broker.start({
+  properties: { 'log.dirs': process.argv[2], 'milena.http.listeners': 'http://127.0.0.1:0' },
+})
+const ports = { kafka: Number(broker.bootstrap.split(':').at(-1)), http: broker.httpListeners[0]!.port }
+process.stdout.write(`${JSON.stringify(ports)}\n`)
+// The broker must not outlive a test process that is killed.
+process.stdin.on('end', () => process.exit(1)).resume()
