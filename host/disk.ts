@@ -1,9 +1,9 @@
 // A disk: files that are read and written by position, and directories.
 //
-// Two kinds of call. Rare or cheap ones (open, rename, list, a small read) are synchronous and throw DiskError. Those
-// that may wait for the device (a sync, a cold read, a large write, a removal) take a callback and run in the host's
-// pool; a callback never runs inside the call that was given it. What is written is durable only after a
-// sync of the file, and a new, renamed or removed name only after a sync of its directory.
+// There are two kinds of call. Rare or cheap ones (open, rename, list, a small read) are synchronous and throw
+// DiskError. Those that may wait for the device (an fsync, a cold read, a large write, a removal) take a callback and
+// run in the thread pool; the callback never runs within the call itself. Written data is durable only after an fsync
+// of the file, and a created, renamed or removed entry only after an fsync of its directory.
 
 export interface Disk {
   /** `read`: must exist. `write`: read and write, created when missing. */
@@ -12,20 +12,20 @@ export interface Disk {
   exists(path: string): boolean
   /** Creates missing parents too; no error when it exists. */
   makeDirectory(path: string): void
-  /** Names in a directory, sorted; throws DiskError 'missing' when there is none. */
+  /** The entries of a directory, sorted by name. Throws DiskError 'missing' if the directory does not exist. */
   list(path: string): DirectoryEntry[]
-  /** Replaces `to` atomically. Never of an open file (Windows). */
+  /** Replaces `to` atomically. The file must not be open, because Windows would refuse. */
   rename(from: string, to: string): void
   /** Removes a file; no error when it is missing. */
   remove(path: string): void
-  /** As remove, in the pool. */
+  /** Like `remove`, in the thread pool. */
   removeLater(path: string, done: DiskCallback): void
   /** Removes a directory with all that is in it; no error when it is missing. */
   removeDirectory(path: string): void
   syncDirectory(path: string): void
-  /** As syncDirectory, of the names there were at the call, in the pool. */
+  /** Like `syncDirectory`, in the thread pool. Covers the entries that exist at the time of the call. */
   syncDirectoryLater(path: string, done: DiskCallback): void
-  /** Of the file system that holds `path`. */
+  /** The size and free space of the file system that holds `path`. */
   space(path: string): Space
   /**
    * Takes the exclusive lock that keeps two brokers off one directory; throws DiskError 'locked' when another process
@@ -55,7 +55,7 @@ export type DiskCallback = (error: DiskError | null) => void
 
 export interface DiskFile {
   readonly path: string
-  /** When it was opened it had another name as well: a copy made of links, whose bytes are these. */
+  /** The file had another hard link when it was opened, so a write also changes that copy. */
   readonly isLinked: boolean
   /** Bytes, as last written or truncated through this handle (or as found at open). */
   size(): number
@@ -66,20 +66,20 @@ export interface DiskFile {
   read(target: Uint8Array, position: number, done: (error: DiskError | null, readSize: number) => void): void
   /** Writes all chunks in order from `position`, or throws. */
   writeSync(chunks: readonly Uint8Array[], position: number): void
-  /** As writeSync. The chunks must not change before `done`. */
+  /** Like `writeSync`, in the thread pool. The chunks must not change before `done`. */
   write(chunks: readonly Uint8Array[], position: number, done: DiskCallback): void
   /** fdatasync: what was written before the call is durable at `done`. */
   sync(done: DiskCallback): void
   syncSync(): void
-  /** Cuts, or extends with zeros. */
+  /** Shortens the file, or extends it with zeros. */
   truncate(size: number): void
-  /** As truncate, in the pool. */
+  /** Like `truncate`, in the thread pool. */
   truncateLater(size: number, done: DiskCallback): void
   /** Idempotent, and never throws. Writes that a failed close may have lost make the file's next sync fail. */
   close(): void
 }
 
-/** `exhausted`: too many files are open. Nothing has happened, and it may pass. */
+/** `exhausted`: too many files are open. The call had no effect, and a retry may succeed. */
 export type DiskErrorReason = 'missing' | 'exists' | 'full' | 'locked' | 'denied' | 'exhausted' | 'failed'
 
 export class DiskError extends Error {

@@ -1,24 +1,24 @@
-// What is written to a connection: bytes in memory, and parts of files, which are read as the peer takes them. Other
-// runtimes have `sendfile` for that. Of an answer of many megabytes one piece at a time is in memory, still in the
-// processor's cache when it is sent; and a peer that is slow keeps no more than that.
+// The output of a connection: bytes in memory, and parts of files that are read as the peer receives them. This stands
+// in for `sendfile`, which Node lacks. A response of many megabytes is in memory one piece at a time, which is still in
+// the CPU cache when it is sent, and a slow peer holds no more than that.
 
 import { release } from './memory/slab.ts'
 
-/** What a part brings at a time, at most. */
+/** The largest piece that `take` returns. */
 export const MAX_PIECE_SIZE = 1024 * 1024
 
 export interface FilePart {
-  /** Bytes, whatever has been taken. */
+  /** The total size in bytes, including what has been taken. */
   readonly length: number
   readonly byteLength: number
-  /** Of them, those that have yet to be taken. */
+  /** Bytes that have not been taken yet. */
   readonly leftSize: number
   /**
-   * The next piece, held for the caller. Null: it must be waited for; `onReady` is called once, to ask again. Throws
-   * DiskError when the bytes cannot be had any more: what was announced cannot be sent.
+   * Returns the next piece, which the caller must release. If it returns null, `onReady` is called once when the caller
+   * should try again. Throws DiskError if the bytes can no longer be read, so the response cannot be completed.
    */
   take(onReady: () => void): Uint8Array | null
-  /** What is left is not wanted. Idempotent. */
+  /** Discards the rest. Idempotent. */
   drop(): void
 }
 
@@ -33,7 +33,7 @@ export function areInMemory(chunks: readonly Chunk[]): chunks is readonly Uint8A
   return true
 }
 
-/** They are not going to be sent. */
+/** Releases chunks that will not be sent. */
 export function dropChunks(chunks: readonly Chunk[]): void {
   for (let index = 0; index < chunks.length; index++) {
     const chunk = chunks[index]!

@@ -17,16 +17,16 @@ export interface Host {
   /** Memory for batches, from a socket to the disk and on to consumers. */
   readonly slabs: SlabPool
   /**
-   * For work that keeps a processor busy for milliseconds: `inPool` has Node's thread pool do it; where time is
-   * simulated, `atOnce` counts.
+   * For work that takes milliseconds of CPU time. The real host calls `inPool`, which uses Node's thread pool; the
+   * simulated host calls `inline`.
    */
-  readonly offload: <T>(inPool: () => Promise<T>, atOnce: () => T) => Promise<T>
+  readonly offload: <T>(inPool: () => Promise<T>, inline: () => T) => Promise<T>
   readonly logger: Logger
   /** Absent where open files have no limit. */
   readonly descriptors?: FileDescriptors
-  /** What the process has used; absent where there is none. */
+  /** The resource usage of the process; absent on a simulated host. */
   readonly usage?: () => Usage
-  /** Keeps the process alive until it is cancelled: for work that must end and may have to wait on timers alone. */
+  /** Keeps the process alive until cancelled, for work that must finish and may wait on nothing but timers. */
   readonly hold?: () => Timer
 }
 
@@ -35,7 +35,7 @@ export interface FileDescriptors {
   readonly limit: number
   /** False: one more connection would take a descriptor that is reserved for files. */
   readonly acceptsConnections: boolean
-  /** The connection that was just accepted has taken one of those, and has to be closed. */
+  /** The connection that was just accepted has taken a reserved descriptor, and has to be closed. */
   readonly hasTooManyConnections: boolean
   /**
    * `closeIdleFile` is called while few descriptors are free, until it returns false: from within any call that opens a
@@ -46,7 +46,7 @@ export interface FileDescriptors {
 
 export interface Usage {
   readonly cpuSeconds: number
-  /** For which the event loop did not wait. */
+  /** The time for which the event loop was not idle. */
   readonly busySeconds: number
   readonly residentBytes: number
   /** Since the Unix epoch. */
@@ -68,9 +68,7 @@ export interface Timer {
 export interface Timers {
   /** Runs once, `delayMs` or more from now. An open timer does not keep the process alive. */
   after(delayMs: number, run: () => void): Timer
-  /**
-   * Runs after the callbacks of this event-loop turn: where the work of one turn is coalesced (one write, one sync).
-   */
+  /** Runs after the I/O callbacks of this event-loop iteration, to coalesce their work into one write or one fsync. */
   endOfTurn(run: () => void): void
 }
 
@@ -83,16 +81,16 @@ export interface Random {
 
 export type LogFields = Readonly<Record<string, unknown>>
 
-/** No event is of the first or the last: at `trace` a logger writes what it does at `debug`, at `fatal` nothing. */
+/** No event has level `trace` or `fatal`. As a threshold, `trace` equals `debug` and `fatal` drops everything. */
 export const logLevels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal'] as const
 export type LogLevel = (typeof logLevels)[number]
 
 /**
- * One line per event, never one per request; but for the request log (broker/served-call.ts). `fields` are appended as
+ * One line per event. Only the request log (broker/served-call.ts) writes one per request. `fields` are appended as
  * key=value.
  */
 export interface Logger {
-  /** Events below it are dropped; it may change at any time. */
+  /** Events below this level are dropped. It may change at any time. */
   level: LogLevel
   debug(message: string, fields?: LogFields): void
   info(message: string, fields?: LogFields): void

@@ -3,7 +3,7 @@
 import type { Address } from './network.ts'
 
 export interface Http {
-  /** Port 0 takes a free one; the listener tells which. Rejects with NetworkError. */
+  /** Port 0 binds a free port, which the listener's address reports. Rejects with NetworkError. */
   listen(address: Address, service: HttpService): Promise<HttpListener>
 }
 
@@ -21,7 +21,7 @@ export interface HttpService {
   onDropped(from: Address | null, reason: string): void
 }
 
-/** Of one listener. Each connection carries one request. */
+/** The limits of one listener. Each connection carries one request. */
 export interface HttpLimits {
   /** One more connection replaces the oldest that has sent no request yet, or else is closed. */
   readonly maxConnections: number

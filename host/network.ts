@@ -1,8 +1,8 @@
-// Byte streams between addresses. Flow control is explicit both ways: `write` says when the peer reads too slowly,
-// `pause` stops the reading from a peer that sends too fast.
+// Byte streams between addresses. Flow control is explicit in both directions: `write` reports a peer that reads too
+// slowly, and `pause` stops reading from a peer that sends too fast.
 //
-//   read ──► shared buffer ──onBytes──► copied by whoever keeps some of it
-//       └──► memory from `receiveInto` ──onBytes──► there already              the rest of a large frame
+//   read ──► shared buffer ──onBytes──► copied by the receiver
+//       └──► memory from `receiveInto` ──onBytes──► already in place           the rest of a large frame
 
 import type { Chunk } from './file-part.ts'
 
@@ -12,12 +12,12 @@ export interface Address {
 }
 
 export interface Network {
-  /** Port 0 takes a free one; the listener tells which. Rejects with NetworkError. */
+  /** Port 0 binds a free port, which the listener's address reports. Rejects with NetworkError. */
   listen(address: Address, onConnection: (connection: Connection) => void): Promise<Listener>
   connect(address: Address): Promise<Connection>
-  /** Of a host's name; of an address, itself, in its canonical form. Rejects with NetworkError when there is none. */
+  /** Resolves a host name or an address to canonical addresses. Rejects with NetworkError if there are none. */
   addressesOf(host: string): Promise<readonly string[]>
-  /** What others call this machine, as far as it knows itself. */
+  /** The canonical host name of this machine, as far as the machine can resolve it. */
   ownName(): Promise<string>
 }
 
@@ -29,33 +29,33 @@ export interface Listener {
 
 export interface ConnectionEvents {
   /**
-   * `bytes` are valid only during the call, for the buffer they lie in is used again for the next read of any
-   * connection; unless `receiveInto` gave it: then they are the beginning of that memory.
+   * `bytes` are valid only during the call, because their buffer is reused for the next read of any connection. If
+   * `receiveInto` supplied the buffer, they are the start of that buffer instead.
    */
   onBytes(bytes: Uint8Array): void
   /**
-   * Where the next bytes go; null, as the absence of this method: into the shared buffer. Asked after each onBytes. The
-   * memory may be written to until it is asked again, or until onClose.
+   * Called after each `onBytes`. Returns the buffer for the next read; null, or no such method, selects the shared
+   * buffer. The buffer may be written to until the next call or until `onClose`.
    */
   receiveInto?(): Uint8Array | null
-  /** The unsent output has fallen below the low mark, after a `write` that answered false. */
+  /** The unsent output has fallen below the low-water mark, after a `write` that returned false. */
   onDrain(): void
-  /** The last event, exactly once, whoever closed; `error` when it was not an orderly end. */
+  /** The last event, exactly once, whichever side closed. `error` is set unless the close was orderly. */
   onClose(error: NetworkError | null): void
 }
 
 export interface Connection {
   readonly remote: Address
   readonly local: Address
-  /** Starts the reading. Events come from later turns only. */
+  /** Starts reading. No event is emitted within this call. */
   start(events: ConnectionEvents): void
   /**
-   * Sends the chunks as one write. False: the peer does not keep up; hold further output back until onDrain.
-   * The chunks are given away, with their array: they are let go of (slab.ts) once they are sent or never will be.
-   * Parts of files are read as they are sent; one that cannot be read ends the connection.
+   * Sends the chunks as one write. False: the peer does not keep up, so hold further output until `onDrain`. The
+   * connection takes ownership of the chunks and their array, and releases them (slab.ts) once they are sent or
+   * dropped. File parts are read as they are sent; one that cannot be read closes the connection.
    */
   write(chunks: readonly Chunk[]): boolean
-  /** Bytes accepted by `write` and not yet taken by the operating system, those that are not read yet among them. */
+  /** Bytes accepted by `write` and not yet passed to the operating system, including unread file parts. */
   unsentSize(): number
   pause(): void
   resume(): void
@@ -65,7 +65,7 @@ export interface Connection {
   destroy(): void
 }
 
-/** An address as `Connection.remote` has it: IPv6 can be written in many ways. */
+/** An address in the form of `Connection.remote`. An IPv6 address can be written in many ways. */
 export function canonicalAddress(address: string): string {
   if (!address.includes(':')) return address
   return URL.parse(`http://[${address}]`)?.hostname.slice(1, -1) ?? address

@@ -5,7 +5,7 @@
 
 import type { LogFields, LogLevel } from '../host.ts'
 
-/** Longer values are cut: one field (a request's text, say) must not fill the log. */
+/** Longer values are truncated, so that one field, such as text from a request, cannot fill the log. */
 const maxValueLength = 2000
 /**
  * Characters that a terminal or a log viewer acts on or hides: controls (ESC, DEL, C1), format characters (U+202E
@@ -27,12 +27,12 @@ export type LogFormat = (typeof logFormats)[number]
 
 export function jsonLogLine(timeMs: number, level: LogLevel, message: string, fields: LogFields = {}): string {
   const line: Record<string, unknown> = { time: new Date(timeMs).toISOString(), level, message }
-  // A field of one of these names must not hide them.
+  // A field must not overwrite `time`, `level` or `message`.
   for (const key in fields) line[key in line ? `${key}_` : key] = jsonValue(fields[key])
   return printable(JSON.stringify(line))
 }
 
-/** Numbers and the like stay what they are; everything else is the text of a readable line. */
+/** Simple values such as numbers keep their JSON type. Others become the text of the readable format. */
 function jsonValue(value: unknown): unknown {
   if (value === undefined || value === null || typeof value === 'boolean') return value
   if (typeof value === 'number' && Number.isFinite(value)) return value

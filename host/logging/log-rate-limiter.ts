@@ -1,4 +1,5 @@
-// What goes wrong again and again, ten times a second on a full disk, is news once a minute.
+// Limits one recurring log line, such as a write error on a full disk, to once per minute. For lines that peers can
+// cause, rate-limited-log.ts also counts the suppressed ones.
 
 import type { Clock } from '../host.ts'
 
@@ -12,7 +13,7 @@ export class LogRateLimiter {
     this.#clock = clock
   }
 
-  /** Whether it is to be told now. */
+  /** Whether the line may be logged at this time. */
   take(): boolean {
     const now = this.#clock.monotonic()
     if (now < this.#nextMs) return false

@@ -1,11 +1,11 @@
-// Loggers by name over the one that writes: a tree by the dots of their names, as in Kafka (log4j). A logger without a
-// level of its own has that of the nearest above it with one, in the end of `root`:
+// Named loggers on top of one writer. As in Kafka (log4j), the dots in their names form a tree. A logger without a
+// level of its own inherits that of its nearest ancestor with one, and finally that of `root`:
 //
 //   root                             INFO
 //   └─ org.apache.kafka              WARN, set
-//      └─ org.apache.kafka.…Group…   WARN, inherited: it says nothing of a rebalance
+//      └─ org.apache.kafka.…Group…   WARN, inherited: rebalances are not logged
 //
-// What a level drops is dropped here; the writer below is opened as far as the finest needs it.
+// Events are filtered here. The writer's level is set to the most verbose level of any logger.
 
 import { type LogFields, type Logger, type LogLevel, logLevels } from '../host.ts'
 
@@ -17,7 +17,7 @@ export class Loggers {
   readonly #byName: ReadonlyMap<string, NamedLogger>
   readonly #own = new Map<string, LogLevel>()
 
-  /** There are these, and `root`, which begins at the writer's level. */
+  /** Creates a logger for each name, and `root`, which starts at the writer's level. */
   constructor(writer: Logger, names: readonly string[]) {
     this.#writer = writer
     this.#writerLevel = writer.level
@@ -35,7 +35,7 @@ export class Loggers {
     return logger
   }
 
-  /** null: the one above it tells, which `root` has not got. */
+  /** A level of null makes the logger inherit its level, which `root` cannot do. */
   set(name: string, level: LogLevel | null): void {
     if (level !== null) {
       this.#own.set(name, level)
@@ -48,7 +48,7 @@ export class Loggers {
     return this.#byName.values()
   }
 
-  /** Leaves the writer as it was: others may write by it later. */
+  /** Restores the writer's level, because others may use the writer later. */
   close(): void {
     this.#writer.level = this.#writerLevel
   }
@@ -62,15 +62,15 @@ export class Loggers {
   }
 }
 
-/** Its lines have its name in the field `logger`. */
+/** A logger whose lines carry its name in the field `logger`. */
 export class NamedLogger implements Logger {
   readonly name: string
-  /** Whether `debug` writes: a look at a field, for who would have to gather what to write. */
+  /** Whether `debug` writes anything. A plain field, for callers that would have to gather the fields first. */
   isDebug = false
   readonly #writer: Logger
   #level: LogLevel = 'info'
 
-  /** @internal By Loggers alone, which tells the level. */
+  /** @internal Only Loggers creates these, and sets their level. */
   constructor(name: string, writer: Logger) {
     this.name = name
     this.#writer = writer

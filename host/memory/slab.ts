@@ -1,18 +1,18 @@
-// Memory for the bytes of batches on their way from a socket to the disk and to consumers, used again and again
-// instead of collected: a page that is touched for the first time costs more than all that is then done to its bytes
-// (measured: up to 5 ms a MiB).
+// Reference-counted memory for batches on their way from a socket to the disk and to consumers. It is reused instead of
+// garbage collected, because the first touch of a page costs more than all later work on its bytes (measured: up to 5
+// ms per MiB).
 //
-//   socket ──► frame ──► pending write ──► tail ──► answer ──► socket        each holds the bytes, then lets go
+//   socket ──► frame ──► pending write ──► tail ──► response ──► socket      each retains, then releases
 //
-//   slab   │ frame a │ frame b │ frame c │ ······· │     shared by what was cut from it; free when the last has let go
+//   slab   │ frame a │ frame b │ frame c │ ······· │     shared by its pieces; free after the last release
 //
-// The rule: who keeps bytes beyond the call that it was given them in holds them, and lets go of them once. To hold
-// too long costs memory, which the collector finds; to let go too early would mix up the bytes of clients, so tests
-// and the simulation run with `poisons`. Bytes of other memory may be held and let go like these: nothing happens.
+// Code that keeps bytes beyond the call that supplied them must retain them, and release them exactly once. A missing
+// release only costs memory until the garbage collector finds it. An early release would mix up the data of clients, so
+// tests and the simulation run with `poisons`. Retaining or releasing bytes that are not pooled does nothing.
 
 const MIN_SIZE = 64 * 1024
 
-/** What small pieces are cut from. */
+/** The size of the slabs that small pieces share. */
 const SLAB_SIZE = 1024 * 1024
 /** A larger piece gets memory of its own: cut from a slab, it would leave too much of it unused. */
 export const MAX_CUT_SIZE = SLAB_SIZE / 4
@@ -20,48 +20,48 @@ const ALIGNMENT = 8
 const POISON = 0xdb
 
 class Slab extends ArrayBuffer {
-  readonly home: SlabPool
-  holds = 0
-  /** Of these, those of `keep`. */
-  keptCount = 0
-  /** It was kept, is not any more, and is held by others still. */
+  readonly pool: SlabPool
+  refCount = 0
+  /** The references that `retainCached` has added; a part of `refCount`. */
+  cachedCount = 0
+  /** The cache has released the slab, but other references keep it in use. */
   isPinned = false
 
-  constructor(home: SlabPool, size: number) {
+  constructor(pool: SlabPool, size: number) {
     super(size)
-    this.home = home
+    this.pool = pool
   }
 }
 
-/** The bytes stay as they are until they are let go of once more. */
+/** Adds a reference: the bytes stay valid until the matching `release`. */
 export function retain(bytes: Uint8Array): void {
   const memory = bytes.buffer
-  if (memory instanceof Slab) memory.holds++
+  if (memory instanceof Slab) memory.refCount++
 }
 
-/** The bytes are not looked at any more by the one who lets go of them. */
+/** Drops a reference. The caller must not use the bytes afterwards. */
 export function release(bytes: Uint8Array): void {
   const memory = bytes.buffer
   if (memory instanceof Slab) releaseSlab(memory)
 }
 
-/** Holds bytes for long. Answers how much memory that takes: the first piece of a slab takes all of it. */
+/** Retains bytes for a cache. Returns the memory that this costs: a slab's first piece costs the whole slab. */
 export function retainCached(bytes: Uint8Array): number {
   const memory = bytes.buffer
   if (!(memory instanceof Slab)) return bytes.length
-  memory.holds++
+  memory.refCount++
   unpin(memory)
-  return memory.keptCount++ === 0 ? memory.byteLength : 0
+  return memory.cachedCount++ === 0 ? memory.byteLength : 0
 }
 
-/** Lets go of what `keep` holds. Answers how much memory that gives back, or leaves to others. */
+/** Reverses `retainCached`. Returns the memory that no longer counts against the cache. */
 export function releaseCached(bytes: Uint8Array): number {
   const memory = bytes.buffer
   if (!(memory instanceof Slab)) return bytes.length
-  const size = --memory.keptCount === 0 ? memory.byteLength : 0
-  if (size > 0 && memory.holds > 1) {
+  const size = --memory.cachedCount === 0 ? memory.byteLength : 0
+  if (size > 0 && memory.refCount > 1) {
     memory.isPinned = true
-    memory.home.pinnedSize += size
+    memory.pool.pinnedSize += size
   }
   releaseSlab(memory)
   return size
@@ -70,10 +70,10 @@ export function releaseCached(bytes: Uint8Array): number {
 function unpin(slab: Slab): void {
   if (!slab.isPinned) return
   slab.isPinned = false
-  slab.home.pinnedSize -= slab.byteLength
+  slab.pool.pinnedSize -= slab.byteLength
 }
 
-/** Of a pool, so that holding it costs no more than what was cut from it lately. */
+/** Whether the bytes lie in a slab. Retaining them then pins only pieces of about the same age. */
 export function isPooled(bytes: Uint8Array): boolean {
   return bytes.buffer instanceof Slab
 }
@@ -83,72 +83,72 @@ export function releaseAll(chunks: readonly Uint8Array[]): void {
 }
 
 function releaseSlab(slab: Slab): void {
-  slab.holds--
-  if (slab.holds > 0) return
-  if (slab.holds < 0) throw new Error(`assertion: bytes of a slab of ${slab.byteLength} are let go of twice`)
+  slab.refCount--
+  if (slab.refCount > 0) return
+  if (slab.refCount < 0) throw new Error(`assertion: bytes of a slab of ${slab.byteLength} are released twice`)
   unpin(slab)
-  slab.home.free(slab)
+  slab.pool.free(slab)
 }
 
 /** Free memory of one size. */
 interface FreeList {
   readonly slabs: Slab[]
-  /** How many have lain here all the time since the last `trim`. */
+  /** The number of slabs that have stayed unused since the last `trim`. */
   idleCount: number
 }
 
 export class SlabPool {
   readonly #keepSize: number
   readonly #poisons: boolean
-  /** By size, a power of two each. */
+  /** Free slabs by size, which is a power of two. */
   readonly #free = new Map<number, FreeList>()
   #freeSize = 0
   #current: Slab | null = null
   #cutSize = 0
-  /** Bytes of memory that was kept and stays in use, since some hold a piece of it: slow readers, slow writes. */
+  /** Bytes of slabs that the cache has released but that slow consumers or slow writes still reference. */
   pinnedSize = 0
 
   /**
-   * @param options.keepSize bytes of free memory that are kept for later; beyond that it is left to the collector. Too
-   *   little is dear: twelve cold fetches at a time took and dropped more than 32 MiB again and again, which cost 1.0
-   *   CPU s/GB and a peak of 260 MB instead of 0.6 and 220 MB.
-   * @param options.poisons free memory is overwritten, so that whoever reads on is found out
+   * @param options.keepSize bytes of free memory to keep for reuse; the rest is garbage collected. Too little is
+   *   expensive: at 32 MiB, twelve concurrent cold fetches cost 1.0 CPU s/GB and a peak of 260 MB instead of 0.6 and
+   *   220 MB.
+   * @param options.poisons overwrites freed memory, to expose any use after release
    */
   constructor(options: { readonly keepSize?: number; readonly poisons?: boolean } = {}) {
     this.#keepSize = options.keepSize ?? 128 * 1024 * 1024
     this.#poisons = options.poisons ?? false
   }
 
-  /** Bytes of free memory that are kept. */
+  /** Bytes of free memory kept for reuse. */
   get freeSize(): number {
     return this.#freeSize
   }
 
-  /** `size` bytes of any content, held by the caller. */
+  /** Returns `size` uninitialised bytes, which the caller must release. */
   take(size: number): Buffer {
     const slab = this.#slab(size)
-    slab.holds = 1
+    slab.refCount = 1
     return Buffer.from(slab, 0, size)
   }
 
-  /** As take, for bytes that are kept about as long as what was cut before and after them. */
+  /** Like `take`, but from a shared slab: for bytes that live about as long as those allocated around them. */
   cut(size: number): Buffer {
     if (size > MAX_CUT_SIZE) return this.take(size)
     let slab = this.#current
     if (slab === null || size > SLAB_SIZE - this.#cutSize) {
       if (slab !== null) releaseSlab(slab)
       slab = this.#slab(SLAB_SIZE)
-      slab.holds = 1
+      slab.refCount = 1
       this.#current = slab
       this.#cutSize = 0
     }
     const start = this.#cutSize
     this.#cutSize += (size + ALIGNMENT - 1) & -ALIGNMENT
-    slab.holds++
+    slab.refCount++
     return Buffer.from(slab, start, size)
   }
 
-  /** For release alone. */
+  /** Called by `release` only. */
   free(slab: Slab): void {
     if (this.#poisons) new Uint8Array(slab).fill(POISON)
     const size = slab.byteLength
@@ -159,7 +159,7 @@ export class SlabPool {
     else free.slabs.push(slab)
   }
 
-  /** Leaves to the collector what has not been needed since the last call. */
+  /** Drops the free slabs that have not been needed since the last call. */
   trim(): void {
     for (const [size, free] of this.#free) {
       free.slabs.splice(0, free.idleCount)

@@ -1,10 +1,10 @@
-// Texts as keys of a Map or Set, however long they are.
+// Strings of any length as keys of a Map or Set.
 
 import { createHash } from 'node:crypto'
 
-/** V8 hashes longer strings by their length alone: each is compared with each, 32 KB of it where they begin alike. */
+/** V8 hashes longer strings by their length alone, so all of one length collide and are compared in full. */
 const MAX_HASHED_LENGTH = 16_383
-/** What no other key begins with. */
+/** Marks a digest; no other key starts with it. */
 const MARK = '\u0000'
 
 /** The text, or a digest in its place. */

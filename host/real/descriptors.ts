@@ -24,7 +24,7 @@ const LEARNED_LIMIT_MS = 60_000
 type Use = 'file' | 'probe' | 'connection'
 
 export class DescriptorBudget implements FileDescriptors {
-  /** Infinity where the system does not tell it, until an open has failed. */
+  /** Infinity on systems that do not report the limit, until an open has failed. */
   limit = Number.POSITIVE_INFINITY
   #usedCount = 0
   /** Files and probes. */

@@ -62,16 +62,16 @@ const reasons: Readonly<Record<string, DiskErrorReason>> = {
   ENFILE: 'exhausted',
 }
 
-/** Errors of Node are no `instanceof Error` where Jest runs us, which has an Error of its own. */
+/** Under Jest, which has its own Error class, Node's errors fail `instanceof Error`. */
 function diskError(path: string, error: unknown): DiskError {
   if (error instanceof DiskError) return error
   if (!types.isNativeError(error)) return new DiskError('failed', path, String(error))
   const code = 'code' in error ? String(error.code) : ''
-  // Not Node's text, which names the call and the path, in this order or another.
+  // Node's message is not used, because it repeats the call and the path in varying order.
   return new DiskError(reasons[code] ?? 'failed', path, systemText(code) ?? error.message)
 }
 
-/** Node builds its map anew at each call, 0.1 ms: too much for files that are often not there. */
+/** Cached because Node rebuilds the map at each call, which would add 0.1 ms to every look at a missing file. */
 let systemTexts: ReadonlyMap<string, string> | null = null
 
 function systemText(code: string): string | null {
@@ -116,7 +116,7 @@ export class RealDisk implements Disk {
   }
 
   open(path: string, mode: 'read' | 'write'): DiskFile {
-    // No flag of Node's says "read, write, create, keep what is there".
+    // None of Node's flag strings opens for reading and writing, creates, and neither truncates nor appends.
     const flags = mode === 'read' ? constants.O_RDONLY : constants.O_RDWR | constants.O_CREAT
     const descriptor = attemptOpening(path, () => openSync(path, flags))
     descriptors.opened('file')
@@ -173,7 +173,7 @@ export class RealDisk implements Disk {
   }
 
   syncDirectory(path: string): void {
-    // Windows opens no directories, and journals their entries itself.
+    // Windows cannot open directories, and journals their entries itself.
     if (process.platform === 'win32') return
     const descriptor = attemptOpening(path, () => openSync(path, 'r'))
     try {
@@ -226,8 +226,8 @@ export class RealDisk implements Disk {
 }
 
 /**
- * Not mkdirSync's own `recursive`, which never returns where the parent exists and takes no entries (/proc). Partitions
- * come by the thousand, each new and in a directory that is there: one call then.
+ * mkdirSync's `recursive` option is not used, because it never returns if the parent exists and accepts no entries
+ * (/proc). The common case, a new partition in an existing directory, takes one system call.
  */
 function makeWithParents(path: string): void {
   try {
@@ -252,11 +252,11 @@ class RealFile implements DiskFile {
   readonly #hasLinkCount: boolean
   #descriptor: number
   #size: number
-  /** Calls in the pool. The descriptor is closed after the last: its number may name another file by the next open. */
+  /** Calls in the thread pool. The descriptor is closed only after the last, since an open may reuse its number. */
   #pending = 0
   #isClosed = false
   readonly #failedCloses: FailedCloses
-  /** With the time of creation, because inode numbers are reused. */
+  /** The inode number and the creation time, because inode numbers are reused. */
   readonly #fileId: string
   #writeCount = 0
   /** `#writeCount` at the start of the last sync that succeeded. */
@@ -409,7 +409,7 @@ class RealFile implements DiskFile {
     descriptors.closed('file')
     if (error === null) return
     this.#failedCloses.report(this.path, error)
-    if (this.#writeCount > this.#syncedWriteCount) this.#failedCloses.keep(this.path, this.#fileId, error)
+    if (this.#writeCount > this.#syncedWriteCount) this.#failedCloses.record(this.path, this.#fileId, error)
   }
 
   #begin(): void {
@@ -422,12 +422,12 @@ class RealFile implements DiskFile {
     if (this.#isClosed && this.#pending === 0) this.#closeDescriptor()
   }
 
-  /** After a failed write nobody knows how much of it is in the file. */
+  /** Reads the size from the file system, because a failed write may have been partial. */
   #measure(): void {
     try {
       this.#size = fstatSync(this.#descriptor).size
     } catch {
-      // XFS answers nothing any more once it has failed. What there is to tell is the error of the write.
+      // After a failure XFS fails every call. The caller reports the error of the write instead.
     }
   }
 
@@ -446,7 +446,7 @@ function dropWritten(chunks: readonly Uint8Array[], written: number): readonly U
   return rest
 }
 
-/** Partitions may lie on another disk, behind a link. One that leads nowhere is none. */
+/** A partition may be a symbolic link to another disk. A dangling link is not a directory. */
 function leadsToDirectory(path: string): boolean {
   return attempt(path, () => {
     try {

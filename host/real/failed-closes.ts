@@ -23,8 +23,8 @@ export class FailedCloses {
       this.#logger.warn('closing a file failed', { path, error: error.message })
   }
 
-  /** The file had writes that no fsync had covered. */
-  keep(path: string, fileId: string, error: DiskError): void {
+  /** Records the error of a file that had writes which no fsync had covered. */
+  record(path: string, fileId: string, error: DiskError): void {
     const [oldest] = this.#kept.keys()
     if (oldest !== undefined && this.#kept.size >= MAX_KEPT) this.#kept.delete(oldest)
     this.#kept.set(path, { fileId, error })

@@ -1,3 +1,3 @@
-// Node's timers as they are when this is loaded: a test may put others in their place while its broker runs.
+// Node's timers, captured at load time because a test may install fake ones while its broker runs.
 
 export const { setTimeout, clearTimeout, setInterval, clearInterval, setImmediate } = globalThis

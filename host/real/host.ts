@@ -11,13 +11,13 @@ import { RealNetwork } from './network.ts'
 import { realRandom } from './random.ts'
 import { holdProcess, realClock, realTimers } from './time.ts'
 
-/** Memory of batches that was not needed for so long is given back. */
+/** Pooled memory that was unused for this long is freed. */
 const TRIM_INTERVAL_MS = 10_000
 
 export interface RealHostOptions {
   /** Events below this level are dropped; `info` when not given. */
   readonly logLevel?: LogLevel
-  /** `json`: an object a line; `text` when not given. */
+  /** `json` writes one object per line. The default is `text`. */
   readonly logFormat?: LogFormat
   /** Where log lines go, newline included; the standard error when not given. */
   readonly writeLog?: (line: string) => void
@@ -27,7 +27,7 @@ export interface RealHostOptions {
 
 export function realHost(options: RealHostOptions = {}): Host {
   const slabs = new SlabPool({ poisons: options.poisonsSlabs ?? false })
-  trimNowAndThen(slabs)
+  trimPeriodically(slabs)
   const logger = new StreamLogger(
     options.logLevel ?? 'info',
     options.logFormat ?? 'text',
@@ -49,8 +49,8 @@ export function realHost(options: RealHostOptions = {}): Host {
   }
 }
 
-/** For as long as somebody has the pool: a process may have many hosts, one after the other. */
-function trimNowAndThen(slabs: SlabPool): void {
+/** Trims until the pool is garbage collected. The reference is weak because a process may create many hosts. */
+function trimPeriodically(slabs: SlabPool): void {
   const pool = new WeakRef(slabs)
   const trimming = setInterval(() => {
     const slabs = pool.deref()
@@ -69,7 +69,7 @@ function usage(): Usage {
   }
 }
 
-/** Reading it takes a file descriptor on Linux. Without one the peak stands in, which needs none. */
+/** Reading the RSS takes a file descriptor on Linux. If none is free, the peak RSS is used instead. */
 function residentSize(): number {
   try {
     return process.memoryUsage.rss()

@@ -1,10 +1,9 @@
 // The lock that keeps two brokers off one data directory.
 //
 // Apache Kafka takes a POSIX record lock on the file `.lock` and leaves the file behind. The kernel drops such a lock
-// with its process, however that ends, so there is never a stale one to clean up. Node has no call for record locks,
-// but the SQLite that it carries takes one on the file it opens (and LockFileEx on Windows): a database of nought
-// bytes, never written, is exactly Kafka's lock file. Its byte range lies within Kafka's, so that each sees the other's
-// lock.
+// when its process ends in any way, so no lock is ever stale. Node has no call for record locks, but its built-in
+// SQLite takes one on the file that it opens (LockFileEx on Windows), and an empty database that is never written is
+// exactly Kafka's lock file. SQLite's byte range lies within Kafka's, so each sees the other's lock.
 
 import {
   accessSync,
@@ -29,14 +28,14 @@ const sqliteNotADatabase = 26
 const maxPathSize = 504
 
 export function lockFile(path: string): DiskLock {
-  // SQLite opens a file that it may not write read-only, and then takes no lock that keeps anybody out.
+  // SQLite opens an unwritable file read-only, and then takes no exclusive lock.
   if (existsSync(path)) accessSync(path, constants.R_OK | constants.W_OK)
   const { DatabaseSync } = loadSqlite()
   let database: InstanceType<typeof DatabaseSync> | null = null
   try {
     database = new DatabaseSync(path)
-    // With its journal in memory no second file appears beside the lock. (OFF is refused in silence: Node opens
-    // databases in defensive mode.)
+    // An in-memory journal avoids a second file beside the lock. journal_mode = OFF is silently ignored, because Node
+    // opens databases in defensive mode.
     database.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE')
   } catch (error) {
     database?.close()
@@ -44,7 +43,8 @@ export function lockFile(path: string): DiskLock {
     if (code === sqliteBusy) {
       throw new DiskError('locked', path, `locked by ${lockHolder(path)}; stop it or choose another directory`)
     }
-    // SQLite does not say why. (Never where the lock may be held: a close of the file would drop it.)
+    // SQLite does not report the cause. Opening the file here is safe only because the lock is not held: closing the
+    // file would drop it.
     if (code === sqliteCannotOpen) {
       closeSync(openSync(path, 'a'))
       const size = Buffer.byteLength(realpathSync(path))
@@ -79,7 +79,10 @@ function loadSqlite(): typeof import('node:sqlite') {
   }
 }
 
-/** Linux tells who holds a lock; a line reads `3: POSIX  ADVISORY  WRITE 10432 fe:00:9979565 1073741824 1073742335`. */
+/**
+ * Finds the holder in /proc/locks, where a line reads `3: POSIX  ADVISORY  WRITE 10432 fe:00:9979565 1073741824
+ * 1073742335`.
+ */
 function lockHolder(path: string): string {
   try {
     const inode = statSync(path).ino
@@ -90,7 +93,7 @@ function lockHolder(path: string): string {
       }
     }
   } catch {
-    // Not Linux: the message does without the pid.
+    // Outside Linux the message has no pid.
   }
   return 'another process'
 }

@@ -1,12 +1,12 @@
 // TCP, through node:net.
 //
-// Bytes are received into one buffer for the whole process (`onread`): measured half to a quarter of the CPU per byte
-// of 'data' events, which allocate 64 KiB a read. The rest of a large frame is received where its owner wants it. A
-// server's sockets do not take that option, so an accepted connection is taken off its socket (paused, hence before the
-// first read) and given to a new one.
+// Bytes are received into one buffer for the whole process (`onread`). That takes a quarter to a half of the CPU per
+// byte of 'data' events, which allocate 64 KiB per read. The rest of a large frame is received into its owner's buffer.
+// A server's sockets do not accept the `onread` option, so the handle of an accepted socket is moved to a new Socket
+// while it is still paused.
 //
-// Small output is gathered in one buffer for the whole process, which the operating system as a rule takes at once;
-// only what it does not take keeps its place there. Large output goes out as it lies.
+// Small output is copied into one buffer for the whole process. The operating system usually accepts it at once, and
+// only unsent bytes keep their space in the buffer. Large output is written without a copy.
 
 import { lookup, lookupService } from 'node:dns/promises'
 import {
@@ -34,38 +34,39 @@ import {
   NetworkError,
 } from '../network.ts'
 import { descriptors } from './descriptors.ts'
+import { FairScheduler, type ScheduledTask } from './fair-scheduler.ts'
 import { setImmediate, setTimeout } from './globals.ts'
 import { Outbox, type OutboxOwner } from './outbox.ts'
 import { realClock, realTimers } from './time.ts'
-import { type Sharer, TurnShare } from './turn-share.ts'
 
-/** One read takes at most this much; larger brings nothing more (measured: 64 KiB 0.17, 256 KiB 0.11 CPU s/GB). */
+/** The most that one read receives. More gains nothing (measured: 0.17 CPU s/GB at 64 KiB, 0.11 at 256 KiB). */
 const receiveBufferSize = 256 * 1024
 
 const sendBufferSize = 256 * 1024
 /** Output of several chunks up to this size is copied together. */
 const maxGatheredSize = 32 * 1024
 
-/** Unsent bytes above which `write` answers false: enough for a fetch answer to be in flight while the next is made. */
+/** Above this many unsent bytes `write` returns false. One fetch response fits while the next is prepared. */
 const highWaterMark = 1024 * 1024
 
-/** As the kernel's default, which it cuts to net.core.somaxconn. */
+/** The kernel's default. The kernel caps the value at net.core.somaxconn. */
 const backlog = 4096
 /**
- * Listening sockets per port, each with `backlog` connections that wait to be accepted. One overflowed when ten
- * thousand clients came at once: of 40,000 visits 1,000 to 2,000 were reset before they were answered; with four none.
+ * Listening sockets per port, each with its own backlog. A single one overflows when ten thousand clients connect at
+ * once: 1,000 to 2,000 of 40,000 connections are reset before their response, against none with four.
  */
 const acceptQueues = process.platform === 'linux' ? 4 : 1
-/** How often and for how long who opens a port waits for another who does. */
-const MAX_TURNS = 100
-const TURN_MS = 10
+/** How often, and at what interval, a broker retries the port lock while another one holds it. */
+const MAX_LOCK_ATTEMPTS = 100
+const LOCK_RETRY_MS = 10
 /** SO_REUSEPORT: Linux spreads the connections over the sockets. */
 const shared = { reusePort: acceptQueues > 1 }
 
 /**
- * With so many connections accepted and open the young generation grows no more, until they are half as many. It grows
- * by what survives, and of an accept nearly everything does: ten thousand took it to its 16 MB (32 MB resident, 147 MB
- * in all; so 112 MB), and a scavenge to 20 ms. With few connections little survives, and a large one is cheap.
+ * From this many accepted connections on, V8's young generation stops growing, until half of them have closed. It grows
+ * with the objects that survive, and nearly all objects of an accept do: ten thousand connections take it to its 16 MB
+ * maximum (32 MB resident; 147 MB in all instead of 112 MB) and a scavenge to 20 ms. With few connections little
+ * survives, and a large young generation is cheap.
  */
 const manyConnections = 1000
 let acceptedCount = 0
@@ -115,9 +116,9 @@ export class RealNetwork implements Network {
       await Promise.all(servers.map(close))
     }
     const bindHost = await hostToBind(host)
-    // Sockets that share a port would share it with another broker too: the first look is one that does not, and
-    // nobody else looks meanwhile.
-    const turn = port === 0 || acceptQueues === 1 ? null : await takeTurn(port)
+    // With SO_REUSEPORT a bind succeeds even if another broker has the port. So an exclusive bind checks the port
+    // first, under a lock that keeps other brokers from doing the same.
+    const lock = port === 0 || acceptQueues === 1 ? null : await lockPort(port)
     try {
       if (port !== 0 && acceptQueues > 1) await close(await open({ host: bindHost, port }, accept))
       servers.push(await open({ host: bindHost, port, ...shared }, accept))
@@ -131,7 +132,7 @@ export class RealNetwork implements Network {
       await closeAll()
       throw error
     } finally {
-      if (turn !== null) await close(turn)
+      if (lock !== null) await close(lock)
     }
   }
 
@@ -153,14 +154,14 @@ export class RealNetwork implements Network {
     }
   }
 
-  /** As InetAddress.getLocalHost().getCanonicalHostName() in Java: the name that its address has. */
+  /** The reverse lookup of the host name's address, like Java's InetAddress.getLocalHost().getCanonicalHostName(). */
   async ownName(): Promise<string> {
     const name = hostname()
     try {
       const { address } = await lookup(name, { order: 'ipv4first' })
       return (await lookupService(address, 0)).hostname
     } catch {
-      return name // nobody else knows more of it
+      return name // The name does not resolve, so it is used as it is.
     }
   }
 }
@@ -189,16 +190,16 @@ function open(options: ListenOptions, onAccept: (accepted: Socket) => void): Pro
 }
 
 /**
- * A socket with a name and no file, which one process at a time can have. null: there is none to be had, which keeps
- * nobody from a port that is free.
+ * Locks a port by binding an abstract Unix socket, which only one process can hold. Returns null if the lock is not
+ * available; the caller then binds the port without it.
  */
-async function takeTurn(port: number): Promise<Server | null> {
-  for (let attempt = 0; attempt < MAX_TURNS; attempt++) {
+async function lockPort(port: number): Promise<Server | null> {
+  for (let attempt = 0; attempt < MAX_LOCK_ATTEMPTS; attempt++) {
     try {
-      return await open({ path: `\0milena ${port}` }, (stranger) => stranger.destroy())
+      return await open({ path: `\0milena ${port}` }, (socket) => socket.destroy())
     } catch (error) {
       if (!(error instanceof NetworkError) || error.code !== 'EADDRINUSE') return null
-      await new Promise((resolve) => setTimeout(resolve, TURN_MS))
+      await new Promise((resolve) => setTimeout(resolve, LOCK_RETRY_MS))
     }
   }
   return null
@@ -210,7 +211,7 @@ function close(server: Server): Promise<void> {
   })
 }
 
-/** null when the peer is gone already. */
+/** Moves an accepted socket's handle into a RealConnection. Returns null if the peer has already disconnected. */
 function adopt(accepted: Socket): Connection | null {
   const holder = accepted as unknown as { _handle: object | null }
   const handle = holder._handle
@@ -227,38 +228,38 @@ class OwnedSocket extends Socket {
   owner: RealConnection | null = null
 }
 
-/** What node:net does not tell otherwise. */
-interface SocketInside {
+/** Internals of node:net that its public API does not expose. */
+interface SocketInternals {
   readonly writableLength: number
-  /** `writelen`: of the write under way. */
+  /** `writelen` is the size of the write in flight. */
   readonly _writableState: { readonly writelen: number }
   readonly _handle: { readonly writeQueueSize: number } | null
 }
 
-/** What the next read of the socket that has just been read goes into; undefined: the same as before. */
+/** The buffer for the next read of the socket that was just read; undefined keeps its current buffer. */
 let nextBuffer: Uint8Array | undefined = receiveBuffer
 
-const reads = new TurnShare({ clock: realClock, timers: realTimers }, 'resume')
-const sends = new TurnShare({ clock: realClock, timers: realTimers }, 'work')
+const reads = new FairScheduler({ clock: realClock, timers: realTimers }, 'resume')
+const sends = new FairScheduler({ clock: realClock, timers: realTimers }, 'work')
 
 const onread = {
-  /** Asked once when a socket begins, and right after each `callback`. */
+  /** Called once when a socket is created, and right after each `callback`. */
   buffer: () => {
     const next = nextBuffer
     nextBuffer = receiveBuffer
     return next
   },
-  /** Answers whether the socket is read on. */
+  /** Returning false pauses the socket. */
   callback(this: OwnedSocket, size: number, buffer: Uint8Array) {
     const { owner } = this
     const next = owner?.onRead(size, buffer)
     nextBuffer = next
-    return owner === null || size < buffer.length || owner.mayReadOn()
+    return owner === null || size < buffer.length || owner.mayKeepReading()
   },
 }
 
 let sendBuffer = Buffer.allocUnsafeSlow(sendBufferSize)
-/** Before this lie bytes that are not sent yet. */
+/** The start of the free space in `sendBuffer`. The bytes before it may be unsent. */
 let sendStart = 0
 
 function gather(chunks: readonly Uint8Array[], size: number): Uint8Array {
@@ -275,21 +276,21 @@ function gather(chunks: readonly Uint8Array[], size: number): Uint8Array {
   return sendBuffer.subarray(sendStart, position)
 }
 
-class RealConnection implements Connection, OutboxOwner, Sharer {
+class RealConnection implements Connection, OutboxOwner, ScheduledTask {
   remote: Address = { host: '', port: 0 }
   readonly #socket: OwnedSocket
   #events: ConnectionEvents | null = null
   #error: NetworkError | null = null
-  /** A write has answered false. */
+  /** A write has returned false, and `onDrain` has not been called yet. */
   #owesDrain = false
   readonly #isAccepted: boolean
   #isDescriptorCounted: boolean
-  /** Parts of files that are being sent, and what waits behind them; null: there are none. */
+  /** The file parts being sent and the output queued behind them; null if there are none. */
   #outbox: Outbox | null = null
   #endsWhenSent = false
   #isPaused = false
   #isClosed = false
-  #closeIsTold = false
+  #hasEmittedClose = false
 
   /** `handle` and `manualStart` are options of node:net that its types leave out. */
   constructor(accepted: { handle?: object; manualStart?: boolean }) {
@@ -326,7 +327,7 @@ class RealConnection implements Connection, OutboxOwner, Sharer {
 
   start(events: ConnectionEvents): void {
     this.#events = events
-    if (this.#isClosed) setImmediate(() => this.#tellClose())
+    if (this.#isClosed) setImmediate(() => this.#emitClose())
     else this.#socket.resume()
   }
 
@@ -342,14 +343,14 @@ class RealConnection implements Connection, OutboxOwner, Sharer {
       const outbox = new Outbox(this, sends, chunks)
       if (outbox.send()) return true
       this.#outbox = outbox
-      // A peer that ends its half gets the rest all the same.
+      // A peer that half-closes the connection still gets the rest.
       socket.allowHalfOpen = true
     }
     this.#owesDrain = true
     return false
   }
 
-  /** For Outbox, and when there is none: as `write`. */
+  /** Like `write`, but bypasses the outbox. Used by Outbox, and when there is none. */
   writeNow(chunks: readonly Uint8Array[]): boolean {
     const socket = this.#socket
     let size = 0
@@ -380,17 +381,17 @@ class RealConnection implements Connection, OutboxOwner, Sharer {
     socket.cork()
     for (let index = 0; index < chunks.length; index++) socket.write(chunks[index]!)
     socket.uncork()
-    // At once where it can be: the next piece of a file is read into the same memory, while the cache holds it.
+    // Released at once if possible, so that the next file piece reuses the memory while it is in the CPU cache.
     if (socket.writableLength === 0) releaseAll(chunks)
-    // Called however it ends, also when the socket is destroyed.
+    // The callback runs in every case, also when the socket is destroyed.
     else socket.write(nothing, () => releaseAll(chunks))
   }
 
   unsentSize(): number {
-    const { writableLength, _writableState, _handle } = this.#socket as unknown as SocketInside
+    const { writableLength, _writableState, _handle } = this.#socket as unknown as SocketInternals
     const laterSize = this.#outbox?.size ?? 0
     if (writableLength === 0 || _handle === null) return writableLength + laterSize
-    // Node counts a write as a whole until it has ended; libuv, what the system has taken of it.
+    // Node counts a write in full until it completes, whereas libuv subtracts what the kernel has accepted.
     const { writelen } = _writableState
     return writableLength - writelen + Math.min(writelen, _handle.writeQueueSize) + laterSize
   }
@@ -405,13 +406,13 @@ class RealConnection implements Connection, OutboxOwner, Sharer {
     if (!reads.isInterrupted(this)) this.#socket.resume()
   }
 
-  /** After a read that was full. */
-  mayReadOn(): boolean {
-    return this.#isPaused || reads.mayGoOn(this)
+  /** Called after a read that filled its buffer. False pauses the socket until `proceed`. */
+  mayKeepReading(): boolean {
+    return this.#isPaused || reads.mayProceed(this)
   }
 
-  /** TurnShare: with reading. */
-  goOn(): void {
+  /** Called by FairScheduler: reading may continue. */
+  proceed(): void {
     if (!this.#isPaused) this.#socket.resume()
   }
 
@@ -432,7 +433,7 @@ class RealConnection implements Connection, OutboxOwner, Sharer {
     this.#isDescriptorCounted = false
   }
 
-  /** Answers where the next bytes go; undefined: where these went. */
+  /** Returns the buffer for the next read; undefined keeps the current one. */
   onRead(size: number, buffer: Uint8Array): Uint8Array | undefined {
     const events = this.#events
     if (events === null) return undefined
@@ -446,25 +447,25 @@ class RealConnection implements Connection, OutboxOwner, Sharer {
   }
 
   onDrain(): void {
-    if (this.#outbox !== null) this.#outbox.goOn()
-    else this.#tellDrain()
+    if (this.#outbox !== null) this.#outbox.proceed()
+    else this.#emitDrain()
   }
 
-  /** Outbox: the socket has been given all of it, and takes more. Not called within `write`. */
+  /** Called by Outbox when the socket has accepted all of its output. Never called within `write`. */
   onOutboxEmpty(): void {
     this.#outbox = null
     this.#socket.allowHalfOpen = false
     if (this.#endsWhenSent || this.#socket.readableEnded) this.#socket.end()
-    else this.#tellDrain()
+    else this.#emitDrain()
   }
 
-  /** Outbox: what was announced cannot be sent. */
+  /** Called by Outbox when a file part cannot be read, so the response cannot be completed. */
   onUnreadable(error: Error): void {
     this.#error ??= new NetworkError('EIO', error.message)
     this.#socket.destroy()
   }
 
-  #tellDrain(): void {
+  #emitDrain(): void {
     if (!this.#owesDrain) return
     this.#owesDrain = false
     this.#events?.onDrain()
@@ -475,12 +476,12 @@ class RealConnection implements Connection, OutboxOwner, Sharer {
     this.#outbox?.drop()
     if (this.#isAccepted) countAccepted(-1)
     this.#uncountDescriptor()
-    this.#tellClose()
+    this.#emitClose()
   }
 
-  #tellClose(): void {
-    if (this.#events === null || this.#closeIsTold) return
-    this.#closeIsTold = true
+  #emitClose(): void {
+    if (this.#events === null || this.#hasEmittedClose) return
+    this.#hasEmittedClose = true
     this.#events.onClose(this.#error)
   }
 

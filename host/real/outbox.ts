@@ -1,33 +1,33 @@
-// Output with parts of files in it, piece by piece:
+// Sends output that contains file parts, one piece at a time:
 //
-//   bytes · part · bytes · part … ──► bytes and a piece ──► the socket takes it at once: the next, while the turn lasts
-//                                                       └─► it does not: when it has drained
+//   bytes · part · bytes · part … ──► bytes and a piece ──► accepted at once: next piece, within the time budget
+//                                                       └─► not accepted: next piece after the drain
 //
-// Cheaper than to read all of it first, by a quarter of the CPU (docs/decisions/fetch-without-sendfile.md).
+// This takes a quarter less CPU than reading everything first (docs/decisions/fetch-without-sendfile.md).
 
 import { DiskError } from '../disk.ts'
 import { type Chunk, dropChunks, type FilePart, isPart } from '../file-part.ts'
-import type { Sharer, TurnShare } from './turn-share.ts'
+import type { FairScheduler, ScheduledTask } from './fair-scheduler.ts'
 
 export interface OutboxOwner {
-  /** False: the socket does not keep up; `goOn` follows when it has drained. */
+  /** False: the socket does not keep up; `proceed` follows when it has drained. */
   writeNow(chunks: readonly Uint8Array[]): boolean
   onOutboxEmpty(): void
-  /** What was announced cannot be sent. */
+  /** A file part cannot be read, so the response cannot be completed. */
   onUnreadable(error: DiskError): void
 }
 
-export class Outbox implements Sharer {
+export class Outbox implements ScheduledTask {
   readonly #owner: OutboxOwner
-  readonly #turn: TurnShare
+  readonly #scheduler: FairScheduler
   readonly #chunks: Chunk[]
-  /** Of the first of them that is not sent. */
+  /** The index of the first unsent chunk. */
   #index = 0
   #isDropped = false
 
-  constructor(owner: OutboxOwner, turn: TurnShare, chunks: readonly Chunk[]) {
+  constructor(owner: OutboxOwner, scheduler: FairScheduler, chunks: readonly Chunk[]) {
     this.#owner = owner
-    this.#turn = turn
+    this.#scheduler = scheduler
     this.#chunks = [...chunks]
   }
 
@@ -41,7 +41,7 @@ export class Outbox implements Sharer {
     return size
   }
 
-  /** Behind the others. */
+  /** Appends chunks to the queued output. */
   add(chunks: readonly Chunk[]): void {
     for (const chunk of chunks) this.#chunks.push(chunk)
   }
@@ -49,18 +49,18 @@ export class Outbox implements Sharer {
   /** True: the socket has taken all of it. False: onOutboxEmpty follows, unless the connection ends. */
   send(): boolean {
     while (this.#index < this.#chunks.length) {
-      if (!this.#turn.mayGoOn(this)) return false
+      if (!this.#scheduler.mayProceed(this)) return false
       const bytes: Uint8Array[] = []
-      const isHere = this.#take(bytes)
+      const isAvailable = this.#take(bytes)
       const isTaken = bytes.length === 0 || this.#owner.writeNow(bytes)
-      if (!isHere || !isTaken) return false
+      if (!isAvailable || !isTaken) return false
     }
     return true
   }
 
-  /** The socket has drained, a piece has come, or it is our turn again. */
-  readonly goOn = (): void => {
-    if (this.#isDropped || this.#turn.isInterrupted(this)) return
+  /** Called when the socket has drained, a piece has been read, or the scheduler resumes this outbox. */
+  readonly proceed = (): void => {
+    if (this.#isDropped || this.#scheduler.isInterrupted(this)) return
     if (this.send()) this.#owner.onOutboxEmpty()
   }
 
@@ -69,7 +69,7 @@ export class Outbox implements Sharer {
     dropChunks(this.#chunks.splice(this.#index))
   }
 
-  /** Adds what is in memory, and one piece of a file. False: that must be waited for. */
+  /** Collects the chunks in memory and one piece of a file. False: that piece is not available yet. */
   #take(bytes: Uint8Array[]): boolean {
     for (; this.#index < this.#chunks.length; this.#index++) {
       const chunk = this.#chunks[this.#index]!
@@ -87,7 +87,7 @@ export class Outbox implements Sharer {
 
   #pieceOf(part: FilePart): Uint8Array | null {
     try {
-      return part.take(this.goOn)
+      return part.take(this.proceed)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       this.#owner.onUnreadable(error)

@@ -1,5 +1,5 @@
-// Randomness of the operating system, drawn in blocks: one call into it costs as much as some hundred numbers. Read
-// from where Unix keeps it: node:crypto would bring OpenSSL along, 3.4 MB and 8 ms of a start.
+// Random bytes from the operating system, read in blocks because a system call costs as much as some hundred numbers.
+// They come from the Unix random device, since loading node:crypto with OpenSSL adds 3.4 MB and 8 ms to start-up.
 
 import { existsSync, openSync, readSync } from 'node:fs'
 import type { Random } from '../host.ts'
@@ -12,7 +12,7 @@ const block = new Uint32Array(1024)
 const blockBytes = new Uint8Array(block.buffer)
 let used = block.length
 
-/** Stays open: clients may use up all file handles, and must not take randomness away with them. */
+/** The device stays open, so that randomness is available when clients have used up all file descriptors. */
 let source = -1
 
 function fillFromSource(target: Uint8Array): Uint8Array {
@@ -21,7 +21,7 @@ function fillFromSource(target: Uint8Array): Uint8Array {
   return target
 }
 
-/** Windows. */
+/** The fallback for Windows, which has no random device. */
 function fillFromCrypto(target: Uint8Array): Uint8Array {
   return process.getBuiltinModule('node:crypto').randomFillSync(target)
 }

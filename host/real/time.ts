@@ -4,7 +4,7 @@ import { performance } from 'node:perf_hooks'
 import type { Clock, Timer, Timers } from '../host.ts'
 import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } from './globals.ts'
 
-/** setTimeout takes a 32-bit delay, and runs at once when given more: a longer wait is several. */
+/** setTimeout takes a 32-bit delay and fires at once if given more, so a longer wait is split. */
 const maxDelayMs = 2 ** 31 - 1
 
 export const realClock: Clock = {
@@ -31,7 +31,7 @@ class RealTimer implements Timer {
   }
 }
 
-/** Host.hold */
+/** Implements Host.hold. */
 export function holdProcess(): Timer {
   const handle = setInterval(() => {}, maxDelayMs)
   return { cancel: () => clearInterval(handle) }
@@ -39,8 +39,8 @@ export function holdProcess(): Timer {
 
 let turnCallbacks: (() => void)[] = []
 
-// The check phase follows the poll phase, in which the callbacks of all sockets and files that were ready have run: one
-// setImmediate for all that they asked for. What a callback asks for in turn waits for the next one.
+// The check phase follows the poll phase, in which the callbacks of all ready sockets and files have run. One
+// setImmediate serves all that they scheduled. What these callbacks schedule waits for the next iteration.
 function runEndOfTurn(): void {
   const callbacks = turnCallbacks
   turnCallbacks = []

@@ -1,29 +1,29 @@
-// A loop that may take long gives way every few milliseconds: to requests, and to the syncs that others wait for.
+// Cooperative scheduling. A long loop yields every few milliseconds, so that requests and fsync callbacks can run:
 //
-//   const slices = new TimeBudget(host)
+//   const budget = new TimeBudget(host)
 //   for (const each of many) {
-//     if (slices.isOver) await slices.next()
+//     if (budget.isOver) await budget.next()
 //     …
 //   }
 //
-// Where the caller decides whether it may take long, the loop is a generator. It yields where it could give way, and it
-// yields what it has to wait for:
+// If the caller decides whether the work may block, the loop is a generator. It yields where it could pause, and it
+// yields the I/O that it has to wait for:
 //
-//   await slices.run(loading())    others have their turn, and the pool waits
-//   atOnce(loading())              nobody has, and the event loop waits
+//   await budget.run(loading())    other events run in between, and I/O goes to the thread pool
+//   runBlocking(loading())         nothing else runs, and I/O blocks the event loop
 
 import type { Host } from '../host.ts'
 
-/** A wait for a device, in both ways. Its error is thrown where it was yielded. */
+/** An I/O operation that can run inline or in the thread pool. Its error is thrown at the `yield`. */
 export interface IoWait {
   inLoop(): void
   inPool(done: (error: Error | null) => void): void
 }
 
-/** Work that may take long, and yields where its caller could give way. */
+/** Long-running work that yields wherever its caller could pause it. */
 export type Coroutine<Result = void> = Generator<IoWait | undefined, Result, undefined>
 
-/** For a caller who cannot wait. */
+/** Runs a coroutine to its end on the main thread, for a caller that cannot wait. */
 export function runBlocking<Result>(steps: Coroutine<Result>): Result {
   let step = steps.next()
   while (step.done !== true) {
@@ -38,10 +38,10 @@ export function runBlocking<Result>(steps: Coroutine<Result>): Result {
   return step.value
 }
 
-/** Instead of the result of steps that were not wanted any more. */
-export const CANCELLED = Symbol('given up')
+/** The result of a coroutine that was cancelled. */
+export const CANCELLED = Symbol('cancelled')
 
-/** `isWanted` is asked wherever others may have had their turn. Once it says no, only `finally` blocks run. */
+/** Checks `isWanted` after every yield. Once it returns false, only the coroutine's `finally` blocks run. */
 export function* cancellable<Result>(
   isWanted: () => boolean,
   steps: Coroutine<Result | typeof CANCELLED>,
@@ -92,7 +92,7 @@ export class TimeBudget {
   }
 
   async #waitFor(wait: IoWait): Promise<unknown> {
-    // What it throws at once is the steps' to hear of too: they have to tidy up.
+    // A synchronous throw is passed to the coroutine too, so that it can clean up.
     const error = await new Promise((resolve) => wait.inPool(resolve)).catch((thrown: unknown) => thrown)
     this.#endMs = this.#host.clock.monotonic() + this.#sliceMs
     return error
@@ -104,7 +104,7 @@ export class TimeBudget {
   }
 }
 
-/** For work that any number of clients may ask for, and that takes memory while it runs: one after the other. */
+/** Runs coroutines one at a time, for work that takes memory and that any number of clients may request. */
 export class CoroutineQueue {
   readonly #host: Pick<Host, 'clock' | 'timers'>
   #last: Promise<unknown> = Promise.resolve()
@@ -115,7 +115,7 @@ export class CoroutineQueue {
 
   run<Result>(steps: Coroutine<Result>): Promise<Result> {
     const start = () => new TimeBudget(this.#host).run(steps)
-    // Of an error its own caller is told.
+    // An error rejects only the promise of the coroutine that threw it.
     const result = this.#last.then(start, start)
     this.#last = result
     return result

@@ -1,8 +1,8 @@
-// Work that is done again and again.
+// Periodic work.
 
 import type { Timer, Timers } from '../host.ts'
 
-/** Runs every so often, first after `firstMs`, until it is cancelled; never, when the interval is 0 ms or less. */
+/** Runs every `intervalMs`, first after `firstMs`, until cancelled. Never runs if the interval is 0 or less. */
 export function every(timers: Timers, intervalMs: number, run: () => void, firstMs = intervalMs): Timer {
   let isWanted = intervalMs > 0
   let next: Timer | null = null

@@ -1,4 +1,4 @@
-// Runs when the callback at hand ends, before anything else does.
+// A microtask runs when the current callback returns, before any other event.
 
-/** As it is when this is loaded: a test may put one of its own in its place while its broker runs, as Jest does. */
+/** Captured at load time, because a test framework such as Jest may replace the global while a broker runs. */
 export const { queueMicrotask } = globalThis

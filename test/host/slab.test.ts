@@ -46,7 +46,7 @@ t.test('letting go twice is a bug that shows', async (t) => {
   const pool = new SlabPool()
   const piece = pool.take(10)
   release(piece)
-  t.throws(() => release(piece), /let go of twice/)
+  t.throws(() => release(piece), /released twice/)
 })
 
 t.test('other memory may be held and let go of like that of a pool', async (t) => {
