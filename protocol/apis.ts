@@ -1,5 +1,4 @@
-// Every API that Apache Kafka 4.4 speaks, as rows: what ApiVersions, the dispatch and the documentation are derived
-// from.
+// The table of every API of Apache Kafka 4.4. ApiVersions, dispatch and the documentation are derived from it.
 //
 // `forwardable`: a broker passes the request on to the controller in an Envelope. `clusterAction`: brokers and
 // controllers only. `latestVersionUnstable`: the last version is not advertised unless unstable versions are switched
@@ -217,8 +216,8 @@ function api<Request extends Fields, Response extends Fields>(
 ): Api<Request, Response> {
   const key = request.apiKey
   const flexible = request.flexibleSince
-  // A client that asks for a version we lack must still be able to read the answer: no tagged fields in this one
-  // header.
+  // The ApiVersions response header has no tagged fields, so that a client that asked for an unsupported version can
+  // still read the response.
   const flexibleHeader = key === API_VERSIONS_KEY ? Number.POSITIVE_INFINITY : flexible
   return {
     key,

@@ -1,12 +1,12 @@
 // The compiler: from the declaration of a message and one of its versions to two straight-line functions.
 //
-// Every struct becomes one plain function; what the version lacks costs nothing at run time. All of a struct's fields
+// Every struct becomes one plain function, so fields that a version lacks cost nothing at run time. A struct's fields
 // are read into locals and put into one object literal, always in the same order, so that decoded values of all
-// versions share one shape. The source handed to `new Function` is made of declared names and numbers only, never of
+// versions share one shape. The source passed to `new Function` consists of declared names and numbers only, never of
 // input.
 //
-// Totality of decoders: the depth is that of the declaration; lengths are checked by the Reader, and the count of an
-// array against the least size its elements can have, which is computed here and never zero.
+// Decoders are safe on any input: their depth is that of the declaration, the Reader checks lengths, and an array's
+// count is checked against the minimum size of its elements, which is computed here and is never zero.
 
 import { UnencodableValue } from './errors.ts'
 import type { Field, Fields, ScalarType, Sized } from './field.ts'
@@ -17,7 +17,7 @@ import type { Writer } from './writer.ts'
 export type Decoder = (reader: Reader) => unknown
 export type Encoder = (writer: Writer<Sized>, value: unknown) => void
 
-/** Of a message, as schema.ts has it. */
+/** The definition of a message, as declared with schema.ts. */
 interface Definition {
   readonly name: string
   /** First flexible version (KIP-482: compact lengths, tagged fields); infinite when none is. */
@@ -57,7 +57,7 @@ const unencodable = (what: string): never => {
   throw new UnencodableValue(what)
 }
 
-/** What both directions share: which fields a version has, defaults, and the functions made so far. */
+/** The common base of the decoder and encoder generators: a version's fields, defaults, and the functions so far. */
 abstract class Source {
   protected readonly version: number
   protected readonly flexible: boolean
@@ -77,7 +77,7 @@ abstract class Source {
     return new Function('EMPTY', 'unencodable', source)(EMPTY, unencodable) as F
   }
 
-  /** The name of the function for a struct, which is made when asked for the first time. */
+  /** Returns the name of a struct's function, which is generated on first use. */
   protected struct(fields: Fields, path: string): string {
     return this.functionFor('struct', fields, path, (name) => this.structSource(fields, path, name))
   }
@@ -186,7 +186,7 @@ class DecoderSource extends Source {
     if (field.type === 'array') return this.#readArray(field, local, path, declare)
     if (field.type !== 'struct') return [`${target} = r.${this.#scalarMethod(field)}()`]
     const call = `${this.struct(field.fields!, path)}(r)`
-    // As a tagged field its absence is a varint of 0, elsewhere a byte of -1.
+    // A null struct is a varint of 0 in a tagged field, and a byte of -1 elsewhere.
     const isThere = field.tag === undefined ? 'r.present()' : 'r.uvarint() > 0'
     return [`${target} = ${this.isNullable(field) ? `${isThere} ? ${call} : null` : call}`]
   }
@@ -204,7 +204,7 @@ class DecoderSource extends Source {
     const count = `${local}Count`
     const lines = [`const ${count} = r.${this.method(field, 'count')}(${size})`]
     const initial = this.isNullable(field) ? `${count} < 0 ? null : []` : '[]'
-    // Most have one element; the first push would make room for seventeen.
+    // Most arrays have one element, and a first push would allocate room for seventeen.
     lines.push(`${declare ? 'let ' : ''}${local} = ${count} === 1 ? [${read}] : ${initial}`)
     lines.push(`if (${count} > 1) for (let i = 0; i < ${count}; i++) ${local}.push(${read})`)
     return lines
@@ -237,7 +237,7 @@ class EncoderSource extends Source {
     const tagged = this.tagged(fields)
     const lines: string[] = []
     for (const [key, field] of tagged) {
-      // No default is made for what is missing: it is not written.
+      // A missing field is not written, so its default need not be constructed.
       const isDefault = `$${key} === undefined || ${this.#isDefault(field, `$${key}`, `${path}.${key}`)}`
       lines.push(`const $${key} = value.${key}`, `const has_${key} = !(${isDefault})`)
     }
@@ -262,7 +262,7 @@ class EncoderSource extends Source {
     if (field.default === null) return `${value} === null`
     if (field.type === 'array' || field.type === 'bytes') return `${value} !== null && ${value}.length === 0`
     if (field.type === 'records') throw new Error(`${path}: records cannot be tagged, their chunks have no place there`)
-    // Loosely: what stands for an int64 may be a number.
+    // The comparison is loose because an int64 may be given as a number.
     if (field.type === 'int64') return `${value} == ${this.zero(field, path)}`
     if (field.type !== 'struct') return `${value} === ${this.zero(field, path)}`
     const fields = field.fields!

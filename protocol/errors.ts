@@ -1,8 +1,8 @@
-// The two ways in which bytes and values fail to meet.
+// The errors of decoding and encoding.
 //
-// A decoder throws `MalformedRequest` and nothing else, whatever the bytes; who owns the connection closes it. An
-// encoder throws `UnencodableValue`, which is always our own mistake: a handler made a value that the wire cannot
-// carry.
+// A decoder throws `MalformedRequest` and nothing else, for any input, and the owner of the connection then closes it.
+// An encoder throws `UnencodableValue`, which is always a broker bug: a handler produced a value that the wire format
+// cannot carry.
 
 export class MalformedRequest extends Error {
   override readonly name = 'MalformedRequest'

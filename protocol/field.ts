@@ -1,5 +1,5 @@
-// What the declaration of a message says of one field: its type, and the versions that have it. schema.ts has the words
-// in which it is said.
+// One field of a message declaration: its type, and the versions that have it. schema.ts has the functions that declare
+// fields.
 
 /** A tagged field (KIP-482) that the declaration does not know: kept, and written again in its place. */
 export interface UnknownTaggedField {
@@ -7,7 +7,7 @@ export interface UnknownTaggedField {
   readonly bytes: Uint8Array
 }
 
-/** Bytes, here or elsewhere: whoever sends a message may fetch them then. */
+/** Bytes of known length that need not be in memory. The sender of the message reads them when it needs them. */
 export interface Sized {
   readonly byteLength: number
 }
@@ -36,7 +36,7 @@ export interface Options<T> {
   readonly nullable?: true | number
   /** Written among the tagged fields, and only when it differs from its default. */
   readonly tag?: number
-  /** What stands for the field where a version lacks it; otherwise zero, empty, or a struct of defaults. */
+  /** The value in versions that lack the field. Without it, that is zero, empty, or a struct of defaults. */
   readonly default?: T | null
   /**
    * False for the one string that keeps its classic length in a flexible version: the client id of the request
@@ -51,9 +51,9 @@ export class Field<Out = unknown, In = unknown, Optional = unknown> {
   declare readonly in: In
   declare readonly optional: Optional
   readonly type: ScalarType | 'struct' | 'array'
-  /** Of an array. */
+  /** Set for an array. */
   readonly element: Field | undefined
-  /** Of a struct. */
+  /** Set for a struct. */
   readonly fields: Fields | undefined
   readonly since: number
   readonly until: number

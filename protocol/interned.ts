@@ -1,9 +1,8 @@
-// Strings out of bytes, for those that come again and again: names of topics and clients, ids of topics. Finding one by
-// a hash of its bytes costs a third of making it anew, leaves nothing for the collector, and what is found has its own
-// hash for maps already.
+// Interns strings that recur in requests: topic names, client ids and topic ids. A lookup by a hash of the bytes costs
+// a third of decoding them, creates no garbage, and returns a string whose hash for maps is already computed.
 //
-// What is found is compared, byte by byte: strings of the same hash cost no more than what is not kept. A table of
-// fixed size, in which the last comer wins, is the bound.
+// A hit is verified byte by byte, so a collision costs no more than a miss. The table has a fixed size, and a new entry
+// replaces the old one.
 
 const TABLE_SIZE = 1024
 const MAX_INTERNED_SIZE = 64
@@ -22,7 +21,7 @@ export function interned(memory: Buffer, at: number, size: number): string {
   const known = strings[place]!
   if (isSame(known, memory, at, size)) return known
   const text = memory.toString('utf8', at, at + size)
-  // Longer in bytes: it would never be found again.
+  // A string with multi-byte characters is not stored, because a lookup would never match it.
   if (text.length === size) strings[place] = text
   return text
 }

@@ -9,16 +9,15 @@ import { interned, internedUuid } from './interned.ts'
 import { MAX_STRING_SIZE } from './wire.ts'
 
 /**
- * Array elements and tagged fields that one message may have: what costs two bytes in a frame may cost a hundred as
- * an object, so that the frame limit alone does not bound memory. Far above what clients send: one request of a
- * client names some thousands of partitions at most.
+ * The most array elements and tagged fields in one message. Two bytes in a frame may take a hundred as an object, so
+ * the frame limit alone does not bound memory. Real requests name some thousands of partitions at most.
  */
 export const MAX_ELEMENTS = 1 << 20
 
 /**
- * V8 hashes longer strings by their length alone, so that a thousand names of this size, in a Set, are compared each
- * with each: 2,900 of them, which fit into a frame, stopped the broker for a minute. They count as more elements: some
- * 500 of them are what a batch of the metadata log has room for.
+ * V8 hashes longer strings by their length alone, so a Set of such names takes quadratic time: the 2,900 that fit in a
+ * frame would block the broker for a minute. Each therefore counts as many elements, which still admits the roughly 500
+ * that fit in a batch of the metadata log.
  */
 const MAX_HASHED_SIZE = 16_383
 const LONG_STRING_ELEMENTS = MAX_ELEMENTS / 512
@@ -28,7 +27,7 @@ const NO_MEMORY = Buffer.alloc(0)
 const NO_VIEW = new DataView(EMPTY.buffer)
 
 export class Reader {
-  /** All of the memory that the bytes lie in: frames are cut one after the other from the same. */
+  /** The whole buffer that contains the bytes. Consecutive frames usually share one. */
   #memory: Buffer = NO_MEMORY
   #view: DataView<ArrayBufferLike> = NO_VIEW
   #start = 0
@@ -40,7 +39,7 @@ export class Reader {
     this.reset(bytes, maxElements)
   }
 
-  /** Begins with other bytes. Making a view costs as much as reading a small message, so it is kept where it can be. */
+  /** Starts on new bytes. The views are reused if possible, since creating one costs as much as a small message. */
   reset(bytes: Uint8Array, maxElements = MAX_ELEMENTS): void {
     const { buffer, byteOffset, byteLength } = bytes
     if (buffer !== this.#view.buffer) {
@@ -53,7 +52,7 @@ export class Reader {
     this.#elementsLeft = maxElements
   }
 
-  /** From the start of the bytes. */
+  /** The position relative to the start of the bytes. */
   get position(): number {
     return this.#position - this.#start
   }
@@ -97,7 +96,7 @@ export class Reader {
   int64(): bigint {
     const at = this.#take(8)
     const low = this.#view.getInt32(at + 4)
-    // "None" and "from the start" are most of what clients send, and need not be made.
+    // Most values that clients send are -1 or 0, for which no BigInt needs to be allocated.
     if (this.#view.getInt32(at) === low && (low === -1 || low === 0)) return low === 0 ? 0n : -1n
     return this.#view.getBigInt64(at)
   }
@@ -175,7 +174,7 @@ export class Reader {
     if (size < 0 || size > MAX_STRING_SIZE) this.#fail(`string of size ${size}`)
     if (size > MAX_HASHED_SIZE) this.#spend(LONG_STRING_ELEMENTS)
     const text = interned(this.#memory, this.#take(size), size)
-    // A byte that is no UTF-8 becomes a character of three: no answer could name what was asked for.
+    // An invalid UTF-8 byte decodes to a three-byte character, so a response might be unable to repeat the string.
     if (size > MAX_STRING_SIZE / 3 && Buffer.byteLength(text) > MAX_STRING_SIZE)
       this.#fail(`string of ${size} bytes that are not UTF-8`)
     return text

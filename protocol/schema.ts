@@ -1,9 +1,9 @@
-// The words in which messages are declared, and the types that follow from them.
+// The functions that declare messages, and the types derived from the declarations.
 //
-// A struct is an object literal of fields in wire order. Versions are attributes of fields, so one declaration covers
-// every version of a message, and one object shape serves all of them: a field that a version lacks decodes to its
-// default and is left out when encoded. codec.ts turns (message, version) into straight-line functions on first use;
-// what is built here at load time is plain objects only. What a declaration says of a field is field.ts's to tell.
+// A struct is an object literal of fields in wire order. Versions are attributes of fields, so one declaration and one
+// object shape cover every version of a message: a field that a version lacks decodes to its default and is left out
+// when encoded. codec.ts compiles each (message, version) on first use; at load time only plain objects are built.
+// field.ts defines the attributes of a field.
 //
 //   export const HeartbeatRequest = request('Heartbeat', 12, versions(0, 4, { flexible: 4 }), {
 //     groupId: string(),
@@ -65,7 +65,7 @@ export const uint16 = scalar<number>('uint16')
 export const int32 = scalar<number>('int32')
 export const uint32 = scalar<number>('uint32')
 export const int64 = scalar<bigint>('int64')
-/** An int64 that is encoded from a number too, as which the broker keeps offsets and times: no bigint is made of it. */
+/** An int64 that can also be encoded from a number, so that offsets and timestamps need no bigint. */
 export const int64OrNumber = scalar<bigint, bigint | number>('int64')
 export const float64 = scalar<number>('float64')
 export const string = scalar<string>('string')
@@ -75,7 +75,7 @@ export const uuid = scalar<string>('uuid')
 export const bytes = scalar<Uint8Array>('bytes')
 /** Record batches, opaque: a view when decoded, taken by reference when encoded. */
 export const records = scalar<Uint8Array, Records>('records')
-/** As `records`; what is encoded may be read when it is sent (Writer.finish). */
+/** Like `records`, but the value to encode may be file parts that are read when they are sent (Writer.finish). */
 export const recordsToSend = scalar<Uint8Array, Uint8Array | readonly Sized[]>('records')
 
 export function struct<F extends Fields, const O extends Options<null> = Options<never>>(
@@ -112,7 +112,7 @@ export type MessageKind = 'request' | 'response' | 'header' | 'record'
 export class Message<F extends Fields = Fields> {
   readonly name: string
   readonly kind: MessageKind
-  /** The API's key, or the record's type id; -1 for what has none. */
+  /** The API's key, or the record's type id; -1 if the message has neither. */
   readonly apiKey: number
   readonly minVersion: number
   readonly maxVersion: number
@@ -120,7 +120,7 @@ export class Message<F extends Fields = Fields> {
   readonly fields: F
   readonly #decoders: (Decoder | undefined)[] = []
   readonly #encoders: (Encoder | undefined)[] = []
-  /** Size of the last encoded message, which the next one is likely to be near to. */
+  /** The size of the last encoded message, as an estimate for the next one. */
   #sizeHint = 64
 
   constructor(name: string, kind: MessageKind, apiKey: number, { min, max, flexible }: Versions, fields: F) {
@@ -195,7 +195,7 @@ export class Message<F extends Fields = Fields> {
   }
 }
 
-/** One huge answer must not make all later ones allocate as much. */
+/** Keeps one huge message from making all later ones allocate as much. */
 const MAX_SIZE_HINT = 16 * 1024
 
 export function request<F extends Fields>(api: string, apiKey: number, of: Versions, fields: F): Message<F> {
@@ -210,7 +210,7 @@ export function header<F extends Fields>(name: string, of: Versions, fields: F):
   return new Message(name, 'header', -1, of, fields)
 }
 
-/** What is kept in logs and files; `type` is the id that stands before it in a log of several types. */
+/** Declares a message stored in logs and files. `type` is the id that precedes it in a log of several types. */
 export function record<F extends Fields>(name: string, type: number, of: Versions, fields: F): Message<F> {
   return new Message(name, 'record', type, of, fields)
 }

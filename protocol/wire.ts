@@ -1,5 +1,4 @@
-// Bytes to primitive values (reader.ts) and back (writer.ts): the alphabet in which every message of Kafka's protocol
-// is written. What both agree on stands here.
+// Constants shared by reader.ts and writer.ts, which convert between bytes and the primitive types of Kafka's protocol.
 //
 // Integers are big-endian. Strings, byte fields and arrays carry their length in one of two ways: classic (int16 for
 // strings, int32 for the others, -1 = null) and compact (KIP-482: unsigned varint of length + 1, 0 = null).

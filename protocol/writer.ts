@@ -1,27 +1,27 @@
-// Primitive values to bytes (see wire.ts). A Writer keeps its own bytes in one growing buffer and remembers where
-// foreign chunks (records) go between them, so that records are never copied.
+// Encodes primitive values (see wire.ts). A Writer keeps its own bytes in one growing buffer and remembers where
+// external chunks (records) go between them, so that records are never copied.
 
 import { UnencodableValue } from './errors.ts'
 import type { Sized } from './field.ts'
 import { MAX_STRING_SIZE, SHORT_STRING } from './wire.ts'
 
 const EMPTY = new Uint8Array(0)
-/** Times the memory that it begins with. */
+/** A buffer that has grown beyond this multiple of its initial size is not reused. */
 const MAX_KEPT = 64
-/** Records and other foreign bytes not counted. No client takes as much. */
+/** The limit excludes records and other external chunks. No client accepts a message this large. */
 const MAX_MESSAGE_SIZE = 256 * 1024 * 1024
 
-/** `Part`: what foreign chunks may be besides bytes. */
+/** `Part` is the type of external chunks that are not plain bytes. */
 export class Writer<Part extends Sized = Uint8Array> {
   #buffer: Buffer
   #view: DataView
   readonly #memorySize: number
-  /** Where what is being written begins; before it lies what was finished earlier. */
+  /** The start of the current message. Finished messages lie before it. */
   #start = 0
   /** Where the last finished message ends. */
   #end = 0
   #position = 0
-  /** Foreign bytes, and where among the writer's own they go. Entries beyond the count are of earlier messages. */
+  /** External chunks, and their positions among the writer's own bytes. Entries beyond the count are stale. */
   readonly #chunks: (Uint8Array | Part)[] = []
   readonly #chunkPositions: number[] = []
   #chunkCount = 0
@@ -34,12 +34,12 @@ export class Writer<Part extends Sized = Uint8Array> {
     this.#view = new DataView(this.#buffer.buffer, this.#buffer.byteOffset, this.#buffer.byteLength)
   }
 
-  /** Bytes written so far, foreign chunks included. */
+  /** Bytes written so far, including external chunks. */
   get size(): number {
     return this.#position - this.#start + this.#chunksSize
   }
 
-  /** Bytes written so far that are not foreign chunks. */
+  /** Bytes written so far, excluding external chunks. */
   get ownSize(): number {
     return this.#position - this.#start
   }
@@ -54,10 +54,10 @@ export class Writer<Part extends Sized = Uint8Array> {
   }
 
   #grow(end: number): void {
-    // A name of a few bytes, asked for again and again, may bring kilobytes each time.
+    // A request can repeat a short name many times, and each repetition may add kilobytes to the response.
     if (end - this.#start > MAX_MESSAGE_SIZE)
       throw new UnencodableValue(`a message of more than ${MAX_MESSAGE_SIZE} bytes`)
-    // Positions stay: they are remembered all over. What earlier messages took of the old memory lies idle in the new.
+    // Positions must stay valid, so the space of earlier messages stays unused in the new buffer.
     const grown = Buffer.allocUnsafe(Math.max(end, this.#buffer.byteLength * 2))
     this.#buffer.copy(grown, this.#start, this.#start, this.#position)
     this.#use(grown)
@@ -69,15 +69,15 @@ export class Writer<Part extends Sized = Uint8Array> {
   }
 
   /**
-   * Begins another message, behind those that are finished: their bytes are not touched again. Answers are small, and
-   * memory of their own would cost each more than its encoding. One that may be large gets it at once, as much as is
-   * expected: growing by halves would take twice that.
+   * Starts a new message after the finished ones, whose bytes are never modified. Responses are usually small, and a
+   * buffer for each would cost more than its encoding. A large one gets `expectedSize` at once, because growing in
+   * steps would take twice the memory.
    */
   begin(expectedSize = 0): void {
     this.#dropChunks()
     this.#start = this.#end
     const { byteLength } = this.#buffer
-    // What a giant has left goes with it.
+    // A buffer that grew for a huge message is dropped, so that it is freed with that message.
     const wanted = Math.max(expectedSize, this.#memorySize / 8)
     if (byteLength - this.#end < wanted || byteLength > MAX_KEPT * this.#memorySize) {
       this.#use(Buffer.allocUnsafe(Math.max(expectedSize, this.#memorySize)))
@@ -116,7 +116,7 @@ export class Writer<Part extends Sized = Uint8Array> {
     this.#view.setUint32(at, value)
   }
 
-  /** A number is a safe integer: offsets, sizes and times stay far below. */
+  /** A number must be a safe integer. Offsets, sizes and timestamps are far below that limit. */
   int64(value: bigint | number): void {
     const at = this.#reserve(8)
     if (typeof value === 'number') {
@@ -205,7 +205,7 @@ export class Writer<Part extends Sized = Uint8Array> {
     else this.compactString(value)
   }
 
-  /** Writes a short string of ASCII only; false, and nothing to rely on, when it is not. */
+  /** Writes a short ASCII string. Returns false for any other string, and the bytes written are then invalid. */
   #ascii(value: string): boolean {
     const at = this.#reserve(value.length)
     const buffer = this.#buffer
@@ -276,7 +276,7 @@ export class Writer<Part extends Sized = Uint8Array> {
     else this.compactRecords(value)
   }
 
-  /** Puts foreign bytes here, by reference. */
+  /** Inserts external chunks by reference. */
   chunks(value: Uint8Array | readonly Part[]): void {
     if (value instanceof Uint8Array) this.#chunk(value)
     else for (const bytes of value) this.#chunk(bytes)
@@ -295,7 +295,7 @@ export class Writer<Part extends Sized = Uint8Array> {
     this.raw(bytes)
   }
 
-  /** Begins something that is preceded by its own size as uvarint; what this returns goes to `endSized`. */
+  /** Starts a section that is prefixed with its size as a uvarint. Pass the result to `endSized`. */
   beginSized(): number {
     return this.#reserve(1)
   }
@@ -313,12 +313,12 @@ export class Writer<Part extends Sized = Uint8Array> {
     this.#position = end
   }
 
-  /** Tells, in the int32 with which the message begins, how many bytes follow it: so frames are delimited. */
+  /** Fills in the int32 at the start of the message with the number of bytes that follow it. */
   frame(): void {
     this.#view.setInt32(this.#start, this.size - 4)
   }
 
-  /** All of the message, in order: own bytes and foreign chunks by turns. Nothing but `begin` may follow. */
+  /** Returns the message as alternating own bytes and external chunks. Only `begin` may follow. */
   finish(): (Uint8Array | Part)[] {
     const end = this.#position
     this.#end = end
@@ -342,7 +342,7 @@ export class Writer<Part extends Sized = Uint8Array> {
     this.#chunksSize = 0
   }
 
-  /** Everything written as one array; copies only when there are foreign chunks. */
+  /** Returns everything written as one array. Copies only if there are external chunks. */
   toBytes(this: Writer): Uint8Array {
     if (this.#chunkCount === 0) return this.#buffer.subarray(this.#start, this.#position)
     const { size } = this
@@ -350,7 +350,7 @@ export class Writer<Part extends Sized = Uint8Array> {
   }
 }
 
-/** A broker writes the ids of its topics again and again, and parsing one costs more than looking it up. */
+/** A broker writes the same topic ids repeatedly, and parsing one costs more than looking it up. */
 const MAX_KNOWN_UUIDS = 4096
 const knownUuids = new Map<string, Int32Array>()
 

@@ -1,6 +1,6 @@
-// The names on a simulated disk: a tree of directories, each with its entries as the running system sees them and as a
-// crash is sure to leave them. A change of names is an operation that waits for a sync of its directory; a crash keeps
-// the operations of a directory up to a random one, in their order, as a journalling file system does.
+// The directory tree of a simulated disk. Each directory has its entries as the running system sees them, and those
+// that are sure to survive a crash. A change of entries is pending until the directory is synced. A crash keeps a
+// random prefix of each directory's pending operations, as a journaling file system does.
 
 import type { FileContent } from './file.ts'
 import type { SeededRandom } from './random.ts'
@@ -9,7 +9,7 @@ export type Node = FileContent | Directory
 
 interface Operation {
   readonly apply: () => void
-  /** More than one for a rename between directories: it happens in all of them or in none. */
+  /** A rename between directories has two, and takes effect in both or in neither. */
   readonly directories: readonly Directory[]
 }
 
@@ -59,7 +59,7 @@ export class Directory {
     while (this.#pending.length > 0) this.#applyFirst()
   }
 
-  /** What is returned makes the names durable that there are now. */
+  /** Returns a function that makes the current entries durable. */
   beginSync(): () => void {
     const last = this.#pending.at(-1)
     return () => {
@@ -67,7 +67,7 @@ export class Directory {
     }
   }
 
-  /** To be called on the root; goes down into what is left. */
+  /** Call this on the root. It recurses into the directories that survive. */
   crash(random: SeededRandom, seen = new Set<Node>()): void {
     if (seen.has(this)) return
     seen.add(this)
@@ -75,7 +75,7 @@ export class Directory {
     for (let count = 0; count < kept && this.#pending.length > 0; count++) this.#applyFirst()
     for (const operation of this.#pending) {
       for (const other of operation.directories) {
-        // A rename that is lost here is lost there, and with it all that came after it there.
+        // A lost rename is lost in its other directory too, along with all later operations there.
         if (other === this) continue
         const index = other.#pending.indexOf(operation)
         if (index >= 0) other.#pending.length = index
@@ -95,7 +95,7 @@ export class Directory {
   #applyFirst(): void {
     const operation = this.#pending[0]!
     for (const directory of operation.directories) {
-      // What came before it in the other directory happened before it.
+      // Earlier operations of the other directory become durable first.
       while (directory !== this && directory.#pending[0] !== operation && directory.#pending.includes(operation)) {
         directory.#applyFirst()
       }

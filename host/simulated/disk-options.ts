@@ -1,13 +1,13 @@
-// What a test may ask of a simulated disk, and the errors that it answers.
+// The options of a simulated disk, and the errors that it returns.
 
 import { DiskError, type DiskErrorReason } from '../disk.ts'
 import type { SeededRandom } from './random.ts'
 
-/** Lowest and highest milliseconds; the time of a call is drawn from between. */
+/** The bounds in milliseconds between which the duration of a call is drawn. */
 export type Latency = readonly [number, number]
 
 export interface DiskOptions {
-  /** Bytes that fit; no limit when not given. */
+  /** The capacity in bytes; unlimited by default. */
   capacity?: number
   /** No file or directory can be created. */
   isOutOfInodes?: boolean
@@ -22,7 +22,7 @@ export type DiskOperation = 'open' | 'read' | 'write' | 'sync' | 'truncate' | 'r
 export interface Medium {
   readonly options: DiskOptions
   readonly random: SeededRandom
-  /** When it answers a reason, the operation fails with it: injected I/O errors. A write may have happened in part. */
+  /** Injects I/O errors: the operation fails with the reason returned. A failed write may be partial. */
   readonly fault: ((operation: DiskOperation, path: string) => DiskErrorReason | null) | null
   freeSize(): number
   grow(size: number): void
@@ -45,7 +45,7 @@ export function diskError(reason: DiskErrorReason, path: string): DiskError {
   return new DiskError(reason, path, messages[reason])
 }
 
-/** For calls with a callback. */
+/** Returns the DiskError that `run` throws, for calls that report it through a callback. */
 export function attempted(run: () => void): DiskError | null {
   try {
     run()

@@ -1,4 +1,4 @@
-// The disk as one simulated process has it.
+// One simulated process's view of the disk.
 
 import type { DirectoryEntry, Disk, DiskCallback, DiskError, DiskFile, DiskLock, Space } from '../disk.ts'
 import { Directory, type Node } from './directory.ts'
@@ -40,7 +40,7 @@ export class Session implements Disk, FileSession {
     this.#schedule = schedule
   }
 
-  /** Writes that were under way have happened wholly, in part, or not. */
+  /** Ends the session. Each write in flight is applied fully, partly or not at all. */
   end(): void {
     for (const interrupt of this.#writesUnderWay) interrupt()
     this.#hasEnded = true

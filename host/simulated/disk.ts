@@ -1,9 +1,9 @@
 // A disk in memory that knows what a crash would leave of it.
 //
-// A SimulatedDisk outlives the processes that use it; each process reaches it through a session of its own, which ends
-// with the process: its calls with a callback then never call back, those under way have happened in part, and its lock
-// is free. Stricter than most real disks, so that code that works here works there: what is not synced may be lost,
-// also the name of a new file whose bytes are synced; open files can be neither renamed nor removed (Windows).
+// A SimulatedDisk outlives the processes that use it. Each process has its own session, which ends with it: pending
+// callbacks never run, writes in flight are partly applied, and its lock is released. The disk is stricter than most
+// real ones, so that code that works here works there. Anything unsynced may be lost, including the directory entry of
+// a synced file, and open files can be neither renamed nor removed (as on Windows).
 
 import type { Disk, DiskErrorReason } from '../disk.ts'
 import { Directory } from './directory.ts'
@@ -25,7 +25,7 @@ export class SimulatedDisk implements Medium {
     this.options = options
   }
 
-  /** The disk for a new process, which ends the one before. */
+  /** Starts a session for a new process, and ends the previous session. */
   session(schedule: Schedule): Disk {
     this.kill()
     this.#session = new Session(this, this.#root, schedule)

@@ -1,8 +1,8 @@
-// One end of a simulated connection. What it writes goes
+// One end of a simulated connection. Its output flows in order:
 //
-//   unsent ──(at most windowSize under way)──▶ peer's received ──(started, not paused)──▶ peer's onBytes
+//   unsent ──(at most windowSize in flight)──▶ peer's received ──(started, not paused)──▶ peer's onBytes
 //
-// in order; a peer that does not read fills the window, then the sender's unsent, and `write` answers false.
+// A peer that does not read fills the window, then the sender's unsent queue, and `write` returns false.
 
 import { DiskError } from '../disk.ts'
 import { type Chunk, dropChunks, type FilePart, isPart } from '../file-part.ts'
@@ -11,7 +11,7 @@ import { type Address, type Connection, type ConnectionEvents, NetworkError } fr
 import type { VirtualTime } from './event-queue.ts'
 import type { SeededRandom } from './random.ts'
 
-/** As a real connection: above this `write` answers false. */
+/** Above this many unsent bytes `write` returns false, as on a real connection. */
 const highWaterMark = 1024 * 1024
 
 /** Bytes that kernels and wire hold between two ends. */
@@ -21,9 +21,9 @@ const maxChunkSize = 64 * 1024
 
 type Sent = Uint8Array | 'end'
 
-/** Whoever has an end of a connection (node.ts). */
+/** The owner of one end of a connection (node.ts). */
 export interface Process {
-  /** False once it has ended: nothing that it waits for happens any more. */
+  /** False once the process has ended; none of its callbacks run after that. */
   readonly isAlive: boolean
 }
 
@@ -49,8 +49,8 @@ export class Endpoint implements Connection {
   readonly #unsent: Chunk[] = []
   #unsentSize = 0
   /** Sent, and not yet taken by the peer's onBytes. */
-  #underWaySize = 0
-  /** Sent chunks hold their order: none arrives before this time. */
+  #inFlightSize = 0
+  /** No chunk arrives before this time, which keeps the chunks in order. */
   #lastArrivalMs = 0
   #needsDrain = false
   #isEnding = false
@@ -58,7 +58,7 @@ export class Endpoint implements Connection {
 
   readonly #received: Sent[] = []
   readonly #heldUp: Sent[] = []
-  /** Where the next bytes go, as the owner has said after the last ones. */
+  /** The buffer for the next read, from the owner's last `receiveInto`. */
   #target: Uint8Array | null = null
   #isPaused = false
   #deliveryIsDue = false
@@ -131,7 +131,7 @@ export class Endpoint implements Connection {
   destroy(): void {
     if (this.#isClosed) return
     if (this.#received.length > 0) {
-      // Bytes that nobody will read: the operating system answers with a reset.
+      // Closing with unread input makes the operating system send a reset.
       const { peer } = this
       this.#wire.time.schedule(this.#wire.drawLatency(), () => {
         peer.fail('ECONNRESET', 'connection reset by peer')
@@ -154,14 +154,14 @@ export class Endpoint implements Connection {
 
   #send(): void {
     const { random } = this.#wire
-    while (this.#unsent.length > 0 && this.#underWaySize < windowSize) {
+    while (this.#unsent.length > 0 && this.#inFlightSize < windowSize) {
       const first = this.#unsent[0]!
       if (isPart(first)) {
         if (this.#hasPiece(first)) continue
         return
       }
-      const limit = Math.min(maxChunkSize, windowSize - this.#underWaySize)
-      // Mostly as much as there is, now and then a few bytes: a frame arrives in any pieces.
+      const limit = Math.min(maxChunkSize, windowSize - this.#inFlightSize)
+      // Usually all available bytes and sometimes only a few, so that frames arrive split at any position.
       const size = Math.min(first.length, random.chance(0.1) ? random.between(1, Math.min(limit, 100)) : limit)
       // Copied: the receiver's buffer is not the sender's.
       const chunk = new Uint8Array(first.subarray(0, size))
@@ -170,7 +170,7 @@ export class Endpoint implements Connection {
         release(first)
       } else this.#unsent[0] = first.subarray(size)
       this.#unsentSize -= size
-      this.#underWaySize += size
+      this.#inFlightSize += size
       this.#transmit(chunk)
     }
     if (this.#unsent.length > 0) return
@@ -187,7 +187,7 @@ export class Endpoint implements Connection {
     }
   }
 
-  /** Puts the next piece before what is left of the part. False: it has yet to be read, or never will be. */
+  /** Queues the part's next piece ahead of its remainder. False: the piece is not read yet, or is unreadable. */
   #hasPiece(part: FilePart): boolean {
     try {
       const piece = part.take(() => this.#send())
@@ -239,7 +239,7 @@ export class Endpoint implements Connection {
       if (sent === undefined) return
       if (sent === 'end') {
         this.#peerHasEnded = true
-        // As node:net without half-open connections: what is unsent is sent, then this side ends too.
+        // Like node:net without half-open connections, this side sends its unsent output and then ends too.
         this.end()
         this.#closeWhenEnded()
         return
@@ -248,7 +248,7 @@ export class Endpoint implements Connection {
     }
   }
 
-  /** Answers how many of the bytes went where the owner wanted them. */
+  /** Delivers bytes, and returns how many went into the buffer that the owner supplied. */
   #receive(sent: Uint8Array, events: ConnectionEvents): number {
     const target = this.#target
     const size = target === null ? sent.length : Math.min(sent.length, target.length)
@@ -259,7 +259,7 @@ export class Endpoint implements Connection {
       target.set(bytes)
       events.onBytes(target.subarray(0, size))
     }
-    // The buffer is used again: who kept a view of it reads garbage, as with the real network.
+    // The buffer is overwritten, so a receiver that kept a view reads garbage, as with the real network.
     bytes.fill(0xdb)
     this.#target = events.receiveInto?.() ?? null
     return size
@@ -270,7 +270,7 @@ export class Endpoint implements Connection {
   }
 
   #onTaken(size: number): void {
-    this.#underWaySize -= size
+    this.#inFlightSize -= size
     if (!this.#isClosed && this.host.isAlive) this.#send()
   }
 

@@ -3,16 +3,16 @@
 export interface SimulatedEvent {
   readonly timeMs: number
   readonly sequence: number
-  /** null when cancelled: it stays in the heap, and is passed over. */
+  /** null when cancelled. The event stays in the heap and is skipped. */
   run: (() => void) | null
 }
 
-/** What a simulation's parts see of its time (simulation.ts). */
+/** The interface to the simulation's time (simulation.ts). */
 export interface VirtualTime {
   /** Virtual milliseconds since the start. */
   readonly nowMs: number
   schedule(delayMs: number, run: () => void): SimulatedEvent
-  /** After the last of the events that share a turn of the event loop. */
+  /** Runs after the last event of the current event-loop iteration. */
   endOfTurn(run: () => void): void
 }
 

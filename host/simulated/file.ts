@@ -14,18 +14,18 @@ import type { SeededRandom } from './random.ts'
 
 const pageSize = 4096
 
-/** What a device writes as one: a write is torn between sectors, never inside one. */
+/** The unit of atomic writes: a write is torn between sectors, never inside one. */
 const sectorSize = 512
 
 interface Page {
   readonly bytes: Uint8Array
-  /** Shared with the durable side or with a sync under way: to be copied, not written. */
+  /** The page is shared with the durable content or a sync in flight, and must be copied before a write. */
   isShared: boolean
 }
 
 export interface SyncSnapshot {
   readonly size: number
-  /** null: cut off or a hole, zeros. */
+  /** A null page is truncated or a hole, and reads as zeros. */
   readonly pages: ReadonlyMap<number, Page | null>
 }
 
@@ -36,14 +36,14 @@ export class FileContent {
   #durablePages = new Map<number, Page>()
   #dirty = new Set<number>()
   readonly #syncing = new Set<SyncSnapshot>()
-  /** Syncs that have failed. Told once to each handle (open-file.ts). */
+  /** The number of failed syncs. Each handle reports a failure once (open-file.ts). */
   failureCount = 0
 
   get size(): number {
     return this.#size
   }
 
-  /** Bytes of the device that the content takes: holes take none. */
+  /** The bytes that the content occupies on the device. Holes occupy none. */
   get allocatedSize(): number {
     return this.#pages.size * pageSize
   }
@@ -127,8 +127,8 @@ export class FileContent {
   }
 
   /**
-   * A failed sync: as Linux does, the pages count as written though they are not, and no later sync writes them. Whose
-   * pages were lost is not told: all that are under way, also those that another sync waits for.
+   * As on Linux, the pages of a failed sync are marked clean although they are not durable, and no later sync writes
+   * them. This affects all pages in flight, including those that another sync waits for.
    */
   failSync(): void {
     this.failureCount++
@@ -145,7 +145,7 @@ export class FileContent {
     }
   }
 
-  /** The power fails: only the durable part is sure to stay, any sector written since may. */
+  /** Simulates a power failure: the durable content survives, and any sector written since may. */
   crash(random: SeededRandom): void {
     const dirty = new Set(this.#dirty)
     for (const snapshot of this.#syncing) for (const index of snapshot.pages.keys()) dirty.add(index)
@@ -182,7 +182,7 @@ export class FileContent {
     let survived = false
     for (let sector = 0; sector < pageSize; sector += sectorSize) {
       if (!random.chance(survival)) continue
-      // What lies beyond a cut either comes back with the old size or is gone: it does not come back as zeros.
+      // Truncated bytes either come back with the old size or are gone. They never come back as zeros.
       const end = Math.min(sector + sectorSize, this.#size - index * pageSize)
       if (end <= sector) continue
       survived = true

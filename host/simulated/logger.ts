@@ -12,7 +12,7 @@ export interface LogEvent {
 
 export class SimulatedLogger implements Logger {
   readonly events: LogEvent[] = []
-  /** Kept, and without effect here; what a broker logs below it, its own loggers drop (host/logging/loggers.ts). */
+  /** Has no effect here, because a broker's own loggers do the filtering (host/logging/loggers.ts). */
   level: LogLevel = 'info'
   readonly #now: () => number
 
@@ -36,7 +36,7 @@ export class SimulatedLogger implements Logger {
     this.#add('error', message, fields)
   }
 
-  /** As the real logger would have written them. */
+  /** The events as the real logger would have written them. */
   lines(): string[] {
     return this.events.map((event) => logLine(event.timeMs, event.level, event.message, event.fields))
   }

@@ -1,4 +1,4 @@
-// A disk in memory for a broker that otherwise runs in the real world, as tests of applications want it: nothing stays.
+// An in-memory disk for a broker on an otherwise real host, as used in application tests. Nothing is persisted.
 
 import type { Disk } from '../disk.ts'
 import type { Timers } from '../host.ts'

@@ -1,9 +1,9 @@
-// The network between simulated machines: streams with latency, in chunks of arbitrary size, with a bounded number of
-// bytes under way; connections that are lost, machines that cannot reach each other, processes that end.
+// The network between simulated machines. Streams have latency, arrive in chunks of arbitrary size and have a bounded
+// number of bytes in flight. Connections can be lost, machines partitioned and processes ended.
 //
-// A machine's address is its name; `localhost`, `127.0.0.1`, `::1` and `0.0.0.0` are the machine itself. What a
-// partition holds up arrives after its end when that comes within `resetAfterMs`, as TCP sends again; else both ends
-// see a timeout.
+// A machine's address is its name; `localhost`, `127.0.0.1`, `::1` and `0.0.0.0` are the machine itself. Bytes that a
+// network partition delays are delivered if it heals within `resetAfterMs`, as TCP retransmits. Otherwise both ends see
+// a timeout.
 
 import { type Address, type Connection, type Listener, type Network, NetworkError } from '../network.ts'
 import type { Latency } from './disk-options.ts'
@@ -24,7 +24,7 @@ export class SimulatedFabric implements Wire {
   resetChance = 0
   /** How long a connection outlives a partition, and an attempt to connect waits. */
   resetAfterMs = 10_000
-  /** How long peers of a machine without power hear nothing, at most. */
+  /** The longest time until peers notice that a machine has lost power. */
   silentMs = 5_000
   readonly time: VirtualTime
   readonly random: SeededRandom
@@ -38,7 +38,7 @@ export class SimulatedFabric implements Wire {
     this.random = random
   }
 
-  /** The network as one process has it. */
+  /** One process's view of the network. */
   session(host: Process, nodeName: string): Network {
     return {
       listen: (address, onConnection) => this.#listen(host, nodeName, address, onConnection),
@@ -80,7 +80,7 @@ export class SimulatedFabric implements Wire {
     this.#endpoints.delete(endpoint)
   }
 
-  /** Its listeners are gone; peers get a reset at once from its operating system, or late when that has ended too. */
+  /** Removes the process's listeners. Its peers get a reset: at once after a kill, and late after a crash. */
   endProcess(host: Process, how: 'crash' | 'kill'): void {
     for (const [key, listener] of this.#listeners) if (listener.host === host) this.#listeners.delete(key)
     for (const endpoint of this.#endpoints) {

@@ -13,7 +13,7 @@ import type { SeededRandom } from './random.ts'
 
 export interface NodeOptions {
   readonly disk?: DiskOptions
-  /** What the wall clock shows beyond the simulation's time. */
+  /** The offset of the wall clock from the simulation's time. */
   readonly clockSkewMs?: number
   /** Directories that exist, durably, from the start; `/data` when not given. */
   readonly directories?: readonly string[]
@@ -22,14 +22,14 @@ export interface NodeOptions {
 /** 2026-01-01T00:00:00Z: a run does not depend on the day. */
 const startOfTimeMs = 1_767_225_600_000
 
-/** A device about as fast as a small SSD; a sync is far dearer than the rest. */
+/** About as fast as a small SSD, where an fsync is far slower than other calls. */
 const defaultDisk: DiskOptions = { readLatencyMs: [0.02, 0.3], writeLatencyMs: [0.01, 0.1], syncLatencyMs: [0.3, 3] }
 
 export class SimulatedNode {
   readonly name: string
   readonly disk: SimulatedDisk
   readonly logger: SimulatedLogger
-  /** Changes take effect at once: a clock that steps. */
+  /** A change takes effect at once, which simulates a clock step. */
   clockSkewMs: number
   #host: SimulatedHost
   readonly #time: VirtualTime
@@ -74,7 +74,7 @@ export class SimulatedNode {
     this.disk.kill()
   }
 
-  /** A new process on the same disk; ends the one before as `kill` does when it still runs. */
+  /** Starts a new process on the same disk, and kills the previous one if it still runs. */
   restart(): Host {
     if (this.#host.isAlive) this.kill()
     this.#host = this.#boot()

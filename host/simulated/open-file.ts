@@ -4,10 +4,10 @@ import type { DiskCallback, DiskError, DiskFile } from '../disk.ts'
 import { attempted, type DiskOperation, diskError, type Latency, type Medium } from './disk-options.ts'
 import type { FileContent, SyncSnapshot } from './file.ts'
 
-/** The process that has it open, and its disk (disk-session.ts). */
+/** The process that has the file open, and its disk (disk-session.ts). */
 export interface FileSession {
   readonly disk: Medium
-  /** Throws what `fault` says for this operation, and a bug's error once the process has ended. */
+  /** Throws the error that `fault` injects for this operation, or a plain Error if the process has ended. */
   check(operation: DiskOperation | null, path: string): void
   /** As check, for calls with a callback. */
   attempt(operation: DiskOperation, path: string): DiskError | null
@@ -23,15 +23,15 @@ export class OpenFile implements DiskFile {
   readonly #content: FileContent
   readonly #onClose: () => void
   #isClosed = false
-  /** Failed syncs of the file that this handle knows of, or is too young for. */
-  #toldCount: number
+  /** The file's failed syncs that this handle has reported, or that preceded its open. */
+  #reportedFailureCount: number
 
   constructor(path: string, session: FileSession, content: FileContent, onClose: () => void) {
     this.path = path
     this.#session = session
     this.#content = content
     this.#onClose = onClose
-    this.#toldCount = content.failureCount
+    this.#reportedFailureCount = content.failureCount
   }
 
   size(): number {
@@ -90,13 +90,13 @@ export class OpenFile implements DiskFile {
     if (error !== null) throw error
   }
 
-  /** What another handle's sync has lost is told to this one too, once: to the next of its syncs that ends. */
+  /** A sync that failed on another handle is reported on this one too, once, by its next sync to complete. */
   #endSync(snapshot: SyncSnapshot): DiskError | null {
     const error = this.#session.attempt('sync', this.path)
     if (error === null) this.#content.completeSync(snapshot)
     else this.#content.failSync()
-    const isTold = this.#toldCount === this.#content.failureCount
-    this.#toldCount = this.#content.failureCount
+    const isTold = this.#reportedFailureCount === this.#content.failureCount
+    this.#reportedFailureCount = this.#content.failureCount
     return error ?? (isTold ? null : diskError('failed', this.path))
   }
 
@@ -119,7 +119,7 @@ export class OpenFile implements DiskFile {
     this.#onClose()
   }
 
-  /** A write that fails has written a part of its bytes: up to the end of the space, or a random one. */
+  /** A failed write is partial: it stops where the disk is full, or at a random position. */
   #write(bytes: Uint8Array, position: number): DiskError | null {
     const { disk } = this.#session
     let error = this.#session.attempt('write', this.path)

@@ -4,24 +4,24 @@
 //   const node = simulation.node('a')                    a machine: disk, clock, address `a`
 //   const log = openLog(node.host)                       node.host: the process that runs on it
 //   await simulation.run(1000)                           a second passes
-//   await simulation.complete(promise)                   as long as it takes
+//   await simulation.complete(promise)                   runs until the promise settles
 //   node.crash()                                         power fails; node.kill() is kill -9, the page cache stays
 //   const again = openLog(node.restart())                a new process on what is left
 //
-// An event (a timer, the end of a disk call, bytes that arrive) is run, then every promise that it settled; events that
-// are due within a few microseconds share a turn of the event loop, and `endOfTurn` runs after the last of them. Same
-// seed, same run, as long as the code under test waits for nothing but its host: libuv's pool (asynchronous zlib) knows
-// no virtual time.
+// Each event (a timer, a completed disk call, arriving bytes) runs, followed by every promise that it settled. Events
+// due within a few microseconds share an event-loop iteration, and `endOfTurn` runs after the last of them. A seed
+// reproduces a run as long as the code under test waits only for its host: libuv's thread pool (asynchronous zlib) does
+// not follow virtual time.
 
 import { EventQueue, type SimulatedEvent, type VirtualTime } from './event-queue.ts'
 import { SimulatedFabric } from './network.ts'
 import { type NodeOptions, SimulatedNode } from './node.ts'
 import { SeededRandom } from './random.ts'
 
-/** Events due within this time of the first may share its turn. */
+/** Events due within this time of the first one may run in the same event-loop iteration. */
 const maxTurnMs = 0.05
 
-/** Virtual milliseconds that `complete` and `runUntil` wait before they call it a hang. */
+/** Virtual milliseconds after which `complete` and `runUntil` report a hang. */
 const defaultLimitMs = 600_000
 
 export function simulate(seed: number): Simulation {
@@ -49,7 +49,7 @@ export class Simulation implements VirtualTime {
     this.network = new SimulatedFabric(this, this.random.fork())
   }
 
-  /** The machine of that name, made at its first mention; the name is its network address too. */
+  /** The machine of that name, created on first use. The name is also its network address. */
   node(name: string, options: NodeOptions = {}): SimulatedNode {
     let node = this.#nodes.get(name)
     if (node === undefined) {
@@ -78,7 +78,7 @@ export class Simulation implements VirtualTime {
     throw new Error(`simulation with seed ${this.seed}: the awaited state was not reached: ${reason}`)
   }
 
-  /** Runs until the promise is settled, and hands on its outcome. */
+  /** Runs until the promise is settled, and returns or throws its outcome. */
   async complete<T>(promise: Promise<T>, limitMs = defaultLimitMs): Promise<T> {
     let isSettled = false
     const settled = () => {

@@ -174,9 +174,9 @@ export function verifyCrc(bytes: Uint8Array, view: DataView, position: number): 
 }
 
 /**
- * Why a batch is refused. `corrupt` are damaged bytes (CORRUPT_MESSAGE); `invalid` are sound bytes that break a rule
- * (INVALID_RECORD); `format`, `codec` and `epoch` answer UNSUPPORTED_FOR_MESSAGE_FORMAT, UNSUPPORTED_COMPRESSION_TYPE
- * and INVALID_PRODUCER_EPOCH.
+ * The reasons to reject a batch. `corrupt` means damaged bytes (CORRUPT_MESSAGE), and `invalid` intact bytes that break
+ * a rule (INVALID_RECORD). `format`, `codec` and `epoch` map to UNSUPPORTED_FOR_MESSAGE_FORMAT,
+ * UNSUPPORTED_COMPRESSION_TYPE and INVALID_PRODUCER_EPOCH.
  */
 export const BATCH_FAULTS = {
   truncated: { kind: 'corrupt', text: 'the batch ends before its header or its stated length does' },
@@ -195,8 +195,8 @@ export const BATCH_FAULTS = {
 export type BatchFault = keyof typeof BATCH_FAULTS
 
 /**
- * Checks that a batch of magic 2 at `position` lies within `end` and is sound: sizes, magic, codec, checksum, and what
- * the checksum covers. null: nothing is wrong. For what comes from other replicas or from disk.
+ * Checks a batch of magic 2 from a replica or from disk: that it lies within `end`, and its sizes, magic, codec,
+ * checksum and checksummed header fields. Returns null if it is valid.
  */
 export function batchFault(bytes: Uint8Array, view: DataView, position: number, end: number): BatchFault | null {
   if (end - position < at.RECORDS) return tooShort(view, position, end)
@@ -215,12 +215,12 @@ export function batchFault(bytes: Uint8Array, view: DataView, position: number, 
 }
 
 function tooShort(view: DataView, position: number, end: number): BatchFault {
-  // A message of an old producer may be shorter than our header; say that it is old rather than cut.
+  // A legacy message may be shorter than a batch header. It is reported as an old format rather than as truncated.
   if (end - position > at.MAGIC && batchMagic(view, position) < 2) return 'magic'
   return 'truncated'
 }
 
-/** That there is room for: offsets are taken for as many as the header claims. */
+/** The most records that the batch could hold. The header's count needs a bound because each takes an offset. */
 function mostRecords(view: DataView, position: number): number {
   const isPlain = batchCodec(view, position) === 'none'
   const size = isPlain ? batchSize(view, position) - at.RECORDS : at.MAX_DECOMPRESSED_SIZE

@@ -17,7 +17,7 @@ export type RecordInput = {
   key: Uint8Array | null
   value: Uint8Array | null
   headers?: readonly Header[]
-  /** ms; the batch's `timestamp` where absent. */
+  /** In ms. Defaults to the batch's `timestamp`. */
   timestamp?: number
   /** For compacted batches, which have gaps; by default one more than that of the record before. */
   offset?: number
@@ -26,9 +26,9 @@ export type RecordInput = {
 export type BatchOptions = {
   baseOffset?: number
   leaderEpoch?: number
-  /** ms, of records without one of their own; NO_TIMESTAMP by default. */
+  /** In ms, for records without their own. Defaults to NO_TIMESTAMP. */
   timestamp?: number
-  /** Given, the batch is one of LogAppendTime and this is its time. */
+  /** If set, the batch has the timestamp type LogAppendTime and this timestamp. */
   logAppendTime?: number
   producerId?: bigint
   producerEpoch?: number
@@ -38,7 +38,7 @@ export type BatchOptions = {
   /** ms, see DELETE_HORIZON_FLAG. */
   deleteHorizon?: number
   compression?: Codec
-  /** Of the codec; its default where absent. */
+  /** The compression level. Defaults to that of the codec. */
   level?: number
   /** For compacted batches, whose last record may be gone; by default the offset of the last record. */
   lastOffset?: number
@@ -107,7 +107,7 @@ export class BatchBuilder {
     this.#count++
   }
 
-  /** The batch; the builder is of no use afterwards, for an uncompressed batch is its own buffer. */
+  /** Returns the batch. The builder must not be used afterwards, because an uncompressed batch shares its buffer. */
   build(): Uint8Array {
     const codec = this.#options.compression ?? 'none'
     const bytes = codec === 'none' ? this.#bytes.subarray(0, this.#position) : this.#compressed(codec)
@@ -157,7 +157,7 @@ export class BatchBuilder {
     return record.timestamp ?? this.#options.timestamp ?? at.NO_TIMESTAMP
   }
 
-  /** What the record's length field says. */
+  /** The value of the record's length field. */
   #bodySize(record: RecordInput): number {
     const timestamp = this.#timestampOf(record)
     const first = this.#count === 0 && this.#options.deleteHorizon === undefined

@@ -23,7 +23,7 @@ const DECODERS = {
   zstd: { sync: zstdChunks, inPool: zstdChunksInPool },
 } as const
 
-/** Bytes from which work takes longer than the trip to the pool is worth: 0.2 to 0.5 ms. Snappy goes there never. */
+/** The sizes from which the thread pool is worth its overhead: 0.2 to 0.5 ms of work. Snappy never uses it. */
 const POOLED_FROM: Readonly<Record<Codec, number>> = {
   none: Number.POSITIVE_INFINITY,
   gzip: 4 * 1024,
@@ -57,7 +57,7 @@ export function compress(codec: Codec, bytes: Uint8Array, level?: number): Uint8
   }
 }
 
-/** As `compress`, in the pool except for snappy. zstd takes three times as long where it is not told the size. */
+/** Like `compress`, in the thread pool except for snappy. Without the input size, zstd takes three times as long. */
 export async function compressInPool(codec: Codec, bytes: Uint8Array, level?: number): Promise<Uint8Array> {
   const chunkSize = POOL_CHUNK_SIZE
   if (codec === 'gzip') return await inPool((done) => zlib.gzip(bytes, { ...gzipLevel(level), chunkSize }, done))

@@ -15,8 +15,8 @@ type PortableCrc = { buf(bytes: Uint8Array): number }
 /** The size in bytes from which native code is the faster. */
 const NATIVE_FROM_SIZE = 256
 /**
- * The native package is loaded when this much has been summed without it (0.05 ms of work): it brings 3 MB along, which
- * a broker that only starts and waits does without.
+ * The native package is loaded once this much has been checksummed without it (0.05 ms of work), which saves an idle
+ * broker 3 MB.
  */
 const NATIVE_AFTER_SIZE = 64 * 1024
 /** A load can fail for lack of file descriptors, so it is tried again after this much (50 ms of work). */

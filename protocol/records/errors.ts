@@ -1,7 +1,7 @@
 /**
- * The one way in which stored or received records are refused by throwing: the bytes are not what a writer wrote
- * (sizes, checksums, compression). Kafka: CorruptRecordException. `reason` is fit for a log line or an answer. What a
- * produced batch gets wrong by its header is a value instead: BatchFault and RecordFault.
+ * The errors thrown for stored or received records. CorruptBatch (Kafka: CorruptRecordException) means that sizes,
+ * checksums or compressed data are damaged; its `reason` is suitable for a log line or a response. Rule violations of a
+ * produced batch are returned as values instead: BatchFault and RecordFault.
  */
 
 export class CorruptBatch extends Error {
@@ -14,7 +14,7 @@ export class CorruptBatch extends Error {
   }
 }
 
-/** Decompressed it is, or would be, larger than the limit. */
+/** The decompressed size exceeds, or would exceed, the limit. */
 export class OversizeBatch extends CorruptBatch {}
 
 /** The library of a codec could not be loaded, so nothing is known about the batch. The next use tries again. */

@@ -3,7 +3,7 @@
  * last offset, producer, sequence, codec and leader epoch. Source: MemoryRecords.filterTo, DefaultRecordBatch.
  *
  *   batch  [ a@10 | b@11 | a@12 | c@13 ]      kept whole: the same bytes
- *          [      | b@11 |      | c@13 ]      written anew: key, value, headers as they were, base and last offset too
+ *          [      | b@11 |      | c@13 ]      rewritten: key, value, headers as they were, base and last offset too
  *          [                           ]      empty: a header alone, for the producer's sequence or the log's end
  *
  * A batch with tombstones, or the marker of a transaction that has nothing left, gets a delete horizon the first time
@@ -32,26 +32,26 @@ export interface WalkedRecord {
   hasValue: boolean
 }
 
-/** The same object at each call: copy what outlives it. */
+/** The record is the same object at each call, so copy anything that must outlive the call. */
 export type RecordVisitor = (record: WalkedRecord) => boolean
 
 export interface FilterOptions {
-  /** ms; given to a batch that needs a delete horizon and has none. Null: what would need one is kept for ever. */
+  /** In ms, for a batch that needs a delete horizon and has none. With null, such records are kept forever. */
   readonly newDeleteHorizon: number | null
-  /** Also a batch without a tombstone needs a horizon: it is a marker whose transaction is gone. */
+  /** The batch needs a horizon even without a tombstone, because it is a marker whose transaction is gone. */
   readonly wantsHorizon: boolean
-  /** With nothing left, a header stays. */
+  /** If no record is left, an empty batch is kept. */
   readonly keepsEmpty: boolean
   readonly maxSize?: number
 }
 
-/** `same`: the bytes stay. `nothing`: the batch goes. Else the new batch. */
+/** `same`: the batch is unchanged. `nothing`: it is removed. Otherwise the new batch. */
 export type Filtered = 'same' | 'nothing' | Uint8Array
 
 const NO_BYTES = new Uint8Array(0)
 const walked: WalkedRecord = { bytes: NO_BYTES, offset: 0, keyStart: -1, keyEnd: -1, hasValue: false }
 
-/** What a walk has found, in positions of the plain records: start and end of each one that is kept, in turn. */
+/** The start and end position of each kept record in the uncompressed bytes, as consecutive pairs. */
 let kept: number[] = []
 
 /** Calls `visit` for each record of a batch of magic 2; false: the walk ends. Throws CorruptBatch. */
@@ -206,7 +206,7 @@ function grown(bytes: Uint8Array<ArrayBuffer>, size: number): Uint8Array<ArrayBu
   return larger
 }
 
-/** A header without records; what names the producer and the range of offsets stays. */
+/** An empty batch that keeps the producer fields and the offset range. */
 function emptied(bytes: Uint8Array, view: DataView, position: number): Uint8Array {
   const changed = new Uint8Array(at.RECORDS)
   const flags = at.LOG_APPEND_TIME_FLAG | at.TRANSACTIONAL_FLAG | at.CONTROL_FLAG
@@ -235,7 +235,7 @@ function writeHeader(
   view.setUint32(at.CRC, crc32c(changed, at.ATTRIBUTES))
 }
 
-/** Messages of old formats become a batch of magic 2, as Kafka's cleaner makes them; nothing of them stays empty. */
+/** Legacy messages become a batch of magic 2, as in Kafka's cleaner. They never leave an empty batch. */
 function filterLegacy(
   bytes: Uint8Array,
   view: DataView,

@@ -1,6 +1,6 @@
 /**
  * 64-bit integers as JS numbers, for offsets and timestamps: two 32-bit accesses cost 1.4 ns where a BigInt costs tens.
- * Exact for safe integers, -1 among them; beyond ±2^53 the nearest double, so whoever trusts a value checks its range.
+ * Exact for safe integers, -1 among them; beyond ±2^53 the nearest double, so a caller must check the range of a value.
  */
 
 const TWO_32 = 4_294_967_296

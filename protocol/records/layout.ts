@@ -25,7 +25,7 @@
  *             size counts from 12, crc covers from magic. A compressed message (wrapper) holds messages as its value.
  */
 
-/** The same in all magics: what it takes to step from one batch to the next. */
+/** These fields are the same for every magic, and suffice to step from one batch to the next. */
 export const BASE_OFFSET = 0
 export const BATCH_LENGTH = 8
 export const MAGIC = 16
@@ -56,7 +56,7 @@ export const CONTROL_FLAG = 0x20
  * The base timestamp is the time from which tombstones and markers may go (KAFKA-8522), not that of the first record.
  */
 export const DELETE_HORIZON_FLAG = 0x40
-/** What is above has no meaning yet; Kafka drops it whenever it writes attributes anew. */
+/** Higher bits are unassigned. Kafka drops them whenever it rewrites the attributes. */
 export const KNOWN_ATTRIBUTES = 0x7f
 
 /** Messages of magic 0 and 1. */
@@ -82,5 +82,5 @@ export const NO_LEADER_EPOCH = -1
 export const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 export type Codec = (typeof CODECS)[number]
 
-/** What the records of one batch may come to when decompressed, where the caller knows no better limit. */
+/** The default limit on the decompressed size of one batch. */
 export const MAX_DECOMPRESSED_SIZE = 128 * 1024 * 1024

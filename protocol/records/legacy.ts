@@ -15,7 +15,7 @@ import * as at from './layout.ts'
 import { CODECS, type Codec } from './layout.ts'
 import type { LogRecord } from './log-record.ts'
 
-/** What a compressed message of old producers can have come from, at most. */
+/** The limit on the decompressed size of a legacy wrapper message. */
 const MAX_WRAPPED_SIZE = 128 * 1024 * 1024
 
 export function legacyCrcMatches(bytes: Uint8Array, view: DataView, position: number): boolean {

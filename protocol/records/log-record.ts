@@ -2,7 +2,7 @@
 
 export type Header = { key: string; value: Uint8Array | null }
 
-/** One that is looked at, not kept. */
+/** A record that is valid only during its visit. */
 export type VisitedRecord = {
   offset: number
   /** ms, or NO_TIMESTAMP. */

@@ -29,7 +29,7 @@ export const NO_RULES: RecordRules = {
 }
 
 export interface RecordFault {
-  /** Of the record in its batch. */
+  /** The index of the record in its batch. */
   readonly index: number
   readonly kind: 'offset' | 'key' | 'timestamp'
   readonly text: string

@@ -64,8 +64,8 @@ export function readBatch(
 }
 
 /**
- * Calls `visit` for the records of a batch of any magic, one after the other and without their headers: a batch of
- * 13 KB may hold 60 million, of records as of headers. Throws CorruptBatch, also after some.
+ * Calls `visit` for each record of a batch of any magic, without its headers: a 13 KB batch may hold 60 million records
+ * or headers. Throws CorruptBatch, possibly after some records were visited.
  */
 export function visitRecords(
   bytes: Uint8Array,
@@ -109,8 +109,8 @@ export function readRecords(
 }
 
 /**
- * The first record that `isWanted` takes, without making any: a batch of 20 KB may hold millions. null: there is none,
- * or the batch cannot be read.
+ * Finds the first record that `isWanted` accepts, without allocating records: a 20 KB batch may hold millions. Returns
+ * null if there is none or the batch cannot be read.
  */
 export function findRecord(
   bytes: Uint8Array,

@@ -1,12 +1,12 @@
 /**
- * Zigzag varints as records hold them (KIP-98): small numbers of either sign in few bytes, seven bits a byte, low
+ * Zigzag varints as records hold them (KIP-98): small numbers of either sign in few bytes, seven bits per byte, low
  * first. Lengths and deltas are 32-bit; timestamp deltas are 64-bit and come out as numbers (see int64.ts for their
  * range).
  */
 
 import { CorruptBatch } from './errors.ts'
 
-/** Reads one after another; the bounds are those of the records of one batch. */
+/** Reads values in sequence, within the bounds of one batch's records. */
 export class RecordReader {
   bytes: Uint8Array
   position: number
