@@ -1,4 +1,4 @@
-// The records of coordinators, as they stand in their logs:
+// The records of coordinators, as stored in their logs:
 //
 //   key    int16 type | body of the key, always version 0
 //   value  int16 version | body of the value, or no value at all: a tombstone
@@ -18,7 +18,7 @@ export interface EncodedRecord {
   readonly value: Uint8Array | null
 }
 
-/** Told apart by `type`; a tombstone has the value null and the version -1. */
+/** A union discriminated by `type`. A tombstone has the value null and the version -1. */
 type RecordOf<T extends Types> = {
   [Type in keyof T]: {
     readonly type: Type

@@ -1,5 +1,4 @@
-// BrokerHeartbeat (63): broker to controller: alive, caught up to this metadata offset, wanting to be fenced or to
-// stop.
+// BrokerHeartbeat (63): a broker reports its metadata offset to the controller, and may ask to be fenced or shut down.
 
 import { array, bool, type Infer, int16, int32, int64, request, response, uuid, versions } from '../../schema.ts'
 

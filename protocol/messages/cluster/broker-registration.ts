@@ -1,4 +1,4 @@
-// BrokerRegistration (62): broker to controller: here I am, with these listeners, features and directories.
+// BrokerRegistration (62): a broker registers its listeners, features and log directories with the controller.
 
 import {
   array,

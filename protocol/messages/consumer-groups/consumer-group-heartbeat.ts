@@ -1,5 +1,4 @@
-// ConsumerGroupHeartbeat (68): the one request by which members of KIP-848 groups join, get partitions, give them up
-// and leave.
+// ConsumerGroupHeartbeat (68): members of KIP-848 groups join, receive and revoke partitions, and leave.
 
 import { array, type Infer, int16, int32, request, response, string, struct, uuid, versions } from '../../schema.ts'
 

@@ -1,4 +1,4 @@
-// DeleteRecords (21): moves the start of partitions forward.
+// DeleteRecords (21): advances the log start offset of partitions.
 
 import { array, type Infer, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
 

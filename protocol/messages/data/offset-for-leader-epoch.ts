@@ -1,4 +1,4 @@
-// OffsetForLeaderEpoch (23): tells where a leader epoch ends, so that consumers and followers notice a truncated log.
+// OffsetForLeaderEpoch (23): finds the end offset of a leader epoch, so that consumers and followers detect truncation.
 
 import { array, type Infer, int16, int32, int64, request, response, string, versions } from '../../schema.ts'
 

@@ -1,6 +1,5 @@
-// What members of classic consumer groups tell each other through the group coordinator, opaque to it: the
-// subscription in JoinGroup and the assignment in SyncGroup. A version number precedes each; readers take a version
-// beyond the last for the last.
+// The consumer protocol of classic groups, which is opaque to the coordinator: the subscription in JoinGroup and the
+// assignment in SyncGroup. A version number precedes each, and readers treat a newer version as the latest known one.
 
 import { array, bytes, type Infer, int32, record, string, versions } from '../../schema.ts'
 

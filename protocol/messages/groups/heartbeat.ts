@@ -1,4 +1,4 @@
-// Heartbeat (12): a member of a classic group says it is alive, and learns whether a rebalance is under way.
+// Heartbeat (12): a member of a classic group keeps its session alive, and learns whether a rebalance is in progress.
 
 import { type Infer, int16, int32, request, response, string, versions } from '../../schema.ts'
 

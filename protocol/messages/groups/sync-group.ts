@@ -1,4 +1,4 @@
-// SyncGroup (14): the leader hands in the assignment, every member gets its part.
+// SyncGroup (14): the leader submits the assignment, and every member gets its part.
 
 import { array, bytes, type Infer, int16, int32, request, response, string, versions } from '../../schema.ts'
 

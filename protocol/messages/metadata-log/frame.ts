@@ -1,4 +1,4 @@
-// A record of the metadata log, as it stands in the value of a log record (KIP-631):
+// A record of the metadata log, as stored in the value of a log record (KIP-631):
 //
 //   uvarint 1 (version of the frame) | uvarint type | uvarint version | body
 //
@@ -70,7 +70,7 @@ export const metadataRecords = {
 type Types = typeof metadataRecords
 export type MetadataRecordType = keyof Types
 
-/** What decoding yields: told apart by `type`, every field present. */
+/** A decoded record: a union discriminated by `type`, with every field present. */
 export type MetadataRecord = {
   [Type in MetadataRecordType]: { readonly type: Type; readonly version: number; readonly value: Infer<Types[Type]> }
 }[MetadataRecordType]
@@ -107,6 +107,6 @@ export function decodeMetadataRecord(bytes: Uint8Array): MetadataRecord {
   if (!message.supports(version)) throw new MalformedRequest(`${message.name} of unknown version ${version}`)
   const value = message.decode(reader, version)
   if (reader.remaining > 0) throw new MalformedRequest(`${reader.remaining} bytes after a ${message.name}`)
-  // The table ties the name to the type; that the two agree is beyond what inference follows.
+  // The table ties each name to its type, which type inference cannot follow.
   return { type: message.name, version, value } as MetadataRecord
 }

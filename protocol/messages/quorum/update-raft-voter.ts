@@ -1,4 +1,4 @@
-// UpdateRaftVoter (82): a voter tells its endpoints and the versions it speaks.
+// UpdateRaftVoter (82): a voter reports its endpoints and supported versions.
 
 import {
   array,

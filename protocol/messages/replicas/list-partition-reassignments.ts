@@ -1,4 +1,4 @@
-// ListPartitionReassignments (46): reassignments under way.
+// ListPartitionReassignments (46): lists the reassignments in progress.
 
 import { array, type Infer, int16, int32, request, response, string, versions } from '../../schema.ts'
 

@@ -1,4 +1,4 @@
-// DefaultPrincipal: how a broker writes down who sent a request that it forwards in an Envelope.
+// DefaultPrincipal: the serialized principal of a request that a broker forwards in an Envelope.
 
 import { bool, type Infer, record, string, versions } from '../../schema.ts'
 

@@ -1,4 +1,4 @@
-// RenewDelegationToken (39): lets a delegation token live longer.
+// RenewDelegationToken (39): extends the lifetime of a delegation token.
 
 import { bytes, type Infer, int16, int32, int64, request, response, versions } from '../../schema.ts'
 

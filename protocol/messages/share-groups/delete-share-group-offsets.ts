@@ -1,4 +1,4 @@
-// DeleteShareGroupOffsets (92): forgets the topics of a share group.
+// DeleteShareGroupOffsets (92): deletes a share group's offsets of some topics.
 
 import { array, type Infer, int16, int32, request, response, string, uuid, versions } from '../../schema.ts'
 

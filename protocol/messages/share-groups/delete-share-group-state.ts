@@ -1,4 +1,4 @@
-// DeleteShareGroupState (86): group coordinator to share coordinator: forget these share partitions.
+// DeleteShareGroupState (86): group coordinator to share coordinator: deletes the state of share partitions.
 
 import { array, type Infer, int16, int32, request, response, string, uuid, versions } from '../../schema.ts'
 

@@ -1,4 +1,4 @@
-// InitializeShareGroupState (83): group coordinator to share coordinator: keep state for these share partitions.
+// InitializeShareGroupState (83): group coordinator to share coordinator: creates the state of share partitions.
 
 import { array, type Infer, int16, int32, int64, request, response, string, uuid, versions } from '../../schema.ts'
 

@@ -1,4 +1,4 @@
-// ShareFetch (78): acquires records for a member of a share group; acknowledgements ride along.
+// ShareFetch (78): acquires records for a member of a share group, and may carry acknowledgements.
 
 import {
   array,

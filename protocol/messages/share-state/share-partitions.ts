@@ -1,4 +1,4 @@
-// Delivery state of share partitions in `__share_group_state`: now and then a snapshot, between them updates.
+// The delivery state of share partitions in `__share_group_state`: periodic snapshots, with updates between them.
 
 import { array, type Infer, int8, int16, int32, int64, record, string, uuid, versions } from '../../schema.ts'
 

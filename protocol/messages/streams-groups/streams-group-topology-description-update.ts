@@ -1,4 +1,4 @@
-// StreamsGroupTopologyDescriptionUpdate (93): a member hands in the topology for people to look at (KIP-1331).
+// StreamsGroupTopologyDescriptionUpdate (93): a member submits a human-readable topology description (KIP-1331).
 
 import { array, type Infer, int8, int16, int32, request, response, string, struct, versions } from '../../schema.ts'
 
