@@ -6,6 +6,7 @@
 //                            └──── silence for the session timeout, wantFence, ◀────────┘
 //                                  refused connection, controlled shutdown, new incarnation
 
+import { apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { BrokerImage, EndPoint, MetadataImage, PartitionImage } from '../metadata/image.ts'
@@ -15,10 +16,9 @@ import {
   canLead,
   type Decision,
   directoryOf,
-  fault,
   isActive,
   isInOnlineDirectory,
-  NO_FAULT,
+  NO_ERROR,
   recordMaker,
 } from './decision.ts'
 import { changePartition, type Loss, NO_LEADER, nextState, partitionsOf, recordsFor } from './partition-change.ts'
@@ -249,7 +249,7 @@ export function unregisterBroker(
   const { image, sessions } = state
   const broker = image.brokers.get(brokerId)
   if (broker === undefined) {
-    const unknown = fault(ErrorCode.BROKER_ID_NOT_REGISTERED, `Broker ID ${brokerId} is not currently registered`)
+    const unknown = apiError(ErrorCode.BROKER_ID_NOT_REGISTERED, `Broker ID ${brokerId} is not currently registered`)
     return { records: [], response: { throttleTimeMs: 0, ...unknown } }
   }
   sessions.end(brokerId)
@@ -258,7 +258,7 @@ export function unregisterBroker(
   const changes = leavePartitions(state, { ...broker, fenced: true }, (partition) =>
     directoryOf(partition, brokerId) === null && partition.replicas.length > 1 ? 'everything' : 'unsynced',
   )
-  return { records: [...changes, gone], response: { throttleTimeMs: 0, ...NO_FAULT }, divisible: true }
+  return { records: [...changes, gone], response: { throttleTimeMs: 0, ...NO_ERROR }, divisible: true }
 }
 
 /** Takes a broker, given in its new state, out of leadership and the ISR. `lossOf` returns null to skip a partition. */

@@ -1,6 +1,7 @@
 // Client quotas set and removed (KIP-546). One entity's failure leaves the others alone; within an entity nothing
 // changes when one value is wrong. Source: ClientQuotaControlManager (4.4).
 
+import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { checkCount } from '../metadata/controller-channel.ts'
@@ -8,7 +9,7 @@ import { entityKey, type QuotaEntity, quotaValue } from '../metadata/kept.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { ENTITIES, ENTITY, QUOTA } from '../quotas/names.ts'
 import { sortedEntity } from '../quotas/order.ts'
-import { type ControllerState, type Decision, type Fault, fault, NO_FAULT, recordMaker } from './decision.ts'
+import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
 
 type Response = ResponseInputOf<'AlterClientQuotas'>
 type Operation = RequestOf<'AlterClientQuotas'>['entries'][number]['ops'][number]
@@ -27,7 +28,7 @@ export function alterClientQuotas(state: ControllerState, request: RequestOf<'Al
     const done = results.has(key)
       ? invalid(`Ignoring duplicate entity ${shown(entity)}`)
       : alterEntity(state, entity, ops)
-    const wrong = 'errorCode' in done ? done : NO_FAULT
+    const wrong = 'errorCode' in done ? done : NO_ERROR
     if (!('errorCode' in done)) records.push(...done)
     const parts = entity.map(({ entityType, entityName }) => ({ entityType, entityName }))
     results.set(key, { ...wrong, entity: sortedEntity(parts) })
@@ -36,14 +37,18 @@ export function alterClientQuotas(state: ControllerState, request: RequestOf<'Al
   return { records: request.validateOnly ? [] : records, response }
 }
 
-const invalid = (message: string): Fault => fault(ErrorCode.INVALID_REQUEST, message)
+const invalid = (message: string): ApiError => apiError(ErrorCode.INVALID_REQUEST, message)
 
 function shown(entity: QuotaEntity): string {
   return `{${entity.map(({ entityType, entityName }) => `${entityType}=${entityName ?? '<default>'}`).join(', ')}}`
 }
 
-function alterEntity(state: ControllerState, entity: QuotaEntity, ops: readonly Operation[]): MetadataRecord[] | Fault {
-  const wrongEntity = entityFault(entity)
+function alterEntity(
+  state: ControllerState,
+  entity: QuotaEntity,
+  ops: readonly Operation[],
+): MetadataRecord[] | ApiError {
+  const wrongEntity = entityError(entity)
   if (wrongEntity !== null) return wrongEntity
   const allowed = entity.some(({ entityType }) => entityType === ENTITY.ip) ? IP_QUOTAS : USER_QUOTAS
   const make = recordMaker(state.image)
@@ -57,14 +62,14 @@ function alterEntity(state: ControllerState, entity: QuotaEntity, ops: readonly 
       if (current !== undefined) records.push(make('ClientQuotaRecord', { entity, key, value: 0, remove: true }))
       continue
     }
-    const wrong = valueFault(key, value, allowed)
+    const wrong = valueError(key, value, allowed)
     if (wrong !== null) return wrong
     if (current !== value) records.push(make('ClientQuotaRecord', { entity, key, value, remove: false }))
   }
   return records
 }
 
-function entityFault(entity: QuotaEntity): Fault | null {
+function entityError(entity: QuotaEntity): ApiError | null {
   if (entity.length === 0) return invalid('Invalid empty client quota entity')
   const types = entity.map(({ entityType }) => entityType)
   for (const { entityType, entityName } of entity) {
@@ -88,7 +93,7 @@ function isAddress(text: string): boolean {
   return text.includes(':') ? URL.canParse(`http://[${text}]`) : IPV4.test(text)
 }
 
-function valueFault(key: string, value: number, allowed: readonly string[]): Fault | null {
+function valueError(key: string, value: number, allowed: readonly string[]): ApiError | null {
   if (!allowed.includes(key)) return invalid(`Invalid configuration key ${key}`)
   if (!Number.isFinite(value)) return invalid(`Quota ${key} must be a finite number`)
   if (value <= 0) return invalid(`Quota ${key} must be greater than 0`)

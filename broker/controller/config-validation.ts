@@ -1,6 +1,7 @@
 // Whether the configs of a resource are valid, all of them together, in Kafka's codes and words. Source:
 // ControllerConfigurationValidator, LogConfig.validate, GroupConfig.validate, ClientMetricsConfigs.validate.
 
+import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { clientMetricsConfigs } from '../config/client-metrics-configs.ts'
 import { type ConfigTable, configFault, splitList } from '../config/config-row.ts'
@@ -9,36 +10,41 @@ import { topicConfigRow } from '../config/log-configs.ts'
 import { RESOURCE } from '../metadata/image.ts'
 import { Matcher } from '../telemetry/matcher.ts'
 import { parsePattern } from '../telemetry/subscription.ts'
-import { type ControllerState, type Fault, fault } from './decision.ts'
-import { topicNameFault } from './topic-names.ts'
+import type { ControllerState } from './decision.ts'
+import { topicNameError } from './topic-names.ts'
 
 type Values = ReadonlyMap<string, string | null>
 
-export function resourceConfigFault(state: ControllerState, type: number, name: string, values: Values): Fault | null {
+export function resourceConfigError(
+  state: ControllerState,
+  type: number,
+  name: string,
+  values: Values,
+): ApiError | null {
   switch (type) {
     case RESOURCE.topic:
-      return topicResourceFault(state, name, values)
+      return topicResourceError(state, name, values)
     case RESOURCE.broker:
-      return brokerNameFault(name)
+      return brokerNameError(name)
     case RESOURCE.group:
-      return groupConfigFault(state, name, values)
+      return groupConfigError(state, name, values)
     case RESOURCE.clientMetrics:
-      return clientMetricsFault(name, values)
+      return clientMetricsError(name, values)
     default:
-      return fault(ErrorCode.INVALID_REQUEST, `Unknown resource type ${type}`)
+      return apiError(ErrorCode.INVALID_REQUEST, `Unknown resource type ${type}`)
   }
 }
 
-function topicResourceFault(state: ControllerState, name: string, values: Values): Fault | null {
-  if (name === '') return fault(ErrorCode.INVALID_REQUEST, 'Default topic resources are not allowed.')
-  const invalid = topicNameFault(name)
-  if (invalid !== null) return fault(ErrorCode.INVALID_TOPIC_EXCEPTION, invalid)
-  return topicConfigFault(state, name, values)
+function topicResourceError(state: ControllerState, name: string, values: Values): ApiError | null {
+  if (name === '') return apiError(ErrorCode.INVALID_REQUEST, 'Default topic resources are not allowed.')
+  const invalid = topicNameError(name)
+  if (invalid !== null) return apiError(ErrorCode.INVALID_TOPIC_EXCEPTION, invalid)
+  return topicConfigError(state, name, values)
 }
 
-export function topicConfigFault(state: ControllerState, _topic: string, values: Values): Fault | null {
+export function topicConfigError(state: ControllerState, _topic: string, values: Values): ApiError | null {
   const nulls = [...values].filter(([, value]) => value === null).map(([name]) => name)
-  const invalid = (message: string) => fault(ErrorCode.INVALID_CONFIG, message)
+  const invalid = (message: string) => apiError(ErrorCode.INVALID_CONFIG, message)
   if (nulls.length > 0) return nullConfigs(nulls)
   const own = new Map<string, string>()
   for (const [name, value] of values) {
@@ -63,25 +69,25 @@ export function topicConfigFault(state: ControllerState, _topic: string, values:
   return null
 }
 
-export function nullConfigs(names: readonly string[]): Fault {
-  return fault(ErrorCode.INVALID_CONFIG, `Null value not supported for topic configs: ${names.join(',')}`)
+export function nullConfigs(names: readonly string[]): ApiError {
+  return apiError(ErrorCode.INVALID_CONFIG, `Null value not supported for topic configs: ${names.join(',')}`)
 }
 
 /** Values of brokers are checked by the broker itself, which knows what it can change. */
-function brokerNameFault(name: string): Fault | null {
+function brokerNameError(name: string): ApiError | null {
   if (name === '') return null
   if (!/^[+-]?\d+$/.test(name)) {
-    return fault(ErrorCode.INVALID_REQUEST, 'Unable to parse broker name as a base 10 number.')
+    return apiError(ErrorCode.INVALID_REQUEST, 'Unable to parse broker name as a base 10 number.')
   }
-  return Number(name) < 0 ? fault(ErrorCode.INVALID_REQUEST, 'Invalid negative broker ID.') : null
+  return Number(name) < 0 ? apiError(ErrorCode.INVALID_REQUEST, 'Invalid negative broker ID.') : null
 }
 
-function rowsFault(table: ConfigTable, kind: string, values: Values): Fault | null {
+function rowsError(table: ConfigTable, kind: string, values: Values): ApiError | null {
   for (const [name, value] of values) {
     const row = Object.hasOwn(table, name) ? table[name] : undefined
-    if (row === undefined) return fault(ErrorCode.INVALID_CONFIG, `Unknown ${kind} config name: ${name}`)
+    if (row === undefined) return apiError(ErrorCode.INVALID_CONFIG, `Unknown ${kind} config name: ${name}`)
     const wrong = configFault(name, row, value ?? '')
-    if (wrong !== null) return fault(ErrorCode.INVALID_CONFIG, wrong)
+    if (wrong !== null) return apiError(ErrorCode.INVALID_CONFIG, wrong)
   }
   return null
 }
@@ -109,9 +115,9 @@ const GROUP_BOUNDED_ABOVE = [
 ] as const
 const GROUP_BOUNDED_BELOW = [['streams.task.offset.interval.ms', 'group.streams.min.task.offset.interval.ms']] as const
 
-function groupConfigFault(state: ControllerState, name: string, values: Values): Fault | null {
-  if (name === '') return fault(ErrorCode.INVALID_REQUEST, 'Default group resources are not allowed.')
-  const wrong = rowsFault(groupConfigs, 'group', values)
+function groupConfigError(state: ControllerState, name: string, values: Values): ApiError | null {
+  if (name === '') return apiError(ErrorCode.INVALID_REQUEST, 'Default group resources are not allowed.')
+  const wrong = rowsError(groupConfigs, 'group', values)
   if (wrong !== null) return wrong
   for (const [kind, key] of GROUP_BOUNDED) {
     const text = values.get(`${kind}.${key}`)
@@ -120,62 +126,62 @@ function groupConfigFault(state: ControllerState, name: string, values: Values):
     const most = Number(state.config.text(`group.${kind}.max.${key}`) ?? Number.POSITIVE_INFINITY)
     if (Number(text) < least || Number(text) > most) {
       const message = `${kind}.${key} must be in the range ${least} to ${most} inclusive.`
-      return fault(ErrorCode.INVALID_CONFIG, message)
+      return apiError(ErrorCode.INVALID_CONFIG, message)
     }
   }
   return (
-    boundFault(state, values) ?? streamsFault(state, values) ?? heartbeatFault(state, values) ?? deadLetterFault(values)
+    boundError(state, values) ?? streamsError(state, values) ?? heartbeatError(state, values) ?? deadLetterError(values)
   )
 }
 
-function boundFault(state: ControllerState, values: Values): Fault | null {
+function boundError(state: ControllerState, values: Values): ApiError | null {
   for (const [key, bound] of GROUP_BOUNDED_ABOVE) {
     const most = Number(state.config.text(bound) ?? Number.POSITIVE_INFINITY)
     if (Number(values.get(key) ?? most) <= most) continue
-    return fault(ErrorCode.INVALID_CONFIG, `${key} must be less than or equal to ${most}`)
+    return apiError(ErrorCode.INVALID_CONFIG, `${key} must be less than or equal to ${most}`)
   }
   for (const [key, bound] of GROUP_BOUNDED_BELOW) {
     const least = Number(state.config.text(bound) ?? Number.NEGATIVE_INFINITY)
     if (Number(values.get(key) ?? least) >= least) continue
-    return fault(ErrorCode.INVALID_CONFIG, `${key} must be greater than or equal to ${least}`)
+    return apiError(ErrorCode.INVALID_CONFIG, `${key} must be greater than or equal to ${least}`)
   }
   return null
 }
 
-function streamsFault(state: ControllerState, values: Values): Fault | null {
+function streamsError(state: ControllerState, values: Values): ApiError | null {
   const tags = splitList(values.get('streams.rack.aware.assignment.tags') ?? '')
   if (new Set(tags).size < tags.length) {
     const message = 'streams.rack.aware.assignment.tags must not contain duplicate tag keys.'
-    return fault(ErrorCode.INVALID_CONFIG, message)
+    return apiError(ErrorCode.INVALID_CONFIG, message)
   }
   const assignor = values.get('streams.assignor.name') ?? null
   const known = splitList(state.config.text('group.streams.assignors') ?? '')
   if (assignor === null || known.includes(assignor)) return null
   const message = `streams.assignor.name '${assignor}' is not a registered task assignor. Registered assignors are: `
-  return fault(ErrorCode.INVALID_CONFIG, `${message}[${known.join(', ')}].`)
+  return apiError(ErrorCode.INVALID_CONFIG, `${message}[${known.join(', ')}].`)
 }
 
 /** Sessions must be longer than the time between heartbeats; what a group leaves out is the server's. */
-function heartbeatFault(state: ControllerState, values: Values): Fault | null {
+function heartbeatError(state: ControllerState, values: Values): ApiError | null {
   for (const kind of ['consumer', 'share', 'streams']) {
     const session = `${kind}.session.timeout.ms`
     const heartbeat = `${kind}.heartbeat.interval.ms`
     if (!values.has(session) && !values.has(heartbeat)) continue
     const number = (name: string): number => Number(values.get(name) ?? state.config.text(`group.${name}`))
     if (number(session) > number(heartbeat)) continue
-    return fault(ErrorCode.INVALID_CONFIG, `${session} must be greater than ${heartbeat}`)
+    return apiError(ErrorCode.INVALID_CONFIG, `${session} must be greater than ${heartbeat}`)
   }
   return null
 }
 
 /** Dead letters could not be written to such a topic, and would be lost. */
-function deadLetterFault(values: Values): Fault | null {
+function deadLetterError(values: Values): ApiError | null {
   const key = 'errors.deadletterqueue.topic.name'
   const topic = values.get(key)?.trim() ?? ''
   if (topic === '') return null
-  const invalid = (why: string) => fault(ErrorCode.INVALID_CONFIG, `${key} - DLQ topic name ${why}`)
+  const invalid = (why: string) => apiError(ErrorCode.INVALID_CONFIG, `${key} - DLQ topic name ${why}`)
   if (topic.startsWith('__')) return invalid("must not start with '__'")
-  const wrong = topicNameFault(topic)
+  const wrong = topicNameError(topic)
   return wrong === null ? null : invalid(`is not valid: ${wrong}`)
 }
 
@@ -184,24 +190,25 @@ const MAX_INTERVAL_MS = 3_600_000
 
 const isClientMetricsKey = (key: string): boolean => Object.hasOwn(clientMetricsConfigs, key)
 
-function clientMetricsFault(name: string, values: Values): Fault | null {
-  if (name === '') return fault(ErrorCode.INVALID_REQUEST, "Subscription name can't be empty")
+function clientMetricsError(name: string, values: Values): ApiError | null {
+  if (name === '') return apiError(ErrorCode.INVALID_REQUEST, "Subscription name can't be empty")
   const unknown = [...values.keys()].find((key) => !isClientMetricsKey(key))
   if (unknown !== undefined) {
-    return fault(ErrorCode.INVALID_REQUEST, `Unknown client metrics configuration: ${unknown}`)
+    return apiError(ErrorCode.INVALID_REQUEST, `Unknown client metrics configuration: ${unknown}`)
   }
-  const wrong = rowsFault(clientMetricsConfigs, 'client metrics', values)
+  const wrong = rowsError(clientMetricsConfigs, 'client metrics', values)
   if (wrong !== null) return wrong
   const interval = Number(values.get('interval.ms') ?? MIN_INTERVAL_MS)
   if (interval < MIN_INTERVAL_MS || interval > MAX_INTERVAL_MS) {
     const bounds = `interval must be between ${MIN_INTERVAL_MS} and ${MAX_INTERVAL_MS} (1 hour)`
-    return fault(ErrorCode.INVALID_REQUEST, `Invalid value ${interval} for interval.ms, ${bounds}`)
+    return apiError(ErrorCode.INVALID_REQUEST, `Invalid value ${interval} for interval.ms, ${bounds}`)
   }
   for (const text of splitList(values.get('match') ?? '')) {
     const pattern = parsePattern(text)
-    if (pattern === null) return fault(ErrorCode.INVALID_CONFIG, `Illegal client matching pattern: ${text}`)
+    if (pattern === null) return apiError(ErrorCode.INVALID_CONFIG, `Illegal client matching pattern: ${text}`)
     const reason = new Matcher().faultOf(pattern.expression)
-    if (reason !== null) return fault(ErrorCode.INVALID_CONFIG, `Cannot use client matching pattern ${text}: ${reason}`)
+    if (reason !== null)
+      return apiError(ErrorCode.INVALID_CONFIG, `Cannot use client matching pattern ${text}: ${reason}`)
   }
   return null
 }

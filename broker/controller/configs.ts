@@ -2,6 +2,7 @@
 // older request. One resource's failure leaves the others alone; within a resource nothing changes when one key fails.
 // Source: ConfigurationControlManager.
 
+import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { brokerConfigRow } from '../config/broker-configs.ts'
@@ -10,8 +11,8 @@ import { topicConfigRow } from '../config/log-configs.ts'
 import { RESOURCE } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { ELR_VERSION } from './bootstrap.ts'
-import { resourceConfigFault } from './config-validation.ts'
-import { type ControllerState, type Decision, type Fault, fault, NO_FAULT, recordMaker } from './decision.ts'
+import { resourceConfigError } from './config-validation.ts'
+import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
 import { clearElr } from './partition-change.ts'
 
 /** Operations of IncrementalAlterConfigs. */
@@ -48,7 +49,7 @@ function alter<R extends { readonly resourceType: number; readonly resourceName:
   state: ControllerState,
   resources: readonly R[],
   validateOnly: boolean,
-  changesOf: (resource: R) => Changes | Fault,
+  changesOf: (resource: R) => Changes | ApiError,
 ) {
   const make = recordMaker(state.image)
   const records: MetadataRecord[] = []
@@ -56,8 +57,8 @@ function alter<R extends { readonly resourceType: number; readonly resourceName:
   for (const resource of resources) {
     const { resourceType, resourceName } = resource
     const changes = changesOf(resource)
-    const wrong = 'errorCode' in changes ? changes : changesFault(state, resourceType, resourceName, changes)
-    responses.push({ resourceType, resourceName, ...(wrong ?? NO_FAULT) })
+    const wrong = 'errorCode' in changes ? changes : changesError(state, resourceType, resourceName, changes)
+    responses.push({ resourceType, resourceName, ...(wrong ?? NO_ERROR) })
     if (wrong !== null || validateOnly || 'errorCode' in changes) continue
     const current = state.image.configs.of(resourceType, resourceName)
     for (const [name, value] of changes) {
@@ -79,7 +80,7 @@ function rowOf(type: number, name: string): ConfigRow | undefined {
   return type === RESOURCE.broker ? brokerConfigRow(name) : undefined
 }
 
-function incrementalChanges(state: ControllerState, resource: Resource): Changes | Fault {
+function incrementalChanges(state: ControllerState, resource: Resource): Changes | ApiError {
   const { resourceType, resourceName } = resource
   const current = state.image.configs.of(resourceType, resourceName)
   const changes = new Map<string, string | null>()
@@ -96,7 +97,7 @@ function incrementalChanges(state: ControllerState, resource: Resource): Changes
         const row = rowOf(resourceType, name)
         if (row?.type !== 'LIST') {
           const message = `Can't ${ALTER_NAMES[configOperation]} to key ${name} because its type is not LIST.`
-          return fault(ErrorCode.INVALID_CONFIG, message)
+          return apiError(ErrorCode.INVALID_CONFIG, message)
         }
         const before = current.get(name) ?? row.default ?? ''
         changes.set(name, changedList(before, value ?? '', configOperation === ALTER.append))
@@ -104,7 +105,7 @@ function incrementalChanges(state: ControllerState, resource: Resource): Changes
       }
       default:
         // As Kafka, which fails on it.
-        return fault(ErrorCode.UNKNOWN_SERVER_ERROR, null)
+        return apiError(ErrorCode.UNKNOWN_SERVER_ERROR, null)
     }
   }
   return changes
@@ -113,11 +114,11 @@ function incrementalChanges(state: ControllerState, resource: Resource): Changes
 /** Bytes of a string in a record. */
 const MAX_VALUE_SIZE = 32_767
 
-function changesFault(state: ControllerState, type: number, name: string, changes: Changes): Fault | null {
+function changesError(state: ControllerState, type: number, name: string, changes: Changes): ApiError | null {
   for (const value of changes.values()) {
     if (value === null || Buffer.byteLength(value) <= MAX_VALUE_SIZE) continue
     const what = `it exceeds the maximum value size of ${MAX_VALUE_SIZE} bytes.`
-    return fault(ErrorCode.INVALID_CONFIG, `The configuration value cannot be added because ${what}`)
+    return apiError(ErrorCode.INVALID_CONFIG, `The configuration value cannot be added because ${what}`)
   }
   // An older Kafka may have stored topic configs that no longer exist, such as message.format.version. They have no
   // effect, and must not make every later change of the topic invalid.
@@ -130,18 +131,18 @@ function changesFault(state: ControllerState, type: number, name: string, change
     else values.set(key, value)
   }
   return (
-    minIsrFault(state, type, name, changes) ??
-    resourceConfigFault(state, type, name, values) ??
-    missingFault(state, type, name)
+    minIsrError(state, type, name, changes) ??
+    resourceConfigError(state, type, name, values) ??
+    missingError(state, type, name)
   )
 }
 
-function missingFault({ image }: ControllerState, type: number, name: string): Fault | null {
+function missingError({ image }: ControllerState, type: number, name: string): ApiError | null {
   if (type === RESOURCE.topic && image.topics.byName(name) === undefined) {
-    return fault(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `The topic '${name}' does not exist.`)
+    return apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `The topic '${name}' does not exist.`)
   }
   if (type === RESOURCE.broker && name !== '' && !image.brokers.has(Number(name))) {
-    return fault(ErrorCode.BROKER_ID_NOT_REGISTERED, `No broker with id ${name} found.`)
+    return apiError(ErrorCode.BROKER_ID_NOT_REGISTERED, `No broker with id ${name} found.`)
   }
   return null
 }
@@ -149,11 +150,14 @@ function missingFault({ image }: ControllerState, type: number, name: string): F
 /**
  * Eligible leader replicas (KIP-966) are computed from one min.insync.replicas: that of the cluster or of the topic.
  */
-function minIsrFault({ image }: ControllerState, type: number, name: string, changes: Changes): Fault | null {
+function minIsrError({ image }: ControllerState, type: number, name: string, changes: Changes): ApiError | null {
   if (type !== RESOURCE.broker || !changes.has(MIN_ISR) || image.features.get(ELR_VERSION) === 0) return null
   if (name !== '') {
-    return fault(ErrorCode.INVALID_CONFIG, 'Broker-level min.insync.replicas cannot be altered while ELR is enabled.')
+    return apiError(
+      ErrorCode.INVALID_CONFIG,
+      'Broker-level min.insync.replicas cannot be altered while ELR is enabled.',
+    )
   }
   if (changes.get(MIN_ISR) !== null) return null
-  return fault(ErrorCode.INVALID_CONFIG, 'Cluster-level min.insync.replicas cannot be removed while ELR is enabled.')
+  return apiError(ErrorCode.INVALID_CONFIG, 'Cluster-level min.insync.replicas cannot be removed while ELR is enabled.')
 }

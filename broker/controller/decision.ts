@@ -1,6 +1,7 @@
 // What the controller's pure part sees and says. A function from state and request to records and an answer; nothing
 // changes but by the replay of the records, and the answer leaves when they are committed.
 
+import type { ApiError } from '../../protocol/api-error.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { MetadataRecordType } from '../../protocol/messages/metadata-log/frame.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
@@ -43,22 +44,13 @@ export interface Decision<Response> {
   readonly statesVoters?: boolean
 }
 
-export interface Fault {
-  readonly errorCode: ErrorCode
-  readonly errorMessage: string | null
-}
-
 /** The client has created and deleted more partitions than its quota lets it (KIP-599). */
-export const QUOTA_EXCEEDED: Fault = {
+export const QUOTA_EXCEEDED: ApiError = {
   errorCode: ErrorCode.THROTTLING_QUOTA_EXCEEDED,
   errorMessage: null,
 }
 
-export const NO_FAULT = { errorCode: ErrorCode.NONE, errorMessage: null }
-
-export function fault(errorCode: ErrorCode, errorMessage: string | null): Fault {
-  return { errorCode, errorMessage }
-}
+export const NO_ERROR = { errorCode: ErrorCode.NONE, errorMessage: null }
 
 /** Makes records in the versions of the cluster's metadata.version. */
 export function recordMaker(image: MetadataImage) {

@@ -1,10 +1,11 @@
 // Leader elections on request (KIP-183, KIP-460) and on a schedule. Source: ReplicationControlManager.electLeaders.
 
+import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { PartitionImage, TopicImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
-import { type Decision, type Fault, fault, NO_FAULT } from './decision.ts'
+import { type Decision, NO_ERROR } from './decision.ts'
 import { type ClusterState, NO_LEADER, nextState, partitionsOf, recordsFor } from './partition-change.ts'
 
 type Response = ResponseInputOf<'ElectLeaders'>
@@ -44,7 +45,7 @@ function unknownType(
   electionType: number,
   topicPartitions: NonNullable<RequestOf<'ElectLeaders'>['topicPartitions']>,
 ): Decision<Response> {
-  const wrong = fault(ErrorCode.INVALID_REQUEST, `Unknown election type ${electionType}`)
+  const wrong = apiError(ErrorCode.INVALID_REQUEST, `Unknown election type ${electionType}`)
   const replicaElectionResults = topicPartitions.map(({ topic, partitions }) => ({
     topic,
     partitionResult: partitions.map((partitionId) => ({ partitionId, ...wrong })),
@@ -62,27 +63,33 @@ function electAll(state: ClusterState, topic: TopicImage, type: number, records:
   return { topic: topic.name, partitionResult }
 }
 
-function elect(state: ClusterState, name: string, partitionId: number, type: number, records: MetadataRecord[]): Fault {
+function elect(
+  state: ClusterState,
+  name: string,
+  partitionId: number,
+  type: number,
+  records: MetadataRecord[],
+): ApiError {
   const topic = state.image.topics.byName(name)
-  if (topic === undefined) return fault(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `No such topic as ${name}`)
+  if (topic === undefined) return apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `No such topic as ${name}`)
   const partition = topic.partitions[partitionId]
   if (partition === undefined) {
-    return fault(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `No such partition as ${name}-${partitionId}`)
+    return apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `No such partition as ${name}-${partitionId}`)
   }
   const wanted = type === PREFERRED ? partition.replicas[0] : NO_LEADER
   const isNeeded = type === PREFERRED ? partition.leader !== wanted : partition.leader === NO_LEADER
   if (!isNeeded) {
-    return fault(ErrorCode.ELECTION_NOT_NEEDED, 'Leader election not needed for topic partition.')
+    return apiError(ErrorCode.ELECTION_NOT_NEEDED, 'Leader election not needed for topic partition.')
   }
   const ref = { topic, index: partitionId, partition }
   const next = nextState(state, ref, { election: type === PREFERRED ? 'preferred' : 'unclean' })
   if (type === PREFERRED ? next.leader !== wanted : next.leader === NO_LEADER) {
     return type === PREFERRED
-      ? fault(ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE, 'The preferred leader was not available.')
-      : fault(ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE, 'Eligible topic partition leaders are not available.')
+      ? apiError(ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE, 'The preferred leader was not available.')
+      : apiError(ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE, 'Eligible topic partition leaders are not available.')
   }
   records.push(...recordsFor(state.image, ref, next))
-  return NO_FAULT
+  return NO_ERROR
 }
 
 /** Gives partitions back to their preferred replicas where those are in sync. The response: whether more may remain. */

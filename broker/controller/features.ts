@@ -23,7 +23,7 @@ export function updateFeatures(state: ControllerState, request: RequestOf<'Updat
   /** As all updates together leave them: `kafka-features upgrade --release-version` sends what rests on one another. */
   const levelOf = (name: string): number => updates.get(name)?.maxVersionLevel ?? state.image.features.get(name)
   for (const { feature, maxVersionLevel, upgradeType } of updates.values()) {
-    const wrong = updateFault(state, feature, maxVersionLevel, upgradeType, levelOf)
+    const wrong = updateError(state, feature, maxVersionLevel, upgradeType, levelOf)
     if (wrong !== null) return refuse(wrong)
     // The quorum's own is written by the quorum.
     if (feature === KRAFT_VERSION) continue
@@ -57,7 +57,7 @@ function refuse(reason: string): Decision<Response> {
   return { records: [], response: { throttleTimeMs: 0, errorCode, errorMessage, results: [] } }
 }
 
-function updateFault(
+function updateError(
   { image, quorum }: ControllerState,
   name: string,
   level: number,
@@ -91,7 +91,7 @@ function updateFault(
     return invalid(`It depends on ${needs.feature} of level ${needs.level} at least.`)
   }
   if (name === KRAFT_VERSION && level < current) return invalid("Can't downgrade the version of this feature.")
-  return name === METADATA_VERSION ? metadataFault(current, level, how) : null
+  return name === METADATA_VERSION ? metadataError(current, level, how) : null
 }
 
 /** What a broker that has registered cannot do. */
@@ -105,7 +105,7 @@ function brokerWithout(image: MetadataImage, name: string, level: number): strin
   return null
 }
 
-function metadataFault(current: number, level: number, how: number): string | null {
+function metadataError(current: number, level: number, how: number): string | null {
   if (!METADATA_CHANGES.some((change) => change > level && change <= current)) return null
   const refused = `Unsupported metadata.version downgrade from ${current} to ${level}.`
   if (how === UPGRADE.unsafeDowngrade) return `${refused} Unsafe metadata downgrade is not supported in this version.`

@@ -1,8 +1,9 @@
 // Chooses the brokers and log directories for the replicas of new partitions.
 
+import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type BrokerImage, DIRECTORY, type MetadataImage } from '../metadata/image.ts'
-import { type Fault, fault, isActive } from './decision.ts'
+import { isActive } from './decision.ts'
 
 /**
  * The replica lists of `count` partitions. Leaders go round robin over the active brokers. Each follower goes to the
@@ -13,7 +14,7 @@ export function placeReplicas(
   count: number,
   replicationFactor: number,
   firstIndex: number,
-): number[][] | Fault {
+): number[][] | ApiError {
   const brokers = [...image.brokers.values()].filter(takesReplicas).sort((left, right) => left.id - right.id)
   const live = alternateRacks(brokers.filter(isActive))
   if (live.length === 0)
@@ -62,9 +63,9 @@ function takesReplicas(broker: BrokerImage): boolean {
   return logDirs.length === 0 || logDirs.some((directory) => !(cordonedLogDirs ?? []).includes(directory))
 }
 
-function unplaced(replicationFactor: number, reason: string): Fault {
+function unplaced(replicationFactor: number, reason: string): ApiError {
   const message = `Unable to replicate the partition ${replicationFactor} time(s): ${reason}`
-  return fault(ErrorCode.INVALID_REPLICATION_FACTOR, message)
+  return apiError(ErrorCode.INVALID_REPLICATION_FACTOR, message)
 }
 
 /** The directory of a new replica: known if the broker has only one; otherwise the broker chooses. */

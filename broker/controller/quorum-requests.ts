@@ -1,12 +1,13 @@
 // What a quorum of one answers about itself: its state, and that its only voter stays. Source: KafkaRaftClient,
 // AddVoterHandler, RemoveVoterHandler, ClusterControlManager; the words are those that kafka-metadata-quorum prints.
 
+import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
 import { METADATA_TOPIC } from '../metadata/internal-topics.ts'
 import { controllerKey } from '../metadata/kept.ts'
-import { type ControllerState, type Decision, type Fault, fault, NO_FAULT, recordMaker } from './decision.ts'
+import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
 import type { Observers } from './observers.ts'
 
 type Described = ResponseInputOf<'DescribeQuorum'>
@@ -26,7 +27,7 @@ export function describeQuorum(
     topic.partitions.length === 1 &&
     topic.partitions[0]?.partitionIndex === 0
   const message = 'This server does not host this topic-partition.'
-  const unknown = fault(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message)
+  const unknown = apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message)
   const topics = request.topics.map(({ topicName, partitions }) => ({
     topicName,
     partitions: partitions.map(({ partitionIndex }): DescribedPartition => {
@@ -62,13 +63,13 @@ function logState(quorum: ControllerState['quorum'], observers: Observers, now: 
   }
 }
 
-function refused<Response extends Fault>(wrong: Fault): Decision<Response & { readonly throttleTimeMs: number }> {
+function refused<Response extends ApiError>(wrong: ApiError): Decision<Response & { readonly throttleTimeMs: number }> {
   return { records: [], response: { throttleTimeMs: 0, ...wrong } as Response & { readonly throttleTimeMs: number } }
 }
 
-function clusterFault(own: string, given: string | null): Fault | null {
+function clusterError(own: string, given: string | null): ApiError | null {
   if (given === null || given === own) return null
-  return fault(ErrorCode.INCONSISTENT_CLUSTER_ID, `The given id "${given}" doesn't match the cluster id "${own}"`)
+  return apiError(ErrorCode.INCONSISTENT_CLUSTER_ID, `The given id "${given}" doesn't match the cluster id "${own}"`)
 }
 
 const keyOf = (id: number, directoryId: string): string => `ReplicaKey(id=${id}, directoryId=${directoryId})`
@@ -78,11 +79,11 @@ function voterKeys({ quorum }: ControllerState): string {
 }
 
 /** The voters stand in the properties, and change only there. */
-function staticFault({ quorum }: ControllerState, change: string): Fault | null {
+function staticError({ quorum }: ControllerState, change: string): ApiError | null {
   const { kraftVersion } = quorum.voters
   if (kraftVersion > 0) return null
   const message = `Cluster doesn't support ${change} voter because the kraft.version feature is ${kraftVersion}`
-  return fault(ErrorCode.UNSUPPORTED_VERSION, message)
+  return apiError(ErrorCode.UNSUPPORTED_VERSION, message)
 }
 
 /** A voter is added when it has caught up with the log, which nobody else can read here. */
@@ -92,8 +93,8 @@ export function addRaftVoter(
 ): Decision<ResponseInputOf<'AddRaftVoter'>> {
   const { voterId, voterDirectoryId, listeners } = request
   const { voters } = state.quorum.voters
-  const invalid = (message: string) => refused(fault(ErrorCode.INVALID_REQUEST, `Add voter request ${message}`))
-  const wrong = clusterFault(state.clusterId, request.clusterId)
+  const invalid = (message: string) => refused(apiError(ErrorCode.INVALID_REQUEST, `Add voter request ${message}`))
+  const wrong = clusterError(state.clusterId, request.clusterId)
   if (wrong !== null) return refused(wrong)
   if (voterId < 0 || voterDirectoryId === ZERO_UUID) return invalid("didn't include a valid voter")
   const listener = voters[0]?.endpoints[0]?.name ?? ''
@@ -101,14 +102,14 @@ export function addRaftVoter(
     const given = listeners.map(({ name, host, port }) => `${name}://${host}:${port}`).join(', ')
     return invalid(`didn't include the endpoint (${given}) for the default listener ListenerName(${listener})`)
   }
-  const unable = staticFault(state, 'adding')
+  const unable = staticError(state, 'adding')
   if (unable !== null) return refused(unable)
   if (voters.some((one) => one.voterId === voterId)) {
     const message = `The voter id for ${keyOf(voterId, voterDirectoryId)} is already part of the set of voters`
-    return refused(fault(ErrorCode.DUPLICATE_VOTER, `${message} ${voterKeys(state)}.`))
+    return refused(apiError(ErrorCode.DUPLICATE_VOTER, `${message} ${voterKeys(state)}.`))
   }
   const message = `New voter ${keyOf(voterId, voterDirectoryId)} is not ready: it has not caught up with the leader.`
-  return refused(fault(ErrorCode.REQUEST_TIMED_OUT, message))
+  return refused(apiError(ErrorCode.REQUEST_TIMED_OUT, message))
 }
 
 export function removeRaftVoter(
@@ -116,15 +117,15 @@ export function removeRaftVoter(
   request: RequestOf<'RemoveRaftVoter'>,
 ): Decision<ResponseInputOf<'RemoveRaftVoter'>> {
   const { voterId, voterDirectoryId } = request
-  const wrong = clusterFault(state.clusterId, request.clusterId)
+  const wrong = clusterError(state.clusterId, request.clusterId)
   if (wrong !== null) return refused(wrong)
   if (voterId < 0 || voterDirectoryId === ZERO_UUID) {
-    return refused(fault(ErrorCode.INVALID_REQUEST, "Remove voter request didn't include a valid voter"))
+    return refused(apiError(ErrorCode.INVALID_REQUEST, "Remove voter request didn't include a valid voter"))
   }
-  const unable = staticFault(state, 'removing')
+  const unable = staticError(state, 'removing')
   if (unable !== null) return refused(unable)
   const message = `Cannot remove voter ${keyOf(voterId, voterDirectoryId)} from the set of voters ${voterKeys(state)}`
-  return refused(fault(ErrorCode.VOTER_NOT_FOUND, message))
+  return refused(apiError(ErrorCode.VOTER_NOT_FOUND, message))
 }
 
 export function unregisterController(
@@ -132,12 +133,12 @@ export function unregisterController(
   { controllerId }: RequestOf<'UnregisterController'>,
 ): Decision<ResponseInputOf<'UnregisterController'>> {
   if (controllerId === quorum.nodeId) {
-    return refused(fault(ErrorCode.INVALID_REQUEST, 'Controller cannot unregister itself while it is active.'))
+    return refused(apiError(ErrorCode.INVALID_REQUEST, 'Controller cannot unregister itself while it is active.'))
   }
   if (!image.kept.has(controllerKey(controllerId))) {
     const message = `Controller ID ${controllerId} is not currently registered.`
-    return refused(fault(ErrorCode.CONTROLLER_ID_NOT_REGISTERED, message))
+    return refused(apiError(ErrorCode.CONTROLLER_ID_NOT_REGISTERED, message))
   }
   const record = recordMaker(image)('UnregisterControllerRecord', { controllerId })
-  return { records: [record], response: { throttleTimeMs: 0, ...NO_FAULT } }
+  return { records: [record], response: { throttleTimeMs: 0, ...NO_ERROR } }
 }

@@ -2,14 +2,15 @@
 // once the new ones are in sync, which is at once if nothing has to be copied. Source:
 // ReplicationControlManager.alterPartitionReassignments.
 
+import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
-import { type ControllerState, type Decision, type Fault, fault, NO_FAULT } from './decision.ts'
+import { type ControllerState, type Decision, NO_ERROR } from './decision.ts'
 import { type ClusterState, changePartition, sameList } from './partition-change.ts'
 import { directoryFor } from './placement.ts'
-import { assignmentFault } from './topics.ts'
+import { assignmentError } from './topics.ts'
 
 type Response = ResponseInputOf<'AlterPartitionReassignments'>
 
@@ -25,7 +26,7 @@ export function alterReassignments(
       const done = reassign(state, name, partitionIndex, replicas, allowReplicationFactorChange)
       if ('errorCode' in done) return { partitionIndex, ...done }
       records.push(...done)
-      return { partitionIndex, ...NO_FAULT }
+      return { partitionIndex, ...NO_ERROR }
     }),
   }))
   // For an empty request Kafka responds with an empty message rather than null, and with the flag's default.
@@ -47,22 +48,22 @@ function reassign(
   index: number,
   target: readonly number[] | null,
   allowFactorChange: boolean,
-): MetadataRecord[] | Fault {
+): MetadataRecord[] | ApiError {
   const { image } = state
   const topic = image.topics.byName(name)
-  const unknown = (message: string) => fault(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message)
+  const unknown = (message: string) => apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message)
   if (topic === undefined) return unknown(`Unable to find a topic named ${name}.`)
   const partition = topic.partitions[index]
   if (partition === undefined) return unknown(`Unable to find partition ${name}:${index}.`)
   const isOngoing = partition.addingReplicas.length > 0 || partition.removingReplicas.length > 0
-  if (target === null && !isOngoing) return fault(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, null)
+  if (target === null && !isOngoing) return apiError(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, null)
   const before = partition.replicas.filter((id) => !partition.addingReplicas.includes(id))
   const wanted = target ?? before
-  const wrong = target === null ? null : assignmentFault(image, target, undefined)
+  const wrong = target === null ? null : assignmentError(image, target, undefined)
   if (wrong !== null) return wrong
   if (!allowFactorChange && wanted.length !== before.length) {
     const change = `is changed from ${before.length} to ${wanted.length}`
-    return fault(ErrorCode.INVALID_REPLICATION_FACTOR, `The replication factor ${change}`)
+    return apiError(ErrorCode.INVALID_REPLICATION_FACTOR, `The replication factor ${change}`)
   }
   if (!isOngoing && sameList(wanted, partition.replicas)) return []
   const set = assignmentFor(image, partition, before, wanted, target === null)
@@ -70,11 +71,11 @@ function reassign(
   const complete = isr.length > 0 ? isr : [...eligibleLeaderReplicas, ...lastKnownElr]
   if (set.addingReplicas.length === 0 && !wanted.some((id) => complete.includes(id))) {
     if (target !== null) {
-      return fault(ErrorCode.INVALID_REPLICA_ASSIGNMENT, `None of the replicas ${wanted.join(', ')} is in sync.`)
+      return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, `None of the replicas ${wanted.join(', ')} is in sync.`)
     }
     if (complete.length > 0 && !state.config.logConfigFor(name).uncleanLeaderElectionEnable) {
       const why = 'because it would require an unclean leader election.'
-      return fault(
+      return apiError(
         ErrorCode.INVALID_REPLICA_ASSIGNMENT,
         `Unable to revert partition assignment for ${name}:${index} ${why}`,
       )

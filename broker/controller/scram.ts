@@ -2,13 +2,14 @@
 // Source: ScramControlManager.
 
 import { createHash, createHmac } from 'node:crypto'
+import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { checkCount } from '../metadata/controller-channel.ts'
 import { SCRAM_METADATA_VERSION } from '../metadata/features.ts'
 import { scramKey } from '../metadata/kept.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
-import { type ControllerState, type Decision, type Fault, fault, NO_FAULT, recordMaker } from './decision.ts'
+import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
 
 type Request = RequestOf<'AlterUserScramCredentials'>
 type Response = ResponseInputOf<'AlterUserScramCredentials'>
@@ -19,8 +20,8 @@ const DIGESTS: Readonly<Record<number, string>> = { 1: 'sha256', 2: 'sha512' }
 const MIN_ITERATIONS = 4096
 const MAX_ITERATIONS = 16_384
 
-const UNSUPPORTED = fault(ErrorCode.UNSUPPORTED_VERSION, 'The current metadata version does not support SCRAM')
-const TWICE = fault(ErrorCode.DUPLICATE_RESOURCE, 'A user credential cannot be altered twice in the same request')
+const UNSUPPORTED = apiError(ErrorCode.UNSUPPORTED_VERSION, 'The current metadata version does not support SCRAM')
+const TWICE = apiError(ErrorCode.DUPLICATE_RESOURCE, 'A user credential cannot be altered twice in the same request')
 
 export function alterScramCredentials(state: ControllerState, request: Request): Decision<Response> {
   const { deletions, upsertions } = request
@@ -34,48 +35,48 @@ export function alterScramCredentials(state: ControllerState, request: Request):
   }
   const make = recordMaker(state.image)
   const records = new Map<string, MetadataRecord>()
-  const results = new Map<string, Fault>()
+  const results = new Map<string, ApiError>()
   // What was wrong with a user first stands; one that was right is not altered when it is named again.
-  const decide = (name: string, faultOf: () => Fault | null, record: () => MetadataRecord) => {
+  const decide = (name: string, faultOf: () => ApiError | null, record: () => MetadataRecord) => {
     const earlier = results.get(name)
-    if (earlier !== undefined && earlier !== NO_FAULT) return
+    if (earlier !== undefined && earlier !== NO_ERROR) return
     const wrong = earlier === undefined ? faultOf() : TWICE
-    results.set(name, wrong ?? NO_FAULT)
+    results.set(name, wrong ?? NO_ERROR)
     if (wrong === null) records.set(name, record())
     else records.delete(name)
   }
   for (const { name, mechanism } of deletions) {
     const record = () => make('RemoveUserScramCredentialRecord', { name, mechanism })
-    decide(name, () => deletionFault(state, name, mechanism), record)
+    decide(name, () => deletionError(state, name, mechanism), record)
   }
   for (const upsertion of upsertions) {
     const { name, mechanism, salt, iterations } = upsertion
     const record = () => make('UserScramCredentialRecord', { name, mechanism, salt, iterations, ...keysOf(upsertion) })
-    decide(name, () => upsertionFault(upsertion), record)
+    decide(name, () => upsertionError(upsertion), record)
   }
   const response = { throttleTimeMs: 0, results: Array.from(results, ([user, one]) => ({ user, ...one })) }
   return { records: [...records.values()], response }
 }
 
-function nameFault(name: string, mechanism: number): Fault | null {
-  if (name === '') return fault(ErrorCode.UNACCEPTABLE_CREDENTIAL, 'Username must not be empty')
+function nameError(name: string, mechanism: number): ApiError | null {
+  if (name === '') return apiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, 'Username must not be empty')
   if (DIGESTS[mechanism] === undefined) {
-    return fault(ErrorCode.UNSUPPORTED_SASL_MECHANISM, 'Unknown SCRAM mechanism')
+    return apiError(ErrorCode.UNSUPPORTED_SASL_MECHANISM, 'Unknown SCRAM mechanism')
   }
   return null
 }
 
-function deletionFault({ image }: ControllerState, name: string, mechanism: number): Fault | null {
-  const wrong = nameFault(name, mechanism)
+function deletionError({ image }: ControllerState, name: string, mechanism: number): ApiError | null {
+  const wrong = nameError(name, mechanism)
   if (wrong !== null || image.kept.has(scramKey(mechanism, name))) return wrong
-  return fault(ErrorCode.RESOURCE_NOT_FOUND, 'Attempt to delete a user credential that does not exist')
+  return apiError(ErrorCode.RESOURCE_NOT_FOUND, 'Attempt to delete a user credential that does not exist')
 }
 
-function upsertionFault({ name, mechanism, iterations }: Upsertion): Fault | null {
-  const wrong = nameFault(name, mechanism)
+function upsertionError({ name, mechanism, iterations }: Upsertion): ApiError | null {
+  const wrong = nameError(name, mechanism)
   if (wrong !== null) return wrong
-  if (iterations < MIN_ITERATIONS) return fault(ErrorCode.UNACCEPTABLE_CREDENTIAL, 'Too few iterations')
-  if (iterations > MAX_ITERATIONS) return fault(ErrorCode.UNACCEPTABLE_CREDENTIAL, 'Too many iterations')
+  if (iterations < MIN_ITERATIONS) return apiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, 'Too few iterations')
+  if (iterations > MAX_ITERATIONS) return apiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, 'Too many iterations')
   return null
 }
 

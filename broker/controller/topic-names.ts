@@ -4,7 +4,7 @@ export const MAX_TOPIC_NAME_LENGTH = 249
 const VALID = /^[a-zA-Z0-9._-]+$/
 
 /** Why a name is not one for a topic, in Kafka's words; null when it is. */
-export function topicNameFault(name: string): string | null {
+export function topicNameError(name: string): string | null {
   if (name === '') return 'Topic name is invalid: the empty string is not allowed'
   if (name === '.' || name === '..') return `Topic name is invalid: '${name}' is not allowed`
   if (name.length > MAX_TOPIC_NAME_LENGTH) {

@@ -1,6 +1,7 @@
 // Topics and partitions: created, extended, deleted. Source: ReplicationControlManager, ControllerApis; error texts are
 // the ones that Kafka's tools print. One topic's failure leaves the others of the request alone.
 
+import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
@@ -10,19 +11,10 @@ import type { MetadataImage } from '../metadata/image.ts'
 import { RESOURCE, type TopicImage } from '../metadata/image.ts'
 import { METADATA_TOPIC } from '../metadata/internal-topics.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
-import { nullConfigs, topicConfigFault } from './config-validation.ts'
-import {
-  type ControllerState,
-  type Decision,
-  type Fault,
-  fault,
-  isActive,
-  NO_FAULT,
-  QUOTA_EXCEEDED,
-  recordMaker,
-} from './decision.ts'
+import { nullConfigs, topicConfigError } from './config-validation.ts'
+import { type ControllerState, type Decision, isActive, NO_ERROR, QUOTA_EXCEEDED, recordMaker } from './decision.ts'
 import { directoryFor, placeReplicas } from './placement.ts'
-import { MAX_TOPIC_NAME_LENGTH, topicNameFault } from './topic-names.ts'
+import { MAX_TOPIC_NAME_LENGTH, topicNameError } from './topic-names.ts'
 
 type CreatableTopic = RequestOf<'CreateTopics'>['topics'][number]
 type CreateResult = ResponseInputOf<'CreateTopics'>['topics'][number]
@@ -45,7 +37,7 @@ export function createTopics(
   const results: CreateResult[] = []
   const duplicates = duplicatesOf(request.topics.map((topic) => topic.name))
   for (const name of duplicates) {
-    results.push(refusal(name, fault(ErrorCode.INVALID_REQUEST, 'Duplicate topic name.')))
+    results.push(refusal(name, apiError(ErrorCode.INVALID_REQUEST, 'Duplicate topic name.')))
   }
   const wanted = request.topics.filter(({ name }) => !duplicates.has(name) && !TAKEN.has(name))
   const total = wanted.reduce((sum, topic) => sum + partitionCountOf(state, topic), 0)
@@ -83,20 +75,20 @@ function duplicatesOf(names: readonly string[]): ReadonlySet<string> {
   return new Set(names.filter((name) => name.length <= MAX_TOPIC_NAME_LENGTH && seen.size === seen.add(name).size))
 }
 
-function refusal(name: string, { errorCode, errorMessage }: Fault): CreateResult {
+function refusal(name: string, { errorCode, errorMessage }: ApiError): CreateResult {
   return { name, topicId: ZERO_UUID, errorCode, errorMessage, numPartitions: -1, replicationFactor: -1, configs: [] }
 }
 
-function checkNewName(image: MetadataImage, name: string): Fault | null {
-  if (TAKEN.has(name)) return fault(ErrorCode.INVALID_REQUEST, `Creation of internal topic ${name} is prohibited.`)
-  const invalid = topicNameFault(name)
-  if (invalid !== null) return fault(ErrorCode.INVALID_TOPIC_EXCEPTION, invalid)
+function checkNewName(image: MetadataImage, name: string): ApiError | null {
+  if (TAKEN.has(name)) return apiError(ErrorCode.INVALID_REQUEST, `Creation of internal topic ${name} is prohibited.`)
+  const invalid = topicNameError(name)
+  if (invalid !== null) return apiError(ErrorCode.INVALID_TOPIC_EXCEPTION, invalid)
   if (image.topics.byName(name) !== undefined) {
-    return fault(ErrorCode.TOPIC_ALREADY_EXISTS, `Topic '${name}' already exists.`)
+    return apiError(ErrorCode.TOPIC_ALREADY_EXISTS, `Topic '${name}' already exists.`)
   }
   const other = image.topics.collidingName(name)
   if (other === undefined) return null
-  return fault(ErrorCode.INVALID_TOPIC_EXCEPTION, `Topic '${name}' collides with existing topic: ${other}`)
+  return apiError(ErrorCode.INVALID_TOPIC_EXCEPTION, `Topic '${name}' collides with existing topic: ${other}`)
 }
 
 interface NewTopic {
@@ -105,11 +97,11 @@ interface NewTopic {
   readonly result: CreateResult
 }
 
-function createTopic(state: ControllerState, topic: CreatableTopic, partitionsLeft: number): NewTopic | Fault {
+function createTopic(state: ControllerState, topic: CreatableTopic, partitionsLeft: number): NewTopic | ApiError {
   const nulls = topic.configs.filter(({ value }) => value === null).map(({ name }) => name)
   if (nulls.length > 0) return nullConfigs(nulls)
   const configs = new Map(topic.configs.map((config) => [config.name, config.value]))
-  const configFault = topicConfigFault(state, topic.name, configs)
+  const configFault = topicConfigError(state, topic.name, configs)
   if (configFault !== null) return configFault
   const replicas =
     topic.assignments.length > 0 ? givenReplicas(state, topic) : placedReplicas(state, topic, partitionsLeft)
@@ -125,7 +117,7 @@ function createTopic(state: ControllerState, topic: CreatableTopic, partitionsLe
   for (const [index, nodes] of replicas.entries()) records.push(newPartition(state, topicId, index, nodes))
   const own = new Map([...configs].filter((entry): entry is [string, string] => entry[1] !== null))
   const result = {
-    ...NO_FAULT,
+    ...NO_ERROR,
     name: topic.name,
     topicId,
     numPartitions: replicas.length,
@@ -136,18 +128,18 @@ function createTopic(state: ControllerState, topic: CreatableTopic, partitionsLe
   return { records, partitionCount: replicas.length, result }
 }
 
-function tooMany(): Fault {
-  return fault(ErrorCode.POLICY_VIOLATION, 'Excessively large number of partitions per request.')
+function tooMany(): ApiError {
+  return apiError(ErrorCode.POLICY_VIOLATION, 'Excessively large number of partitions per request.')
 }
 
-function placedReplicas(state: ControllerState, topic: CreatableTopic, partitionsLeft: number): number[][] | Fault {
+function placedReplicas(state: ControllerState, topic: CreatableTopic, partitionsLeft: number): number[][] | ApiError {
   const { numPartitions, replicationFactor } = topic
   if (replicationFactor < DEFAULT || replicationFactor === 0) {
     const message = 'Replication factor must be larger than 0, or -1 to use the default value.'
-    return fault(ErrorCode.INVALID_REPLICATION_FACTOR, message)
+    return apiError(ErrorCode.INVALID_REPLICATION_FACTOR, message)
   }
   if (numPartitions < DEFAULT || numPartitions === 0) {
-    return fault(ErrorCode.INVALID_PARTITIONS, 'Number of partitions was set to an invalid non-positive value.')
+    return apiError(ErrorCode.INVALID_PARTITIONS, 'Number of partitions was set to an invalid non-positive value.')
   }
   const count = numPartitions === DEFAULT ? state.config.get('num.partitions') : numPartitions
   if (count > partitionsLeft) return tooMany()
@@ -155,26 +147,26 @@ function placedReplicas(state: ControllerState, topic: CreatableTopic, partition
   return placeReplicas(state.image, count, factor, state.random(Math.max(1, state.image.brokers.size)))
 }
 
-function givenReplicas(state: ControllerState, topic: CreatableTopic): readonly (readonly number[])[] | Fault {
+function givenReplicas(state: ControllerState, topic: CreatableTopic): readonly (readonly number[])[] | ApiError {
   if (topic.replicationFactor !== DEFAULT) {
     const message = 'A manual partition assignment was specified, but replication factor was not set to -1.'
-    return fault(ErrorCode.INVALID_REQUEST, message)
+    return apiError(ErrorCode.INVALID_REQUEST, message)
   }
   if (topic.numPartitions !== DEFAULT) {
     const message = 'A manual partition assignment was specified, but numPartitions was not set to -1.'
-    return fault(ErrorCode.INVALID_REQUEST, message)
+    return apiError(ErrorCode.INVALID_REQUEST, message)
   }
   const replicas: (readonly number[])[] = []
   for (const { partitionIndex, brokerIds } of topic.assignments) {
     if (replicas[partitionIndex] !== undefined) {
       const message = `Found multiple manual partition assignments for partition ${partitionIndex}`
-      return fault(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
+      return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
     }
     if (partitionIndex < 0 || partitionIndex >= topic.assignments.length) {
       const message = 'partitions should be a consecutive 0-based integer sequence'
-      return fault(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
+      return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
     }
-    const invalid = assignmentFault(state.image, brokerIds, replicas.find(() => true)?.length)
+    const invalid = assignmentError(state.image, brokerIds, replicas.find(() => true)?.length)
     if (invalid !== null) return invalid
     if (!brokerIds.some((id) => isActive(state.image.brokers.get(id)))) {
       return allFenced(partitionIndex)
@@ -184,19 +176,19 @@ function givenReplicas(state: ControllerState, topic: CreatableTopic): readonly 
   return replicas
 }
 
-function allFenced(partitionIndex: number): Fault {
+function allFenced(partitionIndex: number): ApiError {
   const which = `All brokers specified in the manual partition assignment for partition ${partitionIndex}`
-  return fault(ErrorCode.INVALID_REPLICA_ASSIGNMENT, `${which} are fenced or in controlled shutdown.`)
+  return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, `${which} are fenced or in controlled shutdown.`)
 }
 
 /** `replicationFactor`: that of the partitions before; undefined for the first. */
-export function assignmentFault(
+export function assignmentError(
   image: MetadataImage,
   brokerIds: readonly number[],
   replicationFactor: number | undefined,
-): Fault | null {
+): ApiError | null {
   const invalid = (what: string) =>
-    fault(ErrorCode.INVALID_REPLICA_ASSIGNMENT, `The manual partition assignment includes ${what}`)
+    apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, `The manual partition assignment includes ${what}`)
   if (brokerIds.length === 0) return invalid('an empty replica list.')
   const sorted = [...brokerIds].sort((left, right) => left - right)
   for (const [index, id] of sorted.entries()) {
@@ -239,7 +231,7 @@ export function createPartitions(
   const duplicates = duplicatesOf(request.topics.map((topic) => topic.name))
   const results = [...duplicates].map((name) => ({
     name,
-    ...fault(ErrorCode.INVALID_REQUEST, 'Duplicate topic name.'),
+    ...apiError(ErrorCode.INVALID_REQUEST, 'Duplicate topic name.'),
   }))
   const responses: ResponseInputOf<'CreatePartitions'>['results'][number][] = [...results]
   let left = MAX_PARTITIONS_PER_REQUEST
@@ -252,29 +244,33 @@ export function createPartitions(
     }
     left -= added.length
     if (!request.validateOnly) records.push(...added)
-    responses.push({ name: topic.name, ...NO_FAULT })
+    responses.push({ name: topic.name, ...NO_ERROR })
   }
   return { records, response: { throttleTimeMs: state.mutations.throttleTimeMs, results: responses } }
 }
 
-function addPartitions(state: ControllerState, topic: CreatePartitionsTopic, left: number): MetadataRecord[] | Fault {
+function addPartitions(
+  state: ControllerState,
+  topic: CreatePartitionsTopic,
+  left: number,
+): MetadataRecord[] | ApiError {
   const { image } = state
   const existing = image.topics.byName(topic.name)
   if (existing === undefined) {
     return { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, errorMessage: null }
   }
   const before = existing.partitions.length
-  if (topic.count === before) return fault(ErrorCode.INVALID_PARTITIONS, `Topic already has ${before} partition(s).`)
+  if (topic.count === before) return apiError(ErrorCode.INVALID_PARTITIONS, `Topic already has ${before} partition(s).`)
   if (topic.count < before) {
     const now = `The topic ${topic.name} currently has ${before} partition(s)`
-    return fault(ErrorCode.INVALID_PARTITIONS, `${now}; ${topic.count} would not be an increase.`)
+    return apiError(ErrorCode.INVALID_PARTITIONS, `${now}; ${topic.count} would not be an increase.`)
   }
   const count = topic.count - before
   if (count > left) return tooMany()
   if (topic.assignments !== null && topic.assignments.length !== count) {
     const given = `only ${topic.assignments.length} assignment(s) were specified.`
     const message = `Attempted to add ${count} additional partition(s), but ${given}`
-    return fault(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
+    return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
   }
   const factor = existing.partitions[0]!.replicas.length
   const replicas =
@@ -284,7 +280,7 @@ function addPartitions(state: ControllerState, topic: CreatePartitionsTopic, lef
   if ('errorCode' in replicas) return replicas
   const records: MetadataRecord[] = []
   for (const [index, nodes] of replicas.entries()) {
-    const invalid = topic.assignments === null ? null : assignmentFault(image, nodes, factor)
+    const invalid = topic.assignments === null ? null : assignmentError(image, nodes, factor)
     if (invalid !== null) return invalid
     if (!nodes.some((id) => isActive(image.brokers.get(id)))) {
       return allFenced(before + index)
@@ -306,7 +302,7 @@ export function deleteTopics(
   const records: MetadataRecord[] = []
   const responses: ResponseInputOf<'DeleteTopics'>['responses'][number][] = []
   if (!state.config.get('delete.topic.enable')) {
-    const disabled = fault(ErrorCode.TOPIC_DELETION_DISABLED, 'Topic deletion is disabled.')
+    const disabled = apiError(ErrorCode.TOPIC_DELETION_DISABLED, 'Topic deletion is disabled.')
     const refused = Array.from(askedToDelete(request), ({ name, topicId }) => ({ name, topicId, ...disabled }))
     return { records, response: { throttleTimeMs: 0, responses: refused } }
   }
@@ -322,7 +318,7 @@ export function deleteTopics(
       responses.push({ name, topicId, ...QUOTA_EXCEEDED })
     } else {
       records.push(make('RemoveTopicRecord', { topicId: topic.id }))
-      responses.push({ name: topic.name, topicId: topic.id, ...NO_FAULT })
+      responses.push({ name: topic.name, topicId: topic.id, ...NO_ERROR })
     }
   }
   return { records, response: { throttleTimeMs: state.mutations.throttleTimeMs, responses } }
@@ -334,8 +330,8 @@ function* askedToDelete({ topics, topicNames }: RequestOf<'DeleteTopics'>): Gene
   for (const name of topicNames) yield { name, topicId: ZERO_UUID }
 }
 
-const BY_BOTH = fault(ErrorCode.INVALID_REQUEST, 'You may not specify both topic name and topic id.')
-const BY_NONE = fault(ErrorCode.INVALID_REQUEST, 'Neither topic name nor id were specified.')
+const BY_BOTH = apiError(ErrorCode.INVALID_REQUEST, 'You may not specify both topic name and topic id.')
+const BY_NONE = apiError(ErrorCode.INVALID_REQUEST, 'Neither topic name nor id were specified.')
 
 const isByName = ({ name, topicId }: Asked): boolean => name !== null && topicId === ZERO_UUID
 const isById = ({ name, topicId }: Asked): boolean => name === null && topicId !== ZERO_UUID
@@ -359,8 +355,8 @@ function askedTwice({ image }: ControllerState, { topics, topicNames }: RequestO
       if (isByName(asked)) return names.has(asked.name ?? '') || namesOfBoth.has(asked.name ?? '')
       return isById(asked) && (idsTwice.has(asked.topicId) || both.has(asked.topicId))
     },
-    tell: (tell: (name: string | null, topicId: string, wrong: Fault) => void): void => {
-      const invalid = (message: string) => fault(ErrorCode.INVALID_REQUEST, message)
+    tell: (tell: (name: string | null, topicId: string, wrong: ApiError) => void): void => {
+      const invalid = (message: string) => apiError(ErrorCode.INVALID_REQUEST, message)
       for (const name of names) tell(name, ZERO_UUID, invalid('Duplicate topic name.'))
       for (const id of idsTwice) tell(null, id, invalid('Duplicate topic id.'))
       for (const [id, name] of both) {
@@ -370,15 +366,15 @@ function askedTwice({ image }: ControllerState, { topics, topicNames }: RequestO
   }
 }
 
-function topicToDelete(state: ControllerState, { name, topicId }: Asked): TopicImage | Fault {
+function topicToDelete(state: ControllerState, { name, topicId }: Asked): TopicImage | ApiError {
   if (name === null ? topicId === ZERO_UUID : topicId !== ZERO_UUID) return name === null ? BY_NONE : BY_BOTH
   const { topics } = state.image
   const topic = name === null ? topics.byId(topicId) : topics.byName(name)
   if (topic === undefined && name === null) {
-    return fault(ErrorCode.UNKNOWN_TOPIC_ID, 'This server does not host this topic ID.')
+    return apiError(ErrorCode.UNKNOWN_TOPIC_ID, 'This server does not host this topic ID.')
   }
   if (topic === undefined) {
-    return fault(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'This server does not host this topic-partition.')
+    return apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'This server does not host this topic-partition.')
   }
   return topic
 }

@@ -2,10 +2,10 @@
 // KIP-836 (timestamps), KIP-853 (voters), KIP-1312. Answered by the controller (controller/quorum-requests.ts): four
 // ways to speak of the same quorum, and so one file.
 
-import type { Fault } from '../../controller/decision.ts'
+import type { ApiError } from '../../../protocol/api-error.ts'
 import { forwarded } from '../topics/controller-request.ts'
 
-const onNoResponse = (_request: object, fault: Fault) => ({ throttleTimeMs: 0, ...fault })
+const onNoResponse = (_request: object, fault: ApiError) => ({ throttleTimeMs: 0, ...fault })
 
 export const describeQuorum = forwarded('DescribeQuorum', (_request, fault) => ({ ...fault, topics: [], nodes: [] }))
 export const addRaftVoter = forwarded('AddRaftVoter', onNoResponse)

@@ -3,6 +3,7 @@
 // config/describe.ts; documentation is Milena's own.
 
 import type { NamedLogger } from '../../../host/logging/loggers.ts'
+import { type ApiError, apiError } from '../../../protocol/api-error.ts'
 import type { ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import {
@@ -14,8 +15,7 @@ import {
   describeGroupValues,
   describeTopicValues,
 } from '../../config/describe.ts'
-import { type Fault, fault } from '../../controller/decision.ts'
-import { topicNameFault } from '../../controller/topic-names.ts'
+import { topicNameError } from '../../controller/topic-names.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import type { ControlServices } from '../../services.ts'
 import { controlHandler } from '../handler.ts'
@@ -49,13 +49,13 @@ export const describeConfigs = controlHandler('DescribeConfigs', (services, requ
   return { throttleTimeMs: 0, results }
 })
 
-function describe(services: ControlServices, type: number, name: string): DescribedConfig[] | Fault | NoSuchTopic {
+function describe(services: ControlServices, type: number, name: string): DescribedConfig[] | ApiError | NoSuchTopic {
   const { config, metadata, nodeId } = services
   const own = metadata.image.configs.of(type, name)
   switch (type) {
     case RESOURCE.topic: {
-      const invalid = topicNameFault(name)
-      if (invalid !== null) return fault(ErrorCode.INVALID_TOPIC_EXCEPTION, invalid)
+      const invalid = topicNameError(name)
+      if (invalid !== null) return apiError(ErrorCode.INVALID_TOPIC_EXCEPTION, invalid)
       return metadata.image.topics.byName(name) === undefined ? NO_SUCH_TOPIC : describeTopicValues(config, own)
     }
     case RESOURCE.broker:
@@ -91,7 +91,7 @@ const describedLogger = ({ name, level }: NamedLogger): DescribedConfig => ({
   documentation: '',
 })
 
-function otherBroker(name: string, expected: string, nodeId: number): Fault | null {
+function otherBroker(name: string, expected: string, nodeId: number): ApiError | null {
   if (!/^[+-]?\d+$/.test(name)) return invalidRequest(`Broker id must be an integer, but it is: ${name}`)
   return Number(name) === nodeId ? null : invalidRequest(`Unexpected broker id, ${expected}, but received ${name}`)
 }

@@ -3,10 +3,11 @@
 
 import type { LogLevel } from '../../../host/host.ts'
 import { type Loggers, ROOT } from '../../../host/logging/loggers.ts'
+import { type ApiError, apiError } from '../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { LEVEL_NAMES, levelOfName } from '../../config/loggers.ts'
 import { ALTER } from '../../controller/configs.ts'
-import { type Fault, fault, NO_FAULT } from '../../controller/decision.ts'
+import { NO_ERROR } from '../../controller/decision.ts'
 import { type AlteredResource, invalidRequest, nodeFault } from './resources.ts'
 
 /** All changes, or none and what is wrong. */
@@ -15,7 +16,7 @@ export function alterLoggers(
   nodeId: number,
   loggers: Loggers,
   validateOnly: boolean,
-): Fault {
+): ApiError {
   const otherNode = nodeFault(resourceName, nodeId)
   if (otherNode !== null) return otherNode
   /** null: what it inherits. */
@@ -23,7 +24,7 @@ export function alterLoggers(
   for (const { name, value, configOperation } of configs) {
     const wrong = operationFault(configOperation)
     if (wrong !== null) return wrong
-    if (!loggers.has(name)) return fault(ErrorCode.INVALID_CONFIG, `Logger ${name} does not exist!`)
+    if (!loggers.has(name)) return apiError(ErrorCode.INVALID_CONFIG, `Logger ${name} does not exist!`)
     if (configOperation === ALTER.delete) {
       if (name === ROOT) return invalidRequest('Removing the log level of the root logger is not allowed')
       levels.push([name, null])
@@ -32,15 +33,15 @@ export function alterLoggers(
     const level = levelOfName(value ?? '')
     if (level === undefined) {
       const refused = `Cannot set the log level of ${name} to ${value} as it is not a supported log level.`
-      return fault(ErrorCode.INVALID_CONFIG, `${refused} Valid log levels are ${LEVEL_NAMES.join(', ')}`)
+      return apiError(ErrorCode.INVALID_CONFIG, `${refused} Valid log levels are ${LEVEL_NAMES.join(', ')}`)
     }
     levels.push([name, level])
   }
   if (!validateOnly) for (const [name, level] of levels) loggers.set(name, level)
-  return NO_FAULT
+  return NO_ERROR
 }
 
-function operationFault(operation: number | undefined): Fault | null {
+function operationFault(operation: number | undefined): ApiError | null {
   if (operation === ALTER.set || operation === ALTER.delete) return null
   const name = operation === ALTER.append ? 'APPEND' : operation === ALTER.subtract ? 'SUBTRACT' : 'Unknown'
   return invalidRequest(`${name} operation is not allowed for the BROKER_LOGGER resource`)

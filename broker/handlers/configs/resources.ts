@@ -1,6 +1,7 @@
 // What the requests about configs have in common: which broker a resource names, checks that the broker makes before
 // the controller is asked, and an answer for each resource. Source: ConfigAdminManager.
 
+import { type ApiError, apiError } from '../../../protocol/api-error.ts'
 import type { ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { brokerConfigRow } from '../../config/broker-configs.ts'
@@ -11,13 +12,12 @@ import { baseOfListener, dynamicConfigRow, isListenerBound } from '../../config/
 import { logDirPaths } from '../../config/log-dir-path.ts'
 import { threadCountFault } from '../../config/thread-counts.ts'
 import { ALTER } from '../../controller/configs.ts'
-import { type Fault, fault } from '../../controller/decision.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import type { ControlServices } from '../../services.ts'
 import type { RequestContext } from '../handler.ts'
 import { TIMED_OUT } from '../topics/controller-request.ts'
 
-export const invalidRequest = (message: string): Fault => fault(ErrorCode.INVALID_REQUEST, message)
+export const invalidRequest = (message: string): ApiError => apiError(ErrorCode.INVALID_REQUEST, message)
 
 export interface AlteredResource {
   readonly resourceType: number
@@ -35,9 +35,9 @@ export interface AlteredResource {
  */
 export function preliminaryFaults<R extends AlteredResource>(
   resources: readonly R[],
-  check: (resource: R) => Fault | null,
-): Map<R, Fault> {
-  const faults = new Map<R, Fault>()
+  check: (resource: R) => ApiError | null,
+): Map<R, ApiError> {
+  const faults = new Map<R, ApiError>()
   const first = new Map<string, R>()
   for (const resource of resources) {
     const other = first.get(keyOf(resource))
@@ -57,12 +57,12 @@ type AlterResponse = ResponseInputOf<'AlterConfigs'>
 /** `ask` has the controller decide on the resources without a fault, where there are any. */
 export async function respondToEach<R extends AlteredResource>(
   resources: readonly R[],
-  faults: ReadonlyMap<R, Fault>,
-  ask: (passed: R[], onNoResponse: (fault: Fault) => AlterResponse) => Promise<AlterResponse>,
+  faults: ReadonlyMap<R, ApiError>,
+  ask: (passed: R[], onNoResponse: (fault: ApiError) => AlterResponse) => Promise<AlterResponse>,
 ): Promise<AlterResponse> {
   const nothing = { throttleTimeMs: 0, responses: [] }
-  let missing: Fault = TIMED_OUT
-  const onNoResponse = (fault: Fault) => {
+  let missing: ApiError = TIMED_OUT
+  const onNoResponse = (fault: ApiError) => {
     missing = fault
     return nothing
   }
@@ -80,7 +80,7 @@ export async function respondToEach<R extends AlteredResource>(
 const keyOf = ({ resourceType, resourceName }: Pick<AlteredResource, 'resourceType' | 'resourceName'>): string =>
   `${resourceType}:${resourceName}`
 
-function valuesFault({ configs }: AlteredResource): Fault | null {
+function valuesFault({ configs }: AlteredResource): ApiError | null {
   if (new Set(configs.map(({ name }) => name)).size < configs.length) {
     return invalidRequest('Error due to duplicate config keys')
   }
@@ -93,7 +93,7 @@ export function kindProblem(
   resource: AlteredResource,
   { config, nodeId }: ControlServices,
   { isForwarded }: RequestContext,
-): Fault | null {
+): ApiError | null {
   const { resourceType, resourceName } = resource
   switch (resourceType) {
     case RESOURCE.topic:
@@ -116,7 +116,7 @@ export function kindProblem(
 }
 
 /** Without any connections nobody could take it back, not even after a restart. */
-function lockoutFault(resource: AlteredResource, config: ControlServices['config']): Fault | null {
+function lockoutFault(resource: AlteredResource, config: ControlServices['config']): ApiError | null {
   for (const { name, value, configOperation } of resource.configs) {
     if (configOperation !== ALTER.delete && isListenerBound(name) && Number(value) === 0)
       return invalidRequest(`Invalid ${name} ${value}`)
@@ -125,7 +125,7 @@ function lockoutFault(resource: AlteredResource, config: ControlServices['config
   return wrong === null ? null : invalidRequest(wrong)
 }
 
-function threadsFault(resource: AlteredResource, config: ControlServices['config']): Fault | null {
+function threadsFault(resource: AlteredResource, config: ControlServices['config']): ApiError | null {
   const later = textsAfter(resource, config)
   for (const { name } of resource.configs) {
     const wrong = threadCountFault(name, Number(config.text(name)), Number(later(name)))
@@ -150,7 +150,7 @@ function textsAfter({ resourceName, configs }: AlteredResource, config: ControlS
     null
 }
 
-function cordonedFault({ configs }: AlteredResource, config: ControlServices['config']): Fault | null {
+function cordonedFault({ configs }: AlteredResource, config: ControlServices['config']): ApiError | null {
   const one = configs.find(({ name }) => name === CORDONED_LOG_DIRS)
   if (one?.value === null || one === undefined || one.configOperation === ALTER.subtract) return null
   const logDirs = logDirPaths(config.get('log.dirs'))
@@ -158,7 +158,7 @@ function cordonedFault({ configs }: AlteredResource, config: ControlServices['co
   return wrong === null ? null : invalidRequest(wrong)
 }
 
-export function nodeFault(name: string, nodeId: number): Fault | null {
+export function nodeFault(name: string, nodeId: number): ApiError | null {
   if (!/^[+-]?\d+$/.test(name)) return invalidRequest(`Node id must be an integer, but it is: ${name}`)
   if (Number(name) === nodeId) return null
   return invalidRequest(`Unexpected broker id, expected ${nodeId}, but received ${name}`)
@@ -170,7 +170,7 @@ const LISTENER_ONLY = /^ssl\.(key(store\.(type|location|password|key|certificate
 function brokerValuesFault(
   { resourceName, configs }: AlteredResource,
   config: ControlServices['config'],
-): Fault | null {
+): ApiError | null {
   const own = resourceName === '' ? config.dynamicDefaults() : config.dynamicValues()
   const values = new Map<string, string>()
   for (const { name, value, configOperation } of configs) {
@@ -183,14 +183,14 @@ function brokerValuesFault(
     const row = dynamicConfigRow(name)
     if (row?.type !== 'LIST') {
       const what = isAdded ? 'append' : 'subtract'
-      return fault(ErrorCode.INVALID_CONFIG, `Config value ${what} is not allowed for config key: ${name}`)
+      return apiError(ErrorCode.INVALID_CONFIG, `Config value ${what} is not allowed for config key: ${name}`)
     }
     values.set(name, changedList(own.get(name) ?? row.default ?? '', value, isAdded))
   }
   return changedValuesFault(resourceName, values)
 }
 
-function changedValuesFault(resourceName: string, values: ReadonlyMap<string, string>): Fault | null {
+function changedValuesFault(resourceName: string, values: ReadonlyMap<string, string>): ApiError | null {
   const names = [...values.keys()]
   const listed = (matches: (name: string) => boolean) => names.filter(matches).join(', ')
   const fixed = listed((name) => brokerConfigRow(name) !== undefined && brokerConfigRow(name)?.dynamic === undefined)

@@ -4,7 +4,7 @@
 
 import type { RequestOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { topicNameFault } from '../../controller/topic-names.ts'
+import { topicNameError } from '../../controller/topic-names.ts'
 import { heartbeatError } from '../../coordinator/group/streams/heartbeat-response.ts'
 import { STATUS } from '../../coordinator/group/streams/partition-counts.ts'
 import { streamsGroupHeartbeat as heartbeat } from '../../coordinator/group/streams/requests.ts'
@@ -50,6 +50,6 @@ function namesProblem({ topology }: RequestOf<'StreamsGroupHeartbeat'>): string 
   if (prohibited.length > 0) {
     return `Use of Kafka internal topics ${prohibited} in a Kafka Streams topology is prohibited.`
   }
-  const wrong = [...names].filter((name) => topicNameFault(name) !== null)
+  const wrong = [...names].filter((name) => topicNameError(name) !== null)
   return wrong.length === 0 ? null : `Topic names ${wrong} are not valid topic names.`
 }

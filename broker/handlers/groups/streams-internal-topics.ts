@@ -2,8 +2,8 @@
 // group gives out no tasks; what keeps them from being made is told with the next heartbeats, and tried again when that
 // has been told for a while. Source: AutoTopicCreationManager of Apache Kafka.
 
+import type { ApiError } from '../../../protocol/api-error.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
-import type { Fault } from '../../controller/decision.ts'
 import type { TopicInfo } from '../../coordinator/group/streams/topology.ts'
 import type { Services } from '../../services.ts'
 import type { RequestContext } from '../handler.ts'
@@ -72,7 +72,7 @@ function create(
     configs: topicConfigs.map(({ key, value }) => ({ name: key, value })),
   }))
   const request = { topics: creatable, timeoutMs: TIMEOUT_MS, validateOnly: false }
-  const onNoResponse = (fault: Fault) => {
+  const onNoResponse = (fault: ApiError) => {
     // Without an answer they may be there by the next heartbeat.
     if (fault !== TIMED_OUT) for (const { name } of topics) fail(name, fault.errorMessage ?? errorName(fault.errorCode))
     return { throttleTimeMs: 0, topics: [] }

@@ -1,9 +1,9 @@
 // DescribeClientQuotas (48), v0–1. KIP-546, KIP-612. Every component of the filter must match an entry of an entity;
 // strictly, an entity must have no others. Source: ClientQuotasImage.
 
+import { type ApiError, apiError } from '../../../protocol/api-error.ts'
 import type { RequestOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { type Fault, fault } from '../../controller/decision.ts'
 import { type QuotaEntity, quotasOf } from '../../metadata/kept.ts'
 import { ENTITIES, ENTITY } from '../../quotas/names.ts'
 import { sortedEntity, sortedValues } from '../../quotas/order.ts'
@@ -30,16 +30,16 @@ function isMatch({ entityType, matchType, match }: Component, entity: QuotaEntit
   return entry !== undefined && (matchType === MATCH.any || entry.entityName === match)
 }
 
-function filterProblem(components: readonly Component[]): Fault | null {
+function filterProblem(components: readonly Component[]): ApiError | null {
   const seen = new Set<string>()
   for (const component of components) {
     const { entityType } = component
-    const invalid = (message: string) => fault(ErrorCode.INVALID_REQUEST, message)
+    const invalid = (message: string) => apiError(ErrorCode.INVALID_REQUEST, message)
     if (entityType === '') return invalid('Invalid empty entity type.')
     if (seen.has(entityType)) return invalid(`Entity type ${entityType} cannot appear more than once in the filter.`)
     seen.add(entityType)
     if (!ENTITIES.includes(entityType)) {
-      return fault(ErrorCode.UNSUPPORTED_VERSION, `Unsupported entity type ${entityType}`)
+      return apiError(ErrorCode.UNSUPPORTED_VERSION, `Unsupported entity type ${entityType}`)
     }
     const wrong = matchProblem(component)
     if (wrong !== null) return invalid(wrong)

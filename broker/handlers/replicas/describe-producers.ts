@@ -2,7 +2,7 @@
 
 import { DiskError } from '../../../host/disk.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { topicNameFault } from '../../controller/topic-names.ts'
+import { topicNameError } from '../../controller/topic-names.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { handler } from '../handler.ts'
 
@@ -15,7 +15,7 @@ export const describeProducers = handler('DescribeProducers', (services, request
     return producers
   }
   const describe = (name: string, partitionIndex: number) => {
-    const wrongName = topicNameFault(name)
+    const wrongName = topicNameError(name)
     if (wrongName !== null) {
       return { ...refused(partitionIndex, ErrorCode.INVALID_TOPIC_EXCEPTION), errorMessage: wrongName }
     }

@@ -2,11 +2,11 @@
 // is nothing to describe or change, and all three say so. ACLs that a directory has are kept, and go into its
 // snapshots.
 
+import { apiError } from '../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { fault } from '../../controller/decision.ts'
 import { controlHandler } from '../handler.ts'
 
-const DISABLED = fault(ErrorCode.SECURITY_DISABLED, 'No Authorizer is configured.')
+const DISABLED = apiError(ErrorCode.SECURITY_DISABLED, 'No Authorizer is configured.')
 
 export const describeAcls = controlHandler('DescribeAcls', () => ({ ...DISABLED, resources: [] }))
 

@@ -2,8 +2,8 @@
 // for authentication; changes are decided by the controller (controller/scram.ts).
 
 import { textKey } from '../../../host/memory/text-key.ts'
+import { apiError } from '../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { fault } from '../../controller/decision.ts'
 import { credentialsOf } from '../../metadata/kept.ts'
 import { controlHandler } from '../handler.ts'
 import { forwarded } from '../topics/controller-request.ts'
@@ -22,16 +22,16 @@ export const describeUserScramCredentials = controlHandler('DescribeUserScramCre
   return { errorCode: ErrorCode.NONE, errorMessage: '', results }
 })
 
-const FOUND = fault(ErrorCode.NONE, '')
+const FOUND = apiError(ErrorCode.NONE, '')
 
 function askedTwice(user: string) {
   const message = `Cannot describe SCRAM credentials for the same user twice in a single request: ${user}`
-  return fault(ErrorCode.DUPLICATE_RESOURCE, message)
+  return apiError(ErrorCode.DUPLICATE_RESOURCE, message)
 }
 
 function missing(user: string) {
   const message = `Attempt to describe a user credential that does not exist: ${user}`
-  return fault(ErrorCode.RESOURCE_NOT_FOUND, message)
+  return apiError(ErrorCode.RESOURCE_NOT_FOUND, message)
 }
 
 export const alterUserScramCredentials = forwarded('AlterUserScramCredentials', ({ deletions, upsertions }, fault) => {

@@ -1,10 +1,10 @@
 // AlterShareGroupOffsets (91), v0. KIP-932: a group without members begins elsewhere. Its state is initialised anew
 // with a greater epoch, so that whatever was under way is refused.
 
+import { apiError } from '../../../protocol/api-error.ts'
 import type { RequestOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
-import { fault } from '../../controller/decision.ts'
 import { initializeState } from '../../coordinator/group/share/requests.ts'
 import { type Alteration, beginAlteration, stateInitialized } from '../../coordinator/group/share/state-plans.ts'
 import { coordinatorApiError } from '../../coordinator/runtime/coordinator-errors.ts'
@@ -14,7 +14,7 @@ import { hasShareGroups, NO_SHARE_GROUPS } from './enabled.ts'
 
 const UNKNOWN = 'This server does not host this topic-partition.'
 
-const NO_NAME = fault(ErrorCode.INVALID_GROUP_ID, 'The group id must not be empty.')
+const NO_NAME = apiError(ErrorCode.INVALID_GROUP_ID, 'The group id must not be empty.')
 
 export const alterShareGroupOffsets = handler('AlterShareGroupOffsets', async (services, request) => {
   if (!hasShareGroups(services)) return { ...NO_SHARE_GROUPS, responses: [] }

@@ -1,13 +1,13 @@
 // DeleteShareGroupOffsets (92), v0. KIP-932: a group without members forgets topics.
 
+import { apiError } from '../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
-import { fault } from '../../controller/decision.ts'
 import { handler } from '../handler.ts'
 import { deleteShareState } from './delete-share-state.ts'
 import { hasShareGroups, NO_SHARE_GROUPS } from './enabled.ts'
 
-const NO_NAME = fault(ErrorCode.INVALID_GROUP_ID, 'The group id must not be empty.')
+const NO_NAME = apiError(ErrorCode.INVALID_GROUP_ID, 'The group id must not be empty.')
 
 export const deleteShareGroupOffsets = handler('DeleteShareGroupOffsets', async (services, request) => {
   if (!hasShareGroups(services)) return { ...NO_SHARE_GROUPS, responses: [] }

@@ -1,9 +1,9 @@
 // Requests that this broker hands on to the controller. The answer is given when this broker's own image has what
 // changed, so that a client finds the topic that it has just created.
 
+import { type ApiError, apiError } from '../../../protocol/api-error.ts'
 import { type ApiName, apis, type RequestOf, type ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { type Fault, fault } from '../../controller/decision.ts'
 import {
   type ControllerApi,
   type ControllerSendOptions,
@@ -26,7 +26,7 @@ export async function askController<Name extends ControllerApi>(
   services: ControlServices,
   name: Name,
   request: RequestOf<Name>,
-  onNoResponse: (fault: Fault) => ResponseInputOf<Name>,
+  onNoResponse: (fault: ApiError) => ResponseInputOf<Name>,
   options: Omit<ControllerSendOptions, 'timeoutMs'>,
 ): Promise<ResponseInputOf<Name>> {
   if (isLate(name, request)) return onNoResponse(TIMED_OUT)
@@ -35,7 +35,7 @@ export async function askController<Name extends ControllerApi>(
     await services.metadata.catchUp(CATCH_UP_MS)
     return response
   } catch (error) {
-    if (error instanceof TooManyRecords) return onNoResponse(fault(ErrorCode.UNKNOWN_SERVER_ERROR, error.message))
+    if (error instanceof TooManyRecords) return onNoResponse(apiError(ErrorCode.UNKNOWN_SERVER_ERROR, error.message))
     if (error instanceof EnvelopeRefused) return onNoResponse(refusalOf(error))
     if (!(error instanceof NotCommitted)) throw error
     services.host.logger.warn('the controller did not respond', { api: name, error: error.message })
@@ -49,9 +49,9 @@ function timeoutOf(request: object): number {
 }
 
 /** Other errors concern the forwarding broker, and would mislead its client. */
-function refusalOf({ errorCode, message }: EnvelopeRefused): Fault {
+function refusalOf({ errorCode, message }: EnvelopeRefused): ApiError {
   const isClients = errorCode === ErrorCode.UNSUPPORTED_VERSION
-  return fault(isClients ? ErrorCode.UNSUPPORTED_VERSION : ErrorCode.UNKNOWN_SERVER_ERROR, message)
+  return apiError(isClients ? ErrorCode.UNSUPPORTED_VERSION : ErrorCode.UNKNOWN_SERVER_ERROR, message)
 }
 
 /** Kafka's controller looks at the time before it decides on these. */
@@ -68,12 +68,12 @@ function isLate(name: string, request: object): boolean {
 }
 
 /** Nobody can say whether the request took effect; the client is to ask again. */
-export const TIMED_OUT = fault(ErrorCode.REQUEST_TIMED_OUT, null)
+export const TIMED_OUT = apiError(ErrorCode.REQUEST_TIMED_OUT, null)
 
 /** An API that is the controller's alone. */
 export function forwarded<Name extends ControllerApi & ApiName>(
   name: Name,
-  onNoResponse: (request: RequestOf<Name>, fault: Fault) => ResponseInputOf<Name>,
+  onNoResponse: (request: RequestOf<Name>, fault: ApiError) => ResponseInputOf<Name>,
 ): HandlerRow<ControlServices> {
   const handle = (services: ControlServices, request: RequestOf<Name>, client: RequestContext) =>
     askController(services, name, request, (one) => onNoResponse(request, one), { client })

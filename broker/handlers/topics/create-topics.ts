@@ -2,9 +2,9 @@
 //
 // Decided by the controller (controller/topics.ts).
 
+import type { ApiError } from '../../../protocol/api-error.ts'
 import type { ResponseInputOf } from '../../../protocol/apis.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
-import type { Fault } from '../../controller/decision.ts'
 import { controlHandler } from '../handler.ts'
 import { askController } from './controller-request.ts'
 
@@ -13,14 +13,14 @@ type Result = ResponseInputOf<'CreateTopics'>['topics'][number]
 /** Before it a client does not know THROTTLING_QUOTA_EXCEEDED (KIP-599). */
 const STRICT_SINCE = 6
 
-function refused(name: string, { errorCode, errorMessage }: Fault): Result {
+function refused(name: string, { errorCode, errorMessage }: ApiError): Result {
   return { name, topicId: ZERO_UUID, errorCode, errorMessage, numPartitions: -1, replicationFactor: -1, configs: [] }
 }
 
 export const createTopics = controlHandler('CreateTopics', (services, request, client) => {
   const { apiVersion, quotaClient } = client
   const mutations = services.quotas.mutations?.forRequest(quotaClient, apiVersion >= STRICT_SINCE)
-  const onNoResponse = (fault: Fault) => {
+  const onNoResponse = (fault: ApiError) => {
     return { throttleTimeMs: 0, topics: request.topics.map(({ name }) => refused(name, fault)) }
   }
   return askController(services, 'CreateTopics', request, onNoResponse, { client, mutations })

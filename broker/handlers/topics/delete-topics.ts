@@ -1,8 +1,8 @@
 // DeleteTopics (20), v1–6. KIP-4, KIP-516 (by id, v6). Decided by the controller (controller/topics.ts).
 
+import type { ApiError } from '../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
-import type { Fault } from '../../controller/decision.ts'
 import { controlHandler } from '../handler.ts'
 import { askController } from './controller-request.ts'
 
@@ -15,7 +15,7 @@ const STRICT_SINCE = 5
 export const deleteTopics = controlHandler('DeleteTopics', async (services, request, client) => {
   const { apiVersion, quotaClient } = client
   const mutations = services.quotas.mutations?.forRequest(quotaClient, apiVersion >= STRICT_SINCE)
-  const onNoResponse = (fault: Fault) => {
+  const onNoResponse = (fault: ApiError) => {
     const asked = [...request.topics, ...request.topicNames.map((name) => ({ name, topicId: ZERO_UUID }))]
     return { throttleTimeMs: 0, responses: asked.map((topic) => ({ ...topic, ...fault })) }
   }

@@ -4,7 +4,7 @@
 import type { ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
-import { topicNameFault } from '../../controller/topic-names.ts'
+import { topicNameError } from '../../controller/topic-names.ts'
 import { isInternalTopic } from '../../metadata/internal-topics.ts'
 import { TOPIC_OPERATIONS } from '../authorized-operations.ts'
 import { handler } from '../handler.ts'
@@ -65,7 +65,7 @@ export const describeTopicPartitions = handler(
 )
 
 function missing(name: string): TopicRow {
-  const isValid = topicNameFault(name) === null
+  const isValid = topicNameError(name) === null
   const errorCode = isValid ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.INVALID_TOPIC_EXCEPTION
   return { ...failed(name, errorCode), topicAuthorizedOperations: TOPIC_OPERATIONS }
 }

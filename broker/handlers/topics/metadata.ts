@@ -8,7 +8,7 @@
 import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
-import { topicNameFault } from '../../controller/topic-names.ts'
+import { topicNameError } from '../../controller/topic-names.ts'
 import type { TopicImage } from '../../metadata/image.ts'
 import { isInternalTopic } from '../../metadata/internal-topics.ts'
 import type { Services } from '../../services.ts'
@@ -59,7 +59,7 @@ function namesToCreate({ config, metadata }: Services, request: RequestOf<'Metad
   if (!request.allowAutoTopicCreation || !config.get('auto.create.topics.enable')) return []
   const { topics } = metadata.image
   const names = new Set((request.topics ?? []).map(({ name }) => name ?? ''))
-  return Array.from(names).filter((name) => topics.byName(name) === undefined && topicNameFault(name) === null)
+  return Array.from(names).filter((name) => topics.byName(name) === undefined && topicNameError(name) === null)
 }
 
 function topicRows(services: Services, request: RequestOf<'Metadata'>, context: RequestContext): TopicRow[] {
@@ -79,7 +79,7 @@ function topicRows(services: Services, request: RequestOf<'Metadata'>, context: 
   return Array.from(names, (name) => {
     const topic = topics.byName(name)
     if (topic !== undefined) return view(topic)
-    const isValid = topicNameFault(name) === null
+    const isValid = topicNameError(name) === null
     const errorCode = isValid ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.INVALID_TOPIC_EXCEPTION
     return { ...failed(name, ZERO_UUID, errorCode), topicAuthorizedOperations: topicOperations(request) }
   })
