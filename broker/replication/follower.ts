@@ -61,6 +61,14 @@ export class Follower implements LogListener {
     return log.logEndOffset === 0 ? NO_EPOCH : log.epochForOffset(log.logEndOffset - 1)
   }
 
+  /**
+   * Records above the high watermark have no known leader epoch, as after the loss of the epoch checkpoint, so the
+   * leader cannot tell whether they diverge. Throws DiskError.
+   */
+  get hasUnverifiableTail(): boolean {
+    return this.fetchOffset > this.highWatermark && this.lastFetchedEpoch === NO_EPOCH
+  }
+
   /** Committed offsets that this replica lacks, as of the last response. */
   get lag(): number {
     return Math.max(0, this.#leaderHighWatermark - this.fetchOffset)

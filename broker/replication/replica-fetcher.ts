@@ -62,6 +62,8 @@ interface Fetched {
   /** It takes no part in rounds before then. */
   retryAtMs: number
   backoffMs: number
+  /** The leader has served a fetch without reporting a divergence. */
+  isMatched: boolean
 }
 
 export class ReplicaFetcher {
@@ -88,7 +90,7 @@ export class ReplicaFetcher {
 
   /** A new leader's high watermark waits for this replica's first fetch, so the long poll under way is given up. */
   add(follower: Follower): void {
-    this.#partitions.set(keyOf(follower), { follower, position: null, retryAtMs: 0, backoffMs: 0 })
+    this.#partitions.set(keyOf(follower), { follower, position: null, retryAtMs: 0, backoffMs: 0, isMatched: false })
     this.#interrupt?.()
   }
 
@@ -213,6 +215,12 @@ export class ReplicaFetcher {
 
   #updatePosition(fetched: Fetched): void {
     const { follower, position } = fetched
+    if (!fetched.isMatched && follower.hasUnverifiableTail) {
+      const removed = follower.truncateTo(follower.highWatermark)
+      const fields = { partition: nameOf(follower), offset: follower.fetchOffset, removed }
+      if (removed > 0)
+        this.#options.host.logger.warn('log truncated to its high watermark: it has no leader epochs', fields)
+    }
     const { fetchOffset, logStartOffset } = follower
     if (!follower.isSettled) {
       // It has records from its time as the leader that are not fsynced yet, or its disk has failed.
@@ -234,6 +242,7 @@ export class ReplicaFetcher {
       this.#truncate(fetched, () => follower.truncateToEpochEnd(divergingEpoch.epoch, Number(divergingEpoch.endOffset)))
       return
     }
+    fetched.isMatched = true
     if (records !== null && records.length > 0) {
       const result = follower.append(records)
       if (result.errorCode !== ErrorCode.NONE) {
