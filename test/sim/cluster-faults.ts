@@ -1,13 +1,41 @@
-// The faults that test/sim/replication-crash.ts injects. None of them may lose an acknowledged record.
+// The faults that a cluster of three brokers is put through. None of them may lose an acknowledged record.
 
 import { strict as assert } from 'node:assert'
 import type { Disk } from '../../host/disk.ts'
-import type { SeededRandom } from '../../host/simulated/random.ts'
+import { SeededRandom } from '../../host/simulated/random.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { FaultyCluster, PartitionState } from './faulty-cluster.ts'
 
 /** Node 1 holds the only copy of the metadata log, so its disk is never wiped. */
 const CONTROLLER_ID = 1
+
+export const NODES = [1, 2, 3]
+/** From less than a round trip to more than the session timeout. */
+const PAUSES_MS = [10, 200, 1500, 4000]
+
+/** Short timeouts and intervals, so that faults meet them. The seed varies segment rolls and the write-ahead journal. */
+export function replicatedProperties(seed: number): Record<string, string> {
+  const random = new SeededRandom(seed)
+  return {
+    'min.insync.replicas': '2',
+    'offsets.topic.num.partitions': '1',
+    'transaction.state.log.num.partitions': '1',
+    'share.coordinator.state.topic.num.partitions': '1',
+    'transaction.abort.timed.out.transaction.cleanup.interval.ms': '500',
+    'broker.heartbeat.interval.ms': '300',
+    'broker.session.timeout.ms': '1500',
+    'replica.lag.time.max.ms': '1000',
+    'replica.high.watermark.checkpoint.interval.ms': '700',
+    'log.flush.offset.checkpoint.interval.ms': '900',
+    // Replicas are compared byte for byte, and each would compact at a time of its own.
+    'log.cleaner.backoff.ms': '3600000',
+    'log.roll.ms': random.pick(['500', '3600000']),
+    'num.replica.fetchers': random.pick(['1', '2']),
+    'milena.journal.size': random.pick(['0', '65536', '1048576']),
+    'milena.journal.after.syncs': random.pick(['0', '5']),
+    'metadata.log.max.record.bytes.between.snapshots': random.pick(['2000', '1000000']),
+  }
+}
 
 export class ClusterFaults {
   readonly counts = { outages: 0, blackouts: 0, splits: 0, wipes: 0, reassignments: 0 }
@@ -19,7 +47,22 @@ export class ClusterFaults {
     this.#random = cluster.simulation.random.fork()
   }
 
-  async injectOne(): Promise<void> {
+  /** Injects a series of faults, calls `check` after each, and recovers from them. */
+  async injectSome(check: () => void): Promise<void> {
+    const random = this.#random
+    const pause = () => this.#cluster.simulation.run(random.pick(PAUSES_MS) * random.fraction())
+    await pause()
+    for (let left = random.between(3, 8); left > 0; left--) {
+      await this.#injectOne()
+      await pause()
+      this.#repair(0.7)
+      await pause()
+      check()
+    }
+    await this.recover()
+  }
+
+  async #injectOne(): Promise<void> {
     const faults = [
       () => this.#outage(),
       () => this.#outage(),
@@ -34,7 +77,7 @@ export class ClusterFaults {
   }
 
   /** Each fault ends with this chance, so that the next one may overlap with it. */
-  repair(chance = 1): void {
+  #repair(chance = 1): void {
     const { nodeIds, simulation } = this.#cluster
     for (const id of nodeIds) {
       if (this.#random.chance(chance)) this.#cluster.beginStart(id)
@@ -49,7 +92,7 @@ export class ClusterFaults {
   /** Ends all faults, and runs until every partition has a leader and all its replicas in sync. */
   async recover(): Promise<PartitionState[]> {
     const cluster = this.#cluster
-    this.repair()
+    this.#repair()
     await cluster.startAll()
     let lagging: PartitionState[] = []
     for (let attempt = 0; attempt < 120; attempt++) {

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { seed } from '../host/implementations.ts'
 import { runRemoteShareGroup, runRemoteTransactions } from './remote-coordinators.ts'
+import { runReplicationCrash } from './replication-crash.ts'
 
 // Of two consecutive seeds, one puts the coordinator on the controller's node and the other the partitions.
 for (const at of [seed, seed + 1]) {
@@ -14,5 +15,12 @@ for (const at of [seed, seed + 1]) {
   await t.test(`a share group loses nothing with state and dead letters on another broker (seed ${at})`, async (t) => {
     const { accepted } = await runRemoteShareGroup(at)
     t.ok(accepted > 0)
+  })
+}
+
+for (const at of [seed, seed + 1, seed + 2]) {
+  await t.test(`three replicas lose nothing that was acknowledged, and agree (seed ${at})`, async (t) => {
+    const { records } = await runReplicationCrash(at)
+    t.ok(records > 0)
   })
 }

@@ -11,6 +11,7 @@ import { runBrokerCrash } from './broker-crash.ts'
 import { runCompactionCrash } from './compaction-crash.ts'
 import { runLogCrash } from './log-crash.ts'
 import { runRemoteShareGroup, runRemoteTransactions } from './remote-coordinators.ts'
+import { runReplicatedShareGroup } from './replicated-share.ts'
 import { runReplicationCrash } from './replication-crash.ts'
 import { runTransactionCrash } from './transaction-crash.ts'
 
@@ -36,6 +37,7 @@ const kinds: Record<string, Run> = {
   broker: (seed, onLog) => runBrokerCrash(seed, onLog, faults),
   txn: runTransactionCrash,
   replication: runReplicationCrash,
+  'replicated-share': runReplicatedShareGroup,
   'remote-txn': runRemoteTransactions,
   'remote-share': runRemoteShareGroup,
 }

@@ -7,44 +7,25 @@
 import { strict as assert } from 'node:assert'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ChainWorkload } from './chain-workload.ts'
-import { ClusterFaults } from './cluster-faults.ts'
+import { ClusterFaults, NODES, replicatedProperties } from './cluster-faults.ts'
 import { LastingConsumer } from './consumer.ts'
-import { FaultyCluster, type PartitionState, withCluster } from './faulty-cluster.ts'
+import { FaultyCluster, withCluster } from './faulty-cluster.ts'
 import { fetchedRecords } from './fetched.ts'
-import { creatableTopic, type Placement } from './placement.ts'
+import { creatableTopic, type Placement, rotatingPlacement } from './placement.ts'
 import { LastingProducer } from './producer.ts'
+import { readReplica, verifyReplicas } from './replica-check.ts'
 
-const PROPERTIES = {
-  'min.insync.replicas': '2',
-  'offsets.topic.num.partitions': '1',
-  'transaction.state.log.num.partitions': '1',
-  'share.coordinator.state.topic.num.partitions': '1',
-  'transaction.abort.timed.out.transaction.cleanup.interval.ms': '500',
-  'broker.heartbeat.interval.ms': '300',
-  'broker.session.timeout.ms': '1500',
-  'replica.lag.time.max.ms': '1000',
-  'replica.high.watermark.checkpoint.interval.ms': '700',
-  'log.flush.offset.checkpoint.interval.ms': '900',
-}
-const NODES = [1, 2, 3]
 const TOPIC = 'events'
 const PARTITIONS = [0, 1, 2]
-/** From less than a round trip to more than the session timeout. */
-const PAUSES_MS = [10, 200, 1500, 4000]
-const MAX_LOG_SIZE = 1 << 25
 
 export function runReplicationCrash(seed: number, onLog?: (line: string) => void) {
-  const cluster = new FaultyCluster(PROPERTIES, seed)
+  const cluster = new FaultyCluster(replicatedProperties(seed), seed)
   return withCluster(cluster, onLog, async () => {
     const { simulation } = cluster
     const { random } = simulation
     simulation.network.latencyMs = [0.05, random.pick([1, 5, 20])]
     await cluster.startAll(NODES)
-    let rotation = random.below(NODES.length)
-    const placement: Placement = () => {
-      rotation++
-      return NODES.map((id) => NODES[(id + rotation) % NODES.length]!)
-    }
+    const placement = rotatingPlacement(NODES, random.below(NODES.length))
     await cluster.createCoordinatorTopics(placement)
     const streams = await startStreams(cluster, placement)
     const chain = new ChainWorkload((name) => simulation.node(name).host, cluster.bootstrap, random.fork())
@@ -56,15 +37,7 @@ export function runReplicationCrash(seed: number, onLog?: (line: string) => void
     }
 
     const faults = new ClusterFaults(cluster)
-    await simulation.run(500 * random.fraction())
-    for (let left = random.between(3, 8); left > 0; left--) {
-      await faults.injectOne()
-      await simulation.run(random.pick(PAUSES_MS) * random.fraction())
-      faults.repair(0.7)
-      await simulation.run(random.pick(PAUSES_MS) * random.fraction())
-      check()
-    }
-    await faults.recover()
+    await faults.injectSome(check)
 
     const counts = streams.map(({ producer }) => producer.acknowledged.length)
     await runChecked(() => streams.every(({ producer }, index) => producer.acknowledged.length > counts[index]!))
@@ -133,32 +106,7 @@ async function verifyStream(cluster: FaultyCluster, { producer, consumer }: Stre
   consumer.stop()
   const { partition: index } = producer
   const state = (await cluster.partitions()).find(({ topic, partition }) => topic === TOPIC && partition === index)
-  const client = await cluster.connect(state!.leaderId)
-  const { read } = await client.fetch(TOPIC, 0, { index, maxBytes: MAX_LOG_SIZE })
-  client.close()
-  const stored = read.map(({ value }) => Buffer.from(value ?? []).toString())
+  const bytes = await readReplica(cluster, state!, state!.leaderId)
+  const stored = fetchedRecords(bytes).map(({ value }) => Buffer.from(value ?? []).toString())
   assert.deepEqual(stored, sent, `${TOPIC}-${index} still holds what was acknowledged`)
-}
-
-/** Reads each replica up to its own high watermark (KIP-392). */
-async function verifyReplicas(cluster: FaultyCluster, { topic, partition, leaderId, replicas }: PartitionState) {
-  const read = async (id: number) => {
-    const client = await cluster.connect(id)
-    const fetched = await client.fetch(topic, 0, {
-      index: partition,
-      maxBytes: MAX_LOG_SIZE,
-      maxWaitMs: 0,
-      rackId: 'any',
-    })
-    client.close()
-    const name = `${topic}-${partition} on node ${id}`
-    assert.equal(fetched.errorCode, ErrorCode.NONE, name)
-    assert.equal(fetchedRecords(fetched.records).length, Number(fetched.highWatermark), `${name} has no gap`)
-    assert.equal(fetched.lastStableOffset, fetched.highWatermark, `${name} has no open transaction`)
-    return Buffer.from(fetched.records ?? [])
-  }
-  const expected = await read(leaderId)
-  for (const id of replicas.filter((id) => id !== leaderId)) {
-    assert.ok(expected.equals(await read(id)), `${topic}-${partition} on node ${id} equals the leader's log`)
-  }
 }

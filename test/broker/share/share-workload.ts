@@ -23,7 +23,6 @@ export const TOPIC = 'q'
 export const DEAD_LETTERS = 'dlq.q'
 const GROUP = 'g'
 const WORKERS = 20
-const PARTITIONS = 4
 const RECORDS_A_BATCH = 50
 const HEARTBEAT_MS = 3_000
 
@@ -64,6 +63,7 @@ export class ShareWorkload {
   readonly #host: Host
   readonly #broker: Bootstrap
   readonly #random: Pick<SeededRandom, 'below'>
+  readonly #partitionCount: number
   #topicId = ''
   #recordCount = 0
   /** How often each record was accepted by an acknowledgement that was answered. */
@@ -76,7 +76,8 @@ export class ShareWorkload {
   #isOver = false
   #workers: Promise<void>[] = []
 
-  constructor(host: Host, broker: Bootstrap, random: Pick<SeededRandom, 'below'>) {
+  constructor(host: Host, broker: Bootstrap, random: Pick<SeededRandom, 'below'>, partitionCount = 4) {
+    this.#partitionCount = partitionCount
     this.#host = host
     this.#broker = broker
     this.#random = random
@@ -90,7 +91,7 @@ export class ShareWorkload {
   /** Creates the topic, configures the group and starts the workers. A placement also covers the dead letter topic. */
   async start(placement?: Placement): Promise<void> {
     await this.#withClient(async (client) => {
-      const topics = [creatableTopic(TOPIC, PARTITIONS, placement)]
+      const topics = [creatableTopic(TOPIC, this.#partitionCount, placement)]
       if (placement !== undefined)
         topics.push({ ...creatableTopic(DEAD_LETTERS, 1, placement), configs: [DEAD_LETTERS_ON] })
       const created = await client.send('CreateTopics', 7, { topics, timeoutMs: 10_000, validateOnly: false })
@@ -109,7 +110,7 @@ export class ShareWorkload {
       for (let left = count; left > 0; left -= RECORDS_A_BATCH) {
         const size = Math.min(left, RECORDS_A_BATCH)
         const values = Array.from({ length: size }, (_, index) => `v${this.#recordCount + index}`)
-        const index = Math.floor(this.#recordCount / RECORDS_A_BATCH) % PARTITIONS
+        const index = Math.floor(this.#recordCount / RECORDS_A_BATCH) % this.#partitionCount
         const records = batchOf(values, { timestamp: this.#host.clock.now() }) // old ones would be deleted meanwhile
         const response = await client.send('Produce', 9, {
           acks: -1,
@@ -193,7 +194,7 @@ export class ShareWorkload {
   }
 
   async #settle(member: ShareMember, records: readonly Delivered[]): Promise<void> {
-    for (let partition = 0; partition < PARTITIONS; partition++) {
+    for (let partition = 0; partition < this.#partitionCount; partition++) {
       const ofPartition = records.filter((record) => record.partition === partition)
       if (ofPartition.length === 0) continue
       const types = ofPartition.map(() => this.#choose())
@@ -228,7 +229,7 @@ export class ShareWorkload {
     const asked = { groups: [{ groupId: GROUP, topics: null }] }
     const response = await this.#withClient((client) => client.send('DescribeShareGroupOffsets', 1, asked))
     const lags = response?.groups[0]?.topics[0]?.partitions.map(({ lag }) => Number(lag)) ?? []
-    if (lags.length < PARTITIONS || lags.some((lag) => lag < 0)) return null
+    if (lags.length < this.#partitionCount || lags.some((lag) => lag < 0)) return null
     return lags.reduce((sum, lag) => sum + lag, 0)
   }
 
