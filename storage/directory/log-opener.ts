@@ -8,6 +8,7 @@ import type { LogConfig } from '../log/log-config.ts'
 import type { DirectoryListener, LogOptions } from '../log/log-options.ts'
 import { isOfTopic, readTopicId } from '../log/partition-metadata.ts'
 import type { CheckpointWriter } from './checkpoint-writer.ts'
+import { isForeign } from './claimed-directory.ts'
 import type { DirectoryState } from './directory-state.ts'
 import type { PartitionDirectories } from './partition-directories.ts'
 
@@ -82,7 +83,10 @@ export class LogOpener {
     return log
   }
 
-  /** Returns whether partition.metadata holds `topicId`. The directory of another topic is marked stray. */
+  /**
+   * Returns whether partition.metadata holds `topicId`. The directory of another topic is marked stray. So is a folder
+   * of other files, which would otherwise be deleted with the topic.
+   */
   #checkTopicId(topic: string, topicId: string, partition: number): boolean {
     const { environment, path, checkpoints, wasCleanShutdown } = this.#state
     const { disk, logger } = environment.host
@@ -90,7 +94,7 @@ export class LogOpener {
     if (readTopicId(disk, directory) === topicId) return true
     const { recoveryPoints } = checkpoints
     const wasSynced = wasCleanShutdown || !recoveryPoints.isSound || recoveryPoints.offset(topic, partition) !== 0
-    if (!isOfTopic(disk, directory, topicId, wasSynced)) {
+    if (isForeign(disk, directory) || !isOfTopic(disk, directory, topicId, wasSynced)) {
       logger.warn('a partition that is not of this topic is set aside', { directory, topicId })
       this.#directories.markStray(topic, partition)
     } else if (wasCleanShutdown) {
