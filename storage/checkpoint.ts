@@ -5,7 +5,7 @@
 //   orders 0 1200          topic, partition, offset   (recovery point, log start offset, high watermark)
 //   orders 1 900
 //
-// A reader finds either the old file or the new one: written aside, synced, renamed, the directory synced.
+// A reader finds either the old file or the new one: write a temporary file, fsync, rename, fsync the directory.
 // Source: CheckpointFile, OffsetCheckpointFile, LeaderEpochCheckpointFile.
 
 import type { Disk } from '../host/disk.ts'
@@ -15,7 +15,7 @@ import { StorageFault } from './storage-fault.ts'
 
 const VERSION = 0
 export const TMP_SUFFIX = '.tmp'
-/** Larger is not a checkpoint: 200,000 partitions with names of 250 bytes. */
+/** A larger file cannot be a checkpoint: this allows 200,000 partitions with names of 250 bytes. */
 const MAX_FILE_SIZE = 64 * 1024 * 1024
 
 const OFFSET_LINE = /^\S+ \d+ -?\d+\r?$/
@@ -43,7 +43,7 @@ export function readTextFile(disk: Disk, path: string): string | null {
   return bytes === null ? null : decoder.decode(bytes)
 }
 
-/** Not synced. */
+/** Does not fsync. */
 export function writeFile(disk: Disk, path: string, content: Uint8Array | string): void {
   runBlocking(writingFile(disk, path, content, false))
 }
@@ -52,8 +52,8 @@ function* writingFile(disk: Disk, path: string, content: Uint8Array | string, is
   const file = disk.open(path, 'write')
   try {
     const bytes = typeof content === 'string' ? encoder.encode(content) : content
-    // ext4 starts to write a file to the device at its close once it has been cut to nothing, be it that it was empty:
-    // 40 µs, for each of thousands of partitions.
+    // ext4 flushes a file on close once it has been truncated to zero, even if it was empty. That costs 40 µs for each
+    // of thousands of partitions.
     if (file.size() > 0) file.truncate(0)
     if (bytes.length > 0) file.writeSync([bytes], 0)
     if (isSynced) yield syncOfFile(file)
@@ -62,12 +62,12 @@ function* writingFile(disk: Disk, path: string, content: Uint8Array | string, is
   }
 }
 
-/** Durable at return, and never half there. */
+/** Replaces the file atomically. Durable on return. */
 export function replaceFile(disk: Disk, directory: string, name: string, content: Uint8Array | string): void {
   runBlocking(replacingFile(disk, directory, name, content))
 }
 
-/** The same in steps. */
+/** As replaceFile, as a coroutine. */
 export function* replacingFile(disk: Disk, directory: string, name: string, content: Uint8Array | string): Coroutine {
   const path = `${directory}/${name}`
   yield* writingFile(disk, path + TMP_SUFFIX, content, true)
@@ -103,7 +103,7 @@ export function readOffsetCheckpoint(disk: Disk, path: string): OffsetCheckpoint
     const partition = Number(fields[1])
     const offset = Number(fields[2])
     if (!OFFSET_LINE.test(line) || !Number.isSafeInteger(partition) || !Number.isSafeInteger(offset)) {
-      throw new StorageFault(path, `has the line '${line}'`)
+      throw new StorageFault(path, `has the malformed line '${line}'`)
     }
     const topic = fields[0]!
     let partitions = offsets.get(topic)

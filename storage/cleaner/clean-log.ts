@@ -1,13 +1,13 @@
 // One round of compaction of one log, in two passes:
 //
 //   dirty segments   ──► OffsetMap: the last offset of each key          until it is full
-//   all up to there  ──► each record: is a later one of its key in the map? ──► groups of segments, each written anew
+//   all up to there  ──► each record: is a later one of its key in the map? ──► groups of segments, each rewritten
 //
-// A record goes when a later one has its key; a tombstone that is the last of its key stays until the delete horizon of
-// its batch, delete.retention.ms after the round that met it first, so that every consumer had time to see it. Records
-// of aborted transactions go; a marker goes when nothing is left of its transaction, after the horizon too. Of a
-// producer that is still known the batch with its last sequence stays, if need be empty; so does the last batch of the
-// round, so that consumers learn how far the log goes. Offsets never change. Source: Cleaner.
+// A record is removed when a later one has its key. A tombstone that is the last of its key stays until its batch's
+// delete horizon, delete.retention.ms after the round that first saw it, so that every consumer has time to read it.
+// Records of aborted transactions are removed. So is a marker when nothing is left of its transaction, also after the
+// horizon. The batch with the last sequence of an active producer stays, empty if need be; so does the last batch of
+// the round, so that consumers learn how far the log goes. Offsets never change. Source: Cleaner.
 
 import * as batch from '../../protocol/records/batch.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
@@ -40,7 +40,7 @@ export interface CleaningBounds {
 }
 
 export interface CleanedLog {
-  /** Below it the log is clean. */
+  /** The log is clean below this offset. */
   readonly endOffset: number
   readonly bytesRead: number
   readonly bytesWritten: number
@@ -59,7 +59,7 @@ export async function cleanLog(
   return await cleaning.run()
 }
 
-/** ms; what would be due later has no day: a record's time beyond is no number that could be counted with. */
+/** The latest delete horizon, in milliseconds: arithmetic on larger timestamps would not be exact. */
 const MAX_HORIZON = 2 ** 52
 
 class Cleaning {
@@ -75,7 +75,7 @@ class Cleaning {
   #bytesWritten = 0
   #recordsRead = 0
   #recordsKept = 0
-  // Of the batch under way, for the visitors.
+  // The state of the current batch, for the record visitors.
   #isDiscarded = false
   #isMarker = false
   #areTombstonesDue = false
@@ -95,7 +95,10 @@ class Cleaning {
     await this.#buildMap()
     const endOffset = this.#map.latestOffset + 1
     if (endOffset <= firstDirtyOffset) {
-      throw new StorageFault(log.directory, `has a batch of more keys than the ${this.#map.maxCount} there is room for`)
+      throw new StorageFault(
+        log.directory,
+        `has a batch with more keys than the ${this.#map.maxCount} that fit the map`,
+      )
     }
     const { segments } = log
     const upper = segmentIndexFor(segments, upperOffset)
@@ -124,12 +127,12 @@ class Cleaning {
     for (let index = first; index < upper; index++) {
       const segment = segments[index]!
       let isFull = false
-      // From its begin: an abort is known by its transaction's first batch.
+      // Reads from the segment's start, because an aborted transaction is recognised by its first batch.
       await this.#reader.read(segment, 0, async () => {
         const { cursor } = this.#reader
         while (cursor.next()) {
           if (this.#pace.isOver) await this.#pace.pause()
-          // Before anything is dropped for the sake of a record that is damaged.
+          // A damaged record must not cause an older one to be dropped.
           this.#verify(segment)
           const { view, position, lastOffset } = cursor
           if (cursor.magic === 2 && batch.isControl(view, position)) {
@@ -144,7 +147,7 @@ class Cleaning {
         return true
       })
       if (isFull) return
-      // What is missing at its end is missing for good.
+      // Offsets missing at the end of the segment will never be filled.
       this.#map.latestOffset = segments[index + 1]!.baseOffset - 1
     }
   }
@@ -182,7 +185,7 @@ class Cleaning {
       cleaned.untimedMs = group.at(-1)!.untimedMs
       await swapIn(this.#environment, log, cleaned, group)
     } catch (error) {
-      // Once it is one of the log's, its files stay as they are until the next start.
+      // Once the segment is part of the log, its files stay as they are until the next start.
       if (!log.segments.includes(cleaned)) removeCleaned(this.#environment, cleaned)
       throw error
     }
@@ -191,7 +194,7 @@ class Cleaning {
   async #cleanInto(source: Segment, cleaned: Segment): Promise<void> {
     const { cursor } = this.#reader
     await this.#reader.read(source, 0, async () => {
-      /** Batches that stay and stand side by side go in one piece. */
+      /** Adjacent batches that are retained are copied as one run. */
       let runStart = -1
       const endRun = (): void => {
         if (runStart >= 0) cleaned.append(cursor.bytes.subarray(runStart, cursor.position))
@@ -238,7 +241,7 @@ class Cleaning {
     this.#pace.resumed()
   }
 
-  /** What becomes of the batch at the cursor. */
+  /** Decides what to retain of the batch at the cursor. */
   async #filter(source: Segment): Promise<Filtered> {
     const { cursor } = this.#reader
     const { view, position } = cursor

@@ -1,4 +1,4 @@
-// What of a log may be compacted now, and whether it is worth it.
+// The part of a log that may be compacted now, and whether compacting it is worthwhile.
 //
 //   segments  [ 0 … ][ 400 … ][ 700 … ][ 900 … ][ 1300 … active ]
 //             │ clean ──────▶ │ dirty ───────▶ │ not yet: active, above the last stable offset, younger than
@@ -24,7 +24,7 @@ export interface LogToClean {
   readonly isOverdue: boolean
 }
 
-/** null: nothing of it may be cleaned. Opens files of logs that have more than an active segment. */
+/** Returns null if nothing may be cleaned. Opens files only for logs with more than an active segment. */
 export function cleanable(log: Log, now: number): LogToClean | null {
   const { segments, config } = log
   if (segments.length < 2) return null
@@ -47,7 +47,7 @@ export function isDirtyEnough({ log, ratio, cleanableSize, isOverdue }: LogToCle
   return cleanableSize > 0 && (isOverdue || ratio > log.config.minCleanableDirtyRatio)
 }
 
-/** Where the last round ended, unless the log has been cut since, or begins later. */
+/** Where the last round ended, unless the log has been truncated since or starts later. */
 function firstDirty({ cleanedOffset, logStartOffset, logEndOffset }: Log): number {
   if (cleanedOffset === null || cleanedOffset < logStartOffset || cleanedOffset > logEndOffset) return logStartOffset
   return cleanedOffset

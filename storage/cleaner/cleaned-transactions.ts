@@ -1,5 +1,5 @@
-// Transactions as the cleaner meets them, batch by batch: which records belong to an aborted one and may go, and which
-// markers have nothing left that they are for. Source: CleanedTransactionMetadata.
+// Tracks transactions as the cleaner reads batches: which records belong to an aborted transaction and may be removed,
+// and which markers have no records left. Source: CleanedTransactionMetadata.
 //
 //   data p1 │ data p2 │ abort p1 │ data p2 │ commit p2 │ … │ abort p3        p3 has no data any more: its marker may go
 //   └ goes            └ kept while data was met                             (after its delete horizon)
@@ -16,19 +16,19 @@ interface OpenAborted {
 }
 
 export class CleanedTransactions {
-  /** By first offset, not begun yet. */
+  /** Aborted transactions that the cleaner has not reached yet, by first offset. */
   #aborted: AbortedTransaction[] = []
   readonly #openAborted = new Map<ProducerKey, OpenAborted>()
   readonly #openCommitted = new Set<ProducerKey>()
-  /** Called with each aborted transaction whose marker stays because of data that was met. */
+  /** Called for each aborted transaction whose marker is retained because its data was seen. */
   onKept: ((transaction: AbortedTransaction) => void) | null = null
 
-  /** Those of the segment that is read next; some may have been added with the one before. */
+  /** Adds the aborted transactions of the next segment. Some may have been added with the previous one. */
   add(transactions: readonly AbortedTransaction[]): void {
     this.#aborted = [...this.#aborted, ...transactions].sort((a, b) => a.firstOffset - b.firstOffset)
   }
 
-  /** True: the batch belongs to an aborted transaction. */
+  /** Returns whether the batch belongs to an aborted transaction. */
   onData(view: DataView, position: number): boolean {
     this.#beginUpTo(batch.batchLastOffset(view, position))
     if (!batch.isTransactional(view, position)) return false
@@ -42,11 +42,11 @@ export class CleanedTransactions {
     return true
   }
 
-  /** True: nothing is left of what the marker ends. */
+  /** Returns whether nothing is left of the marker's transaction. */
   onMarker(bytes: Uint8Array, view: DataView, position: number): boolean {
     this.#beginUpTo(batch.batchLastOffset(view, position))
     const record = readBatch(bytes, view, position)[0]
-    // Emptied by an earlier round.
+    // An earlier round has emptied the batch.
     if (record === undefined) return true
     const type = controlTypeOf(record.key)
     const key = producerKey(view, position)

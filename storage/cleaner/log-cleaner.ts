@@ -1,13 +1,13 @@
-// Compaction in the background: one worker for all log directories, which takes the dirtiest log, cleans it, takes the
-// next, and rests log.cleaner.backoff.ms when there is none.
+// Background compaction: one worker for all log directories. It cleans the dirtiest log, then the next, and sleeps for
+// log.cleaner.backoff.ms when there is none.
 //
 //   look at all logs ──► the dirtiest ──► recovery points on disk ──► cleanLog ──► cleaner-offset-checkpoint ──┐
-//       ▲                └ none: backoff                              └ damaged: uncleanable, named in the log │
+//       ▲                └ none: backoff                              └ damaged: uncleanable, and logged       │
 //       └──────────────────────────────────────────────────────────────────────────────────────────────────────┘
 //
-// Recovery points first: a start after a crash takes a gap between segments above them for damage, and compaction makes
-// such gaps. A log that cannot be cleaned is not tried again until the broker starts anew; a full disk is no reason,
-// it is tried again after the others. Source: LogCleaner, LogCleanerManager.
+// Recovery points are checkpointed first: recovery treats a gap between segments above them as damage, and compaction
+// makes such gaps. A log that cannot be cleaned is not tried again until the broker restarts. After a full disk it is
+// retried after the other logs. Source: LogCleaner, LogCleanerManager.
 
 import { DiskError } from '../../host/disk.ts'
 import type { Timer } from '../../host/host.ts'
@@ -23,12 +23,12 @@ export interface CleanedDirectory {
   readonly isOffline: boolean
   readonly isClosed: boolean
   logs(): Iterable<Log>
-  /** Durable at return; what went wrong, or null. */
+  /** Resolves to null once the recovery points are durable, or to the error. */
   keepRecoveryPoints(): Promise<DiskError | null>
   checkpointCleanedOffsets(): void
 }
 
-/** Read at each use: all of them may change while the broker runs. */
+/** Read at each use, because all settings may change while the broker runs. */
 export interface CleanerSettings extends CleaningBounds {
   readonly isEnabled: boolean
   readonly backoffMs: number
@@ -40,14 +40,14 @@ export class LogCleaner {
   readonly #directories: readonly CleanedDirectory[]
   readonly #settings: () => CleanerSettings
   readonly #uncleanable = new Set<Log>()
-  /** There was no room for them at their last turn: all others come first, on another disk perhaps. */
+  /** Logs whose last round ran out of disk space. All others come first, since they may be on another disk. */
   readonly #postponed = new Set<Log>()
   #timer: Timer | null = null
   #isStopped = false
   #round: Promise<void> | null = null
-  /** Kafka's max-dirty-percent, as a share. */
+  /** Kafka's max-dirty-percent, as a fraction. */
   dirtiestRatio = 0
-  /** Since the start. */
+  /** Totals since the broker started. */
   readonly totals = { logs: 0, bytesRead: 0, bytesWritten: 0, recordsRead: 0, recordsKept: 0 }
 
   constructor(
@@ -68,7 +68,7 @@ export class LogCleaner {
     this.#schedule(this.#settings().backoffMs)
   }
 
-  /** Nothing is read or written any more when it resolves. */
+  /** Once this resolves, the cleaner does no more I/O. */
   async stop(): Promise<void> {
     this.#isStopped = true
     this.#timer?.cancel()
@@ -85,7 +85,7 @@ export class LogCleaner {
     })
   }
 
-  /** The dirtiest log, if there is one. Returns how many logs were cleaned: also for tests. */
+  /** Cleans the dirtiest log, if there is one. Returns how many logs were cleaned. */
   async clean(): Promise<number> {
     if (!this.#settings().isEnabled) return 0
     try {
@@ -159,9 +159,9 @@ export class LogCleaner {
     }
   }
 
-  /** What is no fault of a disk, a log or a codec's package is a bug, and thrown. */
+  /** An error that comes from neither a disk, a log nor a codec's package is a bug, and is rethrown. */
   #failed(log: Log, error: unknown): void {
-    // Of a log that was deleted meanwhile the files are not where they were.
+    // A log that was deleted meanwhile has moved its files.
     if (error instanceof CleaningAborted || log.isEnding) return
     const lacksCodec = error instanceof CodecUnavailable
     if (!(error instanceof DiskError) && !(error instanceof StorageFault) && !lacksCodec) throw error
@@ -170,7 +170,7 @@ export class LogCleaner {
     const isSwapping = log.segments.some(({ isTemporary }) => isTemporary)
     if ((passes || lacksCodec) && !isSwapping) {
       this.#postponed.add(log)
-      logger.warn('compaction is tried again later', { log: log.directory, error: error.message })
+      logger.warn('compaction failed and will be retried', { log: log.directory, error: error.message })
       return
     }
     this.#uncleanable.add(log)
@@ -202,5 +202,5 @@ export class LogCleaner {
   }
 }
 
-/** It may change while a log is being cleaned. */
+/** cleanup.policy may change while a log is being cleaned. */
 const isCompacted = ({ config }: Log): boolean => config.cleanupPolicy.includes('compact')

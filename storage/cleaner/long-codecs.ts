@@ -1,6 +1,5 @@
-// Compaction looks into every batch. To decompress one of 1 MB and to compress what is left of it takes gzip some 200
-// ms, for which the event loop would stand still: the thread pool does that, and the cleaner works on the batch as it
-// is without compression.
+// Compaction decodes every batch. Decompressing 1 MB and recompressing what remains takes gzip about 200 ms, which
+// would block the event loop. So the thread pool does both, and the cleaner works on the uncompressed batch.
 
 import type { Host } from '../../host/host.ts'
 import * as batch from '../../protocol/records/batch.ts'
@@ -15,7 +14,7 @@ export interface BatchAt {
   readonly position: number
 }
 
-/** Null: the batch can be looked into where it is. */
+/** The codec to run in the thread pool; null if the batch can be decoded in place. */
 export function codecToSpare({ view, position }: BatchAt): Codec | null {
   if (batch.batchMagic(view, position) < 2) return null
   const codec = batch.batchCodec(view, position) ?? 'none'
@@ -31,5 +30,5 @@ export async function underCodec(host: Host, { bytes, view, position }: BatchAt,
   return { bytes: changed, view: batch.viewOf(changed), position: 0 }
 }
 
-/** Whether it has records, which is what codecs are for. */
+/** Whether the batch has records, and so anything to compress. */
 export const hasRecords = (bytes: Uint8Array): boolean => bytes.length > RECORDS

@@ -1,12 +1,12 @@
-// The last offset of each key in the part of a log that is about to be compacted, in a bounded amount of memory: a key
-// is known by 128 bits of hash. 64 tables of open addressing, 24 bytes a slot, which grow one by one as keys come: one
-// of log.cleaner.dedupe.buffer.size would touch 128 MiB for a few thousand keys, and to grow it would take 100 ms.
+// The last offset of each key in the dirty part of a log, in bounded memory: a key is identified by a 128-bit hash.
+// There are 64 open-addressing tables with 24 bytes per slot, which grow one by one. A single table of
+// log.cleaner.dedupe.buffer.size would touch 128 MiB for a few thousand keys, and growing it would take 100 ms.
 //
 //   table  │ hash 4 × u32 │ offset + 1, f64 │  …       0: the slot is free
 //
-// The hash is MurmurHash3 (x86, 128 bits) from a random seed. It is not meant to withstand an attacker: who can make
-// two keys collide can write both, and could have overwritten the other one in the first place. Kafka takes MD5 for the
-// same purpose; in JavaScript that costs ten times as much. Source: SkimpyOffsetMap.
+// The hash is MurmurHash3 (x86, 128 bits) with a random seed. It need not resist an attacker: whoever can make two keys
+// collide can write both, and could have overwritten the other key anyway. Kafka uses MD5, which costs ten times as
+// much in JavaScript. Source: SkimpyOffsetMap.
 
 import type { Random } from '../../host/host.ts'
 
@@ -26,9 +26,9 @@ export class OffsetMap {
   readonly #tables: Table[]
   readonly #seed: number
   readonly #hash = new Uint32Array(HASH_WORDS)
-  /** Keys that it can hold; some fewer, where they are not spread evenly. */
+  /** The capacity in keys; slightly fewer fit if they are spread unevenly. */
   readonly maxCount: number
-  /** Up to here everything is in the map; -1: nothing is. */
+  /** The map covers everything up to this offset; -1 while it is empty. */
   latestOffset = -1
 
   /** `loadFactor` of `size` bytes is used. */
@@ -43,7 +43,7 @@ export class OffsetMap {
     return this.#tables.reduce((sum, { count }) => sum + count, 0)
   }
 
-  /** False: it is full, and the key is not in it. */
+  /** Returns false if the map is full and the key is not in it. */
   put(bytes: Uint8Array, start: number, end: number, offset: number): boolean {
     return this.#table(bytes, start, end).put(this.#hash, offset)
   }
@@ -65,7 +65,7 @@ class Table {
   readonly #maxSlots: number
   readonly #loadFactor: number
   #slotCount: number
-  /** Keys from which it grows. */
+  /** The table grows when it has this many keys. */
   #growAt: number
   #hashes: Uint32Array
   #offsets: Float64Array
@@ -99,7 +99,7 @@ class Table {
     return this.#offsets[this.#find(hash, 0)]! - 1
   }
 
-  /** Where the hash that stands at `from` of `words` is, or the free slot where it would be; there always is one. */
+  /** The slot of the hash at `words[from]`, or the free slot where it belongs. There is always a free slot. */
   #find(words: Uint32Array, from: number): number {
     const hashes = this.#hashes
     const offsets = this.#offsets

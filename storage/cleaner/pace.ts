@@ -1,14 +1,13 @@
-// How fast the cleaner may go: some milliseconds of the event loop at a time, then a pause for those who wait for an
-// answer, and no more bytes a second than log.cleaner.io.max.bytes.per.second. Where it pauses it learns that it has to
-// stop. Source: Throttler.
+// Throttles the cleaner: it runs for some milliseconds of the event loop, then pauses so that requests are served, and
+// stays below log.cleaner.io.max.bytes.per.second. Cancellation is checked at each pause. Source: Throttler.
 
 import type { Host } from '../../host/host.ts'
 
 const SLICE_MS = 2
-/** Times the slice before it: compaction takes a third of the loop at most. */
+/** The pause, as a multiple of the preceding time slice: compaction takes at most a third of the event loop. */
 const PAUSE = 2
 
-/** The log is closed, deleted or offline, or the broker stops: nothing has gone wrong. */
+/** The log is closed, deleted or offline, or the broker is stopping. This is not a failure. */
 export class CleaningAborted extends Error {
   override readonly name = 'CleaningAborted'
 }
@@ -18,7 +17,7 @@ export class Pace {
   readonly #maxBytesPerSecond: () => number
   readonly #isAborted: () => boolean
   #sliceStartMs: number
-  /** When what has been read and written may have been. */
+  /** The earliest time at which the I/O done so far is within the rate limit. */
   #allowedMs: number
 
   constructor(host: Host, maxBytesPerSecond: () => number, isAborted: () => boolean) {
@@ -29,7 +28,7 @@ export class Pace {
     this.#allowedMs = this.#sliceStartMs
   }
 
-  /** True: `pause` is due. */
+  /** The time slice is used up, and `pause` is due. */
   get isOver(): boolean {
     return this.#host.clock.monotonic() - this.#sliceStartMs >= SLICE_MS
   }
@@ -38,13 +37,13 @@ export class Pace {
     await this.#wait(PAUSE * (this.#host.clock.monotonic() - this.#sliceStartMs))
   }
 
-  /** After an operation in the pool: the loop was free meanwhile. */
+  /** Starts a new time slice after an operation in the thread pool, during which the event loop was free. */
   resumed(): void {
     this.check()
     this.#sliceStartMs = this.#host.clock.monotonic()
   }
 
-  /** `size` bytes have been read or written. */
+  /** Accounts for `size` bytes read or written. */
   async throttle(size: number): Promise<void> {
     const now = this.#host.clock.monotonic()
     this.#allowedMs = Math.max(this.#allowedMs, now) + (size * 1000) / Math.max(1, this.#maxBytesPerSecond())
@@ -56,7 +55,7 @@ export class Pace {
   }
 
   async #wait(delayMs: number): Promise<void> {
-    // In pieces, for a stop must not wait for long.
+    // Sleeps in short steps, so that a shutdown does not wait long.
     for (let left = delayMs; left > 0; left -= 100) {
       await new Promise<void>((resolve) => this.#host.timers.after(Math.min(left, 100), resolve))
       this.check()

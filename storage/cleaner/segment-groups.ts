@@ -1,6 +1,5 @@
-// Segments that go into one cleaned segment together, so that what compaction makes small does not stay many: next to
-// each other, and none of size, indexes and range of offsets beyond what a segment may have. Source:
-// Cleaner.groupSegmentsBySize.
+// Groups adjacent segments to be cleaned into one, so that compaction does not leave many small segments. A group stays
+// within a segment's limits of size, index size and offset range. Source: Cleaner.groupSegmentsBySize.
 
 import type { LogConfig } from '../log/log-config.ts'
 import { OFFSET_INDEX_ENTRY_SIZE } from '../segment/offset-index.ts'
@@ -9,7 +8,7 @@ import { TIME_INDEX_ENTRY_SIZE } from '../segment/time-index.ts'
 
 const MAX_OFFSET_RANGE = 0x7fffffff
 
-/** `endOffset`: where the last of the segments ends, at most. */
+/** `endOffset` is an upper bound for the end of the last segment. */
 export function groupSegments(segments: readonly Segment[], config: LogConfig, endOffset: number): Segment[][] {
   const groups: Segment[][] = []
   let group: Segment[] = []

@@ -1,4 +1,4 @@
-// Reads a segment from one end to the other through the pool, in pieces that hold whole batches.
+// Reads a segment sequentially in the thread pool, in chunks of whole batches.
 
 import type { DiskError, DiskFile } from '../../host/disk.ts'
 import { viewOf } from '../../protocol/records/batch.ts'
@@ -9,13 +9,13 @@ import { StorageFault } from '../storage-fault.ts'
 import { CleaningAborted, type Pace } from './pace.ts'
 
 export class SegmentReader {
-  /** Over the batches of the piece that was read last. */
+  /** Iterates over the batches of the last chunk read. */
   readonly cursor = new BatchCursor()
   readonly #pace: Pace
   readonly #size: number
   #buffer: Uint8Array
 
-  /** `size`: what is read at once, unless a batch is larger. */
+  /** `size` is the number of bytes per read, unless a batch is larger. */
   constructor(pace: Pace, size: number) {
     this.#pace = pace
     this.#size = size
@@ -23,8 +23,8 @@ export class SegmentReader {
   }
 
   /**
-   * Runs `onPiece` with the cursor set, for one piece after the other; false: that is enough. The bytes are valid until
-   * it resolves. Throws DiskError, StorageFault, CleaningAborted.
+   * Calls `onPiece` for each chunk, with the cursor set, until it resolves to false. The bytes are valid until it
+   * resolves. Throws DiskError, StorageFault or CleaningAborted.
    */
   async read(segment: Segment, from: number, onPiece: () => Promise<boolean>): Promise<void> {
     let position = from
@@ -55,7 +55,7 @@ export class SegmentReader {
     }
   }
 
-  /** For the batch that the buffer is too small for. */
+  /** Enlarges the buffer for a batch that does not fit. */
   #grow(segment: Segment, position: number, size: number): void {
     const batchSize = size < 12 ? 0 : viewOf(this.#buffer).getInt32(8) + 12
     if (batchSize <= this.#buffer.length || batchSize > segment.writtenSize - position) throw damage(segment, position)

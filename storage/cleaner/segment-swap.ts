@@ -1,15 +1,15 @@
-// A cleaned segment takes the place of those that it was made from, so that a crash at any moment leaves the one or the
-// others, never both and never a part. Kafka's names: either broker completes what the other has begun (swap-files.ts).
+// Replaces segments by the cleaned segment made from them, so that a crash at any moment leaves either the old ones or
+// the new one, complete. The file names are Kafka's, so either broker can finish the other's swap (swap-files.ts).
 //
 //   1  written and synced        00.log.cleaned                00.log          40.log          a crash: .cleaned goes
-//   2  renamed, names synced     00.log.swap                   00.log          40.log          a crash: .swap replaces
+//   2  renamed, directory fsync  00.log.swap                   00.log          40.log          a crash: .swap replaces
 //   3  readers see the new one, in memory
-//   4  the old ones set aside    00.log.swap     00.log.deleted  40.log.deleted
-//   5  renamed, names synced     00.log
+//   4  the old ones renamed      00.log.swap     00.log.deleted  40.log.deleted
+//   5  renamed, directory fsync  00.log
 //   6  after file.delete.delay.ms                (the old ones removed)
 //
-// Before 4 ends for all of them, 5 must not happen: a segment beside one that covers its offsets is what nobody could
-// tell from damage. A read under way keeps an old segment's file until it ends. Source: LocalLog.replaceSegments.
+// Step 5 must wait until step 4 is complete for all old segments: a segment beside one that covers its offsets cannot
+// be distinguished from damage. A read in flight keeps an old segment's file open. Source: LocalLog.replaceSegments.
 
 import { type Disk, DiskError } from '../../host/disk.ts'
 import { syncFiles } from '../durability/sync-files.ts'
@@ -17,13 +17,13 @@ import type { StorageEnvironment } from '../environment.ts'
 import { CLEANED_SUFFIX, LOG_SUFFIX, SEGMENT_SUFFIXES, SWAP_SUFFIX } from '../file-names.ts'
 import type { Log } from '../log/log.ts'
 import type { Segment } from '../segment/segment.ts'
-import { setSegmentAside } from '../segment/segment-files.ts'
+import { markSegmentDeleted } from '../segment/segment-files.ts'
 import { CleaningAborted } from './pace.ts'
 
-/** A reader keeps the new segment's file open. */
+/** The retry interval while a reader keeps the new segment's file open. */
 const RENAME_AGAIN_MS = 5
 
-/** Throws DiskError or CleaningAborted while all is as it was before. */
+/** Throws DiskError or CleaningAborted only while the log is still unchanged. */
 export async function swapIn(
   environment: StorageEnvironment,
   log: Log,
@@ -47,15 +47,15 @@ export async function swapIn(
   await syncNames(disk, directory)
 }
 
-/** What an attempt has left behind that came to nothing. */
+/** Removes the files of a failed attempt. */
 export function removeCleaned({ host }: StorageEnvironment, cleaned: Segment): void {
   cleaned.release(() => {
     try {
-      // The log last of .swap: while it is there, a start takes the swap for complete.
+      // The .log.swap file is removed last: while it exists, recovery considers the swap complete.
       for (const suffix of SEGMENT_SUFFIXES.toReversed()) host.disk.remove(cleaned.path(suffix))
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
-      host.logger.warn('a cleaned segment that is not used stays', {
+      host.logger.warn('an unused cleaned segment could not be removed', {
         path: cleaned.path(LOG_SUFFIX),
         error: error.message,
       })
@@ -78,7 +78,7 @@ async function sync(disk: Disk, cleaned: Segment): Promise<void> {
   if (failure !== null) throw failure
 }
 
-/** Nobody reads it yet, or nobody has it open. */
+/** The segment's file must not be open. */
 function rename(disk: Disk, segment: Segment, from: string, to: string): void {
   segment.closeFile()
   const paths = SEGMENT_SUFFIXES.map((suffix) => segment.path(suffix)).filter((path) => disk.exists(path))
@@ -99,8 +99,8 @@ function markStray(environment: StorageEnvironment, log: Log, segment: Segment):
   return new Promise((resolve, reject) => {
     segment.release(() => {
       try {
-        // Else the directory may have gone with it: what has the segment's name now is of another one.
-        if (!log.isEnding) setSegmentAside(environment, segment, log.config.fileDeleteDelayMs)
+        // Otherwise the directory may have been renamed, and the segment's path may belong to another log.
+        if (!log.isEnding) markSegmentDeleted(environment, segment, log.config.fileDeleteDelayMs)
         resolve()
       } catch (error) {
         reject(error)

@@ -1,5 +1,5 @@
-// A directory that one process has at a time, and that says whose it is: each of log.dirs, and metadata.log.dir where
-// it is none of them.
+// Locks a directory for one process, and reads or writes its identity. This applies to each of log.dirs, and to
+// metadata.log.dir if it is not one of them.
 
 import type { Disk, DiskLock } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
@@ -47,14 +47,14 @@ function refuseUnformattedData(disk: Disk, path: string): void {
     throw new StorageFault(path, `${reason}: choose an empty directory, or move that folder away`)
   }
   const advice =
-    'restore it from a copy, or write it anew with the lines version=1, node.id=<id> and cluster.id=<id of the cluster>'
+    'restore it from a copy, or recreate it with the lines version=1, node.id=<id> and cluster.id=<id of the cluster>'
   throw new StorageFault(join(path, META_PROPERTIES), `is missing, though the directory holds ${partition}: ${advice}`)
 }
 
 /** Throws DiskError 'locked', or StorageFault when the directory belongs to another cluster or node. */
 export function claimDirectory(host: Host, path: string, wanted: WantedProperties): ClaimedDirectory {
   const { disk } = host
-  // One that is there is made again: when it is a file, that says so.
+  // Creating an existing path gives a clear error if it is a file.
   if (disk.exists(path)) disk.makeDirectory(path)
   else makeDurably(host, path)
   refuseUnformattedData(disk, path)

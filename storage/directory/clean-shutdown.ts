@@ -1,10 +1,10 @@
-// .kafka_cleanshutdown: the broker before ended in order, and in which epoch of its registration (KIP-966).
+// .kafka_cleanshutdown: records that the last shutdown was clean, and the broker's epoch at that time (KIP-966).
 
 import type { Disk } from '../../host/disk.ts'
 import { readTextFile, replaceFile } from '../checkpoint.ts'
 import { CLEAN_SHUTDOWN, join } from '../file-names.ts'
 
-/** null: it did not end in order. -1: no epoch is known. */
+/** Returns null after an unclean shutdown, and -1 if the epoch is unknown. */
 export function cleanShutdownEpoch(disk: Disk, path: string): number | null {
   const marker = readTextFile(disk, join(path, CLEAN_SHUTDOWN))
   if (marker === null) return null
@@ -18,7 +18,7 @@ export function markCleanShutdown(disk: Disk, path: string, brokerEpoch: number)
   replaceFile(disk, path, CLEAN_SHUTDOWN, JSON.stringify({ version: 0, brokerEpoch }))
 }
 
-/** Durable at return: what follows is not in order until the next stop. */
+/** Durable on return: from here on, a crash counts as an unclean shutdown. */
 export function removeCleanShutdown(disk: Disk, path: string): void {
   disk.remove(join(path, CLEAN_SHUTDOWN))
   disk.syncDirectory(path)

@@ -3,14 +3,13 @@
 //   map     version 7 ──change──► 8 ──change──► 9
 //   file    ……… version 7 ────────── being written: 8 ──► written: 8        9 is due
 //
-// `write` is durable at return. With `persist`, for what an answer or a deletion waits for, the pool waits for the disk,
-// and the promise resolves then. So it is with `writeLater`, for whose end nobody waits: a crash that finds an older
-// high watermark or recovery point costs a little more scanning, nothing else. A write of the pool that is overtaken by
-// a `write` gives up before its rename: it would bring older lines back.
+// `write` is durable on return. `persist` writes in the thread pool, for a response or a deletion that waits for it.
+// `writeLater` does so with nobody waiting: after a crash, an older high watermark or recovery point only costs more
+// scanning. A write in the pool that a `write` has superseded stops before its rename, which would restore older lines.
 //
-// A line must not outlive its log: a topic that is deleted and created again would begin where the dead one's
-// DeleteRecords ended, and recovery would trust its recovery point. So names whose lines may still be in the file are
-// remembered, and `purge` rewrites it before a new log gets such a name.
+// A line must not outlive its log: a topic that is deleted and recreated would inherit the old log start offset and
+// recovery point. So the names of deleted logs whose lines may still be in the file are remembered, and `purge`
+// rewrites the file before a new log gets such a name.
 
 import { DiskError, type DiskFile } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
@@ -19,16 +18,16 @@ import { join, partitionDirectoryName } from '../file-names.ts'
 import type { Log } from '../log/log.ts'
 import { StorageFault } from '../storage-fault.ts'
 
-/** Not that of replaceFile: both may be under way. */
+/** Differs from replaceFile's suffix, because both writes may be in flight. */
 const NEXT_SUFFIX = '.next'
 const METADATA_TOPIC = '__cluster_metadata'
 
 const encoder = new TextEncoder()
 
-interface LaterWrite {
+interface BackgroundWrite {
   readonly version: number
-  isOvertaken: boolean
-  /** With what came of it. */
+  isSuperseded: boolean
+  /** Resolves to the write's error, or null. */
   readonly ended: Promise<DiskError | null>
 }
 
@@ -36,16 +35,16 @@ export class DirectoryCheckpoint {
   readonly #host: Host
   readonly #directory: string
   readonly #name: string
-  /** null: no line. */
+  /** Returns null for a log that needs no line. */
   readonly #offsetOf: (log: Log) => number | null
   readonly #offsets: OffsetCheckpoint
-  /** False: the file was damaged at the start. */
+  /** False if the file was damaged at startup. */
   isSound = true
   #version = 1
   #writtenVersion = 0
-  /** Directories of logs that are gone, with the first version that has no line of them. */
-  readonly #dead = new Map<string, number>()
-  #later: LaterWrite | null = null
+  /** Directory names of deleted logs, with the first version that has no line for them. */
+  readonly #deleted = new Map<string, number>()
+  #later: BackgroundWrite | null = null
   #isStopped = false
 
   constructor(host: Host, directory: string, name: string, offsetOf: (log: Log) => number | null) {
@@ -56,12 +55,12 @@ export class DirectoryCheckpoint {
     this.#offsets = this.#read()
   }
 
-  /** A damaged checkpoint means: nothing is known. Then logs are scanned, and begin with their first segment. */
+  /** A damaged checkpoint counts as empty. Logs are then scanned, and start at their first segment. */
   #read(): OffsetCheckpoint {
     const { disk, logger } = this.#host
     const path = join(this.#directory, this.#name)
     try {
-      // Kafka makes the file when it starts, and writes into it a minute later, or when there is something to say.
+      // Kafka creates the file empty at startup, and writes it a minute later or when it has an entry.
       if (readFile(disk, path)?.length !== 0) return readOffsetCheckpoint(disk, path)
       this.isSound = false
       return new Map()
@@ -87,7 +86,7 @@ export class DirectoryCheckpoint {
     }
   }
 
-  /** Lines of logs whose directory is not there (removed, or deleted just before a crash) are no lines. */
+  /** Drops the lines of logs whose directory is missing: removed, or deleted just before a crash. */
   retain(hasDirectory: (name: string) => boolean): void {
     for (const [topic, partitions] of [...this.#offsets]) {
       for (const partition of [...partitions.keys()]) {
@@ -99,32 +98,32 @@ export class DirectoryCheckpoint {
   /** The log is gone. */
   forget(topic: string, partition: number): void {
     const partitions = this.#offsets.get(topic)
-    // Also without a line here, the file may have one until it says what the map does.
+    // Even if the map has no line, the file may have one until it is up to date.
     if (partitions?.delete(partition) !== true && this.#version === this.#writtenVersion) return
     if (partitions?.size === 0) this.#offsets.delete(topic)
     this.#version++
-    this.#dead.set(partitionDirectoryName(topic, partition), this.#version)
+    this.#deleted.set(partitionDirectoryName(topic, partition), this.#version)
   }
 
-  /** A new log is about to get this name. Throws DiskError. */
+  /** Removes a deleted log's line from the file before a new log takes its name. Throws DiskError. */
   purge(name: string, logs: Iterable<Log>): void {
-    if (this.#dead.has(name)) this.write(logs)
+    if (this.#deleted.has(name)) this.write(logs)
   }
 
   /** Durable at return, if there is anything to write. Throws DiskError. */
   write(logs: Iterable<Log>): void {
     this.#collect(logs)
     if (this.#version === this.#writtenVersion) return
-    if (this.#later !== null) this.#later.isOvertaken = true
+    if (this.#later !== null) this.#later.isSuperseded = true
     replaceFile(this.#host.disk, this.#directory, this.#name, this.#text())
     this.#written(this.#version)
   }
 
-  /** Resolves when what the logs say now is durable, to null, or to what prevents it. */
+  /** Resolves to null once the logs' current offsets are durable, or to the error that prevents it. */
   async persist(logs: Iterable<Log>): Promise<DiskError | null> {
     this.#collect(logs)
     const wanted = this.#version
-    // The one under way may have begun before.
+    // The write in flight may hold an older version.
     while (this.#writtenVersion < wanted && !this.#isStopped) {
       const later = this.#later ?? this.#startLater()
       const error = await later.ended
@@ -133,7 +132,7 @@ export class DirectoryCheckpoint {
     return null
   }
 
-  /** Nothing while the one before is under way: the next interval comes. */
+  /** Does nothing while another write is in flight: the next interval catches up. */
   writeLater(logs: Iterable<Log>, onFailed: (error: DiskError) => void): void {
     if (this.#later !== null) return
     this.#collect(logs)
@@ -143,26 +142,26 @@ export class DirectoryCheckpoint {
     })
   }
 
-  #startLater(): LaterWrite {
+  #startLater(): BackgroundWrite {
     let end = (_error: DiskError | null): void => {}
     const ended = new Promise<DiskError | null>((resolve) => {
       end = resolve
     })
-    const later: LaterWrite = { version: this.#version, isOvertaken: false, ended }
+    const later: BackgroundWrite = { version: this.#version, isSuperseded: false, ended }
     this.#later = later
     this.#replaceLater(later, encoder.encode(this.#text()), (error) => {
       this.#later = null
-      if (error === null && !later.isOvertaken) this.#written(later.version)
+      if (error === null && !later.isSuperseded) this.#written(later.version)
       end(error)
     })
     return later
   }
 
-  /** After this no write is under way, and none but `write` will replace the file. */
+  /** Afterwards no write is in flight, and only `write` replaces the file. */
   async stop(): Promise<void> {
     this.#isStopped = true
     if (this.#later === null) return
-    this.#later.isOvertaken = true
+    this.#later.isSuperseded = true
     await this.#later.ended
   }
 
@@ -183,10 +182,10 @@ export class DirectoryCheckpoint {
 
   #written(version: number): void {
     this.#writtenVersion = version
-    for (const [name, without] of this.#dead) if (without <= version) this.#dead.delete(name)
+    for (const [name, without] of this.#deleted) if (without <= version) this.#deleted.delete(name)
   }
 
-  #replaceLater(later: LaterWrite, bytes: Uint8Array, done: (error: DiskError | null) => void): void {
+  #replaceLater(later: BackgroundWrite, bytes: Uint8Array, done: (error: DiskError | null) => void): void {
     const { disk } = this.#host
     const path = join(this.#directory, this.#name)
     let file: DiskFile
@@ -199,7 +198,7 @@ export class DirectoryCheckpoint {
     }
     const written = (error: DiskError | null): void => {
       file.close()
-      if (error !== null || later.isOvertaken) {
+      if (error !== null || later.isSuperseded) {
         done(error)
         return
       }
@@ -211,7 +210,7 @@ export class DirectoryCheckpoint {
       }
     }
     file.write([bytes], 0, (error) => {
-      if (error === null && !later.isOvertaken) file.sync(written)
+      if (error === null && !later.isSuperseded) file.sync(written)
       else written(error)
     })
   }
@@ -222,7 +221,7 @@ function diskErrorOf(error: unknown): DiskError {
   throw error
 }
 
-/** True when that changes something. null: no line. */
+/** Sets a line, or removes it for null. Returns whether anything changed. */
 function setOffset(offsets: OffsetCheckpoint, topic: string, partition: number, offset: number | null): boolean {
   let partitions = offsets.get(topic)
   if (partitions === undefined) {

@@ -1,9 +1,9 @@
-// Retention on the logs of one directory, some in each turn: a broker may have tens of thousands, and after a start the
-// first look at a log reads its indexes.
+// Retention on the logs of one directory, a few per event-loop turn: a broker may have tens of thousands, and the first
+// check of a log after startup reads its indexes.
 //
-//   expire: which logs begin later now ──► their names ──► log-start-offset-checkpoint ──► their segments go
+//   advance log start offsets ──► fsync new logs' directories ──► log-start-offset-checkpoint ──► delete segments
 //
-// The syncs of all of them are the pool's. Source: LogManager.cleanupLogs.
+// All fsyncs run in the thread pool. Source: LogManager.cleanupLogs.
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
@@ -12,11 +12,11 @@ import { type Coroutine, cancellable, TimeBudget } from '../../host/scheduling/c
 import type { Log } from '../log/log.ts'
 import type { RetentionLimit } from '../log/retention.ts'
 
-/** Then others have a turn: retention is in no hurry. */
+/** Retention yields the event loop after this long: it is not urgent. */
 const SLICE_MS = 2
-/** Logs that share one checkpoint, which has a line for each of all: a full disk does not wait for the last of them. */
+/** Logs per checkpoint write. The checkpoint lists all logs, but a full disk must not wait for the last of them. */
 const LOGS_AT_ONCE = 200
-/** Urgent passes after a full disk has room again: logs that had none for a roll need one to roll and one to delete. */
+/** Urgent passes after a full disk has room again: a log that could not roll needs one to roll and one to delete. */
 const PASSES_AFTER_FULL = 3
 
 export interface RetainingDirectory {
@@ -29,13 +29,13 @@ export interface RetainingDirectory {
 export class DirectoryRetention {
   readonly #host: Host
   readonly #directory: RetainingDirectory
-  /** What has moved the start of a log whose segments have yet to be deleted. Without an entry DeleteRecords has. */
+  /** The limit that advanced the start of a log with segments still to delete. No entry means DeleteRecords. */
   readonly #limits = new WeakMap<Log, RetentionLimit>()
   #isRunning = false
   #urgentPassesLeft = 0
   readonly #urgentFailures: LogRateLimiter
-  /** The last sync of names: each finds done what the one before it did. */
-  #naming: Promise<DiskError | null> = Promise.resolve(null)
+  /** The latest run of directory fsyncs. Runs are chained, so that none repeats the work of the previous one. */
+  #directorySyncs: Promise<DiskError | null> = Promise.resolve(null)
 
   constructor(host: Host, directory: RetainingDirectory) {
     this.#host = host
@@ -43,16 +43,16 @@ export class DirectoryRetention {
     this.#urgentFailures = new LogRateLimiter(host.clock)
   }
 
-  /** All logs, beginning in this turn. Nothing while an earlier call is under way. */
+  /** Runs a pass over all logs, starting in this turn. Does nothing while another pass is running. */
   async apply(): Promise<void> {
     if (this.#isRunning) return
     this.#isRunning = true
     try {
-      const slices = new TimeBudget(this.#host, SLICE_MS)
+      const budget = new TimeBudget(this.#host, SLICE_MS)
       const logs = [...this.#directory.logs()]
       for (let from = 0; from < logs.length; from += LOGS_AT_ONCE) {
-        const starts = await this.#expire(slices, logs.slice(from, from + LOGS_AT_ONCE))
-        if (starts.size > 0) await this.#delete(slices, starts)
+        const starts = await this.#expire(budget, logs.slice(from, from + LOGS_AT_ONCE))
+        if (starts.size > 0) await this.#delete(budget, starts)
       }
     } finally {
       this.#isRunning = false
@@ -66,42 +66,41 @@ export class DirectoryRetention {
     if (this.#urgentPassesLeft > 0) void this.apply()
   }
 
-  /** The checkpoint knows logs by their names, which of new ones are not on disk. null: now they are. */
+  /** Makes the directories of new logs durable, because the checkpoint refers to them. Resolves to null on success. */
   syncNames(): Promise<DiskError | null> {
-    this.#naming = this.#naming.then(() => this.#syncNames())
-    return this.#naming
+    this.#directorySyncs = this.#directorySyncs.then(() => this.#syncNames())
+    return this.#directorySyncs
   }
 
   async #syncNames(): Promise<DiskError | null> {
-    const slices = new TimeBudget(this.#host, SLICE_MS)
-    for (const log of [...this.#directory.logs()].filter(
-      (log) => log.logStartOffset > 0 && log.names.needsDirectorySync,
-    )) {
-      const error = await this.#run(slices, log, log.names.syncDirectoryEntries())
+    const budget = new TimeBudget(this.#host, SLICE_MS)
+    const logs = [...this.#directory.logs()].filter((log) => log.logStartOffset > 0 && log.names.needsDirectorySync)
+    for (const log of logs) {
+      const error = await this.#run(budget, log, log.names.syncDirectoryEntries())
       if (error !== null) return error
     }
     return null
   }
 
   /** The logs that have segments to be deleted, and below which offset. */
-  async #expire(slices: TimeBudget, logs: readonly Log[]): Promise<Map<Log, number>> {
+  async #expire(budget: TimeBudget, logs: readonly Log[]): Promise<Map<Log, number>> {
     const starts = new Map<Log, number>()
     for (const log of logs) {
       if (!this.#isServed(log)) continue
       const now = this.#host.clock.now()
       log.producers.removeExpired(now)
-      this.#report(log, await this.#run(slices, log, this.#expiring(log, now)))
+      this.#report(log, await this.#run(budget, log, this.#expiring(log, now)))
       if (hasDeletableSegment(log)) starts.set(log, log.logStartOffset)
     }
     return starts
   }
 
-  async #delete(slices: TimeBudget, starts: ReadonlyMap<Log, number>): Promise<void> {
+  async #delete(budget: TimeBudget, starts: ReadonlyMap<Log, number>): Promise<void> {
     const error = await this.#directory.keepLogStartOffsets()
-    // Retention is what makes room on a full disk: there it does without.
+    // Retention is what frees a full disk, so there it proceeds without the checkpoint.
     if (error !== null && error.reason !== 'full') return
     for (const [log, start] of starts) {
-      this.#report(log, await this.#run(slices, log, this.#deleting(log, error === null ? start : null)))
+      this.#report(log, await this.#run(budget, log, this.#deleting(log, error === null ? start : null)))
     }
   }
 
@@ -111,10 +110,10 @@ export class DirectoryRetention {
   }
 
   /** Writes one log line for all the segments that it deletes, even when it ends early. */
-  *#deleting(log: Log, keptStart: number | null): Coroutine {
+  *#deleting(log: Log, checkpointedStart: number | null): Coroutine {
     const baseOffsets = log.segments.map(({ baseOffset }) => baseOffset)
     try {
-      yield* log.deleteExpired(keptStart)
+      yield* log.deleteExpired(checkpointedStart)
     } finally {
       const { baseOffset } = log.segments[0]!
       const segments = baseOffsets.filter((offset) => offset < baseOffset).length
@@ -136,11 +135,11 @@ export class DirectoryRetention {
     return `${limit}=${limit === 'retention.ms' ? log.config.retentionMs : log.config.retentionBytes}`
   }
 
-  /** As long as the log is served: the paths of one that is deleted meanwhile may be another's. */
-  async #run(slices: TimeBudget, log: Log, steps: Coroutine): Promise<DiskError | null> {
-    if (slices.isOver) await slices.next()
+  /** Cancels the steps once the log is not served: the paths of a deleted log may belong to a new one. */
+  async #run(budget: TimeBudget, log: Log, steps: Coroutine): Promise<DiskError | null> {
+    if (budget.isOver) await budget.next()
     try {
-      if (this.#isServed(log)) await slices.run(cancellable(() => this.#isServed(log), steps))
+      if (this.#isServed(log)) await budget.run(cancellable(() => this.#isServed(log), steps))
       return null
     } catch (error) {
       if (error instanceof DiskError) return error
@@ -152,7 +151,7 @@ export class DirectoryRetention {
     return !this.#directory.isClosed && !this.#directory.isOffline && !log.isEnding
   }
 
-  /** What fails on one log must not keep retention from the others. */
+  /** A failure on one log must not stop retention on the others. */
   #report(log: Log, error: DiskError | null): void {
     if (error === null || (this.#urgentPassesLeft > 0 && !this.#urgentFailures.take())) return
     this.#host.logger.warn('retention failed', { log: log.directory, error: error.message })

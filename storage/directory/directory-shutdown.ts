@@ -32,7 +32,7 @@ export async function shutDown(
     state.attempt('shutdown', () => markCleanShutdown(host.disk, state.path, brokerEpoch))
 }
 
-/** `beforeFinish` runs when the files are fsynced and the logs still open. Resolves to false if a log fails to close. */
+/** `beforeFinish` runs when the files are fsynced and the logs still open. Resolves to false if any close fails. */
 async function closeLogs(
   { disk, logger }: Host,
   logs: readonly Log[],

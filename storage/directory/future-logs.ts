@@ -1,11 +1,11 @@
-// Copies that are to replace logs of other directories, in one log directory (KIP-113):
+// The future logs of one log directory: copies that will replace logs of other directories (KIP-113).
 //
-//   <topic>-<partition>.<32 hex digits>-future/       under way; not one of the directory's logs, and in no checkpoint
+//   <topic>-<partition>.<32 hex digits>-future/       in progress; not among the directory's logs or checkpoints
 //   <topic>-<partition>/                              adopted: LogDirectory.adopt
 //
-// What a broker before has left is a part of a copy, worth no more than none: it goes, and the copy begins anew. But
-// where the metadata says already that the partition lies here, the copy was whole; and when what was copied is gone,
-// it is all there is (KAFKA-16082).
+// A copy left by an earlier run is incomplete, so it is deleted and started again. The exception is a partition that
+// the metadata already assigns to this directory: its copy was complete, and if the source is gone it is the only one
+// (KAFKA-16082).
 
 import { DiskError } from '../../host/disk.ts'
 import type { StorageEnvironment } from '../environment.ts'
@@ -17,51 +17,51 @@ import { randomHex } from './meta-properties.ts'
 export class FutureLogs {
   readonly #environment: StorageEnvironment
   readonly #path: string
-  /** By the name of the partition's directory; null: one that a broker before has left. */
+  /** Future logs by the name of their partition's directory; null for one left by an earlier run. */
   readonly #logs = new Map<string, Log | null>()
 
-  /** What a broker before has left, by the same names: the names of their own directories. */
-  readonly #left = new Map<string, string>()
+  /** The directory names of the copies left by an earlier run, with the same keys. */
+  readonly #leftovers = new Map<string, string>()
 
   constructor(environment: StorageEnvironment, path: string) {
     this.#environment = environment
     this.#path = path
   }
 
-  /** By the names of their partitions' directories; null: begun by a broker before. */
+  /** Future logs by the name of their partition's directory; null for one left by an earlier run. */
   get logs(): ReadonlyMap<string, Log | null> {
     return this.#logs
   }
 
-  /** At the start. */
+  /** Registers a copy found at startup. */
   found(topic: string, partition: number, directoryName: string): void {
     const name = partitionDirectoryName(topic, partition)
-    const other = this.#left.get(name)
+    const other = this.#leftovers.get(name)
     if (other !== undefined) this.#remove(join(this.#path, other))
     this.#logs.set(name, null)
-    this.#left.set(name, directoryName)
+    this.#leftovers.set(name, directoryName)
   }
 
-  /** Renames the copy to the partition's own directory; false: there is none. Throws DiskError. */
+  /** Renames a leftover copy to the partition's directory. Returns false if there is none. Throws DiskError. */
   promoteLeftover(name: string): boolean {
-    const left = this.#left.get(name)
+    const left = this.#leftovers.get(name)
     if (left === undefined) return false
     const { disk, logger } = this.#environment.host
     const directory = join(this.#path, name)
     disk.rename(join(this.#path, left), directory)
-    this.#left.delete(name)
+    this.#leftovers.delete(name)
     this.#logs.delete(name)
     disk.syncDirectory(this.#path)
-    logger.warn('a partition is served from a copy that was under way: its log is gone', { directory })
+    logger.warn('a partition is served from its future log, because its log is gone', { directory })
     return true
   }
 
-  /** Once partitions have their logs; for one that has none yet it may be wanted still. */
+  /** Deletes the leftover copies of partitions that have their log. A partition without one may still need its copy. */
   removeLeft(isOver: (topic: string, partition: number) => boolean): void {
-    for (const [name, directoryName] of this.#left) {
+    for (const [name, directoryName] of this.#leftovers) {
       const parsed = parsePartitionDirectory(name)
       if (parsed !== null && !isOver(parsed.topic, parsed.partition)) continue
-      this.#left.delete(name)
+      this.#leftovers.delete(name)
       this.#remove(join(this.#path, directoryName))
     }
   }
@@ -74,19 +74,19 @@ export class FutureLogs {
     return log
   }
 
-  /** It comes to nothing, or has become the partition's. */
-  forget(log: Log, isGivenUp: boolean): void {
+  /** The copy has been abandoned, or has become the partition's log. */
+  forget(log: Log, isAbandoned: boolean): void {
     this.#logs.delete(partitionDirectoryName(log.topic, log.partition))
-    if (!isGivenUp) return
+    if (!isAbandoned) return
     log.abandon()
     if (log.hasDirectory) this.#remove(log.directory)
   }
 
-  /** As Kafka, under another name: by this one it would go on with what is left, and take that for the partition. */
+  /** Renames to -delete first, as Kafka does: it would resume a half-removed -future directory as if it were intact. */
   #remove(directory: string): void {
     const { host, removals } = this.#environment
     const path = directory.replace(/future$/, 'delete')
-    const what = 'a copy that came to nothing'
+    const what = 'an abandoned future log'
     try {
       host.disk.rename(directory, path)
       host.disk.syncDirectory(this.#path)

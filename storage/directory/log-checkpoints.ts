@@ -25,14 +25,14 @@ export class LogCheckpoints {
   readonly cleanedOffsets: DirectoryCheckpoint
   readonly all: readonly DirectoryCheckpoint[]
 
-  /** Where logs ended whose directories are gone, by directory name; until the start is over. */
+  /** The end offsets of logs whose directories are gone, by directory name. Kept until startup is complete. */
   readonly #lostEndOffsets = new Map<string, number>()
 
   constructor(host: Host, directory: string, wasCleanShutdown: boolean) {
     const checkpoint = (name: string, offsetOf: (log: Log) => number | null): DirectoryCheckpoint =>
       new DirectoryCheckpoint(host, directory, name, offsetOf)
     this.recoveryPoints = checkpoint(RECOVERY_POINT_CHECKPOINT, (log) => log.recoveryPoint)
-    // Kafka leaves out what the first segment's name says. But the renaming of segments that go may be lost in a crash.
+    // Kafka omits an offset that equals the first segment's base offset. But a crash may undo the deletion of segments.
     this.logStartOffsets = checkpoint(LOG_START_OFFSET_CHECKPOINT, (log) => log.logStartOffset || null)
     this.highWatermarks = checkpoint(REPLICATION_OFFSET_CHECKPOINT, (log) => log.highWatermark)
     this.cleanedOffsets = checkpoint(CLEANER_OFFSET_CHECKPOINT, (log) => log.cleanedOffset)
@@ -40,7 +40,7 @@ export class LogCheckpoints {
     if (wasCleanShutdown) this.#checkLogStartOffsets(host, directory)
   }
 
-  /** After a clean stop no log starts behind its end. Obeying such a line would delete the whole log. */
+  /** After a clean shutdown no log starts past its end. Obeying such a line would delete the whole log. */
   #checkLogStartOffsets({ disk, logger }: Host, directory: string): void {
     const path = join(directory, LOG_START_OFFSET_CHECKPOINT)
     const { recoveryPoints, highWatermarks, logStartOffsets } = this
@@ -66,7 +66,7 @@ export class LogCheckpoints {
     if (endOffset > 0) this.#lostEndOffsets.set(partitionDirectoryName(topic, partition), endOffset)
   }
 
-  /** All logs of the start are open: a later log of the same name belongs to a new topic. */
+  /** Startup has opened all logs: a later log of the same name belongs to a new topic. */
   forgetLost(): void {
     this.#lostEndOffsets.clear()
   }
@@ -99,7 +99,7 @@ export class LogCheckpoints {
     for (const each of this.all) each.forget(topic, partition)
   }
 
-  /** After this no write is under way, and none will replace the files. */
+  /** Afterwards no background write is in flight, and none will replace the files. */
   async stop(): Promise<void> {
     for (const each of this.all) await each.stop()
   }

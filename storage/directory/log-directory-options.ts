@@ -1,4 +1,4 @@
-// What it takes to open a log directory, and the defaults of what recurs.
+// The options for opening a log directory, and the default intervals of its periodic work.
 
 import type { StorageEnvironment } from '../environment.ts'
 
@@ -6,7 +6,7 @@ export interface LogDirectoryOptions {
   readonly environment: StorageEnvironment
   readonly path: string
   readonly nodeId: number
-  /** null: that of the directory; a new one when it has none. */
+  /** null accepts the directory's cluster id, or generates one if it has none. */
   readonly clusterId: string | null
   /** log.flush.offset.checkpoint.interval.ms and log.flush.start.offset.checkpoint.interval.ms */
   readonly checkpointIntervalMs?: number
@@ -14,7 +14,7 @@ export interface LogDirectoryOptions {
   readonly highWatermarkCheckpointIntervalMs?: number
   /** log.retention.check.interval.ms */
   readonly retentionCheckIntervalMs?: number
-  /** log.initial.task.delay.ms: the first of them. */
+  /** log.initial.task.delay.ms */
   readonly firstRetentionCheckMs?: number
   /** log.flush.scheduler.interval.ms, for topics with flush.ms */
   readonly flushCheckIntervalMs?: number

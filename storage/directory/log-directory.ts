@@ -197,12 +197,12 @@ export class LogDirectory {
 
   // Checkpoints and retention
 
-  /** Resolves to null once the log start offsets are durable. DeleteRecords and the deletion of segments wait for it. */
+  /** Resolves to null once the log start offsets are durable. DeleteRecords and segment deletion wait for it. */
   keepLogStartOffsets(): Promise<DiskError | null> {
     return this.#checkpointWriter.persistLogStartOffsets()
   }
 
-  /** Resolves to null once the recovery points are durable, as they must be before compaction leaves gaps below them. */
+  /** Resolves to null once the recovery points are durable, as they must be before compaction leaves gaps. */
   keepRecoveryPoints(): Promise<DiskError | null> {
     return this.#checkpointWriter.persistRecoveryPoints()
   }
@@ -223,7 +223,7 @@ export class LogDirectory {
   }
 
   /**
-   * Closes all logs, writes the checkpoints and the clean-shutdown marker, and releases the lock. `brokerEpoch` is -1 if
+   * Closes all logs, writes checkpoints and the clean-shutdown marker, and releases the lock. `brokerEpoch` is -1 if
    * the broker had not finished starting: then the marker is written only if it was there at startup.
    */
   async close(brokerEpoch: number): Promise<void> {

@@ -58,12 +58,12 @@ function parse(path: string, text: string): Record<string, string> {
 }
 
 export interface WantedProperties {
-  /** null: that of the directory, or a new one. */
+  /** null accepts the directory's cluster id, or generates one. */
   readonly clusterId: string | null
   readonly nodeId: number
 }
 
-/** Of a directory that nobody has used they are made. Throws StorageFault when it belongs to somebody else. */
+/** Formats an unused directory. Throws StorageFault if the directory belongs to another cluster or node. */
 export function readOrFormat(host: Host, directory: string, { clusterId, nodeId }: WantedProperties): MetaProperties {
   const { disk, random, clock } = host
   const found = readMetaProperties(disk, directory)
@@ -98,7 +98,7 @@ function writeMetaProperties(disk: Disk, directory: string, properties: MetaProp
   replaceFile(disk, directory, META_PROPERTIES, text)
 }
 
-/** 32 hex digits, for the names of directories that are set aside. */
+/** 32 hex digits, for the names of -delete, -stray and -future directories. */
 export function randomHex(random: Random): string {
   return Buffer.from(random.fill(new Uint8Array(16))).toString('hex')
 }

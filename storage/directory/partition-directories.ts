@@ -94,7 +94,7 @@ export class PartitionDirectories {
     return path
   }
 
-  /** One directory fsync covers all renames of a turn. If a crash undoes them, the next start finds stray partitions. */
+  /** One directory fsync covers all renames of a turn. If a crash undoes them, the partitions become stray. */
   #scheduleSync(): void {
     if (this.#isSyncScheduled) return
     this.#isSyncScheduled = true

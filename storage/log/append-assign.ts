@@ -1,5 +1,5 @@
-// The steps of an append that go over its batches: the producer's verdict, offsets and epoch in place, the order of a
-// leader's batches, what indexes, epochs and producers are told of them.
+// The steps of an append that iterate over its batches: checking the producer, assigning offsets and the epoch in
+// place, checking the order of a leader's batches, and updating the indexes, epochs and producer state.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as batch from '../../protocol/records/batch.ts'
@@ -11,10 +11,12 @@ import { type AppendResult, appendError, appended } from './append-result.ts'
 import { type AppendOrigin, isClient } from './append-validator.ts'
 import type { LeaderEpochCache } from './leader-epoch-cache.ts'
 
-/** One for all logs: no call that uses it begins inside another. */
+/** Shared by all logs: no call that uses the cursor starts inside another. */
 const cursor = new BatchCursor()
 
-/** null: go on. Otherwise an error, or the offsets of a duplicate. The first batch has a producer id. */
+/**
+ * Returns an error, the offsets of a duplicate, or null if the append may proceed. The first batch has a producer id.
+ */
 export function producerResponse(
   producers: ProducerState,
   bytes: Uint8Array,
@@ -26,13 +28,13 @@ export function producerResponse(
     : producers.check(view, 0, isClient(origin))
   if (verdict.errorCode !== ErrorCode.NONE) return appendError(verdict.errorCode, verdict.errorMessage ?? '')
   if (!verdict.isDuplicate) return null
-  // The time of the first copy, whoever has set it: Kafka tells it so.
+  // As in Kafka, the response carries the timestamp of the first copy, whoever set it.
   return appended(verdict.baseOffset, verdict.lastOffset, verdict.timestamp, true)
 }
 
 /**
- * Dense offsets from `baseOffset` on. Returns the last one. Bytes that are no batches of magic 2 are a bug of the
- * caller.
+ * Assigns consecutive offsets from `baseOffset` on, and returns the last. Anything but batches of magic 2 is a bug in
+ * the caller.
  */
 export function assignOffsets(
   bytes: Uint8Array,
@@ -52,12 +54,12 @@ export function assignOffsets(
     next += batch.batchLastOffsetDelta(view, position) + 1
   }
   if (cursor.fault !== null || next === baseOffset) {
-    throw new Error(`assertion: ${bytes.length} bytes appended at ${baseOffset} are no batches: ${cursor.fault}`)
+    throw new Error(`assertion: ${bytes.length} bytes appended at ${baseOffset} are not batches: ${cursor.fault}`)
   }
   return next - 1
 }
 
-/** Tells indexes, epochs and producers of each batch in `bytes`, which have their offsets; `start`: in the segment. */
+/** Updates the indexes, epochs and producer state for each batch in `bytes`, which lie at `start` in the segment. */
 export function noteBatches(
   bytes: Uint8Array,
   view: DataView,
@@ -71,7 +73,7 @@ export function noteBatches(
   while (cursor.next()) {
     const { position } = cursor
     segment.note(start + position, cursor.size, cursor.lastOffset, cursor.maxTimestamp, indexIntervalBytes)
-    // Messages of the old formats know neither epochs nor producers.
+    // Messages of the old formats have neither epochs nor producers.
     if (cursor.magic !== 2) continue
     const epoch = batch.batchLeaderEpoch(view, position)
     if (epoch > epochs.latestEpoch) epochs.assign(epoch, cursor.baseOffset)
@@ -80,7 +82,10 @@ export function noteBatches(
   }
 }
 
-/** Batches of a leader, of any magic: sound, and none before `logEndOffset`. Their offsets as a result, or an error. */
+/**
+ * Checks that a leader's batches, of any magic, are valid and not below `logEndOffset`. Returns their offsets or an
+ * error.
+ */
 export function followerOffsets(bytes: Uint8Array, view: DataView, logEndOffset: number): AppendResult {
   const corrupt = (text: string): AppendResult => appendError(ErrorCode.CORRUPT_MESSAGE, text)
   let baseOffset = -1
@@ -95,7 +100,10 @@ export function followerOffsets(bytes: Uint8Array, view: DataView, logEndOffset:
     const { lastOffset } = cursor
     if (offset === null) return corrupt('a compressed message that cannot be read')
     if (offset < next) {
-      return appendError(ErrorCode.OFFSET_OUT_OF_RANGE, `batch ${offset}–${lastOffset} comes at log end offset ${next}`)
+      return appendError(
+        ErrorCode.OFFSET_OUT_OF_RANGE,
+        `batch ${offset}–${lastOffset} is below the log end offset ${next}`,
+      )
     }
     if (baseOffset < 0) baseOffset = offset
     next = lastOffset + 1
@@ -104,7 +112,7 @@ export function followerOffsets(bytes: Uint8Array, view: DataView, logEndOffset:
   return appended(baseOffset, baseOffset < 0 ? -1 : next - 1, -1, false)
 }
 
-/** Where the batch at a cursor begins; null: a compressed message of an old format, whose records cannot be read. */
+/** The base offset of the batch at a cursor; null for a compressed message of an old format that cannot be read. */
 export function offsetAt(at: { readonly baseOffset: number }): number | null {
   try {
     return at.baseOffset
@@ -114,7 +122,7 @@ export function offsetAt(at: { readonly baseOffset: number }): number | null {
   }
 }
 
-/** Of the first batch, of any magic. */
+/** The max timestamp of the first batch, of any magic. */
 export function firstMaxTimestamp(bytes: Uint8Array, view: DataView): number {
   if (batch.batchMagic(view, 0) === 2) return batch.batchMaxTimestamp(view, 0)
   cursor.reset(bytes, view, 0, bytes.length)

@@ -1,4 +1,4 @@
-// What an append answers. Errors are values: a client's mistake, a duplicate, a disk that does not take the bytes.
+// The result of an append. Errors are values: a client's mistake, a duplicate, or a failed disk.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 
@@ -15,7 +15,7 @@ export interface AppendResult {
   /** -1 with an error. */
   baseOffset: number
   lastOffset: number
-  /** -1 unless the log stamps its records. */
+  /** -1 unless the topic uses LogAppendTime. */
   logAppendTimeMs: number
   /** The batch was in the log already; the offsets are those of its first copy. */
   duplicate: boolean

@@ -39,12 +39,12 @@ export type Acceptance = Uint8Array | AppendResult
 
 /** A compressed batch from this size on is decompressed in the thread pool. */
 const LARGE_COMPRESSED_SIZE = 64 * 1024
-/** So is a smaller one whose records turn out to exceed this size, which gzip inflates in about 3 ms. */
+/** A smaller batch goes there too if its records exceed this size, which gzip inflates in about 3 ms. */
 const LARGE_DECOMPRESSED_SIZE = 1024 * 1024
-/** The same for a batch that is compressed again, which takes gzip about 2 ms for this size. */
+/** The same limit for a batch that is recompressed, which takes gzip about 2 ms at this size. */
 const LARGE_RECOMPRESSED_SIZE = 64 * 1024
 
-/** On the calling thread, however long it takes. */
+/** Validates on the calling thread, however long it takes. */
 export function acceptProduced(bytes: Uint8Array, view: DataView, config: LogConfig, now: number): Acceptance {
   try {
     return acceptWithin(bytes, view, config, now, MAX_DECOMPRESSED_SIZE)
@@ -143,7 +143,7 @@ function rulesOf(view: DataView, config: LogConfig, now: number): RecordRules {
   }
 }
 
-/** An unknown codec is headerError's to report. */
+/** headerError reports an unknown codec. */
 function codecOf(view: DataView): Codec {
   return batch.batchCodec(view, 0) ?? 'none'
 }

@@ -1,12 +1,12 @@
-// From which offset on each leader epoch wrote (KIP-101, KIP-279): how a follower finds where its log parts from the
+// The start offset of each leader epoch (KIP-101, KIP-279), by which a follower finds where its log diverges from the
 // leader's.
 //
 //   epoch   0        3            4
 //   offset  0 ······ 120 ········ 200 ····· log end        epochs and start offsets both rise
 //
-// Kept in leader-epoch-checkpoint, `epoch startOffset` a line; written with the sync of a segment that has ended and
-// at a clean stop. After an unclean one recovery adds what the batches of the segments that it scans say.
-// Source: LeaderEpochFileCache.
+// Stored in leader-epoch-checkpoint, one `epoch startOffset` per line. The file is written with the fsync of a rolled
+// segment and at a clean shutdown. After an unclean one, recovery adds the epochs of the batches that it scans. Source:
+// LeaderEpochFileCache.
 
 import type { Disk } from '../../host/disk.ts'
 import type { Host, Logger } from '../../host/host.ts'
@@ -25,10 +25,10 @@ export interface EpochEntry {
   readonly startOffset: number
 }
 
-/** A checkpoint that is written and neither synced nor in its place yet. */
+/** A checkpoint in a temporary file, neither fsynced nor renamed yet. */
 export interface NextCheckpoint {
   readonly path: string
-  /** It has been synced: it gets its name, unless it is out of date. Throws DiskError. */
+  /** After the fsync: renames the file, unless it is out of date. Throws DiskError. */
   commit(): void
 }
 
@@ -36,12 +36,12 @@ export class LeaderEpochCache {
   readonly #disk: Disk
   readonly #logger: Logger
   readonly #directory: string
-  /** null: not read yet. */
+  /** null until the file is read. */
   #entries: EpochEntry[] | null = null
-  /** Assigned before the file was read, as for each log at a start: most are not used for long. -1: none. */
+  /** An epoch assigned before the file was read, as for every log at startup, most of which stay idle; -1 if none. */
   #nextEpoch = UNDEFINED_EPOCH
   #nextStartOffset = UNDEFINED_OFFSET
-  /** What the file says, as far as we know. */
+  /** The last known contents of the file. */
   #writtenText = NO_ENTRIES
   #next: NextCheckpoint | null = null
 
@@ -60,7 +60,7 @@ export class LeaderEpochCache {
     return this.#load().at(-1)?.epoch ?? UNDEFINED_EPOCH
   }
 
-  /** A leader, or a batch of one, begins `epoch` at `startOffset`. */
+  /** Records that `epoch` starts at `startOffset`. */
   assign(epoch: number, startOffset: number): void {
     if (this.#entries === null) {
       if (epoch === this.#nextEpoch) return
@@ -74,8 +74,8 @@ export class LeaderEpochCache {
   }
 
   /**
-   * The end of `epoch` in this log: the start of the next higher one, `logEndOffset` for the latest. For an epoch
-   * that is not here, the next lower one with its end. -1 and -1 when nothing is known of it.
+   * The end of `epoch` in this log: the start of the next higher epoch, or `logEndOffset` for the latest. For an epoch
+   * that is not here, the next lower one and its end. Both are -1 if the epoch is unknown.
    */
   endOffsetFor(epoch: number, logEndOffset: number): { epoch: number; endOffset: number } {
     const entries = this.#load()
@@ -84,7 +84,7 @@ export class LeaderEpochCache {
     const higher = entries.findIndex((entry) => entry.epoch > epoch)
     if (higher < 0) return { epoch: UNDEFINED_EPOCH, endOffset: UNDEFINED_OFFSET }
     const next = entries[higher]!
-    // Older than all we know: it ended where our log begins.
+    // An epoch older than all known ones ended where this log starts.
     if (higher === 0) return { epoch, endOffset: next.startOffset }
     return { epoch: entries[higher - 1]!.epoch, endOffset: next.startOffset }
   }
@@ -97,13 +97,13 @@ export class LeaderEpochCache {
     return UNDEFINED_EPOCH
   }
 
-  /** Epochs that begin at or after `endOffset` never were. */
+  /** Removes the epochs that start at or after `endOffset`. */
   truncateFromEnd(endOffset: number): void {
     const entries = this.#load()
     while (entries.length > 0 && entries[entries.length - 1]!.startOffset >= endOffset) entries.pop()
   }
 
-  /** The log begins at `startOffset` now; the epoch that covers it begins there. */
+  /** The log starts at `startOffset`, and so does the epoch that covers that offset. */
   truncateFromStart(startOffset: number): void {
     const entries = this.#load()
     let covering = -1
@@ -119,13 +119,13 @@ export class LeaderEpochCache {
     this.#load().length = 0
   }
 
-  /** The file has what is not in the log any more. */
-  hasForgotten(logEndOffset: number): boolean {
+  /** Whether the file has entries that are no longer in the log. */
+  hasStaleEntries(logEndOffset: number): boolean {
     const text = this.#changedText(logEndOffset)
     return text !== null && !body(text).startsWith(body(this.#writtenText))
   }
 
-  /** Writes the checkpoint if it has changed. Durable at its end. */
+  /** Writes the checkpoint durably, if it has changed. */
   *flush(logEndOffset: number): Coroutine {
     this.#next = null
     const text = this.#changedText(logEndOffset)
@@ -135,8 +135,8 @@ export class LeaderEpochCache {
   }
 
   /**
-   * As flush, for a sync in the pool: writes aside what batches below `endOffset` say. null: nothing has changed. Out
-   * of date as soon as one of the others is called. Throws DiskError.
+   * As `flush`, for an fsync in the thread pool: writes the epochs below `endOffset` to a temporary file. Returns null
+   * if nothing has changed. Any other write of the checkpoint makes the result out of date. Throws DiskError.
    */
   writeNext(endOffset: number): NextCheckpoint | null {
     const text = this.#changedText(endOffset)
@@ -158,8 +158,8 @@ export class LeaderEpochCache {
   }
 
   /**
-   * As flush, for a stop of many logs: writes aside, and tells which file to sync before `commit`. null: nothing has
-   * changed.
+   * As `flush`, for the shutdown of many logs: writes a temporary file, and returns its path to fsync before `commit`.
+   * Returns null if nothing has changed.
    */
   prepare(logEndOffset: number): string | null {
     this.#next = null
@@ -177,8 +177,8 @@ export class LeaderEpochCache {
   }
 
   /**
-   * An epoch without a batch need not be kept: the next leader begins its own there. So a broker that is stopped
-   * after it became leader of thousands of idle logs writes nothing.
+   * An epoch without a batch need not be stored: the next leader starts its own there. So a broker that stops after
+   * becoming the leader of thousands of idle logs writes nothing.
    */
   #changedText(logEndOffset: number): string | null {
     if (this.#entries === null && (this.#nextEpoch < 0 || this.#nextStartOffset >= logEndOffset)) return null
@@ -198,8 +198,8 @@ export class LeaderEpochCache {
       this.#entries = readEntries(this.#disk, path)
     } catch (error) {
       if (!(error instanceof StorageFault)) throw error
-      // Without it followers truncate a little more than they need to; without the log nobody reads at all.
-      this.#logger.warn('leader epochs are forgotten', { path, reason: error.reason })
+      // Without the epochs, followers truncate a little more than necessary. That is better than not serving the log.
+      this.#logger.warn('a damaged leader epoch checkpoint is ignored', { path, reason: error.reason })
       this.#entries = []
     }
     this.#writtenText = textOf(this.#entries)
@@ -213,7 +213,7 @@ function readEntries(disk: Disk, path: string): EpochEntry[] {
   for (const line of readCheckpoint(disk, path) ?? []) {
     const [epoch, startOffset, ...rest] = line.split(' ').map(Number)
     if (!Number.isSafeInteger(epoch) || !Number.isSafeInteger(startOffset) || rest.length > 0) {
-      throw new StorageFault(path, `has the line '${line}'`)
+      throw new StorageFault(path, `has the malformed line '${line}'`)
     }
     entries.push({ epoch: epoch!, startOffset: startOffset! })
   }
@@ -222,7 +222,7 @@ function readEntries(disk: Disk, path: string): EpochEntry[] {
 
 function addTo(entries: EpochEntry[], epoch: number, startOffset: number): void {
   if (epoch < 0 || entries.at(-1)?.epoch === epoch) return
-  // What contradicts the new entry was written by leaders that lost: their offsets are not in the log any more.
+  // Entries that contradict the new one come from deposed leaders, whose offsets are no longer in the log.
   while (entries.length > 0 && contradicts(entries[entries.length - 1]!, epoch, startOffset)) entries.pop()
   entries.push({ epoch, startOffset })
 }
@@ -233,7 +233,7 @@ function textOf(entries: readonly EpochEntry[]): string {
     : checkpointText(entries.map(({ epoch, startOffset }) => `${epoch} ${startOffset}`))
 }
 
-/** Without version and count. */
+/** The text without the version and the count. */
 function body(text: string): string {
   return text.slice(text.indexOf('\n', text.indexOf('\n') + 1) + 1)
 }

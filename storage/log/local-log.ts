@@ -20,7 +20,7 @@ import { LOG_SUFFIX, parentOf } from '../file-names.ts'
 import type { ProducerSnapshots } from '../producers/producer-snapshots.ts'
 import { Tail } from '../read/tail-cache.ts'
 import { Segment } from '../segment/segment.ts'
-import { deleteSegment, newSegment, removeSegments, setLogFileAside, sideFiles } from '../segment/segment-files.ts'
+import { deleteSegment, markLogFileDeleted, newSegment, removeSegments, sideFiles } from '../segment/segment-files.ts'
 import type { LeaderEpochCache, NextCheckpoint } from './leader-epoch-cache.ts'
 import type { LogConfig } from './log-config.ts'
 import type { LogOptions } from './log-options.ts'
@@ -431,7 +431,7 @@ export class LocalLog implements SyncedLog {
     const oldest = this.segments[0]!
     if (!oldest.closeFile()) return false
     oldest.notifyCut(0)
-    setLogFileAside(this.#environment, oldest, delayMs)
+    markLogFileDeleted(this.#environment, oldest, delayMs)
     this.deleteOldest(delayMs)
     return true
   }

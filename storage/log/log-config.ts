@@ -13,7 +13,7 @@ export interface LogConfig {
   readonly compressionZstdLevel: number
   readonly deleteRetentionMs: number
   readonly fileDeleteDelayMs: number
-  /** UNLIMITED: the log leaves it to acks=all and to rolling. */
+  /** With UNLIMITED, only acks=all and rolling cause an fsync. */
   readonly flushMessages: number
   readonly flushMs: number
   /** The broker's milena.flush.on.acks.all. */
@@ -22,7 +22,7 @@ export interface LogConfig {
   readonly localRetentionBytes: number
   readonly localRetentionMs: number
   readonly maxCompactionLagMs: number
-  /** Of a record of a compressed batch. */
+  /** The limit for one record of a compressed batch. */
   readonly maxDecompressedMessageBytes: number
   readonly maxMessageBytes: number
   readonly messageTimestampAfterMaxMs: number

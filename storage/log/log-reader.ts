@@ -1,5 +1,5 @@
-// Reading batches: from the tail in memory at once; from segments through the host's pool, or, where they lie in the
-// page cache, in the loop (read-place.ts).
+// Reading batches: synchronously from the tail cache, and from segment files in the thread pool or, if they are in the
+// page cache, on the event loop (read-policy.ts).
 //
 //   offset        bound           only whole batches: from the one that holds `offset` (whole, even when asked for its
 //     │             │             middle) to the last that ends below `bound` and fits in `maxSize`; with minOneBatch
@@ -7,10 +7,10 @@
 //     └──┴────┴────┘
 //
 // Batches read from a file are verified (batch-checks.ts). At the first sign of damage the segment is repaired
-// (segment-repair.ts) and read again; a read that still meets damage is answered with CORRUPT_MESSAGE.
+// (segment-repair.ts) and read again; a read that still meets damage fails with CORRUPT_MESSAGE.
 //
-// TimeBudget are held for the one who gets them, who lets go of them (host/memory/slab.ts): those of the tail are its own chunks,
-// a cold read is one slice of pooled memory. A truncation or an append changes none of them.
+// Slices are retained for the receiver, who releases them (host/memory/slab.ts). Those from the tail cache are its own
+// chunks; a cold read is one slice of pooled memory. Neither a truncation nor an append changes them.
 
 import { DiskError } from '../../host/disk.ts'
 import type { Chunk } from '../../host/file-part.ts'
@@ -32,16 +32,16 @@ import { visit } from '../segment/segment-visit.ts'
 import { endOffsetOf, type RepairedLog, repairSegment } from './segment-repair.ts'
 import { TransactionCheck } from './transaction-check.ts'
 
-/** Instead of where the next read goes on: the log was cut or moved during this one, and must be read again. */
+/** In place of the next offset: the log was truncated or moved during the read, which must be repeated. */
 export const STALE_READ = -1
 
 /**
- * `slices`: held for the callee. `nextOffset`: where the next read goes on; the offset asked for when nothing is there;
- * or STALE_READ.
+ * `slices` are retained for the callee. `nextOffset` is where the next read continues, the requested offset if there
+ * was nothing to read, or STALE_READ.
  */
 export type ReadDone = (errorCode: number, slices: Uint8Array[], size: number, nextOffset: number) => void
 
-/** As ReadDone, for those who send on what they get: what is not in memory may be parts of files. */
+/** As ReadDone, for callers that only send the result: what is not in memory may be parts of files. */
 export type SendDone = (errorCode: number, chunks: Chunk[], size: number, nextOffset: number) => void
 
 export interface ReadableLog extends RepairedLog {
@@ -49,7 +49,7 @@ export interface ReadableLog extends RepairedLog {
   readonly mayHaveGaps: boolean
   readonly tail: Tail
   readonly logEndOffset: number
-  /** Grows when offsets are taken back: a read under way then answers with nothing. */
+  /** Grows with each truncation or rollback: a read in flight then returns nothing. */
   readonly truncationCount: number
 }
 
@@ -58,7 +58,7 @@ interface ReadLogWith extends ReadWith {
   readonly timeSearches: CoroutineQueue
 }
 
-/** Read beyond what was asked for, so that the batch in which the read begins need not be looked for first. */
+/** Read beyond the requested size, so that the first batch need not be located by a separate read. */
 const SLACK_SIZE = 16 * 1024
 const NOTHING: Uint8Array[] = []
 const NO_BYTES = new Uint8Array(0)
@@ -106,15 +106,20 @@ export function readLog(
   const failed = (error: unknown): void => storageError(log, error, offset, done)
   const { truncationCount } = log
   /** Runs steps in the pool, and goes on unless the log has been truncated or has lost the segment meanwhile. */
-  const after = (queue: CoroutineQueue, steps: Coroutine<unknown>, goOn: () => void, giveUp = (): void => {}): void => {
+  const after = (
+    queue: CoroutineQueue,
+    steps: Coroutine<unknown>,
+    resume: () => void,
+    onCancel = (): void => {},
+  ): void => {
     queue.run(steps).then(
       () => {
-        if (log.truncationCount === truncationCount && !segment.isReleased) return goOn()
-        giveUp()
+        if (log.truncationCount === truncationCount && !segment.isReleased) return resume()
+        onCancel()
         done(ErrorCode.NONE, NOTHING, 0, STALE_READ)
       },
       (error: unknown) => {
-        giveUp()
+        onCancel()
         failed(error)
       },
     )
@@ -144,11 +149,13 @@ export function readLog(
     start(false)
     return
   }
-  // Up to 10 MB, and as cold as the segment.
+  // The index has up to 10 MB, and is as cold as the segment.
   after(given.indexLoads, visit(segment, index.load('all')), () => start(false))
 }
 
-/** Answers with a part of a file, of which nothing is read yet (segment-part.ts). False: readLog has to read. */
+/**
+ * Responds with a part of a file that is not read yet (segment-part.ts). Returns false if readLog must read instead.
+ */
 export function sendPart(
   given: ReadWith,
   log: ReadableLog,
@@ -171,13 +178,13 @@ function partAt(given: ReadWith, log: ReadableLog, offset: number, maxSize: numb
     return partFrom(given, segment, offset, maxSize, bound)
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
-    // Read as always, it is told.
+    // The ordinary read that follows reports the error.
     given.reads.failed(segment)
     return null
   }
 }
 
-/** As readLog, at once and from disk if need be: for the metadata log at a start, and the end of a move. */
+/** As readLog, but blocking: for the metadata log at startup, and for the end of a move between directories. */
 export function readLogSync(
   given: ReadLogWith,
   log: ReadableLog,
@@ -195,7 +202,7 @@ export function readLogSync(
   const bound = Math.min(endOffset, log.writtenEndOffset)
   const read = (): ColdRead => {
     const cold = new ColdRead(given.host.slabs, log, offset, maxSize, bound, minOneBatch)
-    // Where a read fails, the collector finds the memory.
+    // If a read fails, its memory is left to the garbage collector.
     while (!cold.isAtEnd) {
       const target = cold.target()
       if (cold.absorb(cold.segment.file().readSync(target, cold.position))) break
@@ -218,15 +225,15 @@ export function readLogSync(
 
 function storageError(log: ReadableLog, error: unknown, offset: number, done: ReadDone): void {
   if (!(error instanceof DiskError)) throw error
-  if (isNews(log))
+  if (mayLog(log))
     log.environment.host.logger.error('a read failed', { log: log.directory, offset, error: error.message })
   done(ErrorCode.KAFKA_STORAGE_ERROR, NOTHING, 0, offset)
 }
 
-/** Consumers retry a failed fetch without end, so each log or segment is named once a minute at most. */
+/** Consumers retry a failed fetch forever, so each log or segment is logged at most once a minute. */
 const logLimiter = new WeakMap<object, LogRateLimiter>()
 
-function isNews(log: ReadableLog, subject: object = log): boolean {
+function mayLog(log: ReadableLog, subject: object = log): boolean {
   const found = logLimiter.get(subject) ?? new LogRateLimiter(log.environment.host.clock)
   logLimiter.set(subject, found)
   return found.take()
@@ -302,7 +309,7 @@ function readTail(
         size += part.length
         nextOffset = partEndOffset
       }
-      // The chunk in which the read begins may be wanted up to its end; any other one is cut because it is too much.
+      // The first chunk may be wanted up to its end. Any other chunk is cut only because the read is full.
       if (endOffset > bound || nextOffset < endOffset) break
     } else {
       retain(chunk)
@@ -317,7 +324,7 @@ function readTail(
 
 let partEndOffset = 0
 
-/** The batches of a chunk that are asked for, with `partEndOffset` after the last of them; null: none of them is. */
+/** The requested batches of a chunk, or null if there are none. Sets `partEndOffset` to the offset after the last. */
 function wantedPart(
   chunk: Uint8Array,
   offset: number,
@@ -342,7 +349,7 @@ function wantedPart(
   return start === 0 && end === chunk.length ? chunk : chunk.subarray(start, end)
 }
 
-/** One read of one segment; goes on to the next segment only when this one holds nothing from `offset` on. */
+/** One read of one segment. It moves to the next segment only if this one holds nothing from `offset` on. */
 class ColdRead {
   readonly offset: number
   segment: Segment
@@ -366,7 +373,7 @@ class ColdRead {
   /** Why the read cannot go on at `position`. */
   #fault: string | null = null
   #hasTransactions = false
-  /** Of `#slice`, in the file. */
+  /** The position of `#slice` in the file. */
   #slicePosition = 0
 
   constructor(slabs: SlabPool, log: ReadableLog, offset: number, maxSize: number, bound: number, minOneBatch: boolean) {
@@ -409,7 +416,7 @@ class ColdRead {
     }
   }
 
-  /** What `absorb` will look at, to be filled from `position`. */
+  /** The buffer to fill from `position` before calling `absorb`. */
   target(): Uint8Array {
     this.release()
     this.#target = this.#slabs.take(Math.min(this.#readSize, this.segment.writtenSize - this.position))
@@ -421,7 +428,7 @@ class ColdRead {
     this.#target = null
   }
 
-  /** Looks at what was read. False: more must be read, from `position`, unless isAtEnd. */
+  /** Examines what was read. Returns false if more must be read from `position`, unless isAtEnd. */
   absorb(readSize: number): boolean {
     const bytes = this.#target ?? NO_BYTES
     if (this.#log.truncationCount !== this.#truncationCount) {
@@ -450,14 +457,14 @@ class ColdRead {
       this.#expected = lastOffset + 1
     }
     if (start >= 0) {
-      // The sound batches are answered first. The next read begins at the fault, if there is one.
+      // The valid batches are returned first. The next read starts at the fault, if there is one.
       this.#fault = null
       this.#slice = bytes.subarray(start, end)
       this.#slicePosition = this.position + start
       this.segment.rememberPosition(this.#nextOffset, this.position + end)
       return true
     }
-    return isFull || this.#goOn(view, readSize)
+    return isFull || this.#readOn(view, readSize)
   }
 
   /** Verifies the cursor's batch. False without a fault: the start of the next batch has to be read as well. */
@@ -486,7 +493,7 @@ class ColdRead {
     if (this.#fault === null || segment.isReleased) return null
     if (segment.damage.some(({ position }) => position === this.position)) return null
     // A fault that a repair has not cured must not cost a scan for every fetch.
-    if (segment.repairCount > 0 && !isNews(this.#log, segment)) return null
+    if (segment.repairCount > 0 && !mayLog(this.#log, segment)) return null
     return repairSegment(this.#log, segment, this.#fault)
   }
 
@@ -507,16 +514,16 @@ class ColdRead {
       return
     }
     this.release()
-    if (this.#fault !== null && isNews(this.#log)) {
+    if (this.#fault !== null && mayLog(this.#log)) {
       const { offset, position } = this
       const fields = { path: this.segment.path(LOG_SUFFIX), offset, position, reason: this.#fault }
-      this.#log.environment.host.logger.error('a read has met damage', fields)
+      this.#log.environment.host.logger.error('a read found damage', fields)
     }
     done(this.#fault === null ? ErrorCode.NONE : ErrorCode.CORRUPT_MESSAGE, NOTHING, 0, this.#nextOffset)
   }
 
-  /** No whole batch of interest was in what was read: it was cut, or all were below `offset`. */
-  #goOn(view: DataView, readSize: number): boolean {
+  /** The read held no whole requested batch: the batch was cut off, or all were below `offset`. */
+  #readOn(view: DataView, readSize: number): boolean {
     const rest = readSize - cursor.position
     this.position += cursor.position
     if (cursor.fault !== null && cursor.fault !== 'truncated') this.#fault = `a batch is damaged (${cursor.fault})`
@@ -528,7 +535,7 @@ class ColdRead {
       return this.#fault !== null
     }
     const size = rest >= 12 ? view.getInt32(cursor.position + 8) + 12 : 12
-    // It would end behind its segment: its length is damaged, or the segment was cut.
+    // The batch would end past its segment: its length is damaged, or the segment was truncated.
     if (size > left || readSize === 0 || (rest === left && cursor.fault !== null)) {
       this.#fault = 'a batch is damaged (truncated)'
       return true
@@ -543,15 +550,15 @@ class ColdRead {
   #nextSegment(): void {
     const { segments } = this.#log
     let index = segments.indexOf(this.segment)
-    // -1: compaction has replaced it, and what follows begins where nobody knows. The next fetch finds it.
+    // Index -1: compaction has replaced the segment, so its successor is unknown. The next fetch finds it.
     let next = index < 0 ? undefined : segments[++index]
-    // Compaction may have left nothing of one.
+    // Compaction may have emptied a segment.
     while (next !== undefined && next.writtenSize === 0) next = segments[++index]
     if (next === undefined || next.baseOffset >= this.#bound) {
       this.isAtEnd = true
       return
     }
-    if (next.baseOffset > this.offset && !this.#log.mayHaveGaps && isNews(this.#log, next)) {
+    if (next.baseOffset > this.offset && !this.#log.mayHaveGaps && mayLog(this.#log, next)) {
       const fields = { log: this.#log.directory, firstOffset: this.offset, lastOffset: next.baseOffset - 1 }
       this.#log.environment.host.logger.error('records are missing between two segments, and are skipped', fields)
     }

@@ -1,4 +1,4 @@
-// When what was appended goes into the file: once an event-loop turn, and by one of two ways.
+// Writes a log's appends to its file once per event-loop turn, either on the event loop or in the thread pool.
 //
 //   turn 1   append append ──► in the loop: written
 //   turn 2   append append ──► in the loop: 30 ms, and again: the kernel makes writers wait for the device. Written
@@ -6,27 +6,27 @@
 //   turn 4                     append append: collect behind it │
 //                                                               └► written; then, in turn, what has collected
 //
-// A copy into the page cache takes 0.35 ms a MiB and no longer while the kernel has room for dirty pages. By way of the
-// pool the same costs 0.15 to 0.2 s/GB more, measured, for batches of 16 KiB and of 1 MiB: the bytes lie in the cache
-// of the other core, and two threads are to be woken. So the loop writes, until writes have waited for the device; then
-// the pool does in its place, as long as its writes wait as well (WriteCoalescer). How much collects meanwhile is no
-// concern of the log's: each byte is charged to the broker's memory from its append until it is written, and producers
-// are not read from while that is spent.
+// A copy into the page cache takes 0.35 ms per MiB while the kernel has room for dirty pages. The thread pool costs
+// 0.15 to 0.2 s/GB more, measured with batches of 16 KiB and 1 MiB: the bytes are in the other core's cache, and two
+// threads must be woken. So the event loop writes until its writes block on the device; then the pool writes for as
+// long as its writes block too (WriteCoalescer). The log does not limit what accumulates meanwhile: each byte is
+// charged to the broker's memory budget until it is written, and producers are not read from while the budget is
+// exhausted.
 //
-// One write of a log is under way at a time, so the file grows in order; a segment that has ended is written to its end
-// before the next one. Whoever needs the file complete at once (a search by time, a close) writes the same bytes to the
-// same place itself: the write in the pool is overtaken then, and its end changes nothing. Nobody can cut what it may
-// yet write: a truncation is refused meanwhile, and what a failure takes back is hidden until it has ended.
+// A log has one write in flight at a time, so its file grows in order, and a rolled segment is written completely
+// before the next. A caller that needs the file complete at once (a search by time, a close) writes the same bytes to
+// the same position itself, which supersedes the write in the pool. What the pool may still write cannot be truncated:
+// a truncation is refused meanwhile, and a rollback only hides the records until the write completes.
 
 import type { CoalescedLog, WriteCoalescer } from '../durability/commit/write-coalescer.ts'
 import type { LocalLog } from './local-log.ts'
 
 export interface WrittenLog {
-  /** Neither closed nor offline, and nothing has to be taken back first. */
+  /** The log is neither closed nor offline, and no rollback is pending. */
   readonly isWritable: boolean
   /** writtenEndOffset has moved. */
   written(): void
-  /** Goes back to writtenEndOffset. */
+  /** Rolls the log back to writtenEndOffset. */
   writeFailed(cause: unknown): void
 }
 
@@ -35,14 +35,14 @@ export class LogWrites implements CoalescedLog {
   readonly #local: LocalLog
   readonly #log: WrittenLog
   #isScheduled = false
-  /** Waits until the pool takes one more write. */
+  /** The log is waiting for a free slot in the thread pool. */
   #isQueued = false
-  /** A write has, other than that of a turn, and nobody has been told. */
-  #hasEnded = false
-  /** Of the write in the pool. */
+  /** A write outside `writeTurn` has completed, and the listener has not been notified yet. */
+  #hasCompleted = false
+  /** When the write in the thread pool started. */
   #startMs = 0
   #startedSize = 0
-  /** Bytes of memory, as of the last look. */
+  /** Bytes currently charged to the memory budget. */
   #chargedSize = 0
 
   constructor(writer: WriteCoalescer, local: LocalLog, log: WrittenLog) {
@@ -51,12 +51,12 @@ export class LogWrites implements CoalescedLog {
     this.#log = log
   }
 
-  /** At the end of this turn, or of one soon. */
+  /** A write is scheduled for the end of this turn, or of one soon after. */
   get isScheduled(): boolean {
     return this.#isScheduled
   }
 
-  /** After each append. */
+  /** Called after each append. */
   schedule(): void {
     this.#charge(this.#local.unwrittenSize)
     this.#writeAtEndOfTurn()
@@ -68,16 +68,16 @@ export class LogWrites implements CoalescedLog {
     this.#writer.add(this)
   }
 
-  /** For the WriteCoalescer. */
+  /** Called by the WriteCoalescer at the end of the turn. */
   writeTurn(): void {
     this.#isScheduled = false
-    const hasEnded = this.#hasEnded
-    this.#hasEnded = false
+    const hasCompleted = this.#hasCompleted
+    this.#hasCompleted = false
     if (!this.#log.isWritable) {
       this.#charge(0)
       return
     }
-    if (hasEnded) {
+    if (hasCompleted) {
       this.#log.written()
       if (!this.#local.hasUnwritten) {
         this.#charge(0)
@@ -97,7 +97,7 @@ export class LogWrites implements CoalescedLog {
     this.#log.written()
   }
 
-  /** What is pending goes into the pool, now or when what is there has been written. */
+  /** Whether the thread pool writes the pending bytes, now or after its current write. */
   #isLeftToPool(): boolean {
     const { isWriting, unwrittenSize } = this.#local
     if (unwrittenSize === 0) return false
@@ -108,7 +108,7 @@ export class LogWrites implements CoalescedLog {
     return true
   }
 
-  /** For the WriteCoalescer. False: there is nothing to be written any more, or it cannot be. */
+  /** Called by the WriteCoalescer. Returns false if there is nothing left to write, or the write cannot start. */
   startInPool(): boolean {
     this.#isQueued = false
     if (!this.#log.isWritable) {
@@ -119,13 +119,13 @@ export class LogWrites implements CoalescedLog {
     this.#charge(unwrittenSize)
     if (isWriting) return false
     if (unwrittenSize === 0) {
-      // Written while it waited here, by somebody who needed the file complete.
-      this.#tellAtEndOfTurn()
+      // A caller that needed the file complete has written the bytes while they were queued.
+      this.#notifyAtEndOfTurn()
       return false
     }
     this.#startMs = this.#writer.policy.now()
     try {
-      this.#startedSize = this.#local.startWrite((error) => this.#ended(error))
+      this.#startedSize = this.#local.startWrite((error) => this.#completed(error))
       return this.#startedSize > 0
     } catch (error) {
       this.#failed(error)
@@ -133,7 +133,7 @@ export class LogWrites implements CoalescedLog {
     }
   }
 
-  #ended(error: Error | null): void {
+  #completed(error: Error | null): void {
     this.#writer.wroteInPool(this.#startMs, this.#startedSize)
     if (error !== null) {
       if (this.#log.isWritable) this.#failed(error)
@@ -141,16 +141,16 @@ export class LogWrites implements CoalescedLog {
       return
     }
     this.#charge(this.#local.unwrittenSize)
-    this.#tellAtEndOfTurn()
+    this.#notifyAtEndOfTurn()
   }
 
-  /** So that the answers which this sets free leave together. */
-  #tellAtEndOfTurn(): void {
-    this.#hasEnded = true
+  /** Deferred, so that the responses which the write completes are sent together. */
+  #notifyAtEndOfTurn(): void {
+    this.#hasCompleted = true
     this.#writeAtEndOfTurn()
   }
 
-  /** What could not be written is taken back, now or soon. */
+  /** The unwritten records are rolled back, now or soon. */
   #failed(error: unknown): void {
     this.#charge(0)
     this.#log.writeFailed(error)

@@ -254,7 +254,7 @@ export class Log {
   }
 
   /**
-   * DeleteRecords: makes everything below `offset` unreadable, and returns the new log start offset. The change survives
+   * DeleteRecords: makes everything below `offset` unreadable and returns the new log start offset. The change survives
    * a restart once it is checkpointed. The next retention pass deletes the segments.
    */
   deleteRecordsBefore(offset: number): number {

@@ -13,7 +13,8 @@ export function topicIdText(topicId: string): string {
 }
 
 /**
- * null: none was written, or not wholly: a crash right after the creation. The journal has what is durable of the log.
+ * Returns null if the file is missing or incomplete, as after a crash right after its creation. The journal then holds
+ * the log's durable records.
  */
 export function readTopicId(disk: Disk, directory: string): string | null {
   const path = join(directory, PARTITION_METADATA)
@@ -24,8 +25,8 @@ export function readTopicId(disk: Disk, directory: string): string | null {
 }
 
 /**
- * Whether the log in a directory is one of the topic. Without an id it is, if it was ever synced, since the id was with
- * it; before that its records are in the journal, and those here may be what a crash has left of another topic.
+ * Whether the log in a directory belongs to the topic. A log without an id does if it was ever fsynced, because the id
+ * was fsynced with it. Before that its records are in the journal, and any here may be left over from another topic.
  */
 export function isOfTopic(disk: Disk, directory: string, topicId: string, wasSynced: boolean): boolean {
   const found = readTopicId(disk, directory)
@@ -42,15 +43,12 @@ function isEmpty(disk: Disk, path: string): boolean {
   }
 }
 
-/**
- * Not synced: the first sync of the log takes it along, so that creating thousands of partitions does not wait for the
- * disk.
- */
+/** The log's first fsync covers the file, so that creating thousands of partitions does not wait for the disk. */
 export function writeTopicId(disk: Disk, directory: string, topicId: string): void {
   const path = join(directory, PARTITION_METADATA)
   const part = `${path}.tmp`
   try {
-    // Whole from the first moment: Kafka does not start on an empty one, which a kill could leave.
+    // Written atomically: Kafka does not start with an empty file, which a kill could leave.
     writeFile(disk, part, topicIdText(topicId))
     disk.rename(part, path)
   } catch (error) {
@@ -59,7 +57,7 @@ export function writeTopicId(disk: Disk, directory: string, topicId: string): vo
   }
 }
 
-/** Kafka looks into directories that are set aside too, and does not start where the file is empty. */
+/** Kafka reads stray directories too, and does not start if their partition.metadata is empty. */
 export function removeUnreadableTopicId(disk: Disk, directory: string): void {
   if (readTopicId(disk, directory) === null) disk.remove(join(directory, PARTITION_METADATA))
 }

@@ -1,4 +1,4 @@
-// The producer state of one log, loaded when it is first needed, and what it goes back to when offsets are taken back.
+// The producer state of one log: loaded on first use, and restored after a truncation or a rollback.
 
 import { runBlocking } from '../../host/scheduling/coroutines.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -16,14 +16,14 @@ import { type AppendOrigin, isClient } from './append-validator.ts'
 import type { LocalLog } from './local-log.ts'
 import type { LoadedLog } from './recovery.ts'
 
-/** While a disk or a coordinator fails; those before the last ones begin where they like, as ever. */
+/** Bounds `#awaited` while a disk or a coordinator fails. An evicted producer may start with any sequence. */
 const MAX_AWAITED = 1000
 
 interface AwaitedBatch {
   epoch: number
-  /** The lowest that has been tried. */
+  /** The lowest sequence that the producer has tried. */
   sequence: number
-  /** Of the transaction whose coordinator was asked about it; null: the disk has failed. */
+  /** What the transaction coordinator was asked about the batch; null if a disk failure rejected it. */
   readonly mode: 'verified' | 'added' | null
 }
 
@@ -33,13 +33,13 @@ export class PartitionProducers {
   readonly #snapshots: ProducerSnapshots
   /** null until the log is appended to or asked for its last stable offset. */
   #state: ProducerState | null
-  /** As of an offset, from one failed write to the next: a full disk must not cost a replay each time. */
+  /** The state at an offset, cached between failed writes: a full disk must not cost a replay each time. */
   #beforeFailure: { readonly state: ProducerState; readonly writtenEndOffset: number } | null = null
   #highWatermark: number
   /**
-   * Producers whose first batch, or first of a transaction, was tried and is not there: it was refused, or taken back
-   * when the disk failed. A stranger may begin with any sequence, so what was in flight behind it would be taken
-   * without it. Kafka: VerificationStateEntry.
+   * Producers whose first batch, or first batch of a transaction, was rejected or rolled back. An unknown producer may
+   * start with any sequence, so the batches in flight behind that one would be accepted without it. Kafka:
+   * VerificationStateEntry.
    */
   #awaited: Map<ProducerKey, AwaitedBatch> | null = null
 
@@ -54,41 +54,43 @@ export class PartitionProducers {
     this.#snapshots = snapshots
     this.#state = producers
     this.#highWatermark = highWatermark
-    // Recovery has replayed markers that were committed long ago; no later high watermark need ever say so again.
+    // Recovery has replayed markers that were committed long ago, and the high watermark may never move again.
     producers?.onHighWatermark(highWatermark)
     producers?.settle(local.logEndOffset)
   }
 
-  /** Throws DiskError when it has to be read and cannot be. */
+  /** Throws DiskError if the state has to be loaded and cannot be. */
   get state(): ProducerState {
     if (this.#state !== null) return this.#state
-    // Replayed from the files: what is appended must be in them.
+    // The state is replayed from the files, so they must hold all appends.
     this.#local.write()
     this.#state = runBlocking(this.#snapshots.rebuild(this.#local.segments, this.#local.logEndOffset))
     this.#state.onHighWatermark(this.#highWatermark)
     this.#state.settle(this.#local.logEndOffset)
-    // Of those that it knows it knows the next sequence, too.
+    // The next sequence of a known producer is checked anyway.
     for (const key of this.#awaited?.keys() ?? []) if (this.#state.knows(key)) this.#awaited?.delete(key)
     return this.#state
   }
 
-  /** null: go on. Otherwise an error, or the offsets of a duplicate. The first batch has a producer id. */
+  /**
+   * Returns an error, the offsets of a duplicate, or null if the append may proceed. The first batch has a producer id.
+   */
   check(bytes: Uint8Array, view: DataView, origin: AppendOrigin): AppendResult | null {
     const { state } = this
     let response = producerResponse(state, bytes, view, origin)
     if (response?.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && state.isPartial(view, 0)) {
-      // By a state that comes from a snapshot. What that does not tell, the log does.
+      // The state comes from a snapshot, which keeps only the last batch. The log has the others.
       this.#local.write()
       this.written()
       state.complete(this.#snapshots.recent(this.#local.segments))
       response = producerResponse(state, bytes, view, origin)
     }
     if (response !== null || this.#awaited === null || !this.#isAhead(view, origin, this.#awaited)) return response
-    const text = `producer ${producerKey(view, 0)}: the batch before was refused and has to come first`
+    const text = `producer ${producerKey(view, 0)}: the previous batch was rejected and must be resent first`
     return appendError(ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, text)
   }
 
-  /** A batch was refused since the disk has failed. Nothing of it has been validated. */
+  /** Notes a batch that was rejected because of a disk failure. The batch has not been validated. */
   refused(bytes: Uint8Array): void {
     if (bytes.length < RECORDS) return
     const view = batch.viewOf(bytes)
@@ -97,10 +99,10 @@ export class PartitionProducers {
     if (!this.#state?.knows(key)) this.#await(key, batch.batchProducerEpoch(view, 0), batch.batchBaseSequence(view, 0))
   }
 
-  /** The coordinator of its transaction is asked about a batch. */
+  /** Notes a batch that is being verified with its transaction coordinator. */
   awaitVerdict(view: DataView, isAdded: boolean): void {
     const epoch = batch.batchProducerEpoch(view, 0)
-    // Of a producer whose epoch the log knows it knows the next sequence, too.
+    // If the log knows the producer's epoch, it knows the next sequence too.
     if (epoch <= this.epochOf(batch.batchProducerId(view, 0))) return
     this.#await(producerKey(view, 0), epoch, batch.batchBaseSequence(view, 0), isAdded ? 'added' : 'verified')
   }
@@ -124,14 +126,14 @@ export class PartitionProducers {
     }
   }
 
-  /** If not, the batch is appended: it is what was awaited. */
+  /** Whether the batch is ahead of an awaited one. If not, it is appended, and the producer is no longer awaited. */
   #isAhead(view: DataView, origin: AppendOrigin, all: Map<ProducerKey, AwaitedBatch>): boolean {
     const key = producerKey(view, 0)
     const awaited = all.get(key)
     if (awaited === undefined) return false
     if (isClient(origin) && batch.batchBaseSequence(view, 0) > awaited.sequence) return true
     const { mode, epoch } = awaited
-    // The marker of the transaction before may come later than the first batch of the next.
+    // The marker of the previous transaction may arrive after the first batch of the next.
     const isEarlier = mode === 'added' && batch.isControl(view, 0) && batch.batchProducerEpoch(view, 0) === epoch
     if ((mode === null || batch.isTransactional(view, 0)) && !isEarlier) all.delete(key)
     if (all.size === 0) this.#awaited = null
@@ -162,29 +164,29 @@ export class PartitionProducers {
     return this.#state?.removeExpired(now, this.#environment.options.producerIdExpirationMs) ?? 0
   }
 
-  /** The segment ends at the log's end: recovery will begin there, with the state as it is now. Not synced there. */
+  /** Captures the state at a roll, where recovery will start. The returned function writes it, without an fsync. */
   snapshotLater(): () => void {
     const bytes = encodeSnapshot(this.state.entries(), this.state.size)
     const { logEndOffset } = this.#local
     return () => this.#snapshots.writeEncoded(bytes, logEndOffset)
   }
 
-  /** At a close: without it the next start replays a little more. */
+  /** Called at a close. Without the snapshot the next start only replays a little more. */
   snapshotIfLoaded(): void {
     if (this.#state !== null) this.#snapshots.write(this.#state, this.#local.logEndOffset)
   }
 
-  /** The first segments are deleted. */
+  /** The segments below `baseOffset` have been deleted. */
   deletedBelow(baseOffset: number): void {
     this.#snapshots.removeBelow(baseOffset)
   }
 
-  /** Segments have become one: the snapshots at the begin of all but the first are of no use. */
+  /** Compaction has merged the segments, so only the snapshot at the start of the first is still useful. */
   merged(segments: readonly Segment[]): void {
     this.#snapshots.removeAt(segments.slice(1).map(({ baseOffset }) => baseOffset))
   }
 
-  /** Pending bytes are in the file: the state of before is no state to go back to. */
+  /** Pending bytes have been written, so no rollback can return to an earlier state. */
   written(): void {
     this.#beforeFailure = null
     this.#state?.settle(this.#local.writtenEndOffset)
@@ -192,19 +194,19 @@ export class PartitionProducers {
 
   /** The log has been truncated. */
   truncated(highWatermark: number): void {
-    this.#goBackTo(null, highWatermark)
+    this.#restore(null, highWatermark)
   }
 
-  /** The log has gone back to writtenEndOffset, perhaps not for the first time since something was written. */
+  /** The log has been rolled back to writtenEndOffset, possibly not for the first time since the last write. */
   writeFailed(highWatermark: number): void {
     const { writtenEndOffset } = this.#local
     const before = this.#beforeFailure?.writtenEndOffset === writtenEndOffset ? this.#beforeFailure : null
     const current = this.#state
     try {
-      // Without a replay where that will do: a full disk fails the writes of all logs, and a segment may be a gigabyte.
-      this.#goBackTo(before?.state.clone() ?? current?.before(writtenEndOffset) ?? null, highWatermark)
+      // Avoids a replay if possible: a full disk fails the writes of all logs, and a segment may be a gigabyte.
+      this.#restore(before?.state.clone() ?? current?.before(writtenEndOffset) ?? null, highWatermark)
     } catch (error) {
-      // Tried again before the next append; for readers the old state is as good.
+      // The rollback is retried before the next append. For readers the old state is good enough.
       this.#state = current
       this.#beforeFailure = before
       throw error
@@ -216,12 +218,12 @@ export class PartitionProducers {
     }
   }
 
-  #goBackTo(state: ProducerState | null, highWatermark: number): void {
+  #restore(state: ProducerState | null, highWatermark: number): void {
     this.#highWatermark = highWatermark
     this.#snapshots.truncateTo(this.#local.logEndOffset)
     this.#beforeFailure = null
     this.#state = state
-    // Loaded now, since appends count on it. A state of before does not know which markers are visible meanwhile.
+    // Loads the state, because appends rely on it. A restored state does not know which markers have become visible.
     this.state.onHighWatermark(highWatermark)
   }
 }

@@ -7,19 +7,19 @@
 //                       │   recovery point  │   └ removed: nothing after a cut can be trusted to follow it
 //                       └ scanned from here └ cut
 //
-// Damage below the recovery point is no torn write. Where synced batches follow it, it is reported and left in place:
-// a cut would delete acknowledged records, and give their offsets out again.
+// Damage below the recovery point is not a torn write. If fsynced batches follow it, it is reported and left in place:
+// a truncation would delete acknowledged records and reuse their offsets.
 //
-// Nothing is synced here but cuts: what was found past the recovery point may be in the page cache alone, is not called
-// durable, and goes with the log's first sync, which follows at once (LogSync.recovered). One by one, 5,000 logs took
-// seven seconds.
+// Only truncations are fsynced here. Records past the recovery point may be in the page cache alone, so they do not
+// count as durable until the log's first fsync, which follows at once (LogSync.recovered). One fsync after the other
+// takes seven seconds for 5,000 logs.
 //
-// A gap between two segments past the recovery point is damage too: the end of the former was lost, on a batch's
-// border. Unless compaction has made it: a Kafka that was killed in the middle of a round has left some above all
-// checkpoints, and then the batches before the gap have lost records as well, or the segment that was replaced still
-// waits for its removal. What the journal holds behind the end follows (journal-replay.ts).
+// A gap between two segments past the recovery point is damage too: the first has lost its end at a batch boundary. The
+// exception is a gap made by compaction. A Kafka that was killed while compacting leaves such gaps above all
+// checkpoints; then the batches before the gap lack records too, or the replaced segment still awaits removal. Last,
+// the journal's records past the log end are replayed (journal-replay.ts).
 //
-// There may be a gigabyte to scan: these are steps, and while the pool reads the event loop is somebody else's.
+// There may be a gigabyte to scan, so recovery is a coroutine that frees the event loop while the thread pool reads.
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import {
@@ -56,15 +56,15 @@ import { completeSwaps } from './swap-files.ts'
 const INTERNAL_PREFIX = '__'
 
 export interface RecoveryReport {
-  /** Scanned. */
+  /** The number of segments scanned. */
   readonly segments: number
   readonly fromOffset: number
   readonly logEndOffset: number
   readonly bytesCut: number
   readonly segmentsRemoved: number
-  /** Batches that came out of the journal. */
+  /** Batches replayed from the journal. */
   readonly replayed: number
-  /** Why it was cut; null when it was not. */
+  /** Why the log was truncated; null if it was not. */
   readonly reason: string | null
 }
 
@@ -78,8 +78,8 @@ interface LoadOptions {
   readonly logStartOffset: number
   readonly cleanedOffset?: number | null
   readonly isRecoveryPointKnown?: boolean
-  /** A gap below it was made by compaction. */
-  readonly wholeBelow: number
+  /** A gap below this offset was made by compaction. */
+  readonly gapsAllowedBelow: number
   readonly cleanShutdown: boolean
   readonly topic: string
   readonly isTopicIdSound?: boolean
@@ -88,7 +88,7 @@ interface LoadOptions {
   /** Everything below was on disk before this start. */
   readonly syncedOffset: number
   readonly removeOnceRecovered?: (path: string) => void
-  /** What the journal has of it. */
+  /** The log's entries in the journal. */
   readonly journaled: readonly JournalEntry[]
 }
 
@@ -102,16 +102,16 @@ interface LoadedSegments {
   readonly logStartOffset: number
   readonly logEndOffset: number
   readonly producers: ProducerState | null
-  /** Its names, and partition.metadata, are known to be on disk. */
+  /** The log's directory entries and partition.metadata are known to be durable. */
   readonly hasDurableNames: boolean
-  /** A new log's comes with its first append. */
+  /** False for a new log, whose first append creates the directory. */
   readonly hasDirectory: boolean
   /** partition.metadata is there. */
   readonly hasTopicId: boolean
   readonly report: RecoveryReport | null
-  /** Up to here it was on disk before it was opened. */
+  /** The log was durable up to this offset before it was opened. */
   readonly durableEndOffset: number
-  /** Scanned, and perhaps in the page cache alone; or with indexes made anew. */
+  /** Segments that were scanned and may be in the page cache alone, or whose indexes were rebuilt. */
   readonly unsynced: readonly Segment[]
 }
 
@@ -124,10 +124,18 @@ export function* loadLog(given: LogOptions): Coroutine<LoadedLog> {
   const { recoveryPoint = 0, logStartOffset = 0, cleanShutdown = false, journal, topicId, partition } = given
   const isInJournal = journal !== undefined && topicId !== undefined && !cleanShutdown
   const journaled = isInJournal ? journal.entriesOf(topicId, partition) : []
-  const wholeBelow = cleanShutdown ? Number.POSITIVE_INFINITY : Math.max(recoveryPoint, given.cleanedOffset ?? 0)
+  const gapsAllowedBelow = cleanShutdown ? Number.POSITIVE_INFINITY : Math.max(recoveryPoint, given.cleanedOffset ?? 0)
   const knownEndOffset = Math.max(recoveryPoint, given.highWatermark ?? 0, given.lostEndOffset ?? 0)
   const syncedOffset = cleanShutdown ? Number.POSITIVE_INFINITY : recoveryPoint
-  const known = { recoveryPoint, logStartOffset, cleanShutdown, journaled, wholeBelow, knownEndOffset, syncedOffset }
+  const known = {
+    recoveryPoint,
+    logStartOffset,
+    cleanShutdown,
+    journaled,
+    gapsAllowedBelow,
+    knownEndOffset,
+    syncedOffset,
+  }
   const loaded = yield* load({ ...given, ...known, epochs, snapshots })
   const { logEndOffset } = loaded
   if (logEndOffset < knownEndOffset) {
@@ -140,10 +148,11 @@ export function* loadLog(given: LogOptions): Coroutine<LoadedLog> {
 function* load(options: LoadOptions): Coroutine<LoadedSegments> {
   const { environment, directory, snapshots } = options
   const { disk } = environment.host
-  if (!disk.exists(directory)) return beginsInJournal(options) ? yield* beginAnew(options, false) : notThere(options)
+  if (!disk.exists(directory))
+    return beginsInJournal(options) ? yield* recreateFromJournal(options, false) : withoutDirectory(options)
   const removeLater = options.cleanShutdown ? undefined : options.removeOnceRecovered
   const { names, replaced } = yield* completeSwaps(environment, directory, removeLater)
-  // After a crash it may have come without its content.
+  // After a crash partition.metadata may be empty.
   const hasTopicId = options.isTopicIdSound ?? readTopicId(disk, directory) !== null
   snapshots.found(names)
   const bases = names.map((name) => offsetOfFileName(name, LOG_SUFFIX)).filter((offset) => offset >= 0)
@@ -151,11 +160,11 @@ function* load(options: LoadOptions): Coroutine<LoadedSegments> {
   removeOrphanIndexes(names, bases, options)
   const segments = bases.map((base) => new Segment(environment, directory, base))
   if (!options.cleanShutdown) yield* dropBelowLogStart(segments, options)
-  if (segments.length === 0 && beginsInJournal(options)) return yield* beginAnew(options, hasTopicId)
+  if (segments.length === 0 && beginsInJournal(options)) return yield* recreateFromJournal(options, hasTopicId)
   if (segments.length === 0) {
     const { logStartOffset } = options
     if (hasTopicId)
-      environment.host.logger.warn('a log has no segment, and begins anew', { log: directory, logStartOffset })
+      environment.host.logger.warn('a log has no segment, and restarts empty', { log: directory, logStartOffset })
     snapshots.truncateTo(logStartOffset)
     options.epochs.truncateFromEnd(logStartOffset)
     const empty = [newSegment(environment, directory, logStartOffset)]
@@ -238,7 +247,7 @@ function removeOrphanIndexes(names: readonly string[], bases: readonly number[],
   }
 }
 
-function notThere({ environment, directory, logStartOffset }: LoadOptions): LoadedSegments {
+function withoutDirectory({ environment, directory, logStartOffset }: LoadOptions): LoadedSegments {
   const segment = new Segment(environment, directory, logStartOffset)
   segment.begin()
   return {
@@ -257,8 +266,10 @@ function notThere({ environment, directory, logStartOffset }: LoadOptions): Load
 
 const beginsInJournal = ({ journaled }: LoadOptions): boolean => firstOffset(journaled) !== null
 
-/** A new log whose directory, or the first segment in it, a crash has taken: it begins where its first append did. */
-function* beginAnew(options: LoadOptions, hasTopicId: boolean): Coroutine<LoadedSegments> {
+/**
+ * Recreates a new log whose directory or first segment was lost in a crash. It starts at its first journaled append.
+ */
+function* recreateFromJournal(options: LoadOptions, hasTopicId: boolean): Coroutine<LoadedSegments> {
   const { environment, directory, journaled } = options
   environment.host.disk.makeDirectory(directory)
   const baseOffset = firstOffset(journaled) ?? options.logStartOffset
@@ -271,21 +282,23 @@ function* beginAnew(options: LoadOptions, hasTopicId: boolean): Coroutine<Loaded
 }
 
 /**
- * Retention was about to delete them, and of what it had begun a crash may have undone a part. It goes as far as the
- * snapshot at what is kept is on disk: without one it had not come that far.
+ * Removes the segments that retention was deleting, because a crash may have undone part of that. It stops at the last
+ * valid snapshot: retention cannot have gone further.
  */
 function* dropBelowLogStart(segments: Segment[], options: LoadOptions): Coroutine {
   let count = 0
   while (count + 1 < segments.length && segments[count + 1]!.baseOffset <= options.logStartOffset) count++
   while (count > 0 && !options.snapshots.isSound(segments[count]!.baseOffset)) count--
   if (count === 0) return
-  // After a kill it may be in the page cache alone.
+  // After a kill the snapshot may be in the page cache alone.
   yield* options.snapshots.sync(segments[count]!.baseOffset)
   yield* removeSegments(options.environment, segments.splice(0, count))
   options.snapshots.removeBelow(segments[0]!.baseOffset)
 }
 
-/** `replaced`: base offsets of segments that compaction has just replaced. Given up, it leaves no file open. */
+/**
+ * `replaced`: base offsets of segments that compaction has just replaced. If cancelled, recovery leaves no file open.
+ */
 function* recover(segments: Segment[], options: LoadOptions, replaced: readonly number[] = []): Coroutine<Loaded> {
   let loaded: Loaded | null = null
   try {
@@ -306,7 +319,7 @@ function* recoverAll(segments: Segment[], options: LoadOptions, replaced: readon
   // What was written past the recovery point may be torn, or stale from before a truncation.
   snapshots.truncateTo(atPoint === null ? start : options.recoveryPoint)
   let producers = yield* snapshots.rebuild(segments.slice(0, first + 1), start)
-  // Our recovery point is checkpointed before compaction leaves gaps. Where that file was damaged, nothing is known.
+  // Milena checkpoints the recovery point before compaction leaves gaps. If that file was damaged, nothing is known.
   const isGapDamage = !config.cleanupPolicy.includes('compact') || options.isRecoveryPointKnown !== false
   let next = start
   let bytesCut = 0
@@ -320,7 +333,7 @@ function* recoverAll(segments: Segment[], options: LoadOptions, replaced: readon
       const before = segments[count - 1]!.baseOffset
       const isCompacted = isSparse || replaced.some((offset) => offset >= before && offset < segment.baseOffset)
       const isLost = (isGapDamage && !isCompacted) || holdsOffset(options.journaled, next)
-      const isGap = segment.baseOffset > options.wholeBelow && isLost
+      const isGap = segment.baseOffset > options.gapsAllowedBelow && isLost
       if (segment.baseOffset < next || isGap) {
         reason = `a segment begins at offset ${segment.baseOffset}, the one before ends at ${next}`
         break
@@ -359,8 +372,8 @@ function* recoverAll(segments: Segment[], options: LoadOptions, replaced: readon
     replayed: replayed.count,
     reason,
   }
-  const isNews = reason !== null || replayed.count > 0
-  if (isNews) environment.host.logger.warn('log recovered', { log: directory, ...report })
+  const hasChanged = reason !== null || replayed.count > 0
+  if (hasChanged) environment.host.logger.warn('log recovered', { log: directory, ...report })
   return yield* finish(kept, options, next, producers, report, scanned)
 }
 
@@ -395,8 +408,8 @@ function replay(
 }
 
 /**
- * The segment that holds the recovery point. When that is where a segment begins, the one before: it may have been
- * checkpointed just before the roll, and then nobody has synced the files beside that one.
+ * The segment that holds the recovery point. If that is a segment's base offset, the previous segment: the checkpoint
+ * may date from just before the roll, and then that segment's indexes were never fsynced.
  */
 function firstToRecover(segments: readonly Segment[], recoveryPoint: number): number {
   let first = segments.length - 1
@@ -406,9 +419,9 @@ function firstToRecover(segments: readonly Segment[], recoveryPoint: number): nu
 
 interface SegmentRecovery {
   readonly nextOffset: number
-  /** Of the last batch; null when there is none. */
+  /** The checksum of the last batch; null if there is none. */
   readonly lastCrc: number | null
-  /** Compaction has been there. */
+  /** Compaction has removed records from the segment. */
   readonly isSparse: boolean
   readonly bytesCut: number
   readonly position: number
@@ -441,7 +454,7 @@ function* recoverSegment(
     const { position, reason } = end
     const result = { nextOffset: end.offset, lastCrc, isSparse, bytesCut: size - position, position, reason }
     if (reason === null) return result
-    // A coordinator cannot load past damage, and nobody can move it on as one moves a consumer.
+    // A coordinator cannot load past damage, and an operator cannot make it skip offsets as a consumer can.
     const mayStay = end.offset < syncedOffset && !options.topic.startsWith(INTERNAL_PREFIX)
     const maxOffset = Math.min(syncedOffset, following?.baseOffset ?? Number.POSITIVE_INFINITY)
     const sound = mayStay ? yield* findSound(segment, end, size, maxOffset) : null
@@ -461,7 +474,7 @@ function* recoverSegment(
   }
 }
 
-/** Some of those that it was appended with. */
+/** Whether compaction has removed some of the batch's records. */
 function lacksRecords({ view, at }: SegmentScanner): boolean {
   return batchRecordCount(view, at) !== batchLastOffsetDelta(view, at) + 1
 }
@@ -469,9 +482,9 @@ function lacksRecords({ view, at }: SegmentScanner): boolean {
 interface RecoveredBatch {
   readonly bytes: Uint8Array
   readonly view: DataView
-  /** In `bytes`. */
+  /** The batch's position in `bytes`. */
   readonly at: number
-  /** In the segment. */
+  /** The batch's position in the segment. */
   readonly position: number
   readonly size: number
   readonly magic: number
@@ -480,7 +493,7 @@ interface RecoveredBatch {
   readonly maxTimestamp: number
 }
 
-/** Indexes, leader epochs and producer state learn of a batch. */
+/** Updates the indexes, leader epochs and producer state for a batch. */
 function noteRecovered(batch: RecoveredBatch, segment: Segment, options: LoadOptions, producers: ProducerState): void {
   const { epochs, config } = options
   const { lastOffset } = batch
@@ -503,10 +516,10 @@ function* finish(
   const { environment, directory, epochs, snapshots } = options
   const logStartOffset = Math.max(options.logStartOffset, segments[0]!.baseOffset)
   if (logEndOffset < logStartOffset) {
-    // DeleteRecords had gone further than what is left.
+    // DeleteRecords had moved the log start offset past the end of what remains.
     const size = segments.reduce((sum, segment) => sum + segment.size, 0)
     const fields = { log: directory, logEndOffset, logStartOffset, segments: segments.length, size }
-    environment.host.logger.warn('the log ends before its log start offset and begins anew there', fields)
+    environment.host.logger.warn('the log ends before its log start offset and restarts there', fields)
     yield* removeSegments(environment, segments)
     const segment = newSegment(environment, directory, logStartOffset)
     epochs.truncateFromEnd(logStartOffset)
@@ -517,15 +530,15 @@ function* finish(
   if (report !== null) {
     epochs.truncateFromEnd(logEndOffset)
     epochs.truncateFromStart(logStartOffset)
-    // Those of the active segment are found again by the next recovery.
-    if (scanned.length > 1 || epochs.hasForgotten(logEndOffset)) yield* epochs.flush(logEndOffset)
+    // The next recovery finds the epochs of the active segment again.
+    if (scanned.length > 1 || epochs.hasStaleEntries(logEndOffset)) yield* epochs.flush(logEndOffset)
   }
-  // Also after a clean stop, each of which leaves one.
+  // Needed after a clean shutdown too, because each one leaves a snapshot.
   snapshots.removeStray(segments)
   for (const segment of segments) segment.unload()
   const durableEndOffset = report === null ? logEndOffset : Math.min(options.recoveryPoint, logEndOffset)
   const unsynced = durableEndOffset < logEndOffset ? scanned : scanned.slice(0, -1)
-  // Else the broker before may have made them and been killed.
+  // Otherwise the previous run may have created the files and been killed before the directory fsync.
   const hasDurableNames = report === null || durableEndOffset > segments[segments.length - 1]!.baseOffset
   return { segments, logStartOffset, logEndOffset, producers, hasDurableNames, report, durableEndOffset, unsynced }
 }

@@ -1,5 +1,5 @@
-// Which segments retention has done with: always from the oldest on, never one that reaches above the high watermark.
-// Source: UnifiedLog.deleteOldSegments.
+// Selects the segments that have expired: always from the oldest on, and never one that reaches above the high
+// watermark. Source: UnifiedLog.deleteOldSegments.
 
 import { CANCELLED, type Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { Segment } from '../segment/segment.ts'
@@ -27,7 +27,7 @@ export function* loadTimes(log: RepairedLog, now: number): Coroutine {
 export type RetentionLimit = 'retention.ms' | 'retention.bytes'
 
 export interface Expiry {
-  /** Of the oldest segments. It may be all of them: then the caller rolls first. */
+  /** How many of the oldest segments have expired. If all have, the caller rolls first. */
   readonly count: number
   readonly limit: RetentionLimit
 }
@@ -53,7 +53,7 @@ function countByTime(segments: readonly Segment[], config: LogConfig, now: numbe
   let count = 0
   for (let index = 0; isDeletable(index); index++) {
     const segment = segments[index]!
-    // What compaction has emptied has no time, and goes with what comes behind it.
+    // A segment that compaction has emptied has no timestamp, and expires with its successor.
     if (segment.size === 0) continue
     if (now - lastTime(segment) <= config.retentionMs) break
     count = index + 1
@@ -61,7 +61,7 @@ function countByTime(segments: readonly Segment[], config: LogConfig, now: numbe
   return count
 }
 
-/** The active segment is counted only where nothing is to be kept. */
+/** The active segment is counted only if nothing is to be retained. */
 function countBySize(segments: readonly Segment[], { retentionBytes }: LogConfig, isDeletable: IsDeletable): number {
   if (retentionBytes < 0) return 0
   let excess = -retentionBytes

@@ -1,14 +1,14 @@
-// Completes or forgets what a compaction or a deletion had under way when the broker stopped, before the segments are
+// Completes or discards a compaction or deletion that was in progress when the broker stopped, before the segments are
 // loaded. Source: LogLoader.removeTempFilesAndCollectSwapFiles.
 //
-//   ….deleted    removed; a .log once the recovery has ended, which may be cut short and begin again (recovery.ts)
+//   ….deleted    removed; a .log only after recovery, which may be interrupted and start again (recovery.ts)
 //   ….cleaned    the cleaner had not finished writing: removed, and with it .swap files from the lowest such offset on
 //   ….swap       finished: replaces the segments whose offsets it covers, then loses its suffix. An index without its
-//                log either comes after it (its name is free: the old one has gone), or is what is left of an attempt
-//                that came to nothing, and then the index that is there is the log's
+//                log either follows that log (the old index is gone, so its name is free), or is left over from a
+//                failed attempt, and then the existing index is the right one
 //
-// What is replaced is gone for good before a name is given to what replaces it: a segment beside one that covers its
-// offsets is what nobody could tell from damage.
+// Replaced segments are removed durably before their replacement is renamed: a segment beside one that covers its
+// offsets cannot be distinguished from damage.
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { syncOfDirectory } from '../durability/sync-files.ts'
@@ -17,7 +17,7 @@ import { CLEANED_SUFFIX, DELETED_SUFFIX, join, LOG_SUFFIX, leadingOffset, SWAP_S
 import { SegmentScanner } from '../segment/segment-scanner.ts'
 
 export interface CompletedSwaps {
-  /** Of the files that are left. */
+  /** The names of the remaining files. */
   readonly names: readonly string[]
   /** Base offsets of segments that were being replaced, or had been in the last minute. */
   readonly replaced: readonly number[]
@@ -42,7 +42,7 @@ export function* completeSwaps(
     removeLater(last)
   }
   const names = disk.list(directory).flatMap((entry) => (entry.isDirectory ? [] : [entry.name]))
-  // Snapshots of the metadata log have names of their own, and the quorum looks after them.
+  // The quorum manages the snapshots of the metadata log, which have their own names.
   const isOurs = (name: string): boolean => !name.includes('.checkpoint')
   const temporary = names.filter((name) => isOurs(name) && /\.(deleted|cleaned|swap)$/.test(name))
   if (temporary.length === 0) return { names, replaced: [] }
@@ -57,7 +57,7 @@ export function* completeSwaps(
   const logs = swaps.filter((swap) => swap.endsWith(LOG_SUFFIX + SWAP_SUFFIX))
   for (const name of logs) {
     const low = leadingOffset(name)
-    // At least the one whose name it takes: of a segment that has become empty too.
+    // A swap replaces at least the segment whose name it takes, even if it is empty.
     const high = Math.max(low + 1, yield* nextOffset(environment, join(directory, name)))
     for (const other of lasting) {
       const offset = leadingOffset(other)
@@ -71,7 +71,7 @@ export function* completeSwaps(
     if (hasLog(swap) || !lasting.includes(name)) disk.rename(join(directory, swap), join(directory, name))
     else disk.remove(join(directory, swap))
   }
-  logger.info('unfinished work on segments completed', { log: directory, files: temporary.join(',') })
+  logger.info('an interrupted compaction or deletion was completed', { log: directory, files: temporary.join(',') })
   yield syncOfDirectory(disk, directory)
   const left = disk
     .list(directory)

@@ -1,7 +1,7 @@
-// Offsets by timestamp: the time index leads to a batch, the batch's records to the offset. Where times do not
-// rise that may be a whole segment, so these are steps; when a segment goes under them, they begin again.
-// A batch that cannot be read has no record to be found, those behind it are.
-// Source: LogSegment.findOffsetByTimestamp, FileRecords.searchForTimestamp.
+// Finding offsets by timestamp: the time index leads to a batch, and the batch's records to the offset. If timestamps
+// do not increase, a search may read a whole segment, so searches are coroutines; they restart when their segment is
+// deleted or replaced. A batch that cannot be decoded is skipped. Source: LogSegment.findOffsetByTimestamp,
+// FileRecords.searchForTimestamp.
 
 import { DiskError } from '../../host/disk.ts'
 import { CANCELLED, type Coroutine } from '../../host/scheduling/coroutines.ts'
@@ -19,24 +19,24 @@ import { loadCheckedMaxTimestamp, type RepairedLog, repairSegment } from './segm
 export interface OffsetAndTimestamp {
   readonly offset: number
   readonly timestamp: number
-  /** -1: not known, in messages of magic 0 and 1. */
+  /** -1 for messages of magic 0 and 1. */
   readonly leaderEpoch: number
 }
 
 /**
- * Batches without the time that their headers claim, which only a producer that does not tell the truth makes: Kafka
- * works that time out for itself. After so many the next header is believed, or a search would decompress a whole log.
+ * The limit of batches that lack the timestamp their header claims. Only a faulty producer makes them; Kafka computes
+ * that timestamp itself. Beyond the limit the header is trusted, or a search could decompress a whole log.
  */
-const MAX_DISAPPOINTMENTS = 8
+const MAX_FALSE_HEADERS = 8
 
 type IsWanted = (offset: number, timestamp: number) => boolean
 type Found = OffsetAndTimestamp | null
 type Attempt = Coroutine<Found | typeof CANCELLED>
 
 interface Sought {
-  /** Batches with a lower one are passed over. */
+  /** Batches with a lower max timestamp are skipped. */
   readonly timestamp: number
-  /** The search begins at the entry of the time index for this one. */
+  /** The search starts at the time index entry for this timestamp. */
   readonly entryTimestamp: number
   readonly logStartOffset: number
   readonly isWanted: IsWanted
@@ -65,7 +65,7 @@ export function findByTimestamp(log: SearchedLog, local: RepairedLog, timestamp:
   })
 }
 
-/** The first record with the highest timestamp of those below `endOffset`, which are written. Throws the same. */
+/** The first record with the highest timestamp below `endOffset`, which must be written. Throws as findByTimestamp. */
 export function findMaxTimestamp(log: SearchedLog, local: RepairedLog, endOffset: number): Coroutine<Found> {
   return search(log, function* (segments, logStartOffset): Attempt {
     let latest: Segment | null = null
@@ -82,7 +82,7 @@ export function findMaxTimestamp(log: SearchedLog, local: RepairedLog, endOffset
     }
     if (latest === null) return null
     const isWanted: IsWanted = (offset, time) => time === timestamp && offset >= logStartOffset
-    // Entries below that timestamp: the batch that has it comes after them.
+    // The batch with that timestamp comes after the index entries below it.
     const sought = { timestamp, entryTimestamp: timestamp - 1, logStartOffset, isWanted }
     return yield* visit(latest, findInSegment(local, latest, sought))
   })
@@ -96,7 +96,7 @@ function* search(log: SearchedLog, attempt: (segments: readonly Segment[], from:
   throw new DiskError('missing', log.directory, 'the log was closed while it was searched')
 }
 
-/** Of the records in [from, to): the segment's own may be that of a deleted one, or of one that has just come. */
+/** The max timestamp of the records in [from, to). The segment's own may belong to a deleted or a newer record. */
 function* maxTimestampBetween(local: RepairedLog, segment: Segment, from: number, to: number): Coroutine<number> {
   const { baseOffset, indexes } = segment
   if (segment.writtenSize === 0 || Math.max(baseOffset, from) >= to) return NO_TIMESTAMP
@@ -114,7 +114,7 @@ function* maxTimestampBetween(local: RepairedLog, segment: Segment, from: number
   return (yield* latestBatch(segment.file(), position, segment.writtenSize, known, to)).timestamp
 }
 
-/** Of the batch that holds `offset`, which may be in the middle of it; and where the next one begins. */
+/** The max timestamp of the batch that holds `offset`, possibly in its middle, and the position of the next batch. */
 function* maxTimestampOfFirst(segment: Segment, offset: number) {
   yield* segment.indexes.offset.load('all')
   const scanner = new SegmentScanner(segment.file(), segment.positionFor(offset), segment.writtenSize, true)
@@ -149,7 +149,7 @@ function* findInSegment(
   segment: Segment,
   { timestamp, entryTimestamp, logStartOffset, isWanted }: Sought,
 ): Coroutine<Found> {
-  // The file of one that waits for the pool is not there yet, and must not be before the one in front is whole.
+  // A segment that waits for the thread pool has no file yet, and must not get one before its predecessor is complete.
   if (segment.writtenSize === 0) return null
   yield* loadCheckedMaxTimestamp(local, segment)
   if (segment.maxTimestamp < timestamp) return null
@@ -159,17 +159,17 @@ function* findInSegment(
   const from = Math.max(segment.indexes.time.lookup(entryTimestamp), logStartOffset)
   yield* segment.indexes.offset.load('all')
   const scanner = new SegmentScanner(segment.file(), segment.positionFor(from), segment.writtenSize, true)
-  let disappointments = 0
+  let falseHeaders = 0
   try {
     while (scanner.nextInMemory() || (yield* scanner.nextFromFile())) {
       const { lastOffset, maxTimestamp } = scanner
       if (maxTimestamp < timestamp || lastOffset < logStartOffset || isEmpty(scanner)) continue
-      const isBelieved = disappointments === MAX_DISAPPOINTMENTS && isWanted(lastOffset, maxTimestamp)
+      const isBelieved = falseHeaders === MAX_FALSE_HEADERS && isWanted(lastOffset, maxTimestamp)
       const record = isBelieved
         ? { offset: lastOffset, timestamp: maxTimestamp }
         : findRecord(scanner.bytes, scanner.view, scanner.at, isWanted)
       if (record === null) {
-        disappointments = Math.min(disappointments + 1, MAX_DISAPPOINTMENTS)
+        falseHeaders = Math.min(falseHeaders + 1, MAX_FALSE_HEADERS)
         continue
       }
       const leaderEpoch = scanner.magic === 2 ? batchLeaderEpoch(scanner.view, scanner.at) : -1
@@ -185,5 +185,5 @@ function* findInSegment(
   }
 }
 
-/** Compaction has left its header, with the time of what it had. */
+/** Compaction has left only the batch's header, with the timestamp of its former records. */
 const isEmpty = ({ magic, view, at }: SegmentScanner): boolean => magic === 2 && batchRecordCount(view, at) === 0

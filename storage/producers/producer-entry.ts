@@ -1,4 +1,5 @@
-// What a log remembers of one producer. `batches`: four numbers each, since a log may know many thousands.
+// What a log remembers of one producer. A batch is stored as four numbers, because a log may know thousands of
+// producers.
 
 import { getInt64 } from '../../protocol/records/int64.ts'
 import { NO_SEQUENCE, PRODUCER_ID } from '../../protocol/records/layout.ts'
@@ -16,25 +17,25 @@ export function producerKey(view: DataView, position: number): ProducerKey {
 
 export interface ProducerEntry {
   readonly key: ProducerKey
-  /** Of the batch by which the log came to know it; -1: a snapshot knew it. */
+  /** The offset of the producer's first known batch; -1 if it came from a snapshot. */
   readonly sinceOffset: number
   epoch: number
   coordinatorEpoch: number
-  /** Of its records, which may be older than the producer: copies of old ones. */
+  /** The timestamp of the last records. They may be copies of old ones, and so older than the producer. */
   lastTimestamp: number
-  /** When it was found to write such records; -1: never. */
+  /** When the producer was last seen writing records with such old timestamps; -1 if never. */
   seenMs: number
-  /** It has written since it was last looked at. */
+  /** The producer has written since the last expiry check. */
   hasWritten: boolean
   /** -1: no open transaction. */
   currentTransactionFirstOffset: number
-  /** Of its latest transaction marker; -1: none since the state was loaded. Not part of a snapshot. */
+  /** The offset of the latest transaction marker; -1 if none since the state was loaded. Not part of a snapshot. */
   lastMarkerOffset: number
   /** Oldest first, four numbers a batch: lastSequence, lastOffset, offsetDelta, timestamp. */
   readonly batches: number[]
-  /** From a snapshot, which keeps the last batch alone: the log may hold others of the five. */
+  /** The entry comes from a snapshot, which keeps only the last batch: the log may hold the other four. */
   isPartial: boolean
-  /** Before the oldest of `batches`, for going back to when all of those come to nothing; null: it is not known. */
+  /** The batch before the oldest of `batches`, restored if all of those are rolled back; null if unknown. */
   batchBefore: readonly number[] | null
 }
 
@@ -57,7 +58,7 @@ export function createEntry(key: ProducerKey, sinceOffset = NONE): ProducerEntry
 
 export const copyOf = (entry: ProducerEntry): ProducerEntry => ({ ...entry, batches: [...entry.batches] })
 
-/** Looked at now and then. Forgotten too early, a producer would have the repetition of a batch appended twice. */
+/** Called periodically. If a producer expired too early, a batch that it retries would be appended twice. */
 export function checkExpired(entry: ProducerEntry, now: number, expirationMs: number): boolean {
   if (entry.hasWritten && now - entry.lastTimestamp >= expirationMs) entry.seenMs = now
   entry.hasWritten = false
@@ -71,7 +72,7 @@ export function lastSequence(entry: ProducerEntry): number {
   return batches.length === 0 ? NO_SEQUENCE : batches[batches.length - STRIDE]!
 }
 
-/** Of the oldest batch that is kept; -1: there is none. */
+/** The first sequence of the oldest retained batch; -1 if there is none. */
 export function firstSequence({ batches }: ProducerEntry): number {
   return batches.length === 0 ? NO_SEQUENCE : firstOf(batches[0]!, batches[2]!)
 }

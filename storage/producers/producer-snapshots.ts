@@ -1,4 +1,4 @@
-// The snapshot files of one partition, and the producer state rebuilt from the latest that counts and the batches
+// The snapshot files of one partition. The producer state is rebuilt from the latest valid snapshot and the batches
 // after it.
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
@@ -15,10 +15,12 @@ import { segmentIndexFor } from '../segment/segment-search.ts'
 import { decodeSnapshot, encodeSnapshot } from './producer-snapshot.ts'
 import { ProducerState } from './producer-state.ts'
 
-/** Some milliseconds to scan; once for each log that is opened, at most, and only when a batch comes out of order. */
+/**
+ * Scanning this much takes some milliseconds. It happens at most once per opened log, when a batch comes out of order.
+ */
 const MAX_RECALLED_SIZE = 16 * 1024 * 1024
 
-/** Most logs have none. Never changed. */
+/** Shared by the many logs without snapshots, and never modified. */
 const NO_OFFSETS: number[] = []
 
 export class ProducerSnapshots {
@@ -36,7 +38,7 @@ export class ProducerSnapshots {
     return this.#offsets
   }
 
-  /** From the names in the partition's directory. */
+  /** Registers the snapshots among the file names of the partition's directory. */
   found(names: readonly string[]): void {
     const offsets = names.map((name) => offsetOfFileName(name, SNAPSHOT_SUFFIX)).filter((offset) => offset >= 0)
     this.#offsets = offsets.length === 0 ? NO_OFFSETS : offsets.sort((a, b) => a - b)
@@ -46,7 +48,7 @@ export class ProducerSnapshots {
     this.writeEncoded(encodeSnapshot(producers.entries(), producers.size), offset)
   }
 
-  /** Not synced: the sync of the segment that ends there takes it along. */
+  /** Does not fsync: the fsync of the segment that ends at `offset` covers the file. */
   writeEncoded(bytes: Uint8Array, offset: number): void {
     if (offset === 0 || this.#offsets.includes(offset)) return
     const file = this.#environment.host.disk.open(this.#path(offset), 'write')
@@ -73,7 +75,7 @@ export class ProducerSnapshots {
     return typeof found === 'string' ? null : found
   }
 
-  /** Or why it is of no use. */
+  /** Returns the state, or why the snapshot is unusable. */
   #read(offset: number): ProducerState | string {
     const bytes = readFile(this.#environment.host.disk, this.#path(offset))
     const entries = bytes === null ? 'is missing' : decodeSnapshot(bytes)
@@ -89,7 +91,7 @@ export class ProducerSnapshots {
       this.#remove(this.#offsets.pop()!)
   }
 
-  /** Their segments are deleted. */
+  /** Removes the snapshots of deleted segments. */
   removeBelow(baseOffset: number): void {
     while (this.#offsets.length > 0 && this.#offsets[0]! < baseOffset) this.#remove(this.#offsets.shift()!)
   }
@@ -101,7 +103,10 @@ export class ProducerSnapshots {
     for (const offset of gone) this.#remove(offset)
   }
 
-  /** Keeps those at the begin of a segment, and the latest beyond the last segment's begin: that of a clean stop. */
+  /**
+   * Keeps the snapshots at segment starts, and the latest one past the last segment's start, which a clean shutdown
+   * wrote.
+   */
   removeStray(segments: readonly Segment[]): void {
     const lastBase = segments[segments.length - 1]!.baseOffset
     const latest = this.#offsets.at(-1)
@@ -114,9 +119,9 @@ export class ProducerSnapshots {
   }
 
   /**
-   * The state just before `endOffset`. All batches up to there must be in the segment files. Unlike Kafka it does not
-   * begin at the log start offset but with the first segment: what DeleteRecords hides may belong to a transaction
-   * that is open still.
+   * The state just before `endOffset`. All batches up to there must be in the segment files. Unlike Kafka, the replay
+   * starts at the first segment and not at the log start offset: what DeleteRecords hides may belong to an open
+   * transaction.
    */
   *rebuild(segments: readonly Segment[], endOffset: number): Coroutine<ProducerState> {
     const { producers, offset } = this.#load(segments[0]?.baseOffset ?? endOffset, endOffset)
@@ -129,8 +134,8 @@ export class ProducerSnapshots {
   }
 
   /**
-   * The producers of the log's last MAX_RECALLED_SIZE bytes, without transactions: for the batches that a snapshot does
-   * not keep. As many as a producer may have in flight are seldom further back.
+   * The producers of the log's last MAX_RECALLED_SIZE bytes, without transactions, to find the batches that a snapshot
+   * does not keep. A producer's batches in flight are seldom further back.
    */
   recent(segments: readonly Segment[]): ProducerState {
     const producers = new ProducerState()
@@ -139,7 +144,7 @@ export class ProducerSnapshots {
     while (first > 0 && left > 0) left -= segments[--first]!.writtenSize
     for (let index = first; index < segments.length; index++) {
       const segment = segments[index]!
-      // Of the one that is too large, the end: from an index entry, or not at all.
+      // Only the end of a segment that is too large is replayed: from an index entry, or not at all.
       const skipped = index === first ? Math.max(0, -left) : 0
       const start = skipped > 0 ? segment.indexes.offset.positionAtOrAfter(skipped) : 0
       if (start !== null) replayHeaders(segment, producers, start)

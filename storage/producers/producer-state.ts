@@ -1,8 +1,7 @@
-// What a partition remembers of each idempotent or transactional producer: its epoch and its last five batches, so
-// that a batch sent twice is answered with the offsets of the first time, and one that comes out of order is refused
-// (KIP-98, KIP-360); and where its open transaction began, from which the last stable offset follows. All of it is a
-// fold over the log: followers and recovery arrive at the same state by `apply` alone. Source: ProducerStateManager,
-// ProducerAppendInfo, ProducerStateEntry.
+// What a partition remembers of each idempotent or transactional producer. Its epoch and last five batches let a
+// duplicate get the offsets of the original, and a batch out of order be rejected (KIP-98, KIP-360). The start of its
+// open transaction determines the last stable offset. All of it is a fold over the log: followers and recovery reach
+// the same state by `apply` alone. Source: ProducerStateManager, ProducerAppendInfo, ProducerStateEntry.
 //
 //   producer → epoch, coordinator epoch, transaction's first offset,
 //              batches [ lastSequence, lastOffset, offsetDelta, timestamp ] × ≤ 5
@@ -34,9 +33,9 @@ import {
 
 /** Kafka's ProducerStateEntry.NUM_BATCHES_TO_RETAIN: as many requests as an idempotent producer may have in flight. */
 const BATCHES_KEPT = 5
-/** More than is on its way to the disk of one log, as a rule. */
+/** More markers than one log usually has unwritten. */
 const UNDOS_KEPT = 256
-/** Before a marker that has begun an epoch nothing counts any more. */
+/** Batches before a marker that started a new epoch no longer count. */
 const NO_BATCH: readonly number[] = []
 const NONE = -1
 
@@ -44,11 +43,11 @@ const NONE = -1
 interface MarkerUndo {
   readonly offset: number
   readonly key: ProducerKey
-  /** null: the marker was the first that was heard of the producer. */
+  /** The entry before the marker; null if the producer was unknown until then. */
   readonly before: ProducerEntry | null
 }
 
-/** An active producer as DescribeProducers tells it. */
+/** An active producer, as DescribeProducers reports it. */
 export interface ActiveProducer {
   readonly producerId: bigint
   readonly producerEpoch: number
@@ -60,12 +59,12 @@ export interface ActiveProducer {
 
 /** What compaction must leave of a producer: the batch with its last sequence, or the marker with its epoch. */
 export interface LastRecord {
-  /** -1: it has written none in its epoch. */
+  /** -1 if the producer has written no data in its epoch. */
   readonly lastDataOffset: number
   readonly epoch: number
 }
 
-/** The verdict on a batch of a client. Of a duplicate, the offsets that its first copy was given. */
+/** The result of checking a client's batch. For a duplicate it holds the offsets of the original. */
 export interface ProducerVerdict {
   errorCode: number
   errorMessage: string | null
@@ -75,7 +74,7 @@ export interface ProducerVerdict {
   timestamp: number
 }
 
-/** Of the many logs without idempotent producers; an empty Map takes 184 bytes. Never changed. */
+/** Shared by the many logs without idempotent producers, and never modified: an empty Map takes 184 bytes. */
 const NO_ENTRIES = new Map<ProducerKey, ProducerEntry>()
 const NO_TRANSACTIONS = new Map<number, ProducerKey>()
 const NO_MARKERS = new Map<number, number>()
@@ -97,9 +96,9 @@ export class ProducerState {
   #ongoing: Map<number, ProducerKey> = NO_TRANSACTIONS
   /** First offset → offset of the marker. */
   #unreplicated: Map<number, number> = NO_MARKERS
-  /** Of the latest markers. */
+  /** Undo records for the latest markers. */
   #undos: MarkerUndo[] = NO_UNDOS
-  /** Of the last marker that cannot be undone any more. */
+  /** The offset of the last marker that can no longer be undone. */
   #settledOffset = NONE
 
   get size(): number {
@@ -130,7 +129,7 @@ export class ProducerState {
     for (const entry of open) this.#began(entry.currentTransactionFirstOffset, entry.key)
   }
 
-  /** A state of its own, for going back to after a failed write. */
+  /** An independent copy, to restore after a failed write. */
   clone(): ProducerState {
     const copy = new ProducerState()
     for (const entry of this.#entries.values()) copy.#remember(copyOf(entry))
@@ -142,8 +141,9 @@ export class ProducerState {
   }
 
   /**
-   * The state before the batches from `endOffset` on, which come to nothing. null: it takes a replay to know it, since
-   * more is gone than is kept of a producer, or of markers. Producers were last heard of no earlier than there.
+   * The state before the batches from `endOffset` on, which are rolled back. Returns null if that takes a replay,
+   * because more batches of a producer or more markers are gone than are retained. Producers' last activity is not
+   * moved back.
    */
   before(endOffset: number): ProducerState | null {
     if (this.#settledOffset >= endOffset) return null
@@ -174,7 +174,7 @@ export class ProducerState {
     return earlier
   }
 
-  /** What lies below `offset` will not be gone back behind. */
+  /** No rollback will go below `offset`. */
   settle(offset: number): void {
     const undos = this.#undos
     while (undos.length > 0 && undos[0]!.offset < offset) this.#settledOffset = undos.shift()!.offset
@@ -197,8 +197,8 @@ export class ProducerState {
   }
 
   /**
-   * Judges a data batch before it gets its offsets. Coordinators write without sequences: of theirs the epoch is
-   * checked alone. The verdict is valid until the next call.
+   * Checks a data batch before it gets its offsets. Coordinators write without sequences, so only their epoch is
+   * checked. The result is valid until the next call.
    */
   check(view: DataView, position: number, hasSequence = true): ProducerVerdict {
     verdict.errorCode = ErrorCode.NONE
@@ -234,7 +234,7 @@ export class ProducerState {
     return verdict
   }
 
-  /** Judges a transaction marker: fences older producer and coordinator epochs. */
+  /** Checks a transaction marker: fences older producer and coordinator epochs. */
   checkMarker(bytes: Uint8Array, view: DataView, position: number): ProducerVerdict {
     verdict.errorCode = ErrorCode.NONE
     verdict.errorMessage = null
@@ -254,8 +254,8 @@ export class ProducerState {
   }
 
   /**
-   * Takes a batch that has its offsets into the state; `bytes` hold all of it when it is a control batch.
-   * Returns the transaction that it aborted, for the transaction index.
+   * Applies a batch that has its offsets; for a control batch, `bytes` must hold all of it. Returns the transaction
+   * that it aborted, for the transaction index.
    */
   apply(bytes: Uint8Array, view: DataView, position: number): AbortedTransaction | null {
     if (!batch.hasProducerId(view, position)) return null
@@ -277,13 +277,13 @@ export class ProducerState {
     return null
   }
 
-  /** What a snapshot does not tell of this producer may decide about the batch. */
+  /** Whether the check of this batch may depend on batches that the producer's snapshot entry lacks. */
   isPartial(view: DataView, position: number): boolean {
     const entry = this.#entries.get(producerKey(view, position))
     return entry?.isPartial === true && entry.epoch === batch.batchProducerEpoch(view, position)
   }
 
-  /** `recent`: the end of the same log, replayed from some batch on. What it knows of a producer is missing here. */
+  /** Fills in partial entries from `recent`, a replay of the end of the same log. */
   complete(recent: ProducerState): void {
     for (const entry of this.#entries.values()) {
       if (!entry.isPartial) continue

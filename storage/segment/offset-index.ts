@@ -35,25 +35,25 @@ export class OffsetIndex extends SparseIndex {
     return this.view.getInt32(at + 4)
   }
 
-  /** A position at or before the batch that holds `offset`; 0 when no entry is as low, or that one is nonsense. */
+  /** A position at or before the batch that holds `offset`; 0 if no entry is that low, or the entry is invalid. */
   lookup(offset: number): number {
     const index = this.floor(offset)
     return index < 0 ? 0 : Math.max(0, this.positionAt(index))
   }
 
-  /** Of the first batch with an entry that begins at `position` or later; null when there is none. */
+  /** The position of the first indexed batch at or after `position`; null if there is none. */
   positionAtOrAfter(position: number): number | null {
     const index = this.#countBelow(position)
     return index < this.count ? this.positionAt(index) : null
   }
 
-  /** Of the last batch with an entry that begins at `position` or earlier; 0 when there is none. */
+  /** The position of the last indexed batch at or before `position`; 0 if there is none. */
   positionAtOrBefore(position: number): number {
     const index = this.#countBelow(position + 1)
     return index === 0 ? 0 : this.positionAt(index - 1)
   }
 
-  /** Entries of batches that begin before `position`. */
+  /** The number of entries for batches that start before `position`. */
   #countBelow(position: number): number {
     let low = 0
     let high = this.count
@@ -85,7 +85,7 @@ export class OffsetIndex extends SparseIndex {
     else this.cut(this.offsetAt(index) === offset ? index : index + 1)
   }
 
-  /** Entries whose position is within `size` bytes. False: what remains contradicts itself, and must be rebuilt. */
+  /** Whether the entries are consistent with a segment of `size` bytes. If not, the index must be rebuilt. */
   isSane(size: number): boolean {
     if (this.count === 0) return true
     return this.lastOffset >= this.baseOffset && this.lastPosition >= 0 && this.lastPosition < size

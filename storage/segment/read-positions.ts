@@ -1,8 +1,8 @@
-// Where readers of a segment go on: the offset that each will ask for, and the position in the file where its batch
-// begins. The index knows batches a few KiB apart, by their last offsets; it leads to the batch before the wanted one,
-// which is then read for nothing: with batches of 1 MiB, half of all that is read.
+// Where the readers of a segment continue: the offset that each will ask for, and the file position of its batch. The
+// offset index lists batches by their last offset, so it leads to the batch before the wanted one, which is then read
+// in vain: with batches of 1 MiB, that is half of all reads.
 
-/** Readers at places of their own whom one segment remembers. */
+/** How many reader positions one segment remembers. */
 const COUNT = 16
 
 export class ReadPositions {
@@ -10,7 +10,7 @@ export class ReadPositions {
   readonly #positions: number[] = []
   #next = 0
 
-  /** -1: nobody has come so far. */
+  /** Returns -1 if no read has ended at `offset`. */
   find(offset: number): number {
     const index = this.#offsets.indexOf(offset)
     return index < 0 ? -1 : this.#positions[index]!

@@ -1,5 +1,5 @@
-// Creating and removing the files of segments. An open file is never renamed or removed (Windows): a segment with a
-// read or sync under way goes when that is over.
+// Creating and removing the files of segments. An open file is never renamed or removed, because of Windows: a segment
+// with a read or fsync in flight is deleted when that completes.
 
 import { type Disk, DiskError } from '../../host/disk.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
@@ -26,14 +26,14 @@ export function newSegment(
   try {
     segment.create()
   } catch (error) {
-    // Its file may be open, and nobody knows of it.
+    // The file may be open, and nobody else could close it.
     segment.abandon()
     throw error
   }
   return segment
 }
 
-/** What must be synced with a segment that is not active any more. The snapshot at its end is the next one's. */
+/** The files to fsync with a rolled segment. The snapshot at its end is named after the next segment. */
 export function sideFiles(disk: Disk, segment: Segment, segments: readonly Segment[]): string[] {
   const paths = [OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX].map((suffix) => segment.path(suffix))
   const next = segments[segments.indexOf(segment) + 1]
@@ -42,8 +42,8 @@ export function sideFiles(disk: Disk, segment: Segment, segments: readonly Segme
 }
 
 /**
- * At once and durably: truncation takes back what was appended, the names may be needed again, and must not come
- * back. A read or sync under way ends on a file without a name.
+ * Removes segments at once and durably: after a truncation their names may be reused, and the old files must not
+ * reappear. A read or fsync in flight completes on the unlinked file.
  */
 export function* removeSegments(environment: StorageEnvironment, segments: readonly Segment[]): Coroutine {
   const { disk } = environment.host
@@ -56,8 +56,8 @@ export function* removeSegments(environment: StorageEnvironment, segments: reado
 }
 
 /**
- * As Kafka: renamed now, so that a restart knows, and removed after file.delete.delay.ms. `hasMoved`:
- * with its directory, before the last read of it has ended; what has its name then is of another log.
+ * As in Kafka, the files are renamed now, so that a restart knows, and removed after file.delete.delay.ms. `hasMoved`
+ * says whether the directory was renamed before the last read ended; the segment's paths then belong to another log.
  */
 export function deleteSegment(
   environment: StorageEnvironment,
@@ -68,25 +68,25 @@ export function deleteSegment(
   segment.release(() => {
     if (hasMoved()) return
     try {
-      setSegmentAside(environment, segment, delayMs)
+      markSegmentDeleted(environment, segment, delayMs)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       // The next start sees it below the log start offset, and retention meets it again.
       const fields = { path: segment.path(LOG_SUFFIX), error: error.message }
-      environment.host.logger.warn('a segment that has expired stays on disk', fields)
+      environment.host.logger.warn('an expired segment could not be deleted', fields)
     }
   })
 }
 
-/** It has been released. Throws DiskError. */
-export function setSegmentAside(environment: StorageEnvironment, segment: Segment, delayMs: number): void {
-  // Whoever has just read its records has yet to ask which of them are of aborted transactions.
+/** Renames the files of a released segment to .deleted. Throws DiskError. */
+export function markSegmentDeleted(environment: StorageEnvironment, segment: Segment, delayMs: number): void {
+  // A reader that has just read the records may still ask for their aborted transactions.
   segment.indexes.transactions.load()
   removeLater(environment, renameFiles(environment.host.disk, segment, SEGMENT_SUFFIXES), delayMs)
 }
 
-/** The one of its files by which a start knows of it; it is closed. Throws DiskError. */
-export function setLogFileAside(environment: StorageEnvironment, segment: Segment, delayMs: number): void {
+/** Renames only the closed .log file, by which recovery finds the segment. Throws DiskError. */
+export function markLogFileDeleted(environment: StorageEnvironment, segment: Segment, delayMs: number): void {
   removeLater(environment, renameFiles(environment.host.disk, segment, [LOG_SUFFIX]), delayMs)
 }
 
@@ -98,7 +98,7 @@ function renameFiles(disk: Disk, segment: Segment, suffixes: readonly string[]):
 
 function removeLater({ host, removals }: StorageEnvironment, paths: readonly string[], delayMs: number): void {
   host.timers.after(delayMs, () => {
-    // Should one stay, the next start removes what ends in .deleted.
+    // If a removal fails, the next start removes the .deleted file.
     for (const path of paths) removals.add({ path, isDirectory: false, what: 'a deleted segment' })
   })
 }

@@ -1,11 +1,11 @@
-// The three indexes of a segment. Each is made when it is first asked for: most of thousands of logs never have so much
-// that there is an entry. They serve before they have files, which come when the segment ends, or the broker:
+// The three indexes of a segment. Each is created on first use: most of thousands of logs stay too small for an entry.
+// They work without files, which are written when the segment is rolled or the broker stops. The files' states:
 //
 //   none ── disownFiles ──▶ stale ◀── reset ── current        any ── flush ──▶ current
 //
-//   current   what stands at their names counts
-//   none      nothing stands there
-//   stale     what stands there is of an earlier run, or not to be trusted: it is not read, and overwritten
+//   current   the files are valid
+//   none      there are no files
+//   stale     the files are from an earlier run, or cannot be trusted: they are not read, and will be overwritten
 
 import type { StorageEnvironment } from '../environment.ts'
 import { OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX } from '../file-names.ts'
@@ -13,10 +13,10 @@ import { OffsetIndex } from './offset-index.ts'
 import { TimeIndex } from './time-index.ts'
 import { TransactionIndex } from './transaction-index.ts'
 
-/** Within a sector, which a device writes as a whole. */
+/** This many time index entries fit in one sector, which a device writes atomically. */
 const MAX_LOST_TIMES = 16
 
-/** Whose indexes they are. */
+/** The segment that owns the indexes. */
 interface IndexedSegment {
   readonly baseOffset: number
   path(suffix: string): string
@@ -56,7 +56,7 @@ export class SegmentIndexes {
     return this.#time
   }
 
-  /** Of aborted ones. */
+  /** The index of aborted transactions. */
   get transactions(): TransactionIndex {
     if (this.#transactions === null) {
       const { disk } = this.#environment.host
@@ -66,13 +66,16 @@ export class SegmentIndexes {
     return this.#transactions
   }
 
-  /** Whatever an earlier run has left at their names was not part of the log. */
+  /** Index files that an earlier run left under these names were not part of the log. */
   disownFiles(): void {
     this.#environment.host.disk.remove(this.#segment.path(TRANSACTION_INDEX_SUFFIX))
     this.#files = 'stale'
   }
 
-  /** They are built anew. Nothing is cut yet: to cut thousands of small files, each waits for the disk. */
+  /**
+   * Empties the indexes for a rebuild. The files are not truncated yet: that would wait for the disk thousands of
+   * times.
+   */
   reset(): void {
     this.#files = 'stale'
     this.#offset = null
@@ -92,7 +95,7 @@ export class SegmentIndexes {
     this.transactions.truncateTo(offset)
   }
 
-  /** Brings their files up to date. */
+  /** Brings the index files up to date. */
   flush(sync: boolean): void {
     this.offset.flush(sync)
     this.time.flush(sync)
@@ -100,7 +103,7 @@ export class SegmentIndexes {
     this.#files = 'current'
   }
 
-  /** False also where a segment with batches has no files yet. */
+  /** Also false for a segment that has batches and no index files yet. */
   isFlushed(hasBatches: boolean): boolean {
     const areFilesDue = this.#files === 'stale' || (this.#files === 'none' && hasBatches)
     return !areFilesDue && this.areEntriesFlushed
@@ -111,8 +114,8 @@ export class SegmentIndexes {
   }
 
   /**
-   * Asked before `flush`: a crash after a stop may take the files, or entries of them. The segment is so short that the
-   * next start finds the same in a batch or two. Nor does Kafka sync the last entry of a time index when it stops.
+   * Called before `flush`: whether the files need no fsync at shutdown. The segment is so short that the next start
+   * finds the same information in a batch or two. Kafka does not fsync the last time index entry at shutdown either.
    */
   get canBeLost(): boolean {
     if (this.#files === 'stale' || this.#transactions?.isFlushed === false) return false
@@ -120,21 +123,21 @@ export class SegmentIndexes {
     return offset.count === 0 && time.count < MAX_LOST_TIMES && offset.hasOnlyGrown && time.hasOnlyGrown
   }
 
-  /** The files have other names now. */
+  /** The files have been renamed. */
   moved(): void {
     this.#offset?.moved(this.#segment.path(OFFSET_INDEX_SUFFIX))
     this.#time?.moved(this.#segment.path(TIME_INDEX_SUFFIX))
     this.#transactions?.moved(this.#segment.path(TRANSACTION_INDEX_SUFFIX))
   }
 
-  /** No more among those that share a bound of memory. */
+  /** Removes the indexes from the shared memory budget. */
   releaseMemory(): void {
     const { indexMemory } = this.#environment
     if (this.#offset !== null) indexMemory.forget(this.#offset)
     if (this.#time !== null) indexMemory.forget(this.#time)
   }
 
-  /** Of a segment whose entries are flushed: they are read again when needed. */
+  /** Drops the entries, which must be flushed. They are read again when needed. */
   unload(): void {
     this.releaseMemory()
     this.#offset = null

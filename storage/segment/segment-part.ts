@@ -1,12 +1,12 @@
-// Batches of a segment that a consumer is sent without their having been read first (host/file-part.ts): what a fetch
-// answers with when they lie in the operating system's page cache.
+// Batches that are read from a segment only as they are sent (host/file-part.ts). A fetch responds with such a part
+// when the batches are in the operating system's page cache.
 //
 //   offset ──► remembered position ─────────────────────────► an entry of the index: where a batch begins
 //              └──────────── whole batches, all below `bound` ──────────────┘
 //
-// The file may go before the last piece is taken. Of a segment that is deleted, compacted or moved the rest comes into
-// memory first, as long as that is little of all parts together. Otherwise, and when a truncation has cut it off, the
-// connection ends: what was announced cannot be sent.
+// The file may disappear before the last chunk is sent. If the segment is deleted, compacted or moved, the rest is read
+// into memory first, within a limit for all parts together. Beyond that limit, or after a truncation, the connection is
+// closed, because the announced bytes cannot be sent.
 
 import { DiskError } from '../../host/disk.ts'
 import { type FilePart, MAX_PIECE_SIZE } from '../../host/file-part.ts'
@@ -17,29 +17,29 @@ import { LOG_SUFFIX } from '../file-names.ts'
 import type { ReadPolicy } from '../read/read-policy.ts'
 import type { Segment, SegmentObserver } from './segment.ts'
 
-/** Less is read at once: a part costs a look at the index, and at the batch behind it. */
+/** Smaller ranges are read at once: a part costs an index lookup and a read of the following batch header. */
 const MIN_PART_SIZE = 64 * 1024
-/** Of all parts together: read since their files had to go, and not sent yet. */
+/** The limit for bytes of all parts that were read early because their files were released, and are not sent yet. */
 const MAX_REST_SIZE = 64 * 1024 * 1024
-/** Up to the magic, and with it. */
+/** A batch header up to and including the magic byte. */
 const header = new Uint8Array(MAGIC + 1)
 const headerView = viewOf(header)
 
-/** What all logs read with. */
+/** The facilities that all logs share for reading. */
 export interface ReadWith {
   readonly host: { readonly slabs: SlabPool }
   readonly reads: ReadPolicy
 }
 
-/** `nextOffset`: where the next read goes on. */
+/** `nextOffset` is where the next read continues. */
 export interface PartFound {
   readonly part: SegmentPart
   readonly nextOffset: number
 }
 
 /**
- * Up to `maxSize` bytes from the batch with `offset` on. Null: it is read as always, since nobody has come to `offset`
- * yet, it may have to be waited for, or it is little. Throws DiskError.
+ * Up to `maxSize` bytes from the batch with `offset` on. Returns null if an ordinary read is needed: no earlier read
+ * ended at `offset`, the bytes may not be in the page cache, or they are few. Throws DiskError.
  */
 export function partFrom(
   reading: ReadWith,
@@ -55,7 +55,7 @@ export function partFrom(
   if (position < segment.inheritedSize || segment.damage.length > 0 || !index.isLoaded) return null
   const end = index.positionAtOrBefore(Math.min(position + maxSize, index.lookup(bound)))
   if (end - position < MIN_PART_SIZE) return null
-  // Of a damaged index nothing is believed.
+  // The index may be damaged, so the position that it gives is verified.
   const startMs = reading.reads.now()
   const readSize = segment.file().readSync(header, end)
   reading.reads.readInLoop(segment, startMs)
@@ -78,10 +78,10 @@ class SegmentPart implements FilePart, SegmentObserver {
   leftSize: number
   readonly #reading: ReadWith
   readonly #segment: Segment
-  /** Of what is read next. */
+  /** The file position of the next read. */
   #position: number
   readonly #end: number
-  /** By the pool, in order; not taken yet. */
+  /** Reads by the thread pool that have not been taken yet, in order. */
   readonly #reads: PartRead[] = []
   #onReady: (() => void) | null = null
   #error: DiskError | null = null
@@ -124,7 +124,7 @@ class SegmentPart implements FilePart, SegmentObserver {
     return this.#taken(read)
   }
 
-  /** Null: the pool reads. */
+  /** Returns null if the thread pool has to read. */
   #readNow(): Uint8Array | null {
     const { host, reads } = this.#reading
     const size = this.#nextSize
@@ -169,7 +169,7 @@ class SegmentPart implements FilePart, SegmentObserver {
     this.#position += size
   }
 
-  /** Segment: its file is about to be closed for good. */
+  /** The segment's file is about to be closed for good. */
   onRelease(): void {
     if (this.#position === this.#end || this.#error !== null) return
     try {
@@ -181,12 +181,12 @@ class SegmentPart implements FilePart, SegmentObserver {
     }
   }
 
-  /** Segment: there is nothing from `size` on any more. */
+  /** The segment's bytes from `size` on are gone. */
   onCut(size: number): void {
     if (size < this.#end) this.#error ??= this.#lost()
   }
 
-  /** The next fetch reads as always, and is told what is wrong. */
+  /** The next fetch uses an ordinary read, which reports the error. */
   #fail(error: DiskError): DiskError {
     this.#reading.reads.failed(this.#segment)
     this.#error ??= error
@@ -194,7 +194,7 @@ class SegmentPart implements FilePart, SegmentObserver {
   }
 
   #lost(): DiskError {
-    return new DiskError('missing', this.#segment.path(LOG_SUFFIX), 'records are gone that were being sent')
+    return new DiskError('missing', this.#segment.path(LOG_SUFFIX), 'records were deleted while they were being sent')
   }
 
   get #nextSize(): number {

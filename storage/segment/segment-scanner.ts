@@ -1,5 +1,5 @@
-// Steps over the batches of a segment file, of any magic, reading in pieces: for starts, truncation and searches by
-// time.
+// Iterates over the batches of a segment file, of any magic, reading in chunks: for recovery, truncation and searches
+// by time.
 //
 //   scanner = new SegmentScanner(file, from, to)          headers only
 //   scanner = new SegmentScanner(file, from, to, true)    whole batches: checksums and records can be looked at
@@ -7,7 +7,7 @@
 //   if (scanner.fault !== null) …                         what stands at scanner.position is no batch, or not whole
 //   scanner.close()                                       gives the buffer back
 //
-// `next` waits for the file. Who has far to go does it in steps (host/scheduling/coroutines.ts):
+// `next` blocks on the file. A long scan runs as a coroutine instead (host/scheduling/coroutines.ts):
 //
 //   while (scanner.nextInMemory() || (yield* scanner.nextFromFile())) …
 //
@@ -22,22 +22,22 @@ import * as layout from '../../protocol/records/layout.ts'
 import type { TimeEntry } from './time-index.ts'
 
 const READ_SIZE = 128 * 1024
-/** Each read of whole batches is twice the one before, up to this: fewer ways to the pool and back. */
+/** Each read of whole batches doubles in size up to this limit, which saves round trips to the thread pool. */
 const MAX_READ_SIZE = 2 * 1024 * 1024
 /** A batch beyond this is damage: message.max.bytes is an int32, and so is a segment. */
 const MAX_BATCH_SIZE = 0x7fffffff
 
 export type ScanFault = 'truncated' | 'size' | 'magic'
 
-/** The last buffer, until it is collected: a start scans thousands of segments one after the other. */
+/** The last buffer, for reuse until it is garbage-collected: startup scans thousands of segments in a row. */
 let spare: WeakRef<Uint8Array> | null = null
 
 export class SegmentScanner {
   bytes: Uint8Array
   view: DataView
-  /** Of the current batch, in `bytes`. */
+  /** The position of the current batch in `bytes`. */
   at = 0
-  /** Of the current batch, in the file. */
+  /** The position of the current batch in the file. */
   position: number
   size = 0
   magic = 2
@@ -49,7 +49,7 @@ export class SegmentScanner {
   /** [#start, #start + #length) of the file is in `bytes`. */
   #start = 0
   #length = 0
-  /** From `position` on: needed to go on, and not in `bytes`. */
+  /** The bytes from `position` on that must be read before the scan can continue. */
   #neededSize = 0
 
   constructor(file: DiskFile, from: number, to: number, whole = false) {
@@ -66,7 +66,7 @@ export class SegmentScanner {
     return this.nextInMemory() || runBlocking(this.nextFromFile())
   }
 
-  /** False also where the next batch has not been read yet. */
+  /** Also returns false if the next batch has not been read yet. */
   nextInMemory(): boolean {
     this.position += this.size
     this.size = 0
@@ -85,7 +85,7 @@ export class SegmentScanner {
     return true
   }
 
-  /** Once `nextInMemory` has found none. Throws DiskError. */
+  /** Reads on after `nextInMemory` has returned false. Throws DiskError. */
   *nextFromFile(): Coroutine<boolean> {
     while (this.#neededSize > 0) {
       yield* this.#read()
@@ -119,7 +119,7 @@ export class SegmentScanner {
     return getInt64(viewOf(field), 0)
   }
 
-  /** Of scanners for whole batches alone. */
+  /** Only for a scanner of whole batches. */
   verifyCrc(): boolean {
     return this.#current().verifyCrc()
   }
@@ -166,7 +166,7 @@ export class SegmentScanner {
   }
 }
 
-/** As DiskFile.readSync. */
+/** As DiskFile.readSync, as a coroutine. */
 export function* reading(file: DiskFile, target: Uint8Array, position: number): Coroutine<number> {
   let readSize = 0
   yield {
@@ -184,8 +184,8 @@ export function* reading(file: DiskFile, target: Uint8Array, position: number): 
 }
 
 /**
- * The first with the highest timestamp of the batches in [from, to) that end below `endOffset`; `known` if none has a
- * higher one than that.
+ * The first batch with the highest timestamp among those in [from, to) that end below `endOffset`; `known` if none has
+ * a higher timestamp than it.
  */
 export function* latestBatch(
   file: DiskFile,

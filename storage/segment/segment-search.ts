@@ -1,4 +1,4 @@
-// Finding among the segments of a log, which are sorted by base offset.
+// Searches over the segments of a log, which are sorted by base offset.
 
 import type { Segment } from './segment.ts'
 import { summaryOf } from './segment-summary.ts'
@@ -16,7 +16,7 @@ export function segmentIndexFor(segments: readonly Segment[], offset: number): n
   return Math.max(0, high)
 }
 
-/** Those that overlap [offset, upperBound), by first offset, as a consumer wants them. */
+/** The aborted transactions that overlap [offset, upperBound), sorted by first offset as consumers expect. */
 export function abortedTransactions(
   segments: readonly Segment[],
   offset: number,

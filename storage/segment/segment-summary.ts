@@ -52,7 +52,7 @@ export class SegmentSummary {
     return index
   }
 
-  /** A search by time has visited the segment at `index`. */
+  /** Records the max timestamp of the segment at `index`, which a search by time has visited. */
   noteMaxTimestamp(index: number): void {
     const segment = this.#segments[index]!
     const isSealed = index < this.#segments.length - 1 && segment.unwrittenSize === 0

@@ -1,10 +1,13 @@
-// Steps that read the files of a segment while its log goes on: between two of them the segment may be deleted,
-// compacted, cut, or closed.
+// Runs a coroutine that reads a segment's files while the log stays in use: between two steps the segment may be
+// deleted, compacted, truncated or closed.
 
 import { CANCELLED, type Coroutine, cancellable } from '../../host/scheduling/coroutines.ts'
 import type { Segment, SegmentObserver } from './segment.ts'
 
-/** Its file stays open for `steps`, and none of them runs once it is released, or what they may have seen is cut. */
+/**
+ * Keeps the file open for `steps`, and cancels them if the segment is released or bytes they may have seen are
+ * truncated.
+ */
 export function* visit<Result>(segment: Segment, steps: Coroutine<Result>): Coroutine<Result | typeof CANCELLED> {
   if (segment.isReleased) return CANCELLED
   let isGone = false
@@ -13,7 +16,7 @@ export function* visit<Result>(segment: Segment, steps: Coroutine<Result>): Coro
     onRelease() {
       isGone = true
     },
-    // Not by what a failed write has left: on a full disk no search would come to its end.
+    // The rollback of a failed write does not cancel: on a full disk no search would ever finish.
     onCut(size) {
       isGone ||= size < seenSize
     },

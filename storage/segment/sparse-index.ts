@@ -1,14 +1,14 @@
-// What offset index and time index share: a file of entries of one size, sorted, only ever appended to or cut.
+// The base of the offset and time indexes: a sorted file of fixed-size entries, only ever appended to or truncated.
 //
 //   entries 0 ………………… bufferStart ……… persisted ……… count
 //           │ on disk only │ on disk, and in memory │ in memory only │
 //
 // The entries of an active segment need not reach the disk before the segment is rolled or closed: after an unclean
-// stop they are rebuilt from the log. So an append costs no system call. Memory is bounded from outside: IndexMemory
-// unloads what was not looked at for long. Kafka preallocates index files and maps them; it takes trimmed ones just
-// as well, and of a file that it left preallocated the zeros at the end are no entries.
+// shutdown they are rebuilt from the log. So an append costs no system call. IndexMemory bounds memory by unloading the
+// least recently used indexes. Kafka preallocates index files and maps them, but accepts trimmed ones too. The zeros at
+// the end of a file that Kafka preallocated are not entries.
 //
-// Whoever looks at an entry that is on disk only waits for it, unless it has had the pool `load` it before.
+// Reading an entry that is only on disk blocks the event loop, unless `load` has read it in the thread pool.
 
 import type { Disk } from '../../host/disk.ts'
 import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
@@ -30,9 +30,9 @@ export abstract class SparseIndex {
   #persisted = 0
   #count = 0
   #opened = false
-  /** The file has more than the persisted entries: cut ones. */
+  /** The file holds truncated entries after the persisted ones. */
   #hasStaleEnd = false
-  /** After a crash it will have the first of its entries, or none, and no others. */
+  /** No entry has been removed, so after a crash the file holds a prefix of the entries. */
   hasOnlyGrown = true
 
   constructor(disk: Disk, memory: IndexMemory, path: string, baseOffset: number, entrySize: number) {
@@ -62,7 +62,10 @@ export abstract class SparseIndex {
     return this.#opened && this.#bufferStart === 0
   }
 
-  /** Brings entries into memory. It may grow or be unloaded between two steps, not be cut. Throws DiskError. */
+  /**
+   * Loads entries into memory. Between two steps the index may grow or be unloaded, but not truncated. Throws
+   * DiskError.
+   */
   *load(entries: 'all' | 'last'): Coroutine {
     if (!this.#opened) yield* this.#open()
     yield* this.#load(entries === 'all' ? 0 : Math.max(0, this.#count - 1))
@@ -71,7 +74,7 @@ export abstract class SparseIndex {
   /** The position in `view` of an entry; loads what is only on disk. */
   protected at(index: number): number {
     if (!this.#opened) runBlocking(this.#open())
-    // A start asks for the last entry alone.
+    // Startup needs only the last entry.
     if (index < this.#bufferStart) runBlocking(this.#load(index === this.#count - 1 ? index : 0))
     return (index - this.#bufferStart) * this.entrySize
   }
@@ -88,7 +91,7 @@ export abstract class SparseIndex {
     return position
   }
 
-  /** There is no file yet, or none that counts. */
+  /** Starts empty: there is no file yet, or it is stale. */
   begin(): void {
     this.#opened = true
   }
@@ -129,14 +132,14 @@ export abstract class SparseIndex {
     const file = this.#disk.open(this.#path, 'write')
     try {
       const from = this.#persisted
-      // Until it is written wholly: a write that fails may leave a part.
+      // A failed write may leave a partial entry.
       this.#hasStaleEnd = true
       if (from < this.#count) {
         const start = (from - this.#bufferStart) * this.entrySize
         const end = (this.#count - this.#bufferStart) * this.entrySize
         file.writeSync([this.#buffer.subarray(start, end)], from * this.entrySize)
       }
-      // Whatever stands behind was cut, or is preallocated. Only then: a cut waits for the disk, on some for 1 ms.
+      // Anything beyond the entries is stale or preallocated. Truncating only then saves a wait of up to 1 ms.
       if (file.size() !== this.#count * this.entrySize) file.truncate(this.#count * this.entrySize)
       this.#persisted = this.#count
       this.#hasStaleEnd = false
@@ -164,11 +167,11 @@ export abstract class SparseIndex {
     const size = this.#fileSize()
     let low = 0
     let count = Math.floor(size / this.entrySize)
-    // Where the zeros begin. The last one first: as a rule it is an entry.
+    // Binary search for the start of the zeros. The last slot is tried first, because it is usually an entry.
     for (let index = count - 1; low < count; index = (low + count) >>> 1) {
       if ((yield* this.#read(index, index + 1)).every((byte) => byte === 0)) count = index
       else low = index + 1
-      // By somebody who could not wait.
+      // A blocking caller has opened the index meanwhile.
       if (this.#opened) return
     }
     this.#opened = true
@@ -191,12 +194,12 @@ export abstract class SparseIndex {
     while (from < this.#bufferStart) {
       const to = this.#bufferStart
       const loaded = yield* this.#read(from, to)
-      // Otherwise they do not join what is in memory now.
+      // Otherwise the loaded entries are no longer adjacent to those in memory.
       if (this.#bufferStart === to) this.#prepend(loaded)
     }
   }
 
-  /** It keeps no handle between two steps: the file may be removed meanwhile. */
+  /** Keeps no file handle between two steps, because the file may be removed meanwhile. */
   *#read(from: number, to: number): Coroutine<Uint8Array> {
     const entries = new Uint8Array((to - from) * this.entrySize)
     const position = from * this.entrySize

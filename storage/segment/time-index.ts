@@ -1,4 +1,4 @@
-// Time index of a segment: up to that offset no batch has a higher max timestamp than the entry's.
+// The time index of a segment. An entry says that no batch up to its offset has a higher max timestamp.
 //
 //    0               8          12
 //   +---------------+----------+
@@ -72,7 +72,7 @@ export class TimeIndex extends SparseIndex {
     return high
   }
 
-  /** One entry is kept free for the segment's end. */
+  /** One entry is reserved for the roll of the segment. */
   isFull(segmentIndexBytes: number): boolean {
     return this.count >= Math.floor(segmentIndexBytes / this.entrySize) - 1
   }
@@ -82,14 +82,14 @@ export class TimeIndex extends SparseIndex {
     this.cut(this.#countBelow(offset))
   }
 
-  /** The last entry for an offset below that one; without a timestamp when there is none. */
+  /** The last entry below `offset`. If there is none, the result has no timestamp. */
   lastBelow(offset: number): TimeEntry {
     const index = this.#countBelow(offset) - 1
     if (index < 0) return { timestamp: NO_TIMESTAMP, offset: this.baseOffset }
     return { timestamp: this.timestampAt(index), offset: this.offsetAt(index) }
   }
 
-  /** From the end: it is asked for offsets near that. */
+  /** Searches from the end, because callers ask for offsets near it. */
   #countBelow(offset: number): number {
     let count = this.count
     while (count > 0 && this.offsetAt(count - 1) >= offset) count--

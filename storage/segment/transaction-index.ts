@@ -6,7 +6,7 @@
 //   | version | producer id | first offset | last offset | last stable    |
 //   | i16 = 0 | i64         | i64          | i64         | offset i64     |
 //   +---------+-------------+--------------+-------------+----------------+
-//   last offset: that of the abort marker. last stable offset: what it became by the marker: a reader knows when
+//   last offset: that of the abort marker. last stable offset: its value after the marker, which tells a reader when
 //   it has seen enough.
 //
 // There is no file while there are no entries. Source: TransactionIndex, AbortedTxn (KIP-98).
@@ -106,7 +106,7 @@ export class TransactionIndex {
     this.#path = path
   }
 
-  /** From then on its file is not needed. */
+  /** Reads the entries into memory, after which the file is not needed. */
   load(): AbortedTransaction[] {
     if (this.#entries !== null) return this.#entries
     const bytes = readFile(this.#disk, this.#path, MAX_SIZE)

@@ -53,7 +53,7 @@ t.test('a .lock with text in it is emptied, and then locks', async (t) => {
     const { root, open } = setUp(t)
     fs.writeFileSync(join(root, '.lock'), text)
     open()
-    t.throws(() => open(), { reason: 'locked' }, `${text.length} bytes`)
+    t.throws(() => open(), /locked by/, `${text.length} bytes`)
   }
 })
 

@@ -40,9 +40,9 @@ t.test('leader epochs answer where an epoch ended', async (t) => {
   t.equal(cache.prepare(31), '/data/leader-epoch-checkpoint.tmp')
 })
 
-t.test('unreadable leader epochs are forgotten with a warning', async (t) => {
+t.test('unreadable leader epochs are ignored with a warning', async (t) => {
   const node = simulate(1).node('a')
   writeFile(node.host.disk, '/data/leader-epoch-checkpoint', '0\n1\nseven 3\n')
   t.same(new LeaderEpochCache(node.host, '/data').entries, [])
-  t.match(node.logger.events, [{ level: 'warn', message: 'leader epochs are forgotten' }])
+  t.match(node.logger.events, [{ level: 'warn', message: 'a damaged leader epoch checkpoint is ignored' }])
 })
