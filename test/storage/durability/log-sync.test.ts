@@ -1,4 +1,4 @@
-// Which appends share a sync, on a simulated machine whose disk takes 1 ms for one.
+// Which appends share an fsync, on a simulated disk where each fsync takes 1 ms.
 
 import t from 'tap'
 import { simulate } from '../../../host/simulated/simulation.ts'
@@ -65,7 +65,7 @@ t.test('what is appended to many logs in one turn is one round', async (t) => {
   }
 })
 
-t.test('a segment that ends is synced though nobody waits, outside of the rounds', async (t) => {
+t.test('a rolled segment is fsynced in the background, outside the rounds', async (t) => {
   const { simulation, commits, open } = setUp(4)
   const log = open(0)
   log.append(record(), 0, 'client')
@@ -77,7 +77,7 @@ t.test('a segment that ends is synced though nobody waits, outside of the rounds
   t.equal(log.recoveryPoint, 1)
 })
 
-t.test('a roll waits for no sync: the epochs of the segment are in their place when it is durable', async (t) => {
+t.test('a roll waits for no sync: the epoch checkpoint is in place when the segment is durable', async (t) => {
   const { simulation, node, disk, open } = setUp(5)
   const checkpoint = '/data/topic-0/leader-epoch-checkpoint'
   const log = open(0)

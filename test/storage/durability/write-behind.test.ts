@@ -1,10 +1,10 @@
-// Write-behind: which logs sync their own files though nobody has asked for it.
+// Write-behind: which logs fsync their own files in the background.
 
 import t from 'tap'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { append, losePower, open, record } from './journal/journaled-logs.ts'
 
-/** `synced`: the logs whose own files are synced from now on. A lap of the journal takes 8 MiB. */
+/** `synced` collects the logs that fsync their own files. One generation of the journal holds 8 MiB. */
 async function setUp() {
   const simulation = simulate(1)
   const node = simulation.node('a', { disk: { syncLatencyMs: [1, 1], writeLatencyMs: [0.1, 0.1] } })
@@ -20,7 +20,7 @@ async function setUp() {
   return { simulation, node, log, synced }
 }
 
-t.test('logs that are durable by the journal do, long before its lap ends', async (t) => {
+t.test('journaled logs write behind, long before the generation ends', async (t) => {
   const { simulation, node, log, synced } = await setUp()
   for (let round = 0; round < 120; round++) {
     for (const partition of [0, 1]) append(log(partition), 'v', 10_000)
@@ -33,8 +33,8 @@ t.test('logs that are durable by the journal do, long before its lap ends', asyn
 })
 
 const neighbours = [
-  { what: 'does beside one whose syncs are waited for', everyRounds: 1, syncCount: 4 },
-  { what: 'does not beside one that is synced now and then', everyRounds: 30, syncCount: 0 },
+  { what: 'writes behind next to a log with many awaited fsyncs', everyRounds: 1, syncCount: 4 },
+  { what: 'does not write behind next to a log with rare fsyncs', everyRounds: 30, syncCount: 0 },
 ]
 
 for (const { what, everyRounds, syncCount } of neighbours) {

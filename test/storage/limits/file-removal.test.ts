@@ -1,5 +1,5 @@
-// Removal in the background: nothing of it happens in the loop, large files go in steps, and a crash in between brings
-// nothing back.
+// Background removal: it never blocks the event loop, shrinks large files in steps, and a crash in between restores no
+// deleted file.
 
 import { linkSync, mkdtempSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -34,7 +34,7 @@ function setUp(seed: number) {
   return { simulation, node, disk, make, add, sizeOf }
 }
 
-t.test('a directory goes with all its files, a large one in steps', async (t) => {
+t.test('a directory is removed with all its files, a large one in steps', async (t) => {
   const { simulation, disk, make, add, sizeOf } = setUp(1)
   make('/data/t-0-delete/0.index', 1000)
   make('/data/t-0-delete/0.log', 100 * mebibyte)
@@ -51,7 +51,7 @@ t.test('a directory goes with all its files, a large one in steps', async (t) =>
   t.ok(disk.exists('/data/other'))
 })
 
-t.test('a file is not cut before its last name is durable', async (t) => {
+t.test('a file is not truncated before its rename is durable', async (t) => {
   for (let seed = 2; seed < 30; seed++) {
     const { simulation, node, make, add } = setUp(seed)
     make('/data/0.log', 64 * mebibyte)
@@ -87,7 +87,7 @@ t.test('a backup made of links keeps its bytes', async (t) => {
   t.equal(statSync(copy).size, 40 * mebibyte)
 })
 
-t.test('one after another; what fails is said, and keeps nothing else', async (t) => {
+t.test('removals run in order; a failure is logged and blocks no other', async (t) => {
   const { simulation, node, disk, make, add } = setUp(31)
   const { removeLater } = disk
   let underWay = 0
@@ -119,7 +119,7 @@ t.test('one after another; what fails is said, and keeps nothing else', async (t
   t.equal(node.logger.lines().filter((line) => /a file stays on disk/.test(line)).length, 1)
 })
 
-t.test('nothing is touched once it is not wanted any more', async (t) => {
+t.test('a cancelled removal touches nothing', async (t) => {
   const { simulation, disk, make, add, sizeOf } = setUp(32)
   let isOpen = true
   make('/data/t-0-delete/0.log', 100 * mebibyte)

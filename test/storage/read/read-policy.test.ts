@@ -1,7 +1,7 @@
 import t from 'tap'
 import { ReadPolicy } from '../../../storage/read/read-policy.ts'
 
-/** With a clock that stands still until it is told, and turns that end when they are told. */
+/** A policy whose clock and event-loop turns the test advances. */
 function world() {
   let nowMs = 1000
   let ends: (() => void)[] = []
@@ -66,7 +66,7 @@ t.test('after two slow reads of the loop the pool reads for a second, and has to
   inPool(segment, 0)
   inPool(other, 0)
   inLoop(segment, 5)
-  t.equal(policy.isLoop(segment, 100), true, 'one may be a thread that was not given its processor')
+  t.equal(policy.isLoop(segment, 100), true, 'a single slow read may be a descheduled thread')
   inLoop(segment, 5)
   t.equal(policy.isLoop(segment, 100), false)
   t.equal(policy.isLoop(other, 100), false)

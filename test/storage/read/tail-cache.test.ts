@@ -35,7 +35,7 @@ t.test('a slice of a slab counts with all the memory that it keeps', async (t) =
   t.equal(cache.size, 0)
 })
 
-t.test('memory that others hold a piece of when the tail lets go of it is known', async (t) => {
+t.test('a slab that is still retained elsewhere when the tail releases it is counted', async (t) => {
   const MIB = 1 << 20
   const slabs = new SlabPool()
   const tail = new Tail(new TailCache(8 * MIB))
@@ -96,7 +96,7 @@ t.test('the tail finds chunks by offset and drops the oldest of all logs first',
   t.equal(cache.size, 0)
 })
 
-t.test('a tail has no gaps: what is appended beyond its end begins it anew', async (t) => {
+t.test('a tail has no gaps: an append beyond its end clears it', async (t) => {
   const cache = new TailCache(1 << 20)
   const tail = new Tail(cache)
   tail.append(new Uint8Array(100), 5, 8)

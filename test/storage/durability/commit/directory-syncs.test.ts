@@ -1,4 +1,4 @@
-// Syncs of a directory that many logs share.
+// Coalesced fsyncs of a directory that many logs share.
 
 import t from 'tap'
 import { type DiskCallback, DiskError } from '../../../../host/disk.ts'
@@ -12,7 +12,7 @@ function setUp() {
   return { running, syncs, ends, sync }
 }
 
-t.test('one sync is for all names that were added before it began', async (t) => {
+t.test('one fsync covers all entries that were added before it began', async (t) => {
   const { running, syncs, ends, sync } = setUp()
   for (let count = 0; count < 3; count++) syncs.added('/data')
   sync('/data')
@@ -24,7 +24,7 @@ t.test('one sync is for all names that were added before it began', async (t) =>
   t.same([running.length, ends.length], [0, 3], 'what is durable is not synced again')
 })
 
-t.test('a name that is added while a sync runs waits for the next', async (t) => {
+t.test('an entry that is added during an fsync waits for the next', async (t) => {
   const { running, syncs, ends, sync } = setUp()
   syncs.added('/data')
   sync('/data')
@@ -37,18 +37,18 @@ t.test('a name that is added while a sync runs waits for the next', async (t) =>
   t.equal(ends.length, 3)
 })
 
-t.test('after a failure the names are not durable', async (t) => {
+t.test('after a failure the entries are not durable', async (t) => {
   const { running, syncs, ends, sync } = setUp()
   syncs.added('/data')
   sync('/data')
   sync('/data')
   running.shift()!(new DiskError('failed', '/data', 'no'))
-  t.same([running.length, ends], [1, ['failed']], 'who came later has a sync of his own')
+  t.same([running.length, ends], [1, ['failed']], 'a later caller gets its own fsync')
   running.shift()!(null)
   t.same(ends, ['failed', null])
 })
 
-t.test('a directory of one log alone is synced at each call', async (t) => {
+t.test('the directory of a single log is fsynced on every call', async (t) => {
   const { running, sync } = setUp()
   sync('/data/a-0')
   sync('/data/a-0')

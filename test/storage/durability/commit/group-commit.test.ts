@@ -3,7 +3,7 @@ import type { Timer, Timers } from '../../../../host/host.ts'
 import { GroupCommit, type Syncable } from '../../../../storage/durability/commit/group-commit.ts'
 import { WriteCoalescer } from '../../../../storage/durability/commit/write-coalescer.ts'
 
-/** Ends a turn when it is told to. */
+/** Timers whose event-loop turns the test ends. */
 class Turns implements Timers {
   #due: (() => void)[] = []
 
@@ -14,7 +14,7 @@ class Turns implements Timers {
     return { cancel() {} }
   }
 
-  /** The one timer there is goes off. */
+  /** Fires the only timer. */
   ring(): void {
     const run = this.#timer
     this.#timer = null
@@ -36,7 +36,7 @@ class Turns implements Timers {
   }
 }
 
-/** Logs what becomes of its sync; `end` ends it. */
+/** A log that records the events of its sync. `end` completes the sync. */
 class FakeLog implements Syncable {
   readonly #name: string
   readonly #events: string[]
@@ -58,7 +58,7 @@ class FakeLog implements Syncable {
   }
 
   finishSync(): void {
-    this.#events.push(`${this.#name} is told`)
+    this.#events.push(`${this.#name} finishes`)
   }
 }
 
@@ -69,7 +69,7 @@ function setUp(maxConcurrent: number) {
   return { turns, events, taken, commits: new GroupCommit(turns, maxConcurrent) }
 }
 
-t.test('what comes while a round is under way is synced together in the next', async (t) => {
+t.test('logs that are added during a round are fsynced together in the next', async (t) => {
   const { turns, events, taken, commits } = setUp(8)
   const [a, b, c, d] = ['a', 'b', 'c', 'd'].map((name) => new FakeLog(name, events)) as [
     FakeLog,
@@ -87,14 +87,14 @@ t.test('what comes while a round is under way is synced together in the next', a
   commits.add(d)
   b.end()
   turns.end()
-  t.same(taken(), ['b is told'], 'as soon as it has ended, and the round has not')
+  t.same(taken(), ['b finishes'], 'as soon as it has ended, and the round has not')
   a.end()
   turns.end()
-  t.same(taken(), ['a is told', 'c starts', 'd starts'])
+  t.same(taken(), ['a finishes', 'c starts', 'd starts'])
   c.end()
   d.end()
   turns.end()
-  t.same(taken(), ['c is told', 'd is told'])
+  t.same(taken(), ['c finishes', 'd finishes'])
   t.ok(turns.areQuiet)
   t.same([commits.roundCount, commits.startedCount], [2, 4])
 })
@@ -113,7 +113,7 @@ t.test('as many run at once as are allowed, first come, first served', async (t)
   t.equal(commits.roundCount, 1)
 })
 
-t.test('syncs that end at once do not nest, however many wait', async (t) => {
+t.test('syncs that complete synchronously do not recurse, however many wait', async (t) => {
   const { turns, events, taken, commits } = setUp(1)
   for (const isAwaited of [true, false]) {
     for (let index = 0; index < 50_000; index++) commits.add(new FakeLog('x', events, { endsAtOnce: true, isAwaited }))
@@ -148,10 +148,10 @@ t.test('logs that are written at the end of a turn are in the round that begins 
   b.end()
   writer.add({ ...writable, writeTurn: () => commits.add(a) })
   turns.end()
-  t.same(taken(), ['a is told', 'b is told', 'a starts'])
+  t.same(taken(), ['a finishes', 'b finishes', 'a starts'])
 })
 
-t.test('a bug in what one log tells does not stop the syncs of the others', async (t) => {
+t.test('a bug in the listener of one log does not stop the syncs of the others', async (t) => {
   const { turns, events, taken, commits } = setUp(8)
   const bad: Syncable = {
     isAwaited: true,
@@ -168,10 +168,10 @@ t.test('a bug in what one log tells does not stop the syncs of the others', asyn
   commits.add(next)
   t.throws(() => turns.end(), { message: 'assertion: a bug' })
   turns.end()
-  t.same(taken(), ['good starts', 'next starts', 'good is told'])
+  t.same(taken(), ['good starts', 'next starts', 'good finishes'])
 })
 
-t.test('syncs that nobody waits for run beside the rounds, two at once', async (t) => {
+t.test('background syncs run outside the rounds, two at a time', async (t) => {
   const { turns, events, taken, commits } = setUp(8)
   const unawaited = ['x', 'y', 'z', 'u'].map((name) => new FakeLog(name, events, { isAwaited: false }))
   const [x, y, z, u] = unawaited as [FakeLog, FakeLog, FakeLog, FakeLog]
@@ -183,18 +183,18 @@ t.test('syncs that nobody waits for run beside the rounds, two at once', async (
   a.end()
   commits.add(a)
   turns.end()
-  t.same(taken(), ['a is told', 'a starts'], 'the rounds go on')
+  t.same(taken(), ['a finishes', 'a starts'], 'the rounds go on')
   u.isAwaited = true
   commits.requestFlush(u)
   a.end()
   turns.end()
-  t.same(taken(), ['a is told', 'u starts'], 'somebody has come to wait for it')
+  t.same(taken(), ['a finishes', 'u starts'], 'promoted, because it is awaited')
   y.end()
   turns.end()
-  t.same(taken(), ['y is told', 'z starts'])
+  t.same(taken(), ['y finishes', 'z starts'])
   for (const log of [x, z, u]) log.end()
   turns.end()
-  t.same(taken(), ['x is told', 'z is told', 'u is told'])
+  t.same(taken(), ['x finishes', 'z finishes', 'u finishes'])
   t.ok(turns.areQuiet)
 })
 
@@ -210,12 +210,12 @@ t.test('a round that lasts long does not keep the next one from beginning', asyn
   commits.add(b)
   commits.add(c)
   turns.end()
-  t.same(taken(), ['b is told'])
+  t.same(taken(), ['b finishes'])
   turns.ring()
   t.same(taken(), ['b starts', 'c starts'])
   for (const log of [a, b, c]) log.end()
   turns.end()
-  t.same(taken(), ['a is told', 'b is told', 'c is told'])
+  t.same(taken(), ['a finishes', 'b finishes', 'c finishes'])
   turns.ring()
   t.same(taken(), [])
 })

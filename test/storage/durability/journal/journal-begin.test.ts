@@ -1,4 +1,4 @@
-// When the journal is begun, how much of it is made, and when one that is there already is used.
+// When the journal is created, how much of it is preallocated, and when existing files are reused.
 
 import t from 'tap'
 import { simulate } from '../../../../host/simulated/simulation.ts'
@@ -7,7 +7,7 @@ import { append, open } from './journaled-logs.ts'
 const FILES = ['/data/.milena-journal-0', '/data/.milena-journal-1']
 const options = { journalSize: 8 << 20, journalAfterSyncs: 5 }
 
-t.test('a part of it after a few syncs, all of it after many; and at once by the next run', async (t) => {
+t.test('a part is preallocated after a few fsyncs, the rest after many; the next run reuses it', async (t) => {
   const simulation = simulate(11)
   const node = simulation.node('a')
   const first = open(node, options)

@@ -1,4 +1,4 @@
-// What is under way in the journal when it is closed.
+// Closing the journal while records or preallocation are in flight.
 
 import t from 'tap'
 import { simulate } from '../../../../host/simulated/simulation.ts'
@@ -7,7 +7,7 @@ import type { JournalRecord } from '../../../../storage/durability/journal/journ
 import { createStorageEnvironment } from '../../../../storage/environment.ts'
 import { append, id, open } from './journaled-logs.ts'
 
-t.test('a write that the pool ends after the close is a failed one, and opens nothing', async (t) => {
+t.test('a pool write that completes after the close counts as failed, and opens no file', async (t) => {
   for (const isClean of [true, false]) {
     const simulation = simulate(10)
     const node = simulation.node('a', { disk: { syncLatencyMs: [1, 1], writeLatencyMs: [5, 5] } })
@@ -19,32 +19,32 @@ t.test('a write that the pool ends after the close is a failed one, and opens no
     journal.admits(1)
     await simulation.run(500)
     t.ok(journal.admits(1))
-    const told: string[] = []
+    const results: string[] = []
     const log = {
       fillEntry(record: JournalRecord) {
-        record.beginEntry(id, 0, told.length)
+        record.beginEntry(id, 0, results.length)
         record.append(new Uint8Array(100))
         record.endEntry()
-        return told.length + 1
+        return results.length + 1
       },
-      onJournaled: () => told.push('durable'),
-      onLeftOut: () => told.push('left out'),
+      onJournaled: () => results.push('durable'),
+      onLeftOut: () => results.push('left out'),
       syncOwnFile: () => {},
     }
     for (let writes = 0; writes < 2; writes++) environment.writer.policy.wroteInLoop(environment.writer.policy.now())
     journal.add(log, 100)
     await simulation.run(10)
-    t.same(told, ['durable'], 'by way of the pool')
+    t.same(results, ['durable'], 'by way of the pool')
     journal.add(log, 100)
     await simulation.run(1)
-    t.equal(journal.recordCount, 2, 'under way')
+    t.equal(journal.recordCount, 2, 'in flight')
     journal.close(isClean)
     let isQuiet = false
     void journal.quiet().then(() => {
       isQuiet = true
     })
     await simulation.run(1)
-    t.notOk(isQuiet, 'what is under way may come to the file')
+    t.notOk(isQuiet, 'the write in flight may still reach the file')
     const touched: string[] = []
     node.disk.fault = (operation, path) => {
       if (operation !== 'write') touched.push(`${operation} ${path}`)
@@ -52,12 +52,12 @@ t.test('a write that the pool ends after the close is a failed one, and opens no
     }
     await simulation.run(500)
     t.ok(isQuiet)
-    t.same(told, ['durable', 'left out'])
+    t.same(results, ['durable', 'left out'])
     t.same(touched, [])
   }
 })
 
-t.test('what waits behind two records when it is closed is left out', async (t) => {
+t.test('logs that wait behind two records at the close are left out', async (t) => {
   const simulation = simulate(12)
   const node = simulation.node('a', { disk: { syncLatencyMs: [10, 10] } })
   node.host.disk.makeDirectory('/data')
@@ -66,7 +66,7 @@ t.test('what waits behind two records when it is closed is left out', async (t) 
   journal.recovered()
   journal.admits(1)
   await simulation.run(500)
-  const told: string[] = []
+  const results: string[] = []
   const add = async (name: string) => {
     const log = {
       fillEntry(record: JournalRecord) {
@@ -75,8 +75,8 @@ t.test('what waits behind two records when it is closed is left out', async (t) 
         record.endEntry()
         return 1
       },
-      onJournaled: () => told.push(`${name} durable`),
-      onLeftOut: () => told.push(`${name} left out`),
+      onJournaled: () => results.push(`${name} durable`),
+      onLeftOut: () => results.push(`${name} left out`),
       syncOwnFile: () => {},
     }
     journal.add(log, 20_000)
@@ -86,10 +86,10 @@ t.test('what waits behind two records when it is closed is left out', async (t) 
   t.equal(journal.recordCount, 2)
   journal.close(false)
   await simulation.run(500)
-  t.same(told, ['a durable', 'b durable', 'c left out'])
+  t.same(results, ['a durable', 'b durable', 'c left out'])
 })
 
-t.test('a directory is let go of when the pool is done with the filling of its journal', async (t) => {
+t.test('a directory is released only after the preallocation in flight has completed', async (t) => {
   const simulation = simulate(10)
   const node = simulation.node('a', { disk: { syncLatencyMs: [1, 1], writeLatencyMs: [1, 1] } })
   const { directory, log } = open(node, { journalSize: 8 << 20, journalAfterSyncs: 5 })

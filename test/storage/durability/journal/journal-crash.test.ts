@@ -67,7 +67,7 @@ class Run {
     return this.#opened.directory.isOffline
   }
 
-  async life(where: string): Promise<void> {
+  async boot(where: string): Promise<void> {
     const { random, simulation, models } = this
     this.#where = where
     this.#doomed = null
@@ -107,7 +107,7 @@ class Run {
     return log
   }
 
-  /** For an operation or some of one kind, on the journal's files. */
+  /** Fails one to three operations of one kind on the journal's files. */
   #breakDisk(): void {
     const { random } = this
     const kind = random.pick(['sync', 'sync', 'write', 'open'] as const)
@@ -133,7 +133,7 @@ class Run {
       const size = random.pick([0, 100, 1000, 3000, 9000, 20_000])
       const { errorCode } = log.append(record(value, size), 1, 'client')
       if (errorCode !== ErrorCode.NONE) {
-        if (!this.#isOffline) throw new Error(`append answers ${errorCode}`)
+        if (!this.#isOffline) throw new Error(`append returns ${errorCode}`)
         return
       }
       models[partition]!.values.push(value)
@@ -158,14 +158,14 @@ class Run {
     try {
       this.#logs[partition]!.truncateTo(offset)
     } catch {
-      // The pool is still writing there, the journal of the life before has no room, or the disk is broken.
+      // Expected: a pool write is in flight, the previous run's journal has no room, or a fault is injected.
       return
     }
     model.values = model.values.slice(0, offset)
     model.durableEndOffset = Math.min(model.durableEndOffset, offset)
   }
 
-  /** Nobody is left waiting. */
+  /** Checks that every append eventually becomes durable. */
   async #drain(): Promise<void> {
     for (const log of this.#logs) log.requestSync()
     await this.simulation.run(DRAIN_MS)
@@ -193,8 +193,8 @@ t.test(`crashes, seeds ${firstSeed} to ${firstSeed + seedCount - 1}`, async (t) 
   const total = { replayed: 0, faults: 0, drains: 0 }
   for (let seed = firstSeed; seed < firstSeed + seedCount && t.passing(); seed++) {
     const run = new Run(t, seed)
-    for (let life = 0; life < 5 && t.passing(); life++) {
-      await run.life(`seed ${seed}, life ${life}`)
+    for (let boot = 0; boot < 5 && t.passing(); boot++) {
+      await run.boot(`seed ${seed}, boot ${boot}`)
       await run.end()
     }
     total.replayed += run.replayed

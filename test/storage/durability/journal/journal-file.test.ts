@@ -1,4 +1,4 @@
-// How the journal's files come to be, while it is used already.
+// Preallocation of the journal's files while the journal is already in use.
 
 import t from 'tap'
 import type { DiskError } from '../../../../host/disk.ts'
@@ -6,7 +6,7 @@ import { simulate } from '../../../../host/simulated/simulation.ts'
 import { JournalFile } from '../../../../storage/durability/journal/journal-file.ts'
 import { append, losePower, open, valuesOf } from './journaled-logs.ts'
 
-/** A machine whose journal is usable and not as long yet as it shall be, with logs that were the first in it. */
+/** A machine whose journal is open but not fully preallocated, with logs that have entries in it. */
 async function begin(seed: number) {
   const simulation = simulate(seed)
   const node = simulation.node('a', { disk: { syncLatencyMs: [1, 1], writeLatencyMs: [0.1, 0.1] } })
@@ -20,7 +20,7 @@ async function begin(seed: number) {
   return { simulation, node, logs, sizes, ...opened }
 }
 
-t.test('the first part of one file is enough to begin; the rest comes meanwhile', async (t) => {
+t.test('the first part of one file is enough to begin; the rest follows in the background', async (t) => {
   const { simulation, node, logs, log, sizes } = await begin(20)
   t.same(sizes(), [16_384, 0])
   t.ok(logs.every(({ durableEndOffset, recoveryPoint }) => durableEndOffset === 1 && recoveryPoint === 0))
@@ -38,7 +38,7 @@ t.test('the first part of one file is enough to begin; the rest comes meanwhile'
   t.equal(valuesOf(next.log(0)).length, 21)
 })
 
-t.test('where there is no room for the rest, it is tried again', async (t) => {
+t.test('preallocation is retried on a full disk', async (t) => {
   const { simulation, node, logs, sizes } = await begin(21)
   node.disk.fault = (operation, path) => (operation === 'write' && path.includes('journal') ? 'full' : null)
   await simulation.run(100)
@@ -50,14 +50,14 @@ t.test('where there is no room for the rest, it is tried again', async (t) => {
   t.same(sizes(), [32_768, 32_768])
 })
 
-t.test('a sync of the rest that fails may have been of records: the directory goes offline', async (t) => {
+t.test('a failed fsync of preallocation may have covered records: the directory goes offline', async (t) => {
   const { simulation, node, directory } = await begin(22)
   node.disk.fault = (operation, path) => (operation === 'sync' && path.includes('journal') ? 'failed' : null)
   await simulation.run(100)
   t.ok(directory.isOffline)
 })
 
-t.test('what a stop has left shorter is gone on with', async (t) => {
+t.test('a file that a stop has left shorter is extended', async (t) => {
   const { simulation, node, directory, sizes } = await begin(23)
   await simulation.complete(directory.close(1))
   t.same(sizes(), [16_384, 0])
@@ -75,7 +75,7 @@ t.test('what a stop has left shorter is gone on with', async (t) => {
   t.same(valuesOf(open(node).log(0)), ['first', 'second', 'third'])
 })
 
-t.test('what is lost while a file is filled is told to the sync of records beside it too', async (t) => {
+t.test('a writeback error during preallocation is also reported to the fsync of a record', async (t) => {
   const simulation = simulate(24)
   const node = simulation.node('a', { disk: { syncLatencyMs: [1, 1], writeLatencyMs: [0.1, 0.1] } })
   const file = new JournalFile(node.host.disk, '/journal')
@@ -101,7 +101,7 @@ t.test('what is lost while a file is filled is told to the sync of records besid
   file.close()
 })
 
-t.test('where no more files can be opened, the rest is tried again', async (t) => {
+t.test('preallocation is retried when no file descriptor is left', async (t) => {
   const { simulation, node, logs, sizes } = await begin(25)
   node.disk.fault = (operation, path) => (operation === 'open' && path.includes('journal') ? 'exhausted' : null)
   await simulation.run(100)
@@ -114,7 +114,7 @@ t.test('where no more files can be opened, the rest is tried again', async (t) =
   t.same(sizes(), [32_768, 32_768])
 })
 
-t.test('where no more files can be opened for the next lap, logs are synced in their own files', async (t) => {
+t.test('without a file descriptor for the next generation, logs fsync their own files', async (t) => {
   const { simulation, node, logs } = await begin(26)
   await simulation.run(500)
   let attempts = 0

@@ -1,4 +1,4 @@
-// The journal: which appends go through it, what comes back out of it after a crash, and what must not.
+// The journal: which appends go through it, what it replays after a crash, and what it must not replay.
 
 import t from 'tap'
 import type { SimulatedNode } from '../../../../host/simulated/node.ts'
@@ -9,11 +9,11 @@ import { createStorageEnvironment } from '../../../../storage/environment.ts'
 import { defaultLogConfig } from '../../../../storage/log/log-config.ts'
 import { append, id, losePower, open, record, valuesOf } from './journaled-logs.ts'
 
-/** A machine whose journal is in use from now on, with as many logs, each with two records in its own file. */
+/** A machine with an open journal, and logs that each have two records in their own file. */
 async function setUp(seed: number, logCount: number) {
   const simulation = simulate(seed)
   const node = simulation.node('a', { disk: { syncLatencyMs: [1, 1], writeLatencyMs: [0.1, 0.1] } })
-  // A log more begins to make it, after the files, ids and two directories of these in one round, and files in another.
+  // One more log triggers the journal's creation. Until then each log needs fsyncs of its files, id and directories.
   const opened = open(node, { journalAfterSyncs: 5 * logCount })
   const logs = Array.from({ length: logCount }, (_, partition) => opened.log(partition))
   await simulation.complete(opened.directory.whenRecovered())
@@ -47,7 +47,7 @@ t.test('small appends to twelve logs in one turn are one sync, and come back aft
   t.same(valuesOf(open(node).log(3)), ['first', 'second', 'third'])
 })
 
-t.test('one with much to write is synced in its own file', async (t) => {
+t.test('a large append is fsynced in the own file of its log', async (t) => {
   const { simulation, node, logs, commits } = await setUp(2, 1)
   const before = commits.startedCount
   append(logs[0]!, 'large', 50_000)
@@ -58,7 +58,7 @@ t.test('one with much to write is synced in its own file', async (t) => {
   t.ok(node.disk.bytes(fileOf(0)).length > 50_000)
 })
 
-t.test('new logs are in the journal alone, and begin anew from it', async (t) => {
+t.test('new logs are durable in the journal alone, and are recreated from it', async (t) => {
   const { simulation, node, log, commits } = await setUp(2, 1)
   const before = commits.startedCount
   const fresh = Array.from({ length: 20 }, (_, index) => log(100 + index))
@@ -79,7 +79,7 @@ t.test('new logs are in the journal alone, and begin anew from it', async (t) =>
   t.same(valuesOf(open(node).log(105)), ['fresh', 'more'])
 })
 
-t.test('a new log is found by its directory after a while, when it has rolled, and when it begins later', async (t) => {
+t.test('a new log gets a durable directory after a while, at a roll, and when its start moves', async (t) => {
   const { simulation, node, directory, log } = await setUp(2, 1)
   const [waits, rolls, cut, rests] = [log(4), log(5), log(6), log(7)]
   for (const each of [waits, rolls, cut]) append(each, 'first')
@@ -136,7 +136,7 @@ t.test('a stop syncs nothing of a log that was synced in the background since it
   )
 })
 
-t.test('what a crash has left of a deleted topic without its id is not taken for a new one', async (t) => {
+t.test('the remains of a deleted topic without its id are not mistaken for a new topic', async (t) => {
   const { simulation, node, log } = await setUp(2, 1)
   append(log(4), 'old')
   await simulation.run(100)
@@ -148,7 +148,7 @@ t.test('what a crash has left of a deleted topic without its id is not taken for
   t.ok(node.host.disk.list('/data').some(({ name }) => /^topic-4\..*-stray$/.test(name)))
 })
 
-t.test('the recovery point stays where the own file is synced, until the journal wants its room back', async (t) => {
+t.test('the recovery point follows the own file, which is fsynced when the journal needs space', async (t) => {
   const { simulation, logs } = await setUp(3, 1)
   const [log] = logs
   append(log!, 'third')
@@ -162,7 +162,7 @@ t.test('the recovery point stays where the own file is synced, until the journal
   t.ok(log!.recoveryPoint > 5, `${log!.recoveryPoint}`)
 })
 
-t.test('it is not written over before the own files have what is in it', async (t) => {
+t.test('a journal file is not overwritten before its records are durable in the logs', async (t) => {
   const { simulation, node, logs } = await setUp(10, 1)
   node.disk.fault = (operation, path) => (operation === 'sync' && path.includes('topic-') ? 'exhausted' : null)
   const [log] = logs
@@ -177,7 +177,7 @@ t.test('it is not written over before the own files have what is in it', async (
   t.equal(open(node).log(0).logEndOffset, durableEndOffset)
 })
 
-t.test('what was truncated does not come back, nor what was appended instead', async (t) => {
+t.test('truncated records are not replayed, after a partial or a full truncation', async (t) => {
   const { simulation, node, logs } = await setUp(4, 2)
   for (const value of ['a', 'b', 'c']) {
     append(logs[0]!, value)
@@ -195,7 +195,7 @@ t.test('what was truncated does not come back, nor what was appended instead', a
   t.match(open(node).log(0), { logStartOffset: 10, logEndOffset: 10 })
 })
 
-t.test('after a clean stop nothing comes out of it, whoever has been there meanwhile', async (t) => {
+t.test('nothing is replayed after a clean stop, even if another broker has crashed since', async (t) => {
   const { simulation, node, logs, directory } = await setUp(5, 1)
   append(logs[0]!, 'third!')
   await simulation.run(10)
@@ -210,7 +210,7 @@ t.test('after a clean stop nothing comes out of it, whoever has been there meanw
   t.same(valuesOf(open(node).log(0)), ['first', 'second'])
 })
 
-t.test('another broker has gone on with the log after a crash: its records stay', async (t) => {
+t.test('another broker has appended to the log after a crash: its records stay', async (t) => {
   const { simulation, node, logs } = await setUp(6, 1)
   for (const value of ['third', 'fourth']) {
     append(logs[0]!, value)
@@ -229,7 +229,7 @@ t.test('another broker has gone on with the log after a crash: its records stay'
   t.same(valuesOf(open(node).log(0)), ['first', 'second', 'OTHER'])
 })
 
-t.test('a gap in which the journal has batches was not made by compaction', async (t) => {
+t.test('a gap that the journal has batches for is not mistaken for compaction', async (t) => {
   const { simulation, node, logs } = await setUp(16, 1)
   append(logs[0]!, 'third')
   await simulation.run(10)
@@ -242,7 +242,7 @@ t.test('a gap in which the journal has batches was not made by compaction', asyn
   t.same(valuesOf(open(node).log(0, { cleanupPolicy: ['compact'] })), ['first', 'second', 'third'])
 })
 
-t.test('a log that cannot be opened at a start finds it at the next', async (t) => {
+t.test('the entries of a log that cannot be opened are kept for the next start', async (t) => {
   const { simulation, node, logs } = await setUp(7, 2)
   for (const log of logs) append(log, 'third')
   await simulation.run(10)
@@ -261,7 +261,7 @@ t.test('a log that cannot be opened at a start finds it at the next', async (t) 
   t.same(valuesOf(open(node).log(1)), ['first', 'second', 'third'])
 })
 
-t.test('so it is when a stop comes between, though only the journal knows of the log', async (t) => {
+t.test('those entries also survive a stop, even if only the journal knows the log', async (t) => {
   const { simulation, node, log } = await setUp(17, 1)
   append(log(100), 'fresh')
   await simulation.run(100)
@@ -278,7 +278,7 @@ t.test('so it is when a stop comes between, though only the journal knows of the
   t.same(valuesOf(open(node).log(100)), ['fresh'])
 })
 
-t.test('switched off after a crash, it is emptied and gone', async (t) => {
+t.test('a journal that is disabled after a crash is replayed and removed', async (t) => {
   const { simulation, node, logs } = await setUp(8, 1)
   append(logs[0]!, 'third')
   await simulation.run(10)
@@ -290,7 +290,7 @@ t.test('switched off after a crash, it is emptied and gone', async (t) => {
   t.notOk(node.host.disk.exists('/data/.milena-journal-0'))
 })
 
-t.test('a failed write leaves it to the own files; a failed sync takes the directory offline', async (t) => {
+t.test('a failed write falls back to the own files; a failed fsync takes the directory offline', async (t) => {
   const { simulation, node, logs, directory } = await setUp(9, 2)
   node.disk.fault = (operation, path) => (operation === 'write' && path.includes('journal') ? 'failed' : null)
   for (const log of logs) append(log, 'third')
@@ -316,7 +316,7 @@ t.test('a failed write leaves it to the own files; a failed sync takes the direc
   )
 })
 
-/** As if another broker had been there after a loss of power: it found the log's own file and went on with `values`. */
+/** Simulates another broker that, after a power loss, found the log's own file and appended `values`. */
 function goOnElsewhere(node: SimulatedNode, values: readonly string[]): void {
   const other = createStorageEnvironment(node.host)
   const alone = LogDirectory.open({ environment: other, path: '/other', nodeId: 1, clusterId: null })
@@ -329,7 +329,7 @@ function goOnElsewhere(node: SimulatedNode, values: readonly string[]): void {
   file.close()
 }
 
-t.test('what did not fit after one crash does not stand in the way after the next', async (t) => {
+t.test('entries that did not fit after one crash do not block the replay after the next', async (t) => {
   const { simulation, node, logs } = await setUp(11, 2)
   append(logs[0]!, 'third')
   await simulation.run(10)
@@ -349,7 +349,7 @@ t.test('what did not fit after one crash does not stand in the way after the nex
   t.same(valuesOf(open(node).log(0)), ['first', 'second', 'OTHER', 'in the journal'])
 })
 
-t.test('another broker has gone on with the log, and deleted what it wrote: its history counts', async (t) => {
+t.test('another broker has appended to the log and deleted those records: its history wins', async (t) => {
   const { simulation, node, logs } = await setUp(12, 1)
   for (const value of ['third', 'fourth']) {
     append(logs[0]!, value)

@@ -1,4 +1,4 @@
-// For tests of the journal: a log directory on a simulated machine, small appends to its logs, and what is in them.
+// Helpers for journal tests: a log directory on a simulated machine, small appends, and reading them back.
 
 import type { SimulatedNode } from '../../../../host/simulated/node.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -54,7 +54,7 @@ export function valuesOf(log: Log): string[] {
   return values
 }
 
-/** What is not synced is lost: every file as its last sync has left it. */
+/** A crash that resets every file to its last fsync, followed by a restart. */
 export function losePower(node: SimulatedNode): void {
   node.disk.random.pick = () => 0 as never
   node.crash()

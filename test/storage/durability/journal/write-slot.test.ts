@@ -1,4 +1,4 @@
-// Two records of the journal at one time: what waits for the one under way, and what does not.
+// Two journal records in flight at once: which appends wait for the first, and which do not.
 
 import t from 'tap'
 import type { SimulatedNode } from '../../../../host/simulated/node.ts'
@@ -18,7 +18,7 @@ async function start(seed: number) {
   return { simulation, node, logs, ...opened }
 }
 
-/** Of the journal. */
+/** Fails the next fsync of a journal file. */
 function failNextSync(node: SimulatedNode): void {
   let faults = 0
   node.disk.fault = (operation, path) => {
@@ -28,7 +28,7 @@ function failNextSync(node: SimulatedNode): void {
   }
 }
 
-t.test('a little that comes while a record is synced waits for it, much does not', async (t) => {
+t.test('few bytes wait for the record in flight, many start a second one', async (t) => {
   const { simulation, logs, directory } = await start(21)
   const [a, b, c] = logs
   const before = directory.journalRecordCount
@@ -47,7 +47,7 @@ t.test('a little that comes while a record is synced waits for it, much does not
   t.same([a.durableEndOffset, b.durableEndOffset, c.durableEndOffset], [3, 3, 3])
 })
 
-t.test('a record is there after a crash, whether or not the one before it is', async (t) => {
+t.test('a record survives a crash, whether or not the previous one does', async (t) => {
   const { simulation, node, logs } = await start(22)
   const [a, b, c] = logs
   append(a, 'under way')
@@ -63,7 +63,7 @@ t.test('a record is there after a crash, whether or not the one before it is', a
   t.same(valuesOf(next.log(1)), ['first', 'second', 'much'])
 })
 
-t.test('a failed sync takes the directory offline, also those whose record is synced beside it', async (t) => {
+t.test('a failed fsync takes the directory offline, with the logs of a concurrent record', async (t) => {
   const { simulation, node, logs } = await start(23)
   const [a, b] = logs
   const failed: string[] = []
@@ -80,7 +80,7 @@ t.test('a failed sync takes the directory offline, also those whose record is sy
   t.same(failed.sort(), ['0', '1', '2'])
 })
 
-t.test('a truncation whose sync fails takes the directory offline, and the record under way with it', async (t) => {
+t.test('a truncation whose sync fails takes the directory offline, and the record in flight with it', async (t) => {
   const { simulation, node, logs, directory } = await start(24)
   const [a, b] = logs
   append(a, 'under way')
