@@ -1,5 +1,5 @@
-// What a new cluster begins with: what Kafka 4.4's storage tool and its first controller write. A metadata log that is
-// not empty is taken as it is.
+// The first records of a new cluster, as Kafka 4.4's storage tool and first controller write them. A metadata log that
+// already has records is not changed.
 
 import { isControl, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
@@ -18,14 +18,14 @@ const TRANSACTIONS_METADATA_VERSION = 13
 export function featureRecords(): MetadataRecord[] {
   const version = PRODUCTION_METADATA_VERSION
   const make = (name: string, featureLevel: number) => newRecord('FeatureLevelRecord', version, { name, featureLevel })
-  // kraft.version stands in control records of the log, not among the features.
+  // kraft.version is stored in control records of the log, not in a feature record.
   const others = FEATURES.filter(({ name }) => name !== 'metadata.version' && name !== 'kraft.version')
   return [make('metadata.version', version), ...others.map(({ name, max }) => make(name, max))]
 }
 
 /**
- * What the first controller writes, from what the storage tool left (null: nothing). All or nothing, and so a metadata
- * transaction: a cluster never runs with half of its features.
+ * The first controller's records, built from the storage tool's snapshot (null if there is none). They form a metadata
+ * transaction, so that a cluster never runs with half of its features.
  */
 export function bootstrapRecords(formatted: Uint8Array | null, minInsyncReplicas: string): MetadataRecord[] {
   const given = formatted === null ? [] : snapshotRecords(formatted)

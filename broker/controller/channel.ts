@@ -1,4 +1,4 @@
-// The channel of a broker whose controller is in its own process: calls instead of a socket.
+// The channel to a controller in the broker's own process: method calls instead of a socket.
 
 import type { Host } from '../../host/host.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'

@@ -1,5 +1,5 @@
-// Client quotas set and removed (KIP-546). One entity's failure leaves the others alone; within an entity nothing
-// changes when one value is wrong. Source: ClientQuotaControlManager (4.4).
+// Sets and removes client quotas (KIP-546). Each entity succeeds or fails on its own, and one invalid value fails its
+// whole entity. Source: ClientQuotaControlManager (4.4).
 
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
@@ -16,7 +16,7 @@ type Operation = RequestOf<'AlterClientQuotas'>['entries'][number]['ops'][number
 
 const USER_QUOTAS: readonly string[] = [QUOTA.produce, QUOTA.fetch, QUOTA.request, QUOTA.mutations]
 const IP_QUOTAS: readonly string[] = [QUOTA.connections]
-/** Bytes and connections come whole. */
+/** Quotas of bytes and of connections must be integers. */
 const WHOLE: readonly string[] = [QUOTA.produce, QUOTA.fetch, QUOTA.connections]
 
 export function alterClientQuotas(state: ControllerState, request: RequestOf<'AlterClientQuotas'>): Decision<Response> {
@@ -28,10 +28,10 @@ export function alterClientQuotas(state: ControllerState, request: RequestOf<'Al
     const done = results.has(key)
       ? invalid(`Ignoring duplicate entity ${shown(entity)}`)
       : alterEntity(state, entity, ops)
-    const wrong = 'errorCode' in done ? done : NO_ERROR
+    const error = 'errorCode' in done ? done : NO_ERROR
     if (!('errorCode' in done)) records.push(...done)
     const parts = entity.map(({ entityType, entityName }) => ({ entityType, entityName }))
-    results.set(key, { ...wrong, entity: sortedEntity(parts) })
+    results.set(key, { ...error, entity: sortedEntity(parts) })
   }
   const response = { throttleTimeMs: 0, entries: [...results.values()] }
   return { records: request.validateOnly ? [] : records, response }
@@ -62,8 +62,8 @@ function alterEntity(
       if (current !== undefined) records.push(make('ClientQuotaRecord', { entity, key, value: 0, remove: true }))
       continue
     }
-    const wrong = valueError(key, value, allowed)
-    if (wrong !== null) return wrong
+    const error = valueError(key, value, allowed)
+    if (error !== null) return error
     if (current !== value) records.push(make('ClientQuotaRecord', { entity, key, value, remove: false }))
   }
   return records
@@ -81,7 +81,7 @@ function entityError(entity: QuotaEntity): ApiError | null {
   }
   if (!types.includes(ENTITY.ip)) return null
   if (types.length > 1) return invalid('An ip is no part of an entity with a user or client-id')
-  // Kafka would also look up the name of a host, once, and take its address of that moment.
+  // Kafka also accepts a host name, which it resolves only once.
   const address = entity[0]?.entityName ?? null
   if (address === null || isAddress(address)) return null
   return invalid(`${address} is not a valid IP.`)

@@ -1,4 +1,4 @@
-// Whether the configs of a resource are valid, all of them together, in Kafka's codes and words. Source:
+// Validates a resource's configs as a whole, with Kafka's error codes and messages. Source:
 // ControllerConfigurationValidator, LogConfig.validate, GroupConfig.validate, ClientMetricsConfigs.validate.
 
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
@@ -50,8 +50,8 @@ export function topicConfigError(state: ControllerState, _topic: string, values:
   for (const [name, value] of values) {
     const row = topicConfigRow(name)
     if (row === undefined) return invalid(`Unknown topic config name: ${name}`)
-    const wrong = configFault(name, row, value ?? '')
-    if (wrong !== null) return invalid(wrong)
+    const error = configFault(name, row, value ?? '')
+    if (error !== null) return invalid(error)
     own.set(name, value ?? '')
   }
   const config = state.config.topicValues(own)
@@ -73,7 +73,7 @@ export function nullConfigs(names: readonly string[]): ApiError {
   return apiError(ErrorCode.INVALID_CONFIG, `Null value not supported for topic configs: ${names.join(',')}`)
 }
 
-/** Values of brokers are checked by the broker itself, which knows what it can change. */
+/** Broker configs are validated by the broker, which knows which of them it can change. */
 function brokerNameError(name: string): ApiError | null {
   if (name === '') return null
   if (!/^[+-]?\d+$/.test(name)) {
@@ -86,13 +86,13 @@ function rowsError(table: ConfigTable, kind: string, values: Values): ApiError |
   for (const [name, value] of values) {
     const row = Object.hasOwn(table, name) ? table[name] : undefined
     if (row === undefined) return apiError(ErrorCode.INVALID_CONFIG, `Unknown ${kind} config name: ${name}`)
-    const wrong = configFault(name, row, value ?? '')
-    if (wrong !== null) return apiError(ErrorCode.INVALID_CONFIG, wrong)
+    const error = configFault(name, row, value ?? '')
+    if (error !== null) return apiError(ErrorCode.INVALID_CONFIG, error)
   }
   return null
 }
 
-/** Keys of a group that brokers bound with properties of their own, such as group.consumer.min.session.timeout.ms. */
+/** Group configs that broker properties limit, such as group.consumer.min.session.timeout.ms. */
 const GROUP_BOUNDED = [
   ['consumer', 'session.timeout.ms'],
   ['consumer', 'heartbeat.interval.ms'],
@@ -108,7 +108,7 @@ const GROUP_BOUNDED = [
   ['streams', 'assignment.interval.ms'],
 ] as const
 
-/** Those with a bound on one side, and the property that is the bound. */
+/** Group configs with a limit on one side only, and the property that sets the limit. */
 const GROUP_BOUNDED_ABOVE = [
   ['streams.num.standby.replicas', 'group.streams.max.standby.replicas'],
   ['streams.num.warmup.replicas', 'group.streams.max.warmup.replicas'],
@@ -117,8 +117,8 @@ const GROUP_BOUNDED_BELOW = [['streams.task.offset.interval.ms', 'group.streams.
 
 function groupConfigError(state: ControllerState, name: string, values: Values): ApiError | null {
   if (name === '') return apiError(ErrorCode.INVALID_REQUEST, 'Default group resources are not allowed.')
-  const wrong = rowsError(groupConfigs, 'group', values)
-  if (wrong !== null) return wrong
+  const error = rowsError(groupConfigs, 'group', values)
+  if (error !== null) return error
   for (const [kind, key] of GROUP_BOUNDED) {
     const text = values.get(`${kind}.${key}`)
     if (text === undefined || text === null) continue
@@ -161,7 +161,7 @@ function streamsError(state: ControllerState, values: Values): ApiError | null {
   return apiError(ErrorCode.INVALID_CONFIG, `${message}[${known.join(', ')}].`)
 }
 
-/** Sessions must be longer than the time between heartbeats; what a group leaves out is the server's. */
+/** The session timeout must exceed the heartbeat interval. A value that the group does not set is the broker's. */
 function heartbeatError(state: ControllerState, values: Values): ApiError | null {
   for (const kind of ['consumer', 'share', 'streams']) {
     const session = `${kind}.session.timeout.ms`
@@ -181,8 +181,8 @@ function deadLetterError(values: Values): ApiError | null {
   if (topic === '') return null
   const invalid = (why: string) => apiError(ErrorCode.INVALID_CONFIG, `${key} - DLQ topic name ${why}`)
   if (topic.startsWith('__')) return invalid("must not start with '__'")
-  const wrong = topicNameError(topic)
-  return wrong === null ? null : invalid(`is not valid: ${wrong}`)
+  const error = topicNameError(topic)
+  return error === null ? null : invalid(`is not valid: ${error}`)
 }
 
 const MIN_INTERVAL_MS = 100
@@ -196,8 +196,8 @@ function clientMetricsError(name: string, values: Values): ApiError | null {
   if (unknown !== undefined) {
     return apiError(ErrorCode.INVALID_REQUEST, `Unknown client metrics configuration: ${unknown}`)
   }
-  const wrong = rowsError(clientMetricsConfigs, 'client metrics', values)
-  if (wrong !== null) return wrong
+  const error = rowsError(clientMetricsConfigs, 'client metrics', values)
+  if (error !== null) return error
   const interval = Number(values.get('interval.ms') ?? MIN_INTERVAL_MS)
   if (interval < MIN_INTERVAL_MS || interval > MAX_INTERVAL_MS) {
     const bounds = `interval must be between ${MIN_INTERVAL_MS} and ${MAX_INTERVAL_MS} (1 hour)`

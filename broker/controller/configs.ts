@@ -1,5 +1,5 @@
-// Dynamic configs of topics, brokers, groups and client metrics: altered one by one, or replaced as a whole by the
-// older request. One resource's failure leaves the others alone; within a resource nothing changes when one key fails.
+// Dynamic configs of topics, brokers, groups and client metrics. IncrementalAlterConfigs changes single keys, and
+// AlterConfigs replaces all. Each resource succeeds or fails on its own, and one invalid key fails its whole resource.
 // Source: ConfigurationControlManager.
 
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
@@ -57,12 +57,12 @@ function alter<R extends { readonly resourceType: number; readonly resourceName:
   for (const resource of resources) {
     const { resourceType, resourceName } = resource
     const changes = changesOf(resource)
-    const wrong = 'errorCode' in changes ? changes : changesError(state, resourceType, resourceName, changes)
-    responses.push({ resourceType, resourceName, ...(wrong ?? NO_ERROR) })
-    if (wrong !== null || validateOnly || 'errorCode' in changes) continue
+    const error = 'errorCode' in changes ? changes : changesError(state, resourceType, resourceName, changes)
+    responses.push({ resourceType, resourceName, ...(error ?? NO_ERROR) })
+    if (error !== null || validateOnly || 'errorCode' in changes) continue
     const current = state.image.configs.of(resourceType, resourceName)
     for (const [name, value] of changes) {
-      // A broker reloads files that a value names when it is set again: brokers get a record for no change too.
+      // An unchanged broker config still gets a record: setting it again makes the broker reload the file it names.
       if (resourceType !== RESOURCE.broker && (current.get(name) ?? null) === value) continue
       records.push(make('ConfigRecord', { resourceType, resourceName, name, value }))
       const isOfTopics = resourceType === RESOURCE.topic || (resourceType === RESOURCE.broker && resourceName === '')
@@ -74,7 +74,7 @@ function alter<R extends { readonly resourceType: number; readonly resourceName:
   return { records, response: { throttleTimeMs: 0, responses } }
 }
 
-/** Of other resources Kafka's controller does not know what is a list. */
+/** Kafka's controller knows the types of topic and broker configs only, so no other config counts as a list. */
 function rowOf(type: number, name: string): ConfigRow | undefined {
   if (type === RESOURCE.topic) return topicConfigRow(name)
   return type === RESOURCE.broker ? brokerConfigRow(name) : undefined
@@ -104,14 +104,14 @@ function incrementalChanges(state: ControllerState, resource: Resource): Changes
         break
       }
       default:
-        // As Kafka, which fails on it.
+        // Kafka responds to an unknown operation with this error.
         return apiError(ErrorCode.UNKNOWN_SERVER_ERROR, null)
     }
   }
   return changes
 }
 
-/** Bytes of a string in a record. */
+/** The longest string that a metadata record can hold, in bytes. */
 const MAX_VALUE_SIZE = 32_767
 
 function changesError(state: ControllerState, type: number, name: string, changes: Changes): ApiError | null {

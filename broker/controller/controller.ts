@@ -1,8 +1,8 @@
-// The active controller: takes requests one by one, has the pure part decide (the deciders below, a
-// file a subject), appends the records to the quorum's log, replays them at once into its own image, and answers when
-// they are committed. Brokers see what is committed only, by fetching the log.
+// The active controller. It passes each request to a decider, appends the resulting records to the quorum's log,
+// replays them into its own image at once, and responds when they are committed. Brokers fetch the log and see only
+// committed records.
 //
-//   request ──▶ decide(state, request) ──▶ records ──▶ quorum.append ──▶ replay ──▶ … committed ──▶ answer
+//   request ──▶ decide(state, request) ──▶ records ──▶ quorum.append ──▶ replay ──▶ … committed ──▶ response
 //                  ▲                                                        │
 //                  └────────────────────── image ◀──────────────────────────┘
 
@@ -69,7 +69,7 @@ const deciders: { readonly [Name in ControllerApi]: Decide<Name> } = {
 }
 
 interface Waiting {
-  /** The answer leaves when the high watermark is above. */
+  /** The response is sent when the high watermark has passed this offset. */
   readonly offset: number
   readonly resolve: () => void
   readonly reject: (error: Error) => void
@@ -79,7 +79,7 @@ export interface ControllerOptions {
   readonly host: Host
   readonly quorum: Quorum
   readonly clusterId: string
-  /** The controller's own: it takes the dynamic values of the image as it is appended to, not as brokers see it. */
+  /** A separate instance from the broker's: its dynamic values include records that are not committed yet. */
   readonly config: BrokerConfig
 }
 
@@ -95,7 +95,7 @@ export class Controller {
   /** When each kind of scheduled election last ran, on the monotonic clock. */
   readonly #electedAtMs: { preferred: number; missing: number }
   #replay: MetadataReplay
-  /** Images after appends that are not committed, the last committed one before them. */
+  /** The last committed image, followed by the image after each uncommitted append. */
   #images: MetadataImage[] = []
   #waiting: Waiting[] = []
   readonly #commitListeners = new Set<() => void>()
@@ -128,7 +128,7 @@ export class Controller {
     this.#scheduleTick()
   }
 
-  /** All that was appended, committed or not. */
+  /** The image of all appended records, committed or not. */
   get image(): MetadataImage {
     return this.#replay.image
   }
@@ -148,7 +148,7 @@ export class Controller {
     this.#sessions.sawMetadata(brokerId, offset - 1)
   }
 
-  /** Called whenever more is committed, until the returned function is called. */
+  /** Calls the listener whenever the high watermark advances, until the returned function is called. */
   onCommit(listener: () => void): () => void {
     this.#commitListeners.add(listener)
     return () => this.#commitListeners.delete(listener)
@@ -158,12 +158,12 @@ export class Controller {
     return this.#stopped !== null
   }
 
-  /** null: it decides. */
+  /** Why the controller has stopped; null while it is active. */
   get stopReason(): string | null {
     return this.#stopped
   }
 
-  /** What waits is refused. The quorum stays open. */
+  /** Rejects the pending requests. The quorum stays open. */
   close(): void {
     this.#stop('the controller is closed')
   }
@@ -186,7 +186,7 @@ export class Controller {
         this.#electedAtMs.missing = Number.NEGATIVE_INFINITY
       }
     }
-    // Without records too: the answer may rest on what others have appended.
+    // A response without records waits too, because it may depend on uncommitted records of other requests.
     await this.#whenCommitted(this.image.offset)
     return response
   }
@@ -213,7 +213,7 @@ export class Controller {
     try {
       lastOffset = this.quorum.append(records, divisible)
     } catch (error) {
-      // Of several batches some may be in the log.
+      // A divisible append may have written some of its batches.
       this.#catchUp()
       throw error
     }
@@ -236,7 +236,7 @@ export class Controller {
     const { highWatermark } = this.quorum
     const done = this.#waiting.filter(({ offset }) => offset < highWatermark)
     this.#waiting = this.#waiting.filter(({ offset }) => offset >= highWatermark)
-    // The last committed image stays, to go back to.
+    // The last committed image is kept for a rollback.
     while (this.#images.length > 1 && this.#images[1]!.offset < highWatermark) this.#images.shift()
     for (const { resolve } of done) resolve()
     for (const listener of [...this.#commitListeners]) listener()
@@ -244,7 +244,7 @@ export class Controller {
     if (committed !== undefined && committed.offset < highWatermark) this.#snapshotter.consider(committed)
   }
 
-  /** Back to what the log still has. */
+  /** Rolls the image back to the records that are still in the log. */
   #failed(error: Error, final: boolean): void {
     this.#host.logger.error('metadata log cannot be written', { error: error.message, final })
     const end = this.quorum.logEndOffset
@@ -259,7 +259,7 @@ export class Controller {
     if (final) this.#stop(error.message)
   }
 
-  /** The image becomes that of the whole log again, with what the quorum wrote, or a part of what was in pieces. */
+  /** Replays records that the image lacks: the quorum's control records, or the first batches of a failed append. */
   #catchUp(): void {
     if (this.quorum.logEndOffset <= this.image.offset + 1) return
     const before = this.image
@@ -289,7 +289,7 @@ export class Controller {
     for (const listener of [...this.#commitListeners]) listener()
   }
 
-  /** The newest snapshot and the log behind it; of a new cluster, what it begins with. */
+  /** Loads the newest snapshot and the log after it, and bootstraps a new cluster. */
   #load(): LoadedSizes {
     const { quorum } = this
     const latest = quorum.latestSnapshot
@@ -299,7 +299,7 @@ export class Controller {
       this.#replay.addSnapshot(bytes, latest)
       next = Math.max(next, latest.endOffset)
     } else if (next > 0) {
-      throw new Error(`assertion: the metadata log begins at offset ${next}, without a snapshot of what was before`)
+      throw new Error(`assertion: the metadata log begins at offset ${next}, without a snapshot of the earlier records`)
     }
     let logSize = 0
     quorum.replay(next, (batches) => {
@@ -314,13 +314,13 @@ export class Controller {
       this.#append(bootstrapRecords(quorum.bootstrapSnapshot, minIsr), false)
     }
     this.#config.apply(this.image.configs, null)
-    // One that was alive gets a whole session to be heard of. This node's own is over: its next process is here.
+    // Unfenced brokers get a full session. This node's broker gets none, because it has restarted with the controller.
     for (const { id, epoch, fenced } of this.image.brokers.values())
       if (!fenced && id !== quorum.nodeId) this.#sessions.touch(id, epoch)
     const { unknown } = this.image
     if (unknown.length > 0) {
       const types = [...new Set(unknown.map(({ apiKey, version }) => `${apiKey}v${version}`))].join(' ')
-      this.#host.logger.warn('metadata records of types that are not known are kept', { count: unknown.length, types })
+      this.#host.logger.warn('metadata records of unknown types are preserved', { count: unknown.length, types })
     }
     return { snapshot: bytes?.length ?? 0, log: logSize }
   }

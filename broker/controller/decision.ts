@@ -1,5 +1,5 @@
-// What the controller's pure part sees and says. A function from state and request to records and an answer; nothing
-// changes but by the replay of the records, and the answer leaves when they are committed.
+// The input and output of a decider: a function from state and request to records and a response. The metadata changes
+// only by replaying the records, and the response is sent when they are committed.
 
 import type { ApiError } from '../../protocol/api-error.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -13,20 +13,20 @@ import type { Quorum } from './quorum.ts'
 import type { Sessions } from './sessions.ts'
 
 export interface ControllerState {
-  /** All records appended so far are in it, committed or not: the next decision follows from the one before. */
+  /** Includes uncommitted records, so that each decision builds on the previous one. */
   readonly image: MetadataImage
-  /** Where the first of the decision's records will stand. */
+  /** The offset that the decision's first record will get. */
   readonly nextOffset: number
   readonly clusterId: string
-  /** Of the controller's node: defaults for topics, with the dynamic values of the image. */
+  /** The configuration of the controller's node, with the image's dynamic values. It supplies topic defaults. */
   readonly config: BrokerConfig
   readonly sessions: Sessions
-  /** Where the metadata log stands, and who votes on it. */
+  /** The offsets and the voters of the metadata log. */
   readonly quorum: Pick<Quorum, 'nodeId' | 'leaderEpoch' | 'logEndOffset' | 'highWatermark' | 'voters'>
   readonly observers: Observers
-  /** What the client's quota lets it create and delete. */
+  /** The client's quota for creating and deleting partitions. */
   readonly mutations: Mutations
-  /** Milliseconds of the wall clock. */
+  /** Wall-clock time in milliseconds. */
   readonly now: number
   readonly newUuid: () => string
   /** An integer in [0, below). */
@@ -36,15 +36,15 @@ export interface ControllerState {
 export interface Decision<Response> {
   readonly records: readonly MetadataRecord[]
   readonly response: Response
-  /** Nothing happens, and the answer says so: it need not wait for what others have appended. */
+  /** The response changes nothing and does not wait for the commit of other requests' records. */
   readonly isRoutine?: boolean
   /** The records need not take effect together: more than one batch may carry them. */
   readonly divisible?: true
-  /** The voters, which stood in a property, are to stand in the log from here on (kraft.version 1). */
+  /** The voters move from the static configuration into the log (kraft.version 1). */
   readonly statesVoters?: boolean
 }
 
-/** The client has created and deleted more partitions than its quota lets it (KIP-599). */
+/** The client has exceeded its quota for creating and deleting partitions (KIP-599). */
 export const QUOTA_EXCEEDED: ApiError = {
   errorCode: ErrorCode.THROTTLING_QUOTA_EXCEEDED,
   errorMessage: null,
@@ -52,13 +52,13 @@ export const QUOTA_EXCEEDED: ApiError = {
 
 export const NO_ERROR = { errorCode: ErrorCode.NONE, errorMessage: null }
 
-/** Makes records in the versions of the cluster's metadata.version. */
+/** Builds records in the versions that the cluster's metadata.version requires. */
 export function recordMaker(image: MetadataImage) {
   return <Type extends MetadataRecordType>(type: Type, value: Parameters<typeof newRecord<Type>>[2]): MetadataRecord =>
     newRecord(type, image.metadataVersion, value)
 }
 
-/** Whether new replicas may lead on the broker. */
+/** Whether the broker is registered, unfenced and not in controlled shutdown. */
 export function isActive(broker: BrokerImage | undefined): boolean {
   return broker !== undefined && !broker.fenced && !broker.inControlledShutdown
 }

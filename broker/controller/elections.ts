@@ -45,12 +45,12 @@ function unknownType(
   electionType: number,
   topicPartitions: NonNullable<RequestOf<'ElectLeaders'>['topicPartitions']>,
 ): Decision<Response> {
-  const wrong = apiError(ErrorCode.INVALID_REQUEST, `Unknown election type ${electionType}`)
+  const error = apiError(ErrorCode.INVALID_REQUEST, `Unknown election type ${electionType}`)
   const replicaElectionResults = topicPartitions.map(({ topic, partitions }) => ({
     topic,
-    partitionResult: partitions.map((partitionId) => ({ partitionId, ...wrong })),
+    partitionResult: partitions.map((partitionId) => ({ partitionId, ...error })),
   }))
-  return { records: [], response: { throttleTimeMs: 0, errorCode: wrong.errorCode, replicaElectionResults } }
+  return { records: [], response: { throttleTimeMs: 0, errorCode: error.errorCode, replicaElectionResults } }
 }
 
 /** Partitions that need no election are left out of the result. */

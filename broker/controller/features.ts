@@ -1,5 +1,5 @@
-// Finalised levels of features, raised and lowered. All updates of a request take effect or none. Source:
-// FeatureControlManager (4.4), with its words, which kafka-features prints.
+// Upgrades and downgrades finalised feature levels. The updates of a request take effect together or not at all. The
+// error messages are Kafka's, because kafka-features prints them. Source: FeatureControlManager (4.4).
 
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -12,20 +12,20 @@ import { clearElr } from './partition-change.ts'
 
 type Response = ResponseInputOf<'UpdateFeatures'>
 
-/** How a level is to change, as requests number it; 0 and all others are unknown. */
+/** The upgrade types of a request; any other value is unknown. */
 const UPGRADE = { upgrade: 1, safeDowngrade: 2, unsafeDowngrade: 3 } as const
 
 export function updateFeatures(state: ControllerState, request: RequestOf<'UpdateFeatures'>): Decision<Response> {
   const make = recordMaker(state.image)
   const records: MetadataRecord[] = []
-  // Of a feature that is named twice, the last update counts.
+  // If a feature is named twice, the last update counts.
   const updates = new Map(request.featureUpdates.map((update) => [update.feature, update]))
-  /** As all updates together leave them: `kafka-features upgrade --release-version` sends what rests on one another. */
+  /** The level after all updates: `kafka-features upgrade --release-version` sends interdependent ones together. */
   const levelOf = (name: string): number => updates.get(name)?.maxVersionLevel ?? state.image.features.get(name)
   for (const { feature, maxVersionLevel, upgradeType } of updates.values()) {
-    const wrong = updateError(state, feature, maxVersionLevel, upgradeType, levelOf)
-    if (wrong !== null) return refuse(wrong)
-    // The quorum's own is written by the quorum.
+    const error = updateError(state, feature, maxVersionLevel, upgradeType, levelOf)
+    if (error !== null) return refuse(error)
+    // The quorum writes kraft.version, as a control record.
     if (feature === KRAFT_VERSION) continue
     if (feature === ELR_VERSION && maxVersionLevel > 0) records.push(...oneMinIsr(state))
     if (feature === ELR_VERSION && maxVersionLevel === 0) {
@@ -34,7 +34,7 @@ export function updateFeatures(state: ControllerState, request: RequestOf<'Updat
     records.push(make('FeatureLevelRecord', { name: feature, featureLevel: maxVersionLevel }))
   }
   const statesVoters = levelOf(KRAFT_VERSION) > state.image.features.get(KRAFT_VERSION)
-  // "NONE" is what Kafka says beside each, and its tools do not show it.
+  // Kafka sends the message "NONE" with each result; its tools do not show it.
   const results = request.featureUpdates.map(({ feature }) => ({ feature, errorCode: 0, errorMessage: 'NONE' }))
   const response: Response = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, errorMessage: null, results }
   return request.validateOnly ? { records: [], response } : { records, response, statesVoters }
@@ -94,7 +94,7 @@ function updateError(
   return name === METADATA_VERSION ? metadataError(current, level, how) : null
 }
 
-/** What a broker that has registered cannot do. */
+/** The error message if a registered broker does not support the level; otherwise null. */
 function brokerWithout(image: MetadataImage, name: string, level: number): string | null {
   for (const { id, features } of image.brokers.values()) {
     const range = features.find((one) => one.name === name)

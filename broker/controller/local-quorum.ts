@@ -1,13 +1,13 @@
-// The metadata log of a single node, which is always its leader: a directory `__cluster_metadata-0` in KRaft's format,
-// so that Kafka can go on from it, and it from Kafka.
+// The metadata log of a single voter, which is always its leader. The directory `__cluster_metadata-0` has KRaft's
+// format, so Kafka and Milena can each open what the other wrote.
 //
 //   00000000000000000000.log     batches with the leader epoch; each leadership begins with a LeaderChange record
-//   *.checkpoint                 snapshots (snapshot-file.ts); the one of offset 0 is what the cluster began with
+//   *.checkpoint                 snapshots (snapshot-file.ts); the one at offset 0 is the bootstrap snapshot
 //   quorum-state                 JSON: epoch and leader
 //
-// A record is committed when it is synced, also one that was there at the start: a crash of the process may have left
-// it in the page cache only. Appends of one turn, and all that arrive while a sync runs, share the next one. Source:
-// KafkaRaftClient, KafkaMetadataLog, FileQuorumStateStore.
+// A record is committed when it is fsynced. That includes records found at startup, which a process crash may have left
+// in the page cache only. Appends of one event loop iteration, and those that arrive during an fsync, share the next
+// fsync. Source: KafkaRaftClient, KafkaMetadataLog, FileQuorumStateStore.
 
 import { dirname } from 'node:path'
 import { DiskError } from '../../host/disk.ts'
@@ -45,15 +45,15 @@ const QUORUM_STATE = 'quorum-state'
 const BOOTSTRAP_SNAPSHOT: SnapshotId = { endOffset: 0, epoch: 0 }
 /** Kafka reads batches of the metadata log of up to 8 MiB. */
 const MAX_BATCH_SIZE = 8 * 1024 * 1024
-/** Of appends that may be split. */
+/** The batch size of divisible appends. */
 const RECORDS_PER_BATCH = 2000
 const REPLAY_SIZE = 4 * 1024 * 1024
-/** The newest, and the one before for readers that are in the middle of it. */
+/** The newest snapshot, and the previous one for brokers that are still fetching it. */
 const SNAPSHOTS_KEPT = 2
 
 export interface LocalQuorumOptions {
   readonly environment: StorageEnvironment
-  /** Of the metadata log: `<metadata.log.dir>/__cluster_metadata-0`. */
+  /** The directory of the metadata log: `<metadata.log.dir>/__cluster_metadata-0`. */
   readonly directory: string
   readonly nodeId: number
   /** Id of the log directory that the metadata log is in. */
@@ -75,7 +75,7 @@ export class LocalQuorum implements Quorum {
   readonly #directory: string
   readonly #log: Log
   readonly #controllerEndpoint: LocalQuorumOptions['controllerEndpoint']
-  /** This node alone, as a log of kraft.version 1 states it. */
+  /** This node as the only voter, in the form of kraft.version 1. */
   readonly #self: QuorumVoters
   #voters: QuorumVoters | null
   #snapshots: SnapshotId[]
@@ -130,18 +130,18 @@ export class LocalQuorum implements Quorum {
     const isFormatted =
       olderBootstrap !== null || disk.exists(`${directory}/${snapshots.snapshotFileName(BOOTSTRAP_SNAPSHOT)}`)
     if (isNew && !isFormatted) this.#format()
-    this.#snapshots = this.#soundSnapshots()
+    this.#snapshots = this.#readableSnapshots()
     if (this.latestSnapshot === null && this.logStartOffset > 0) {
-      const reason = `begins at offset ${this.logStartOffset}, and no sound snapshot holds what was before`
+      const reason = `begins at offset ${this.logStartOffset}, and no readable snapshot covers the earlier records`
       throw new StorageFault(directory, `${reason}; restore the directory from a copy`)
     }
-    this.#startBehindSnapshot()
+    this.#startAfterSnapshot()
     const firstSnapshot = snapshots.readSnapshotFile(disk, directory, BOOTSTRAP_SNAPSHOT)
     this.bootstrapSnapshot = statesMetadataVersion(firstSnapshot) ? firstSnapshot : olderBootstrap
     this.#voters = readVoters(firstSnapshot === null ? [] : [firstSnapshot])
     if (!isNew) this.#findVoters()
     const state = this.#readState()
-    this.#refuseOthersVotes(state.voterIds)
+    this.#refuseOtherVoters(state.voterIds)
     this.#syncRecovered()
     this.leaderEpoch = this.#beginEpoch(state.leaderEpoch)
     this.#log.listener = {
@@ -150,7 +150,7 @@ export class LocalQuorum implements Quorum {
       onFailed: (error) => this.listener.onFailed(error, this.#log.isOffline),
     }
     this.#becomeLeader(isNew)
-    // Kafka votes only where the log names the directory that it is in: one that was moved, or restored from a copy.
+    // Kafka votes only if the log records its directory id, which differs after a move or a restore from a copy.
     const hasMoved = this.#voters?.voters[0]?.voterDirectoryId !== options.directoryId
     if (this.#voters !== null && hasMoved) this.stateVoters()
   }
@@ -185,7 +185,7 @@ export class LocalQuorum implements Quorum {
 
   get latestSnapshot(): SnapshotId | null {
     const latest = this.#snapshots.at(-1)
-    // The one of the beginning holds nothing that the log does not.
+    // The bootstrap snapshot holds nothing that the log does not.
     return latest === undefined || latest.endOffset === 0 ? null : latest
   }
 
@@ -259,7 +259,7 @@ export class LocalQuorum implements Quorum {
         if (this.#isClosed) return
         const size = batches.reduce((sum, { length }) => sum + length, 0)
         snapshots.writeSnapshotFile(disk, this.#directory, id, batches, (error) => {
-          done(error ?? (this.#isClosed ? null : this.#tryForget(id)), size)
+          done(error ?? (this.#isClosed ? null : this.#tryDeleteObsolete(id)), size)
         })
       },
       (error: Error) => done(error, 0),
@@ -268,21 +268,21 @@ export class LocalQuorum implements Quorum {
 
   async #snapshotOf(image: MetadataImage): Promise<Uint8Array[]> {
     const { host } = this.#environment
-    const slices = new TimeBudget(host)
+    const budget = new TimeBudget(host)
     const batches: Uint8Array[] = []
     const { epoch, timestamp } = image
     const records = recordsOf(image)
     for (const batch of snapshots.snapshotBatches(records, epoch, timestamp, host.clock.now(), this.#voters)) {
       batches.push(batch)
-      if (slices.isOver) await slices.next()
+      if (budget.isOver) await budget.next()
     }
     return batches
   }
 
-  /** A disk that does not let go now is asked again after the next snapshot. */
-  #tryForget(latest: SnapshotId): DiskError | null {
+  /** A deletion that fails is retried after the next snapshot. */
+  #tryDeleteObsolete(latest: SnapshotId): DiskError | null {
     try {
-      this.#forget(latest)
+      this.#deleteObsolete(latest)
       return null
     } catch (error) {
       if (error instanceof DiskError) return error
@@ -290,17 +290,17 @@ export class LocalQuorum implements Quorum {
     }
   }
 
-  /** Older snapshots go, and with them the part of the log that only they needed. */
-  #forget(latest: SnapshotId): void {
+  /** Deletes older snapshots, and the segments that only they needed. */
+  #deleteObsolete(latest: SnapshotId): void {
     const { disk } = this.#environment.host
     this.#snapshots.push(latest)
     const old = this.#snapshots.filter((one) => one.endOffset > 0).slice(0, -SNAPSHOTS_KEPT)
     for (const id of old) snapshots.removeSnapshotFile(disk, this.#directory, id)
     this.#snapshots = this.#snapshots.filter((one) => !old.includes(one))
     this.#log.deleteRecordsBefore(logStartOf(this.#snapshots))
-    // A crash may bring some of the files back; the next start finds in the snapshots' names which of them.
+    // A crash may undo the deletions; the next start derives the log start offset from the snapshots' names.
     if (!this.#log.isEnding) runBlocking(this.#log.deleteExpired())
-    // So that a later snapshot finds a segment that it can let go.
+    // A new segment lets a later snapshot delete the current one.
     this.#log.roll()
   }
 
@@ -309,19 +309,19 @@ export class LocalQuorum implements Quorum {
     try {
       this.#log.close()
     } catch (error) {
-      // A full disk must not hold up a stop; what is committed is synced.
+      // A full disk must not block the shutdown; all committed records are already fsynced.
       if (!(error instanceof DiskError)) throw error
       const { logger } = this.#environment.host
-      logger.error('metadata log could not be closed in order', { error: error.message })
+      logger.error('metadata log could not be closed cleanly', { error: error.message })
       this.#log.abandon()
-      // Nor may the stop count as a clean one: the next start must scan it.
+      // The shutdown must not count as clean, so that the next start recovers the log.
       this.#environment.unclosed.add(this.#directory)
     }
   }
 
   // Starting
 
-  /** What the storage tool writes: the voters and the features of a new cluster. */
+  /** Writes the voters and the features of a new cluster, as Kafka's storage tool does. */
   #format(): void {
     const { disk, clock } = this.#environment.host
     const now = clock.now()
@@ -331,20 +331,23 @@ export class LocalQuorum implements Quorum {
     replaceFile(disk, this.#directory, PARTITION_METADATA, topicIdText(METADATA_TOPIC_ID))
   }
 
-  /** A log that was cut below the newest snapshot has nothing that the snapshot lacks, and goes on behind it. */
-  #startBehindSnapshot(): void {
+  /** A log that ends below the newest snapshot has nothing that the snapshot lacks, and restarts at its end offset. */
+  #startAfterSnapshot(): void {
     const latest = this.latestSnapshot
     if (latest === null || this.#log.logEndOffset >= latest.endOffset) return
     const { logger } = this.#environment.host
-    logger.warn('metadata log ends below its snapshot and begins anew', {
+    logger.warn('metadata log ends below its snapshot and restarts at the end of the snapshot', {
       logEndOffset: this.#log.logEndOffset,
       ...latest,
     })
     this.#log.truncateFullyAndStartAt(latest.endOffset)
   }
 
-  /** By end offset; the newest is one that can be read. A damaged one goes, unless nothing else has what it held. */
-  #soundSnapshots(): SnapshotId[] {
+  /**
+   * The snapshots by end offset, of which the newest is readable. A damaged snapshot is deleted only if an older one or
+   * the log can replace it.
+   */
+  #readableSnapshots(): SnapshotId[] {
     const { disk, logger } = this.#environment.host
     const found = snapshots.listSnapshots(disk, this.#directory)
     const damaged: SnapshotId[] = []
@@ -359,7 +362,7 @@ export class LocalQuorum implements Quorum {
     return found
   }
 
-  /** Whoever recovers the next time takes what lies before a leader's first record for synced (log-check.ts). */
+  /** The next recovery assumes that all records before a leader's first one were fsynced (log-check.ts). */
   #syncRecovered(): void {
     const { durableEndOffset, logEndOffset, segments } = this.#log
     if (durableEndOffset === logEndOffset) return
@@ -372,7 +375,7 @@ export class LocalQuorum implements Quorum {
     return text === null ? { leaderEpoch: 0, voterIds: [] } : parseState(path, text)
   }
 
-  /** A new epoch, higher than any that was; durable before anything is written in it. */
+  /** Starts an epoch above all earlier ones, and makes it durable before any record is written in it. */
   #beginEpoch(latestEpoch: number): number {
     const { disk, logger } = this.#environment.host
     const epoch = Math.max(latestEpoch, this.#log.latestEpoch, 0) + 1
@@ -386,7 +389,7 @@ export class LocalQuorum implements Quorum {
       this.#environment.space.spendOn(parentOf(this.#directory), 'metadata', write)
     } catch (error) {
       if (!isNoSpace(error)) throw error
-      // The only voter has promised nothing to another one, and the next start finds the epoch in the log.
+      // This is safe: a sole voter has cast no vote for another, and the next start finds the epoch in the log.
       logger.warn(`the disk is full: ${QUORUM_STATE} is not updated`, { error: error.message })
     }
     return epoch
@@ -412,8 +415,8 @@ export class LocalQuorum implements Quorum {
     this.#voters = readVoters(parts) ?? this.#voters
   }
 
-  /** The directory of one of several voters: alone it would commit what the others do not know of. */
-  #refuseOthersVotes(statedIds: readonly number[]): void {
+  /** Refuses the directory of one of several voters: alone it would commit records that the others do not have. */
+  #refuseOtherVoters(statedIds: readonly number[]): void {
     const ids = this.#voters === null ? statedIds : this.#voters.voters.map(({ voterId }) => voterId)
     if (ids.every((id) => id === this.nodeId)) return
     const found = `belongs to the quorum of nodes ${ids.join(', ')}, of which one alone must not go on`
@@ -425,7 +428,7 @@ export class LocalQuorum implements Quorum {
   }
 }
 
-/** Where the log may begin: at the oldest of the snapshots that are kept, once there are as many. */
+/** The log start offset: the end of the oldest retained snapshot, once SNAPSHOTS_KEPT snapshots exist. */
 function logStartOf(found: readonly SnapshotId[]): number {
   const kept = found.filter((one) => one.endOffset > 0).slice(-SNAPSHOTS_KEPT)
   return kept.length < SNAPSHOTS_KEPT ? 0 : kept[0]!.endOffset
@@ -445,7 +448,7 @@ function verifyBatches(directory: string, bytes: Uint8Array): void {
 
 interface QuorumState {
   readonly leaderEpoch: number
-  /** Of a static quorum; a dynamic one has its voters in the log. */
+  /** The voters of a static quorum; a dynamic quorum records its voters in the log. */
   readonly voterIds: readonly number[]
 }
 
@@ -461,7 +464,7 @@ function parseState(path: string, text: string): QuorumState {
     return { leaderEpoch: state.leaderEpoch, voterIds: voters.map(({ voterId }) => voterId) }
   }
   // A single node finds the epoch in its log as well.
-  throw new StorageFault(path, 'is damaged: it states no leaderEpoch; remove it, and it is made anew from the log')
+  throw new StorageFault(path, 'is damaged: it states no leaderEpoch; remove it, and it is rebuilt from the log')
 }
 
 function concat(chunks: readonly Uint8Array[]): Uint8Array {

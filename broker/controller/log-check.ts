@@ -1,15 +1,14 @@
-// Looks at the metadata log before it is opened. Opening cuts a log at the first batch that is not sound. That is right
-// for a tail that a crash has torn, and would empty the cluster when a bit has flipped in front of sound records:
-// without their topics all partitions are set aside. So here the two are told apart, and damage is a fault that the
-// operator must decide about.
+// Checks the metadata log before it is opened. Opening truncates a log at its first invalid batch. That is right for a
+// tail torn by a crash, but a flipped bit before valid records would drop topics, and all their partitions would be
+// marked stray. This check distinguishes the two cases, and leaves damage to the operator.
 //
 //   batch │ batch │ bat                 torn: the end did not reach the disk
 //   batch │ batch │ ✗ 0000              torn: a sector of it did not
 //   batch │ batch │ ✗ 0000 │ batch      torn: the disk wrote the next one first
 //   batch │ batch │ ✗ │                 damage: all of it was written, and has changed since
-//   batch │ ✗ 0000 │ LeaderChange       damage: whoever began that epoch had recovered the log, and synced it
-//   batch │ ✗ 0000 │ batch    snapshot of a later offset beside it: damage, for what a snapshot holds was committed
-//   ✗ anywhere after a clean stop       damage: all was synced
+//   batch │ ✗ 0000 │ LeaderChange       damage: the leader of that epoch had recovered and fsynced the log
+//   batch │ ✗ 0000 │ batch    damage if a snapshot of a later offset exists: those records were committed
+//   ✗ anywhere after a clean stop       damage: everything was fsynced
 
 import type { Disk } from '../../host/disk.ts'
 import { batchBaseOffset, batchSize, isControl, verifyCrc, viewOf } from '../../protocol/records/batch.ts'
@@ -19,15 +18,15 @@ import { SegmentScanner } from '../../storage/segment/segment-scanner.ts'
 import { StorageFault } from '../../storage/storage-fault.ts'
 import { listSnapshots } from './snapshot-file.ts'
 
-/** What a disk writes as one, at least. */
+/** The smallest unit that a disk writes atomically. */
 const SECTOR_SIZE = 512
 const OFFSET_SIZE = 8
 
 export interface LogCheck {
   readonly cleanShutdown: boolean
-  /** What lies below is not needed: an older snapshot than the newest holds it. */
+  /** Records below this offset are not needed: a snapshot older than the newest covers them. */
   readonly logStartOffset: number
-  /** What lies below was committed: the newest snapshot holds it. */
+  /** Records below this offset were committed: the newest snapshot covers them. */
   readonly committedOffset: number
 }
 
@@ -39,13 +38,13 @@ interface SegmentFile {
 interface Fault {
   readonly reason: string
   readonly position: number
-  /** Of the first record that cannot be read. */
+  /** The offset of the first record that cannot be read. */
   readonly offset: number
-  /** `changed`: no write that did not reach the disk looks so; `short`: the file's end may not have reached it. */
+  /** `changed`: a torn write cannot explain it. `short`: the end of the file may not have reached the disk. */
   readonly kind: 'changed' | 'short' | 'other'
 }
 
-/** Whether there is anything of it: what the storage tool writes before the first start is none. */
+/** Whether the directory holds any metadata. The storage tool's bootstrap snapshot does not count. */
 export function hasMetadataLog(disk: Disk, directory: string): boolean {
   if (!disk.exists(directory)) return false
   if (listSnapshots(disk, directory).some(({ endOffset }) => endOffset > 0)) return true
@@ -61,36 +60,36 @@ export function checkMetadataLog(disk: Disk, directory: string, check: LogCheck)
     if (segment.baseOffset !== next) {
       const reason = `ends at offset ${next}, and the next segment begins at ${segment.baseOffset}`
       const fault = { reason, position: bytesBefore, offset: next, kind: 'short' } as const
-      judge(disk, segments.slice(index - 1), fault, check)
+      refuseDamage(disk, segments.slice(index - 1), fault, check)
       return
     }
     const result = scan(disk, segment)
     if (typeof result !== 'number') {
-      judge(disk, segments.slice(index), result, check)
+      refuseDamage(disk, segments.slice(index), result, check)
       return
     }
     next = result
   }
 }
 
-/** `segments`: from the one with the fault on. */
-function judge(disk: Disk, segments: readonly SegmentFile[], fault: Fault, check: LogCheck): void {
+/** Throws unless the fault is a torn tail. `segments` starts with the segment that has the fault. */
+function refuseDamage(disk: Disk, segments: readonly SegmentFile[], fault: Fault, check: LogCheck): void {
   const [segment, ...later] = segments
   const { path } = segment!
   const bytes = readFrom(disk, path)
   const view = viewOf(bytes)
-  const here = nextSound(bytes, view, fault.position, fault.offset)
-  const follows = here !== null || later.some((one) => firstSound(disk, one, fault.offset) !== null)
+  const here = nextValid(bytes, view, fault.position, fault.offset)
+  const follows = here !== null || later.some((one) => firstValid(disk, one, fault.offset) !== null)
   const wasCommitted =
     check.cleanShutdown || (follows && (fault.offset < check.committedOffset || hasLeaderChange(disk, segments, fault)))
   const isTorn =
-    (fault.kind === 'short' && here === null && !isWholeButForSize(bytes, fault.position)) ||
+    (fault.kind === 'short' && here === null && !hasOnlyWrongLength(bytes, fault.position)) ||
     (fault.kind !== 'changed' && isLostWrite(bytes, fault.position, here ?? bytes.length, fault.offset))
   if (isTorn && !wasCommitted) return
-  const where = follows ? 'before sound ones' : 'though it was written'
+  const where = follows ? 'before valid batches' : 'though it was written'
   const found = `${fault.reason}, at position ${fault.position}, ${where}`
   const cut = `truncate -s ${fault.position} ${path}${later.length > 0 ? ', and move the later .log files away' : ''}`
-  const what = `give up what was decided from offset ${fault.offset} on (topics, settings) with: ${cut}`
+  const what = `discard the metadata from offset ${fault.offset} on (topics, settings) with: ${cut}`
   throw new StorageFault(path, `is damaged: it ${found}; restore the file from a copy, or ${what}`)
 }
 
@@ -104,7 +103,7 @@ function segmentFiles(disk: Disk, directory: string, logStartOffset: number): Se
   return all.slice(Math.max(0, first))
 }
 
-/** The offset behind its last batch, or the first fault. */
+/** The offset after the segment's last batch, or its first fault. */
 function scan(disk: Disk, { path, baseOffset: start }: SegmentFile): number | Fault {
   const file = disk.open(path, 'read')
   const scanner = new SegmentScanner(file, 0, file.size(), true)
@@ -116,7 +115,7 @@ function scan(disk: Disk, { path, baseOffset: start }: SegmentFile): number | Fa
         return { reason: 'has a batch whose checksum does not match', position, offset, kind: 'other' }
       }
       if (baseOffset !== offset) {
-        // The checksum does not cover the offset. What was not written is zeros, so a smaller one may be a torn write.
+        // The checksum does not cover the offset. Unwritten bytes are zeros, so a lower offset may be a torn write.
         const reason = `has offset ${baseOffset} where ${offset} belongs`
         return { reason, position, offset, kind: baseOffset > offset ? 'changed' : 'other' }
       }
@@ -149,21 +148,21 @@ function fileSize(disk: Disk, { path }: SegmentFile): number {
   return size
 }
 
-/** Where the next sound batch begins behind `position`, with records from `offset` on; its frame need not be known. */
-function nextSound(bytes: Uint8Array, view: DataView, position: number, offset: number): number | null {
-  for (let at = position; at + RECORDS <= bytes.length; at++) if (isSound(bytes, view, at, offset)) return at
+/** Searches byte by byte from `position` for the next valid batch whose records come after `offset`. */
+function nextValid(bytes: Uint8Array, view: DataView, position: number, offset: number): number | null {
+  for (let at = position; at + RECORDS <= bytes.length; at++) if (isValid(bytes, view, at, offset)) return at
   return null
 }
 
-function isSound(bytes: Uint8Array, view: DataView, at: number, offset: number): boolean {
+function isValid(bytes: Uint8Array, view: DataView, at: number, offset: number): boolean {
   if (bytes[at + MAGIC] !== 2) return false
   const size = batchSize(view, at)
   if (size < RECORDS || at + size > bytes.length) return false
   return batchBaseOffset(view, at) > offset && verifyCrc(bytes, view, at)
 }
 
-/** A batch up to the end of the file, whose size says something else. */
-function isWholeButForSize(bytes: Uint8Array, position: number): boolean {
+/** Whether the rest of the file is one valid batch with a wrong length field. */
+function hasOnlyWrongLength(bytes: Uint8Array, position: number): boolean {
   const batch = bytes.slice(position)
   if (batch.length < RECORDS) return false
   const view = viewOf(batch)
@@ -171,20 +170,20 @@ function isWholeButForSize(bytes: Uint8Array, position: number): boolean {
   return verifyCrc(batch, view, 0)
 }
 
-function firstSound(disk: Disk, { path }: SegmentFile, offset: number): number | null {
+function firstValid(disk: Disk, { path }: SegmentFile, offset: number): number | null {
   const bytes = readFrom(disk, path)
-  return nextSound(bytes, viewOf(bytes), 0, offset)
+  return nextValid(bytes, viewOf(bytes), 0, offset)
 }
 
-/** Whether a leadership has begun behind the fault. */
+/** Whether a leader epoch begins after the fault. */
 function hasLeaderChange(disk: Disk, segments: readonly SegmentFile[], fault: Fault): boolean {
   return segments.some(({ path }, index) => {
     const bytes = readFrom(disk, path)
     const view = viewOf(bytes)
-    let at = nextSound(bytes, view, index === 0 ? fault.position : 0, fault.offset)
+    let at = nextValid(bytes, view, index === 0 ? fault.position : 0, fault.offset)
     while (at !== null) {
       if (isControl(view, at)) return true
-      at = nextSound(bytes, view, at + batchSize(view, at), fault.offset)
+      at = nextValid(bytes, view, at + batchSize(view, at), fault.offset)
     }
     return false
   })
@@ -200,9 +199,9 @@ function isLostWrite(bytes: Uint8Array, from: number, to: number, offset: number
     const end = Math.min(start - (start % SECTOR_SIZE) + SECTOR_SIZE, to)
     const size = end - start
     const isWhole = end % SECTOR_SIZE === 0 || end === bytes.length
-    // The first bytes of a batch are zeros anyway: the high ones of its offset.
-    const isTelling = start > from || size > OFFSET_SIZE || offset >= 2 ** (8 * (OFFSET_SIZE - size))
-    if (isWhole && isTelling && bytes.subarray(start, end).every((byte) => byte === 0)) return true
+    // The first bytes of a batch are zeros anyway: the high bytes of its offset.
+    const isSignificant = start > from || size > OFFSET_SIZE || offset >= 2 ** (8 * (OFFSET_SIZE - size))
+    if (isWhole && isSignificant && bytes.subarray(start, end).every((byte) => byte === 0)) return true
     start = end
   }
   return false

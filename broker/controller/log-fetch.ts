@@ -1,5 +1,5 @@
 // Fetch and FetchSnapshot on the controller: how brokers follow the metadata log (KIP-595, KIP-630). Only committed
-// records are served. A fetch at the end of the log waits for more; one below its start is told a snapshot to load.
+// records are served. A fetch at the end of the log waits for more; one below its start gets the id of a snapshot.
 // Source: KafkaRaftClient.
 
 import type { Host } from '../../host/host.ts'
@@ -10,13 +10,13 @@ import type { Controller } from './controller.ts'
 import type { Quorum, SnapshotId } from './quorum.ts'
 
 export const MAX_FETCH_WAIT_MS = 60_000
-/** Of one response, which holds at least one whole batch all the same. */
+/** The size limit of a response, which always holds at least one whole batch. */
 export const MAX_FETCH_BYTES = 8 * 1024 * 1024
 
 type FetchResponse = ResponseInputOf<'Fetch'>
 type PartitionData = FetchResponse['responses'][number]['partitions'][number]
 
-/** A fetch of another node. */
+/** Serves a fetch from another node. */
 export async function serveFetch(
   host: Host,
   controller: Controller,
@@ -46,7 +46,7 @@ export async function serveFetch(
   return fetchMetadataLog(host, controller, position.endOffset, request)
 }
 
-/** Without checks of the position: the broker of the controller's own process cannot have read another log. */
+/** Does not validate the position: the broker in the controller's own process cannot have read another log. */
 export async function fetchMetadataLog(
   host: Host,
   controller: Controller,
@@ -64,7 +64,7 @@ function leadershipError({ quorum, isStopped }: Controller, leaderEpoch: number)
   return isStopped ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.NONE
 }
 
-/** Where the log last agrees with a fetcher whose last record it does not have; null if it has, or cannot tell. */
+/** The point at which the fetcher's log diverges; null if it does not, or if that part of the log is deleted. */
 function divergence(quorum: Quorum, position: SnapshotId): SnapshotId | null {
   if (position.endOffset <= quorum.logStartOffset) return null
   const end = quorum.endOffsetForEpoch(position.epoch)

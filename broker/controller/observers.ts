@@ -4,13 +4,13 @@ import { ZERO_UUID } from '../../protocol/wire.ts'
 
 /** An observer that has not fetched for so long is no longer listed, as in Kafka's LeaderState. */
 const EXPIRY_MS = 300_000
-/** The one that fetched longest ago makes room. */
+/** At this limit the observer with the oldest fetch is evicted. */
 const MAX_OBSERVERS = 10_000
 
 interface Observer {
   readonly endOffset: number
   readonly fetchedAt: number
-  /** -1: never. */
+  /** -1 if the observer has never caught up. */
   readonly caughtUpAt: number
 }
 

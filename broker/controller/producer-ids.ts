@@ -1,5 +1,4 @@
-// Blocks of producer ids, which brokers hand out one by one: no id is ever given twice. Source:
-// ProducerIdControlManager.
+// Allocates blocks of producer ids to brokers. No id is allocated twice. Source: ProducerIdControlManager.
 
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'

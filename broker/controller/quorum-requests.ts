@@ -1,5 +1,6 @@
-// What a quorum of one answers about itself: its state, and that its only voter stays. Source: KafkaRaftClient,
-// AddVoterHandler, RemoveVoterHandler, ClusterControlManager; the words are those that kafka-metadata-quorum prints.
+// Admin requests about a quorum of one voter: it is described, and its voter cannot change. The error messages are
+// Kafka's, because kafka-metadata-quorum prints them. Source: KafkaRaftClient, AddVoterHandler, RemoveVoterHandler,
+// ClusterControlManager.
 
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
@@ -15,7 +16,7 @@ type DescribedPartition = Described['topics'][number]['partitions'][number]
 
 const OFFSETS_UNKNOWN = { leaderId: 0, leaderEpoch: 0, highWatermark: 0n, currentVoters: [], observers: [] }
 
-/** Only a request for the one partition of the metadata log, and nothing else, is answered. */
+/** The request must name the single partition of the metadata log and nothing else. */
 export function describeQuorum(
   { quorum, observers, now }: ControllerState,
   request: RequestOf<'DescribeQuorum'>,
@@ -63,8 +64,8 @@ function logState(quorum: ControllerState['quorum'], observers: Observers, now: 
   }
 }
 
-function refused<Response extends ApiError>(wrong: ApiError): Decision<Response & { readonly throttleTimeMs: number }> {
-  return { records: [], response: { throttleTimeMs: 0, ...wrong } as Response & { readonly throttleTimeMs: number } }
+function refused<Response extends ApiError>(error: ApiError): Decision<Response & { readonly throttleTimeMs: number }> {
+  return { records: [], response: { throttleTimeMs: 0, ...error } as Response & { readonly throttleTimeMs: number } }
 }
 
 function clusterError(own: string, given: string | null): ApiError | null {
@@ -78,7 +79,7 @@ function voterKeys({ quorum }: ControllerState): string {
   return `[${quorum.voters.voters.map((one) => keyOf(one.voterId, one.voterDirectoryId)).join(', ')}]`
 }
 
-/** The voters stand in the properties, and change only there. */
+/** The voters of a static quorum can be changed only in the properties. */
 function staticError({ quorum }: ControllerState, change: string): ApiError | null {
   const { kraftVersion } = quorum.voters
   if (kraftVersion > 0) return null
@@ -86,7 +87,7 @@ function staticError({ quorum }: ControllerState, change: string): ApiError | nu
   return apiError(ErrorCode.UNSUPPORTED_VERSION, message)
 }
 
-/** A voter is added when it has caught up with the log, which nobody else can read here. */
+/** A new voter would have to catch up as a replica of the log, which this quorum does not support. */
 export function addRaftVoter(
   state: ControllerState,
   request: RequestOf<'AddRaftVoter'>,
@@ -94,8 +95,8 @@ export function addRaftVoter(
   const { voterId, voterDirectoryId, listeners } = request
   const { voters } = state.quorum.voters
   const invalid = (message: string) => refused(apiError(ErrorCode.INVALID_REQUEST, `Add voter request ${message}`))
-  const wrong = clusterError(state.clusterId, request.clusterId)
-  if (wrong !== null) return refused(wrong)
+  const error = clusterError(state.clusterId, request.clusterId)
+  if (error !== null) return refused(error)
   if (voterId < 0 || voterDirectoryId === ZERO_UUID) return invalid("didn't include a valid voter")
   const listener = voters[0]?.endpoints[0]?.name ?? ''
   if (!listeners.some(({ name }) => name === listener)) {
@@ -117,8 +118,8 @@ export function removeRaftVoter(
   request: RequestOf<'RemoveRaftVoter'>,
 ): Decision<ResponseInputOf<'RemoveRaftVoter'>> {
   const { voterId, voterDirectoryId } = request
-  const wrong = clusterError(state.clusterId, request.clusterId)
-  if (wrong !== null) return refused(wrong)
+  const error = clusterError(state.clusterId, request.clusterId)
+  if (error !== null) return refused(error)
   if (voterId < 0 || voterDirectoryId === ZERO_UUID) {
     return refused(apiError(ErrorCode.INVALID_REQUEST, "Remove voter request didn't include a valid voter"))
   }

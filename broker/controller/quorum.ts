@@ -1,5 +1,5 @@
-// Where the metadata log lives, and who may write it. One node's file (local-quorum.ts) now; a consensus engine later,
-// behind the same interface: records go in, get offsets, and become committed in order.
+// The controller's interface to the metadata log: appended records get offsets and are committed in order.
+// local-quorum.ts implements it on one node's disk.
 
 import type { VotersRecord } from '../../protocol/messages/control-records.ts'
 import type { Input } from '../../protocol/schema.ts'
@@ -7,13 +7,13 @@ import type { MetadataImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 
 export interface SnapshotId {
-  /** The snapshot holds the state of all records below. */
+  /** The snapshot covers all records below this offset. */
   readonly endOffset: number
-  /** Leader epoch of the last of them. */
+  /** The leader epoch of the last record that the snapshot covers. */
   readonly epoch: number
 }
 
-/** Who votes, as the log says it; a log of a static quorum (kraft.version 0) does not say. */
+/** The voters as the log records them. The log of a static quorum (kraft.version 0) records none. */
 export interface QuorumVoters {
   readonly kraftVersion: number
   readonly voters: Input<typeof VotersRecord>['voters']
@@ -22,7 +22,7 @@ export interface QuorumVoters {
 export interface QuorumListener {
   /** highWatermark has moved. */
   onCommit(): void
-  /** Records from `highWatermark` on are taken back, or (`final`) nothing can be appended any more. */
+  /** Records from `highWatermark` on were rolled back; or, if `final`, the log accepts no further appends. */
   onFailed(error: Error, final: boolean): void
 }
 
@@ -30,29 +30,29 @@ export type ReadMetadata = (errorCode: number, slices: readonly Uint8Array[]) =>
 
 export interface Quorum {
   readonly nodeId: number
-  /** Of this leadership: every batch appended carries it. */
+  /** The epoch of this leadership, which every appended batch carries. */
   readonly leaderEpoch: number
-  /** Bytes ever appended, as far as this process knows: the log's at its start, and those since. */
+  /** The size of the log at startup plus all bytes appended since; deletion does not lower it. */
   readonly logSize: number
   readonly logStartOffset: number
   readonly logEndOffset: number
-  /** What is below is committed: it stays, whatever crashes. */
+  /** Records below this offset are committed and survive any crash. */
   readonly highWatermark: number
   readonly latestSnapshot: SnapshotId | null
-  /** Who votes, and where it is reached. */
+  /** The voters and their endpoints. */
   readonly voters: QuorumVoters
-  /** What the cluster was formatted with, as batches; null when that is not known. */
+  /** The batches that the storage tool wrote when it formatted the cluster; null if unknown. */
   readonly bootstrapSnapshot: Uint8Array | null
   listener: QuorumListener
   /**
-   * Appends the records, all or nothing unless `divisible`, and returns the offset of the last. They are committed when
+   * Appends the records, atomically unless `divisible`, and returns the offset of the last. They are committed when
    * highWatermark has passed it.
-   * @throws {NotCommitted} when the log does not take them: none of them is in it then, or the first of the pieces.
-   * @throws {TooManyRecords} when they do not fit into one batch, and may not be divided: none of them is in it.
+   * @throws {NotCommitted} if the log refuses a batch. The earlier batches of a divisible append stay in the log.
+   * @throws {TooManyRecords} if indivisible records do not fit into one batch. Nothing is appended.
    */
   append(records: readonly MetadataRecord[], divisible: boolean): number
   /**
-   * Writes who votes into the log, where it was a property before.
+   * Records the voters in the log, which makes a static quorum a dynamic one.
    * @throws {NotCommitted} as `append`.
    */
   stateVoters(): void
@@ -61,14 +61,15 @@ export interface Quorum {
   /** Batches of committed records from `offset` on. */
   read(offset: number, maxSize: number, done: ReadMetadata): void
   /**
-   * All batches from `offset` on, committed or not, for the start: a leader goes on from all it has. `onBatches` is
-   * called before it returns.
+   * Reads all batches from `offset` on synchronously, also uncommitted ones: a new leader continues from its whole log.
    */
   replay(offset: number, onBatches: (bytes: Uint8Array) => void): void
-  /** A snapshot's batches; null when there is none of that id. */
+  /** A snapshot's batches; null if no snapshot has that id. */
   readSnapshot(id: SnapshotId): Uint8Array | null
-  /** Keeps the image, and lets go of what older readers do not need. `size`: of the snapshot, in bytes. */
+  /**
+   * Writes a snapshot of the image, then deletes obsolete snapshots and segments. `size` is the snapshot's, in bytes.
+   */
   writeSnapshot(image: MetadataImage, done: (error: Error | null, size: number) => void): void
-  /** Everything to disk. */
+  /** Fsyncs and closes the log. */
   close(): void
 }

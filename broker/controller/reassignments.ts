@@ -59,8 +59,8 @@ function reassign(
   if (target === null && !isOngoing) return apiError(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, null)
   const before = partition.replicas.filter((id) => !partition.addingReplicas.includes(id))
   const wanted = target ?? before
-  const wrong = target === null ? null : assignmentError(image, target, undefined)
-  if (wrong !== null) return wrong
+  const error = target === null ? null : assignmentError(image, target, undefined)
+  if (error !== null) return error
   if (!allowFactorChange && wanted.length !== before.length) {
     const change = `is changed from ${before.length} to ${wanted.length}`
     return apiError(ErrorCode.INVALID_REPLICATION_FACTOR, `The replication factor ${change}`)

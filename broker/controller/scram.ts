@@ -1,5 +1,5 @@
-// SCRAM credentials of users (KIP-554): kept in the metadata log as what a server must know, which is not the password.
-// Source: ScramControlManager.
+// SCRAM credentials of users (KIP-554). The metadata log stores derived keys, never the password. Source:
+// ScramControlManager.
 
 import { createHash, createHmac } from 'node:crypto'
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
@@ -36,13 +36,13 @@ export function alterScramCredentials(state: ControllerState, request: Request):
   const make = recordMaker(state.image)
   const records = new Map<string, MetadataRecord>()
   const results = new Map<string, ApiError>()
-  // What was wrong with a user first stands; one that was right is not altered when it is named again.
+  // A user's first error is the one reported. A valid change is dropped if the request names the user again.
   const decide = (name: string, faultOf: () => ApiError | null, record: () => MetadataRecord) => {
     const earlier = results.get(name)
     if (earlier !== undefined && earlier !== NO_ERROR) return
-    const wrong = earlier === undefined ? faultOf() : TWICE
-    results.set(name, wrong ?? NO_ERROR)
-    if (wrong === null) records.set(name, record())
+    const error = earlier === undefined ? faultOf() : TWICE
+    results.set(name, error ?? NO_ERROR)
+    if (error === null) records.set(name, record())
     else records.delete(name)
   }
   for (const { name, mechanism } of deletions) {
@@ -67,14 +67,14 @@ function nameError(name: string, mechanism: number): ApiError | null {
 }
 
 function deletionError({ image }: ControllerState, name: string, mechanism: number): ApiError | null {
-  const wrong = nameError(name, mechanism)
-  if (wrong !== null || image.kept.has(scramKey(mechanism, name))) return wrong
+  const error = nameError(name, mechanism)
+  if (error !== null || image.kept.has(scramKey(mechanism, name))) return error
   return apiError(ErrorCode.RESOURCE_NOT_FOUND, 'Attempt to delete a user credential that does not exist')
 }
 
 function upsertionError({ name, mechanism, iterations }: Upsertion): ApiError | null {
-  const wrong = nameError(name, mechanism)
-  if (wrong !== null) return wrong
+  const error = nameError(name, mechanism)
+  if (error !== null) return error
   if (iterations < MIN_ITERATIONS) return apiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, 'Too few iterations')
   if (iterations > MAX_ITERATIONS) return apiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, 'Too many iterations')
   return null

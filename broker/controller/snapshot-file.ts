@@ -6,7 +6,7 @@
 //   batches        the records of the image
 //   control batch  SnapshotFooter                               a file without one was cut short
 //
-// Written aside under `.part` and renamed, so that a name without it stands for a whole snapshot.
+// A snapshot is written with the suffix `.part` and then renamed, so a file without that suffix is complete.
 
 import { type Disk, DiskError, type DiskFile } from '../../host/disk.ts'
 import {
@@ -27,16 +27,16 @@ import type { QuorumVoters, SnapshotId } from './quorum.ts'
 const SUFFIX = '.checkpoint'
 const PART_SUFFIX = '.part'
 const NAME = /^(\d{20})-(\d{10})\.checkpoint$/
-/** Records of one batch of a snapshot; a reader holds one batch at a time. */
+/** Records per batch of a snapshot; a reader holds one batch in memory at a time. */
 const RECORDS_PER_BATCH = 1000
-/** Larger is not a snapshot of metadata. */
+/** A larger file is not accepted as a metadata snapshot. */
 const MAX_FILE_SIZE = 1024 * 1024 * 1024
 
 export function snapshotFileName({ endOffset, epoch }: SnapshotId): string {
   return `${String(endOffset).padStart(20, '0')}-${String(epoch).padStart(10, '0')}${SUFFIX}`
 }
 
-/** By end offset. */
+/** Sorted by end offset. */
 export function listSnapshots(disk: Disk, directory: string): SnapshotId[] {
   const found: SnapshotId[] = []
   for (const { name } of disk.list(directory)) {
@@ -53,7 +53,7 @@ export function voterRecords({ kraftVersion, voters }: QuorumVoters): RecordInpu
   ]
 }
 
-/** The whole snapshot as batches. `timestamp`: of the last record that is part of it. */
+/** The whole snapshot as batches. `timestamp` is that of the last record that it covers. */
 export function* snapshotBatches(
   records: Iterable<MetadataRecord>,
   epoch: number,
@@ -82,7 +82,7 @@ export function* snapshotBatches(
   yield buildBatch({ ...options, baseOffset: offset, control: true, records: [footer] })
 }
 
-/** Durable when `done` is called without an error; a part that failed is removed. */
+/** The snapshot is durable when `done` is called without an error. After an error the partial file is removed. */
 export function writeSnapshotFile(
   disk: Disk,
   directory: string,
@@ -123,7 +123,7 @@ export function writeSnapshotFile(
   }
 }
 
-/** null: there is none, or it is not whole. */
+/** null if the snapshot is missing or incomplete. */
 export function readSnapshotFile(disk: Disk, directory: string, id: SnapshotId): Uint8Array | null {
   const bytes = readFile(disk, `${directory}/${snapshotFileName(id)}`, MAX_FILE_SIZE)
   return bytes !== null && isWhole(bytes) ? bytes : null
@@ -148,7 +148,7 @@ export function removeSnapshotFile(disk: Disk, directory: string, id: SnapshotId
   disk.remove(`${directory}/${snapshotFileName(id)}`)
 }
 
-/** What a crash left of a snapshot that was being written. */
+/** Removes the partial files of snapshots that a crash interrupted. */
 export function removePartialSnapshots(disk: Disk, directory: string): void {
   for (const { name } of disk.list(directory)) {
     if (name.endsWith(SUFFIX + PART_SUFFIX)) disk.remove(`${directory}/${name}`)

@@ -1,8 +1,8 @@
-// Decides when a snapshot of the metadata is written: after so many bytes of log, or so long after the last one when
-// something has changed. Source: KIP-630, KIP-876, SnapshotGenerator.
+// Decides when to write a metadata snapshot: after a number of log bytes, or after an interval if something has
+// changed. Source: KIP-630, KIP-876, SnapshotGenerator.
 //
-// Sooner than Kafka, where the log has become much larger than what it says: each start of a broker adds two records a
-// partition, and the next one reads them all.
+// Unlike in Kafka, a snapshot is also written when the log has grown much larger than the last one: each restart of a
+// broker adds up to two records per partition, and the next start would read them all.
 
 import type { Host } from '../../host/host.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
@@ -12,11 +12,11 @@ import type { Quorum } from './quorum.ts'
 const MIN_SIZE = 1024 * 1024
 const MAX_RATIO = 2
 
-/** What a start has read, in bytes. */
+/** The bytes that were read at startup. */
 export interface LoadedSizes {
-  /** 0: there was none. */
+  /** 0 if there was no snapshot. */
   readonly snapshot: number
-  /** Of the log behind it. */
+  /** The part of the log after the snapshot. */
   readonly log: number
 }
 
@@ -24,7 +24,7 @@ export class Snapshotter {
   readonly #host: Host
   readonly #quorum: Quorum
   readonly #config: BrokerConfig
-  /** Size of the log at the last one; what it has grown by is what the next one saves. */
+  /** The size of the log at the last snapshot. */
   #logSizeAtLast: number
   #snapshotSize: number
   #lastMs: number
@@ -39,7 +39,7 @@ export class Snapshotter {
     this.#snapshotSize = loaded.snapshot
   }
 
-  /** `image`: of all that is committed, and something in it is new. */
+  /** To be called with the committed image whenever it has changed. */
   consider(image: MetadataImage): void {
     if (this.#isWriting || image.metadataVersion === 0) return
     const intervalMs = this.#config.get('metadata.log.max.snapshot.interval.ms')

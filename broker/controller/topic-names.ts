@@ -1,9 +1,9 @@
-// Which names topics may have. Source: Topic.validate.
+// Validates topic names. Source: Topic.validate.
 
 export const MAX_TOPIC_NAME_LENGTH = 249
 const VALID = /^[a-zA-Z0-9._-]+$/
 
-/** Why a name is not one for a topic, in Kafka's words; null when it is. */
+/** Kafka's error message for an invalid topic name; null for a valid one. */
 export function topicNameError(name: string): string | null {
   if (name === '') return 'Topic name is invalid: the empty string is not allowed'
   if (name === '.' || name === '..') return `Topic name is invalid: '${name}' is not allowed`

@@ -1,5 +1,5 @@
-// Topics and partitions: created, extended, deleted. Source: ReplicationControlManager, ControllerApis; error texts are
-// the ones that Kafka's tools print. One topic's failure leaves the others of the request alone.
+// Creates and deletes topics, and adds partitions. Each topic of a request succeeds or fails on its own. The error
+// messages are Kafka's, because its tools print them. Source: ReplicationControlManager, ControllerApis.
 
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
@@ -20,14 +20,14 @@ type CreatableTopic = RequestOf<'CreateTopics'>['topics'][number]
 type CreateResult = ResponseInputOf<'CreateTopics'>['topics'][number]
 type CreatePartitionsTopic = RequestOf<'CreatePartitions'>['topics'][number]
 
-/** New partitions in one request; a batch of records holds them all. */
+/** The limit on new partitions per request, whose records must fit into one batch. */
 const MAX_PARTITIONS_PER_REQUEST = 10_000
 const DEFAULT = -1
 /**
- * Partition 0 would have the directory of the controller's own log, or the place of a log directory's journal, and with
- * the topic these would be deleted.
+ * Reserved names. Partition 0 of such a topic would share its directory with the metadata log or the journal, and
+ * deleting the topic would delete that.
  */
-const TAKEN: ReadonlySet<string> = new Set([METADATA_TOPIC, JOURNAL_NAME])
+const RESERVED_NAMES: ReadonlySet<string> = new Set([METADATA_TOPIC, JOURNAL_NAME])
 
 export function createTopics(
   state: ControllerState,
@@ -39,9 +39,9 @@ export function createTopics(
   for (const name of duplicates) {
     results.push(refusal(name, apiError(ErrorCode.INVALID_REQUEST, 'Duplicate topic name.')))
   }
-  const wanted = request.topics.filter(({ name }) => !duplicates.has(name) && !TAKEN.has(name))
+  const wanted = request.topics.filter(({ name }) => !duplicates.has(name) && !RESERVED_NAMES.has(name))
   const total = wanted.reduce((sum, topic) => sum + partitionCountOf(state, topic), 0)
-  // KAFKA-17870: all or none, before any is looked at.
+  // The limit applies to the request as a whole, before any topic is validated (KAFKA-17870).
   if (total > MAX_PARTITIONS_PER_REQUEST) {
     const topics = request.topics.map(({ name }) => refusal(name, tooMany()))
     return { records, response: { throttleTimeMs: state.mutations.throttleTimeMs, topics } }
@@ -67,8 +67,8 @@ function partitionCountOf({ config }: ControllerState, { assignments, numPartiti
 }
 
 /**
- * Of names that topics may have. V8 hashes strings of more than 16 Ki characters by their length alone: of 2,900 such
- * names in one request each was compared with each, for half a minute and more.
+ * Names too long for a topic are skipped. V8 hashes strings of more than 16 Ki characters by their length alone, so
+ * 2,900 such names in one request would take half a minute of pairwise comparisons.
  */
 function duplicatesOf(names: readonly string[]): ReadonlySet<string> {
   const seen = new Set<string>()
@@ -80,7 +80,8 @@ function refusal(name: string, { errorCode, errorMessage }: ApiError): CreateRes
 }
 
 function checkNewName(image: MetadataImage, name: string): ApiError | null {
-  if (TAKEN.has(name)) return apiError(ErrorCode.INVALID_REQUEST, `Creation of internal topic ${name} is prohibited.`)
+  if (RESERVED_NAMES.has(name))
+    return apiError(ErrorCode.INVALID_REQUEST, `Creation of internal topic ${name} is prohibited.`)
   const invalid = topicNameError(name)
   if (invalid !== null) return apiError(ErrorCode.INVALID_TOPIC_EXCEPTION, invalid)
   if (image.topics.byName(name) !== undefined) {
@@ -122,7 +123,7 @@ function createTopic(state: ControllerState, topic: CreatableTopic, partitionsLe
     topicId,
     numPartitions: replicas.length,
     replicationFactor: replicas[0]!.length,
-    // What was asked for is told as it was spelt.
+    // Requested values are returned as the client spelt them.
     configs: describeTopicValues(state.config, own).map((one) => ({ ...one, value: own.get(one.name) ?? one.value })),
   }
   return { records, partitionCount: replicas.length, result }
@@ -181,7 +182,7 @@ function allFenced(partitionIndex: number): ApiError {
   return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, `${which} are fenced or in controlled shutdown.`)
 }
 
-/** `replicationFactor`: that of the partitions before; undefined for the first. */
+/** `replicationFactor` is that of the topic's earlier partitions; undefined for the first partition. */
 export function assignmentError(
   image: MetadataImage,
   brokerIds: readonly number[],
@@ -291,9 +292,9 @@ function addPartitions(
   return records
 }
 
-type Asked = Pick<RequestOf<'DeleteTopics'>['topics'][number], 'name' | 'topicId'>
+type Requested = Pick<RequestOf<'DeleteTopics'>['topics'][number], 'name' | 'topicId'>
 
-/** Of a million names at most: nothing but the answer is kept of each. */
+/** A request may name a million topics, so only the response entry is kept for each. */
 export function deleteTopics(
   state: ControllerState,
   request: RequestOf<'DeleteTopics'>,
@@ -303,15 +304,15 @@ export function deleteTopics(
   const responses: ResponseInputOf<'DeleteTopics'>['responses'][number][] = []
   if (!state.config.get('delete.topic.enable')) {
     const disabled = apiError(ErrorCode.TOPIC_DELETION_DISABLED, 'Topic deletion is disabled.')
-    const refused = Array.from(askedToDelete(request), ({ name, topicId }) => ({ name, topicId, ...disabled }))
+    const refused = Array.from(requestedTopics(request), ({ name, topicId }) => ({ name, topicId, ...disabled }))
     return { records, response: { throttleTimeMs: 0, responses: refused } }
   }
-  const twice = askedTwice(state, request)
-  twice.tell((name, topicId, wrong) => responses.push({ name, topicId, ...wrong }))
-  for (const asked of askedToDelete(request)) {
-    if (twice.has(asked)) continue
-    const { name, topicId } = asked
-    const topic = topicToDelete(state, asked)
+  const twice = duplicateRequests(state, request)
+  twice.report((name, topicId, error) => responses.push({ name, topicId, ...error }))
+  for (const requested of requestedTopics(request)) {
+    if (twice.has(requested)) continue
+    const { name, topicId } = requested
+    const topic = topicToDelete(state, requested)
     if ('errorCode' in topic) {
       responses.push({ name, topicId, errorCode: topic.errorCode, errorMessage: topic.errorMessage })
     } else if (!state.mutations.admit(topic.partitions.length)) {
@@ -324,8 +325,8 @@ export function deleteTopics(
   return { records, response: { throttleTimeMs: state.mutations.throttleTimeMs, responses } }
 }
 
-/** Up to version 5 topics are named in an array of their own; an object of the request has one of the two filled. */
-function* askedToDelete({ topics, topicNames }: RequestOf<'DeleteTopics'>): Generator<Asked> {
+/** Versions up to 5 use `topicNames` and later ones `topics`; the other array is empty. */
+function* requestedTopics({ topics, topicNames }: RequestOf<'DeleteTopics'>): Generator<Requested> {
   yield* topics
   for (const name of topicNames) yield { name, topicId: ZERO_UUID }
 }
@@ -333,17 +334,17 @@ function* askedToDelete({ topics, topicNames }: RequestOf<'DeleteTopics'>): Gene
 const BY_BOTH = apiError(ErrorCode.INVALID_REQUEST, 'You may not specify both topic name and topic id.')
 const BY_NONE = apiError(ErrorCode.INVALID_REQUEST, 'Neither topic name nor id were specified.')
 
-const isByName = ({ name, topicId }: Asked): boolean => name !== null && topicId === ZERO_UUID
-const isById = ({ name, topicId }: Asked): boolean => name === null && topicId !== ZERO_UUID
+const isByName = ({ name, topicId }: Requested): boolean => name !== null && topicId === ZERO_UUID
+const isById = ({ name, topicId }: Requested): boolean => name === null && topicId !== ZERO_UUID
 
-/** What is asked for twice, in whatever way, is not deleted, and is answered once. */
-function askedTwice({ image }: ControllerState, { topics, topicNames }: RequestOf<'DeleteTopics'>) {
+/** A topic that is requested twice, by name or by id, is not deleted and gets one error. */
+function duplicateRequests({ image }: ControllerState, { topics, topicNames }: RequestOf<'DeleteTopics'>) {
   const named = topics.flatMap((one) => (isByName(one) ? (one.name ?? []) : []))
   const ids = topics.flatMap((one) => (isById(one) ? one.topicId : []))
   const names = duplicatesOf(topicNames.length > 0 ? topicNames : named)
   const givenIds = new Set(ids)
   const idsTwice = duplicatesOf(ids)
-  /** By name and by id. */
+  /** Topics requested both by name and by id: the name for each id. */
   const both = new Map<string, string>()
   for (const name of givenIds.size > 0 ? named : []) {
     const id = image.topics.byName(name)?.id
@@ -351,22 +352,22 @@ function askedTwice({ image }: ControllerState, { topics, topicNames }: RequestO
   }
   const namesOfBoth = new Set(both.values())
   return {
-    has: (asked: Asked): boolean => {
-      if (isByName(asked)) return names.has(asked.name ?? '') || namesOfBoth.has(asked.name ?? '')
-      return isById(asked) && (idsTwice.has(asked.topicId) || both.has(asked.topicId))
+    has: (requested: Requested): boolean => {
+      if (isByName(requested)) return names.has(requested.name ?? '') || namesOfBoth.has(requested.name ?? '')
+      return isById(requested) && (idsTwice.has(requested.topicId) || both.has(requested.topicId))
     },
-    tell: (tell: (name: string | null, topicId: string, wrong: ApiError) => void): void => {
+    report: (report: (name: string | null, topicId: string, error: ApiError) => void): void => {
       const invalid = (message: string) => apiError(ErrorCode.INVALID_REQUEST, message)
-      for (const name of names) tell(name, ZERO_UUID, invalid('Duplicate topic name.'))
-      for (const id of idsTwice) tell(null, id, invalid('Duplicate topic id.'))
+      for (const name of names) report(name, ZERO_UUID, invalid('Duplicate topic name.'))
+      for (const id of idsTwice) report(null, id, invalid('Duplicate topic id.'))
       for (const [id, name] of both) {
-        tell(name, id, invalid('The provided topic name maps to an ID that was already supplied.'))
+        report(name, id, invalid('The provided topic name maps to an ID that was already supplied.'))
       }
     },
   }
 }
 
-function topicToDelete(state: ControllerState, { name, topicId }: Asked): TopicImage | ApiError {
+function topicToDelete(state: ControllerState, { name, topicId }: Requested): TopicImage | ApiError {
   if (name === null ? topicId === ZERO_UUID : topicId !== ZERO_UUID) return name === null ? BY_NONE : BY_BOTH
   const { topics } = state.image
   const topic = name === null ? topics.byId(topicId) : topics.byName(name)

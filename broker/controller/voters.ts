@@ -1,4 +1,4 @@
-// The voters of the quorum as control records state them (KIP-853); kept so that snapshots state them again.
+// Reads the quorum's voters from control records (KIP-853), so that snapshots can record them again.
 
 import { KRaftVersionRecord, VotersRecord } from '../../protocol/messages/control-records.ts'
 import { isControl, viewOf } from '../../protocol/records/batch.ts'
@@ -7,7 +7,7 @@ import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { readBatch } from '../../protocol/records/record.ts'
 import type { QuorumVoters } from './quorum.ts'
 
-/** The last that the batches state; null when they state none. */
+/** The last set of voters in the batches; null if they contain none. */
 export function readVoters(parts: readonly Uint8Array[]): QuorumVoters | null {
   let kraftVersion = 0
   let voters: QuorumVoters['voters'] | null = null

@@ -297,7 +297,7 @@ t.test('the metadata log', async (t) => {
       const failed = `/a/${METADATA}${failing}`
       world.node.disk.fault = (operation, path) => (operation === 'sync' && path === failed ? 'failed' : null)
       await world.stop()
-      t.match(world.logLines(), /metadata log could not be closed in order/)
+      t.match(world.logLines(), /metadata log could not be closed cleanly/)
       for (const path of ['/a', '/b']) t.notOk(world.node.host.disk.exists(`${path}/.kafka_cleanshutdown`), failed)
       world.node.disk.fault = null
       t.equal(await refusal(world, world.node.restart()), 'started')
