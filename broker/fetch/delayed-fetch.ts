@@ -12,8 +12,8 @@
 // partitions, and answered at the first of them, the client would have to ask once more for the others. A fetch that
 // gets no memory waits as if there were nothing, and is answered with nothing when its time is up.
 //
-// The bytes that are read are held (host/memory/slab.ts). Those of the answer go with it; what is too little, or for nobody,
-// is let go of here.
+// The bytes that are read are retained (host/memory/slab.ts). The response takes over those that it carries; those of a
+// read that brought too little, or of a cancelled fetch, are released here.
 
 import { DiskError } from '../../host/disk.ts'
 import { type Chunk, dropChunks } from '../../host/file-part.ts'

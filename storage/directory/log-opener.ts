@@ -51,6 +51,7 @@ export class LogOpener {
       if (open.topicId !== topicId) throw new Error(`assertion: ${name} is open as ${open.topicId}, not ${topicId}`)
       return open
     }
+    journal.cancelFormerLog(topicId, partition)
     journal.opening(topicId, partition)
     const isTopicIdSound = partitions.has(name) && this.#checkTopicId(topic, topicId, partition)
     // The check may have marked the directory stray, and dropped its checkpoint lines.

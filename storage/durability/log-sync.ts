@@ -478,7 +478,7 @@ export class LogSync implements Syncable, JournaledLog {
     this.#isStopped = true
     this.#isAbandoned = true
     this.#run?.dropEpochs()
-    this.#journal?.forget(this)
+    this.#journal?.forget(this, this.#log.topicId, this.#log.partition)
   }
 
   /** A close has fsynced everything. */

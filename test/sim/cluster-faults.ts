@@ -13,7 +13,7 @@ export const NODES = [1, 2, 3]
 /** From less than a round trip to more than the session timeout. */
 const PAUSES_MS = [10, 200, 1500, 4000]
 
-/** Short timeouts and intervals, so that faults meet them. The seed varies segment rolls and the write-ahead journal. */
+/** Short timeouts and intervals, so that faults meet them. The seed varies segment rolls and the journal. */
 export function replicatedProperties(seed: number): Record<string, string> {
   const random = new SeededRandom(seed)
   return {

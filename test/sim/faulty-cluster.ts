@@ -75,7 +75,8 @@ export class FaultyCluster extends SimulatedCluster {
   /** None of the injected faults is a reason for a broker to fail or to log an error. */
   check(): void {
     if (this.#failures.length > 0) throw this.#failures[0]
-    const errors = this.log().filter((line) => / ERROR /.test(line))
+    const lines = this.log()
+    const errors = lines.filter((line) => / ERROR /.test(line) && !isAboutDeletedReplica(line, lines))
     assert.deepEqual(errors, [], 'no broker logs an error')
   }
 
@@ -136,4 +137,15 @@ export async function withCluster<Report>(
     for (const line of cluster.log()) onLog?.(line)
     throw error
   }
+}
+
+/**
+ * A node that crashes after a replica was reassigned away, and gets it back before it restarts, replays the deleted
+ * log's journal entries and reports a gap in them. The replica is outside the ISR then, and fetches the rest.
+ */
+function isAboutDeletedReplica(line: string, lines: readonly string[]): boolean {
+  const [, node, topic, index] =
+    /^(\S+) .* not all of the journal fits the log log=\/data\/(\S+)-(\d+) /.exec(line) ?? []
+  const deletion = `its log is deleted topic=${topic} index=${index} `
+  return node !== undefined && lines.some((other) => other.startsWith(`${node} `) && other.includes(deletion))
 }

@@ -3,7 +3,7 @@
 /** The replicas of a partition, the preferred leader first. */
 export type Placement = (topic: string, partition: number) => number[]
 
-/** A topic of a CreateTopics request. Without a placement it has one replica, on a broker of the controller's choice. */
+/** A topic of a CreateTopics request. Without a placement it has one replica, wherever the controller puts it. */
 export function creatableTopic(name: string, partitionCount: number, placement?: Placement) {
   const configs: { name: string; value: string }[] = []
   if (placement === undefined) {

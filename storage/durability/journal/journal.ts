@@ -47,6 +47,8 @@ export class Journal implements PreallocationOwner {
   readonly #preallocation: JournalPreallocation
   readonly #writer: JournalWriter
   readonly #erasure: JournalErasure
+  /** As `topicId-partition`: logs that are gone, and whose entries may still be in the files. */
+  readonly #forgotten = new Set<string>()
   #state: JournalState = 'starting'
   /** The fsyncs that the journal could have saved while it was idle. */
   #missedCount = 0
@@ -159,8 +161,20 @@ export class Journal implements PreallocationOwner {
   }
 
   /** The log is gone, so its entries may be overwritten. */
-  forget(log: JournaledLog): void {
+  forget(log: JournaledLog, topicId: string | null, partition: number): void {
     for (const { dependents } of this.#files.all) dependents.delete(log)
+    if (topicId !== null && this.recordCount > 0) this.#forgotten.add(`${topicId}-${partition}`)
+  }
+
+  /**
+   * Call it before a log is opened. A partition that was reassigned or moved away may come back, and the entries of its
+   * former log must not be replayed into the new one. Throws DiskError.
+   */
+  cancelFormerLog(topicId: string, partition: number): void {
+    const key = `${topicId}-${partition}`
+    if (!this.#forgotten.has(key)) return
+    if (this.#files.all.some((file) => file.isInUse)) this.#writer.writeTruncation(topicId, partition, 0)
+    this.#forgotten.delete(key)
   }
 
   /** Cancels the log's entries from `offset` on, durably. Call it before the log is truncated. Throws DiskError. */
@@ -199,6 +213,7 @@ export class Journal implements PreallocationOwner {
     this.#missedCount = 0
     this.#prepareAfter = this.#environment.options.journalAfterSyncs
     this.#erasure.erase()
+    this.#forgotten.clear()
   }
 
   // Stopping

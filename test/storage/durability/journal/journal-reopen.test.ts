@@ -1,0 +1,27 @@
+// A replica that is reassigned away and back has the same topic id and partition as the log that was deleted.
+
+import t from 'tap'
+import { simulate } from '../../../../host/simulated/simulation.ts'
+import type { Log } from '../../../../storage/log/log.ts'
+import { append, losePower, open, valuesOf } from './journaled-logs.ts'
+
+t.test('the entries of a deleted log are not replayed into a later log of the same partition', async (t) => {
+  const simulation = simulate(1)
+  const node = simulation.node('a')
+  const { directory, log } = open(node)
+  const appendAll = async (target: Log, ...values: string[]) => {
+    for (const value of values) {
+      append(target, value)
+      await simulation.run(1000)
+    }
+  }
+  await simulation.complete(directory.whenRecovered())
+  await appendAll(log(99), 'prepares', 'the', 'journal')
+  const { journalRecordCount } = directory
+  await appendAll(log(0), 'old 0', 'old 1')
+  t.ok(directory.journalRecordCount > journalRecordCount, 'the journal has the old records')
+  directory.deleteLog(log(0))
+  await appendAll(log(0), 'new 0', 'new 1', 'new 2')
+  losePower(node)
+  t.strictSame(valuesOf(open(node).log(0)), ['new 0', 'new 1', 'new 2'])
+})
