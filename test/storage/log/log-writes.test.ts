@@ -331,7 +331,7 @@ t.test('a log that goes offline, or whose files go, does not look at how its wri
       await simulation.run(50)
       t.equal(taken().includes('written 2'), false, `${how}, ${isFailing ? 'failing' : 'writing'}`)
       if (how === 'startAnew') t.match(log, { logEndOffset: 100, writtenEndOffset: 100 })
-      const warned = node.logger.lines().some((line) => line.includes('nobody waits'))
+      const warned = node.logger.lines().some((line) => line.includes('superseded or cancelled write'))
       t.equal(warned, isFailing)
     }
   }
