@@ -1,5 +1,5 @@
-// What a client may do with what it has described, as it is told on demand (KIP-430): a bit for each AclOperation, by
-// its code. Without an authorizer, all that can be done.
+// The operations that a client may perform on a resource it has described, reported on request (KIP-430): one bit for
+// each AclOperation code. Without an authorizer, every operation that applies to the resource is allowed.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 
@@ -29,7 +29,7 @@ export const TOPIC_OPERATIONS = bits('read', 'write', 'create', 'delete', 'alter
 export const CLUSTER_OPERATIONS = bits('create', 'alter', 'describe', 'clusterAction', 'idempotentWrite', ...CONFIGS)
 const GROUP_OPERATIONS = bits('read', 'delete', 'describe', ...CONFIGS)
 
-/** Of a group that cannot be described nothing is told. */
+/** A group with an error reports no operations. */
 export function withGroupOperations<Group extends { readonly errorCode: number }>(
   groups: readonly Group[],
   isAsked: boolean,

@@ -1,17 +1,17 @@
-// What a request handler is. One file an API; a handler turns a decoded request into an answer and holds no state of
-// its own: state lives in replication, coordinator and controller, reached through Services.
+// The types of request handlers. Each API has one file. A handler turns a decoded request into a response and holds no
+// state: state lives in replication, coordinator and controller, reached through Services.
 
 import { type Api, type ApiName, apis, type RequestOf, type ResponseInputOf } from '../../protocol/apis.ts'
 import type { QuotaClient } from '../quotas/client-quota.ts'
 import type { ControlServices, ServedApi, Services } from '../services.ts'
 
-/** Who asks, and in which words. */
+/** The client of a request, and the API version that it uses. */
 export interface RequestContext {
   /** The request came in an Envelope, from a broker that has made its own checks. */
   readonly isForwarded?: true
   readonly apiVersion: number
   readonly clientId: string | null
-  /** As the client named itself in ApiVersions; empty before. */
+  /** From the client's ApiVersions request; empty until then. */
   readonly clientSoftwareName: string
   readonly clientSoftwareVersion: string
   /** The peer's address without port, as Kafka's tools print it. */
@@ -23,41 +23,41 @@ export interface RequestContext {
   readonly listener: string
   /** Identifies the connection while it is open; never reused in one process. */
   readonly connectionId: number
-  /** Bytes of its frame. */
+  /** The size of the request's frame in bytes. */
   readonly requestSize: number
-  /** To whom quotas hold it. */
+  /** The identity that quotas are charged to. */
   readonly quotaClient: QuotaClient
-  /** Called if the connection is lost before this request is answered: what only waits for it may be given up. */
+  /** Registers a callback for a connection that closes before the response, to cancel work that only waits. */
   onDisconnect(run: () => void): void
 }
 
-/** Within all quotas; served-call.ts makes more of it when one is broken. */
+/** A placeholder throttle time; served-call.ts raises it when a quota is exceeded. */
 export const NOT_THROTTLED = 0
 
 /** A response without its throttle time, which served-call.ts fills in for all. */
 export type Unthrottled<Response> = Omit<Response, 'throttleTimeMs'> & { readonly throttleTimeMs?: number }
 export type HandlerResponse<Name extends ApiName> = Unthrottled<ResponseInputOf<Name>>
 
-/** A handler that answers at once or by promise. */
+/** A handler that returns its response or a promise of it. */
 export type Handle<Name extends ApiName, Parts = Services> = (
   services: Parts,
   request: RequestOf<Name>,
   context: RequestContext,
 ) => HandlerResponse<Name> | Promise<HandlerResponse<Name>>
 
-/** A request on the data plane, which ends by exactly one of these, now or later. */
+/** A request on the data plane. Exactly one of `respond`, `respondWithNothing` and `close` ends it, now or later. */
 export interface Call<Name extends ApiName> extends RequestContext {
-  /** Encoded within the call. */
+  /** The response is encoded before this returns. */
   respond(response: ResponseInputOf<Name>): void
-  /** What the quota on the time of requests asks for; while a quota is set. Counted once, at the first look. */
+  /** The throttle time from the request quota, if one is set. The request is charged once, at the first call. */
   requestThrottleMs(): number
-  /** Replication is not held to the quotas of clients. */
+  /** Client quotas do not apply to replication. */
   exemptFromQuotas(): void
-  /** Keeps the connection still: of requests that are not answered, or whose answers have no throttle time. */
+  /** Stops reading from the connection. For requests without a response, or whose response has no throttle time. */
   mute(ms: number): void
   /** Nothing is sent: Produce with acks=0. */
   respondWithNothing(): void
-  /** The only way to tell a client of acks=0 that something is wrong. */
+  /** The only way to signal an error to a client with acks=0. */
   close(): void
 }
 

@@ -1,4 +1,4 @@
-/** A topic may be named in several places of a request. */
+/** Groups a request's partitions by topic, since a request may name a topic several times. */
 export function partitionsByTopic(
   topics: Iterable<readonly [name: string, partitions: readonly number[]]>,
 ): Map<string, Set<number>> {

@@ -63,7 +63,7 @@ export function inTransaction(
     run(() => null, typeof first === 'number' ? first : ErrorCode.NONE)
     return
   }
-  const held = holdRecords(request)
+  const held = retainRecords(request)
   const heldSize = held.reduce((sum, { length }) => sum + length, 0)
   context.requestMemory.chargeUnwritten(heldSize)
   verifier.enqueue(request.transactionalId, async () => {
@@ -154,8 +154,8 @@ function verificationRequest(
   return participant === null ? null : { participant, asked, found }
 }
 
-/** Copies the batches, because the request's frame is released before they are appended. */
-function holdRecords({ topicData }: ProduceRequest): Uint8Array[] {
+/** Retains the batches, because the request's frame is released before they are appended. */
+function retainRecords({ topicData }: ProduceRequest): Uint8Array[] {
   const held: Uint8Array[] = []
   for (const { partitionData } of topicData) {
     for (const { records } of partitionData) {

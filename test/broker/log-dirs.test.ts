@@ -202,7 +202,7 @@ t.test('a directory that is taken out of log.dirs: what lay there begins anew in
   await world.restart()
   const both = await world.connect()
   t.equal((await both.fetch('t', 0, { index })).read.length, 1)
-  t.match(world.logLines(), /ERROR a partition lies in two .* in=\/b served=\/a\/t-/, 'what was there before is kept')
+  t.match(world.logLines(), /ERROR a partition exists in two .* in=\/b served=\/a\/t-/, 'what was there before is kept')
   t.ok(world.node.host.disk.list('/b').some(({ name }) => name.startsWith(`t-${index}.`) && name.endsWith('-stray')))
 })
 
@@ -308,7 +308,7 @@ t.test('the metadata log', async (t) => {
     const world = await World.start(t, TWO)
     await world.stop()
     const found = await refusal(world, world.node.restart(), { ...world.properties, 'log.dirs': '/b,/a' })
-    t.match(found, /^StorageFault: \/a\/__cluster_metadata-0 is not where .*, \/b: set metadata\.log\.dir=\/a/)
+    t.match(found, /^StorageFault: \/a\/__cluster_metadata-0 is not in the metadata log directory, \/b: set metadata\.log\.dir=\/a/)
     const properties = { ...world.properties, 'log.dirs': '/b,/a', 'metadata.log.dir': '/a' }
     t.equal(await refusal(world, world.node.restart(), properties), 'started')
   })

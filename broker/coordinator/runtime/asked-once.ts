@@ -1,7 +1,4 @@
-/**
- * For requests that name things: who is named again and again is asked once, and has one answer, however often that is
- * sent.
- */
+/** Deduplicates the keys of a request: a key that is repeated causes one call, and its repeats share the result. */
 export function askedOnce<T>(): (key: string, ask: () => Promise<T>) => Promise<T> {
   const responses = new Map<string, Promise<T>>()
   return (key, ask) => {

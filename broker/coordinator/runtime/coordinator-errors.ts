@@ -1,9 +1,9 @@
-// What a client is told when the log or the runtime refused: errors that make it look for the coordinator again, or
-// wait. Source: GroupCoordinatorService, TransactionStateManager.appendTransactionToLog of Apache Kafka.
+// Maps errors of the log and the runtime to those that make a client rediscover its coordinator or retry. Source:
+// GroupCoordinatorService, TransactionStateManager.appendTransactionToLog of Apache Kafka.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 
-/** For answers that say why; those of some APIs do not. */
+/** For the APIs whose responses carry an error message. */
 export function coordinatorApiError(errorCode: number): { errorCode: number; errorMessage: string | null } {
   return { errorCode, errorMessage: MESSAGES.get(errorCode) ?? null }
 }

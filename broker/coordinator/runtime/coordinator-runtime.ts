@@ -1,5 +1,5 @@
-// The coordinators of one internal topic on this broker: a shard for each of its partitions that this broker leads.
-// Knows which partition a key belongs to; what the shards do is their state machines' affair.
+// The coordinators of one internal topic on this broker: a shard for each of its partitions that this broker leads. The
+// runtime routes keys to shards; their state machines do the rest.
 
 import type { Host } from '../../../host/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -17,7 +17,7 @@ export interface CoordinatorRuntimeOptions<M extends StateMachine<R>, R> {
   readonly createMachine: (timers: ShardTimers<R>, partition: number) => M
   /** 0 while the topic does not exist. */
   readonly partitionCount: () => number
-  /** How long an answer may wait for its records to be committed. */
+  /** How long a response may wait for its records to be committed. */
   readonly commitTimeoutMs: () => number
   readonly compression: () => Codec
 }
@@ -25,7 +25,7 @@ export interface CoordinatorRuntimeOptions<M extends StateMachine<R>, R> {
 export class CoordinatorRuntime<M extends StateMachine<R>, R> {
   readonly #options: CoordinatorRuntimeOptions<M, R>
   readonly #shards = new Map<number, Shard<M, R>>()
-  /** As the topic was when it was first looked at; 0: there was none. */
+  /** The partition count when the topic was first seen; 0 if it did not exist. */
   #partitionCount = 0
   #hasWarned = false
 
@@ -36,13 +36,13 @@ export class CoordinatorRuntime<M extends StateMachine<R>, R> {
   /** The partition that coordinates `key`; undefined while the topic does not exist. */
   partitionOf(key: string): number | undefined {
     const count = this.#options.partitionCount()
-    // With fewer it is another topic: partitions never go.
+    // A lower count means that the topic was recreated, since partitions are never removed.
     if (count < this.#partitionCount || this.#partitionCount === 0) this.#partitionCount = count
     else if (count !== this.#partitionCount) this.#warnOfGrowth(count)
     return count === 0 ? undefined : coordinatorPartition(key, this.#partitionCount)
   }
 
-  /** By another number keys belong to partitions that know nothing of them: not before a restart, as in Kafka. */
+  /** A new count maps keys to partitions without their state. As in Kafka, it applies only after a restart. */
   #warnOfGrowth(count: number): void {
     if (this.#hasWarned) return
     this.#hasWarned = true
@@ -87,7 +87,7 @@ export class CoordinatorRuntime<M extends StateMachine<R>, R> {
     event: (machine: M, reply: Reply<T>) => Outcome<R>,
     onError: (errorCode: number) => T,
   ): Promise<T> {
-    // Its topic is made when somebody looks for a coordinator.
+    // The internal topic is created by the first FindCoordinator request.
     const shard = partition === undefined ? undefined : this.#shards.get(partition)
     if (shard === undefined) return Promise.resolve(onError(ErrorCode.NOT_COORDINATOR))
     return shard.run(event, onError)
@@ -98,12 +98,12 @@ export class CoordinatorRuntime<M extends StateMachine<R>, R> {
     return Promise.all([...this.#shards.values()].map((shard) => shard.run(event, onError)))
   }
 
-  /** Runs an event on every shard, on those that are loading when they are loaded. */
+  /** Runs an event on every shard. A shard that is loading runs it once it has loaded. */
   runOnAllOnceLoaded(event: (machine: M) => Outcome<R>): void {
     for (const shard of this.#shards.values()) shard.runOnceLoaded(event)
   }
 
-  /** Looks at every state that is loaded. */
+  /** Visits the state of every loaded shard. */
   forEachMachine(look: (machine: M) => void): void {
     for (const shard of this.#shards.values()) {
       if (shard.machine !== undefined) look(shard.machine)
@@ -123,10 +123,7 @@ export function javaHashCode(text: string): number {
   return hash
 }
 
-/**
- * As every broker of a cluster computes it: |hash| mod count, where the one number without a positive counterpart gives
- * 0.
- */
+/** The same on every broker: |hash| mod count, where the minimum int32, which has no absolute value, maps to 0. */
 export function coordinatorPartition(key: string, partitionCount: number): number {
   const hash = javaHashCode(key)
   return (hash === -0x80000000 ? 0 : Math.abs(hash)) % partitionCount

@@ -1,7 +1,7 @@
-// FindCoordinator: which broker coordinates a group, a transaction or a share partition: the leader of the partition of
-// an internal topic that the key belongs to; who asks first has the topic created. One key before v4, several since
-// (KIP-699); share partitions since v6 (KIP-932). What is not coordinated in this release is refused with words, at
-// once, rather than with an error that lets a client try for a minute.
+// FindCoordinator: the coordinator of a group, a transaction or a share partition is the leader of the key's partition
+// in an internal topic. The first request creates that topic. One key before v4, several since (KIP-699); share
+// partitions since v6 (KIP-932). A key type that this broker does not coordinate gets a fatal error with a message,
+// because a retriable one would keep the client trying for a minute.
 
 import type { Timers } from '../../../host/host.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
@@ -15,9 +15,9 @@ export interface CoordinatorNode {
   readonly port: number
 }
 
-/** What keys of one type belong to. */
+/** The internal topic for keys of one type. */
 export interface CoordinatorTopic extends KeyedTopic {
-  /** Whether the key is one at all; all are where this is left out. */
+  /** Whether a key is well formed. If omitted, every key is. */
   isKey?(key: string): boolean
 }
 
@@ -32,7 +32,7 @@ export interface CoordinatorFinderOptions {
 
 const SEVERAL_KEYS_SINCE = 4
 const SHARE_SINCE = 6
-/** By their numbers in the protocol. */
+/** Indexed by the key type's number in the protocol. */
 const KEY_TYPES: readonly KeyType[] = ['group', 'transaction', 'share']
 const NOT_HERE = { group: 'Groups are', transaction: 'Transactions are', share: 'Share groups are' } as const
 const NOT_AVAILABLE = 'The coordinator is not available.'
@@ -67,12 +67,12 @@ export class CoordinatorFinder {
       return { coordinators: keys.map((key) => ({ key, ...find(key) })) }
     }
     const found = find(request.key)
-    // Before v4 success has words too, and a coordinator that is not there has those of its error.
+    // Before v4 the message is 'NONE' on success, and the error's standard text if the coordinator is unavailable.
     const text = found.errorCode === ErrorCode.NONE ? 'NONE' : found.errorMessage || NOT_AVAILABLE
     return { ...found, errorMessage: text }
   }
 
-  /** If it is one of a coordinator; settles when that is over, however it ended. */
+  /** Does nothing unless `name` is a coordinator's topic. Resolves when the creation has succeeded or failed. */
   async createTopic(name: string): Promise<void> {
     await Object.values(this.#options.topics)
       .find((topic) => topic.name === name)

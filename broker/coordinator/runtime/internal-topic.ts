@@ -1,4 +1,4 @@
-// A topic that coordinators keep their state in is made when the first client asks for one of them.
+// A coordinator's internal topic, created when a client first looks for that coordinator.
 
 import type { Logger } from '../../../host/host.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
@@ -7,7 +7,7 @@ import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 export interface InternalTopicConfig {
   readonly partitionCount: number
   readonly replicationFactor: number
-  /** Of the topic, as its creator sets them. */
+  /** The topic configs to create it with. */
   readonly configs: Readonly<Record<string, string>>
 }
 
@@ -27,7 +27,7 @@ export class InternalTopic {
     this.#createTopics = createTopics
   }
 
-  /** Asks the controller for the topic, once at a time. Settles when it has answered, however. */
+  /** Asks the controller to create the topic, one request at a time. Resolves on success and on failure. */
   create(): Promise<void> {
     this.#creation ??= this.#create()
       .catch((error: unknown) => this.#warn({ error: String(error) }))

@@ -1,6 +1,6 @@
-// Replays a partition's log into a state machine: from its start to where it ended when the loading began (nothing is
-// appended meanwhile, for the coordinator is not there yet). One read after the other, each from a turn of its own, so
-// that a long log does not hold up the broker.
+// Replays a partition's log into a state machine, up to the end offset at the start of the load. Nothing is appended
+// meanwhile, because the coordinator is not active yet. Each read runs in its own event loop turn, so that a long log
+// does not block the broker.
 
 import type { Host } from '../../../host/host.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
@@ -29,7 +29,7 @@ export interface LoadResult {
 
 export class LoadFailed extends Error {
   readonly offset: number
-  /** The disk may answer the next time; damage stays. */
+  /** True for an I/O error, which may pass; false for damaged data. */
   readonly isRetriable: boolean
   constructor(offset: number, message: string, isRetriable = false) {
     super(`at offset ${offset}: ${message}`)
@@ -46,7 +46,7 @@ export interface LoadOptions<R> {
   readonly format: RecordFormat<R>
   /** A record of a type that this release does not know: it stays in the log and has no effect. */
   readonly onUnknown: (key: Uint8Array, offset: number) => void
-  /** True once nobody waits for the result any more. */
+  /** True once the result is no longer needed. */
   readonly isCancelled: () => boolean
   readonly done: (result: LoadResult | LoadFailed) => void
 }
@@ -82,7 +82,7 @@ export function load<R>(options: LoadOptions<R>): void {
         emptyReads = 0
         host.timers.endOfTurn(step)
       } else {
-        // It may have lost its end to a failed write.
+        // A failed write may have truncated the log.
         endOffset = Math.min(endOffset, partition.logEndOffset)
         if (++emptyReads === EMPTY_READS) nextOffset = endOffset
         host.timers.after(EMPTY_READ_PAUSE_MS, step)
@@ -121,7 +121,7 @@ export function load<R>(options: LoadOptions<R>): void {
     })
   }
 
-  // Whoever has had the topic created asks again at once, and finds its coordinator there.
+  // An empty log loads at once, so the client that caused the topic's creation finds its coordinator on retry.
   if (nextOffset >= endOffset) step()
   else host.timers.endOfTurn(step)
 }

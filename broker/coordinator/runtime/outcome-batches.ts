@@ -1,5 +1,5 @@
-// The records of an outcome as batches of a coordinator's log: one, or, of those that may take effect piece by piece,
-// as many as it takes to keep each below the size that the log takes.
+// Encodes an outcome's records for the coordinator's log: as one batch or, if they need not be atomic, as several that
+// each fit the log's size limit.
 
 import type { Host } from '../../../host/host.ts'
 import { BatchBuilder, type BatchOptions, type RecordInput } from '../../../protocol/records/builder.ts'
@@ -48,7 +48,7 @@ function pieces<R>(
 ): OutcomeBatch<R>[] {
   const batches: OutcomeBatch<R>[] = []
   let builder = new BatchBuilder(options)
-  /** First record of the batch under way. */
+  /** The first record of the current batch. */
   let first = 0
   for (let index = 0; index < records.length; ) {
     const unit: RecordInput[] = []
@@ -69,7 +69,7 @@ function pieces<R>(
   return batches
 }
 
-/** What stays together is measured before it is appended: meanwhile offsets may come to take a byte more. */
+/** An atomic group is measured before it is added, and its offset deltas may then take one more byte each. */
 const OFFSET_GROWTH = 1
 
 function markerBatch(

@@ -1,11 +1,11 @@
-// A partition of broker/replication as a coordinator wants it.
+// Adapts a partition of broker/replication to CoordinatorPartition.
 
 import type { Partition } from '../../replication/partition.ts'
 import type { CoordinatorAppend, CoordinatorPartition } from './coordinator-partition.ts'
 
 export class ReplicaPartition implements CoordinatorPartition {
   readonly #partition: Partition
-  /** That of the election which this coordinator was made for; the partition's own moves on. */
+  /** The epoch in which this coordinator was elected. The partition's own epoch may move on. */
   readonly leaderEpoch: number
 
   constructor(partition: Partition) {

@@ -1,13 +1,13 @@
-// An answer that a client waits for. It may be given in the event that asked, or parked (a member that joins waits for
-// the others) and given in a later one. However given, it leaves only when the shard's log is committed up to where it
-// stood then, for the answer may tell of records that a crash could still take back; the shard keeps count of all that
-// are open, to refuse them when it loses its partition.
+// A response that a client waits for. It is set in the request's own event or, if parked (a joining member waits for
+// the others), in a later one. Either way it is delivered only when the shard's log is committed up to its end at that
+// time, because the response may reflect records that a crash could still lose. The shard tracks all open replies, to
+// fail them when it loses its partition.
 
 export class Reply<T> {
   readonly #owner: ReplyOwner
   readonly #resolve: (response: T) => void
   readonly #onError: (errorCode: number) => T
-  /** Boxed: an answer may be undefined. */
+  /** Boxed, because a response may be undefined. */
   #response: { readonly value: T } | null = null
 
   constructor(owner: ReplyOwner, resolve: (response: T) => void, onError: (errorCode: number) => T) {
@@ -20,7 +20,7 @@ export class Reply<T> {
     return this.#response !== null
   }
 
-  /** The first answer counts; a second one is a bug. */
+  /** Must be called at most once. */
   send(response: T): void {
     if (this.#response !== null) throw new Error('assertion: a request got two responses')
     this.#response = { value: response }
@@ -31,19 +31,19 @@ export class Reply<T> {
     this.send(this.#onError(errorCode))
   }
 
-  /** For the shard: the answer is safe to give. */
+  /** Called by the shard once the response is safe to send. */
   deliver(): void {
     if (this.#response === null) throw new Error('assertion: a response is delivered before it is set')
     this.#resolve(this.#response.value)
   }
 
-  /** For the shard: whatever the answer was to be, it is this error. */
+  /** Called by the shard to replace the response with an error. */
   refuse(errorCode: number): void {
     this.#resolve(this.#onError(errorCode))
   }
 }
 
-/** What a shard sees of replies, whose answers are none of its business. */
+/** The shard's view of a reply, independent of the response type. */
 export interface OpenReply {
   readonly isSent: boolean
   sendError(errorCode: number): void

@@ -3,13 +3,12 @@
 //   loading ──▶ active ──▶ closed          loading: COORDINATOR_LOAD_IN_PROGRESS; failed: NOT_COORDINATOR
 //      ▲           │                       an append that fails once its outcome cannot be taken back → loading again
 //      └───────────┘ ──▶ failed            (no half-applied state, ever); failed: the log is damaged. A disk that
-//                                          does not answer is asked again.
+//                                          fails to read is retried.
 //
-// An event runs to its end in one turn: state machine → append → replay → answers. Answers wait for the high watermark:
-// one given while the log ends at E leaves when everything below E is committed, also when its own event wrote nothing,
-// for what it tells may rest on records that others wrote and a crash could still take back (krabka lost offsets by
-// answering at append). Source: CoordinatorRuntime of Apache Kafka, which keeps snapshots of its state to go back to;
-// we load again instead.
+// An event completes in one turn: state machine → append → replay → responses. Responses wait for the high watermark:
+// one set while the log ends at E is sent when everything below E is committed, even if its own event wrote nothing,
+// because it may reflect other events' records that a crash could still lose. Source: CoordinatorRuntime of Apache
+// Kafka, which rolls back to snapshots of its state; a shard reloads its log instead.
 
 import type { Host } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
@@ -27,13 +26,13 @@ type Phase = 'loading' | 'active' | 'failed' | 'closed'
 /** Arms a timer of the shard whose firing is an event like a request. */
 export type Schedule<R> = (key: string, delayMs: number, event: () => Outcome<R>) => void
 
-/** What a state machine has of its shard. */
+/** The shard's services for its state machine. */
 export interface ShardTimers<R> {
   schedule: Schedule<R>
   cancel(key: string): void
-  /** Runs an event at the end of this turn, from wherever; not when the shard has another state by then. */
+  /** Runs an event at the end of this turn, unless the shard has reloaded by then. Can be called from anywhere. */
   post(event: () => Outcome<R>): void
-  /** By which logs tell this coordinator from those before it. */
+  /** The coordinator epoch, with which logs fence earlier coordinators. */
   readonly leaderEpoch: number
 }
 
@@ -45,11 +44,11 @@ export interface ShardOptions<M extends StateMachine<R>, R> {
   readonly format: RecordFormat<R>
   readonly createMachine: (timers: ShardTimers<R>) => M
   readonly compression: () => Codec
-  /** How long an answer may wait for its records to be committed before the client is told to try again. */
+  /** How long a response may wait for its records to be committed before the client gets a retriable error. */
   readonly commitTimeoutMs: () => number
 }
 
-/** Sent answers that wait for the high watermark to reach `endOffset`. */
+/** Responses that wait for the high watermark to reach `endOffset`. */
 interface Waiting {
   readonly endOffset: number
   readonly since: number
@@ -63,20 +62,20 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
   readonly #logLimiter: LogRateLimiter
   #phase: Phase = 'loading'
   #machine: M
-  /** Counts loads: whatever was started for an earlier one finds that nobody listens any more. */
+  /** Incremented by every reset, so that callbacks from before it can tell that they are stale. */
   #incarnation = 0
-  /** That failed, since the last that did not. */
+  /** The number of failed loads since the last successful one. */
   #loadAttempts = 0
   /** Where the log ended after our last append, and up to where it is known to be committed. */
   #endOffset = 0
   #committedOffset = 0
   readonly #open = new Set<OpenReply>()
-  /** Sent in the event that is running. */
+  /** The replies set by the running event. */
   #sent: OpenReply[] = []
   #waiting: Waiting[] = []
   /** Events that wait for the log to be loaded. */
   #postponed: ((machine: M) => Outcome<R>)[] = []
-  /** What outcomes want done when they are committed, by where they end. */
+  /** The `committed` callbacks of outcomes, ordered by end offset. */
   #afterCommit: { readonly endOffset: number; readonly run: () => void }[] = []
 
   constructor(options: ShardOptions<M, R>) {
@@ -95,7 +94,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
     return this.#options.partition.leaderEpoch
   }
 
-  /** The state, while it is whole. */
+  /** The state, once it is fully loaded. */
   get machine(): M | undefined {
     return this.#phase === 'active' ? this.#machine : undefined
   }
@@ -105,7 +104,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
     return this.#committedOffset >= this.#endOffset ? this.machine : undefined
   }
 
-  /** Runs an event; the promise is kept when the answer is safe to give. `onError` words an error as an answer. */
+  /** Runs an event, and resolves when its response is safe to send. `onError` turns an error code into a response. */
   run<T>(event: (machine: M, reply: Reply<T>) => Outcome<R>, onError: (errorCode: number) => T): Promise<T> {
     if (this.#phase === 'loading') return Promise.resolve(onError(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS))
     if (this.#phase !== 'active') return Promise.resolve(onError(ErrorCode.NOT_COORDINATOR))
@@ -116,7 +115,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
     })
   }
 
-  /** Runs an event as soon as the log is loaded, at the latest; never when the partition goes before. */
+  /** Runs an event now, or once the log is loaded. It is dropped if the shard closes first. */
   runOnceLoaded(event: (machine: M) => Outcome<R>): void {
     if (this.#phase === 'loading') this.#postponed.push(event)
     else if (this.#phase === 'active') this.#execute(() => event(this.#machine))
@@ -141,7 +140,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
         if (outcome.committed !== undefined) this.#onceCommitted(outcome.committed)
       }
     } catch (error) {
-      // A bug: what it has left of the state cannot be trusted.
+      // An event that throws is a bug, and may have left the state inconsistent.
       this.#options.host.logger.error('coordinator: an event failed, the state is loaded again', {
         partition: this.#options.name,
         error: error instanceof Error ? (error.stack ?? error.message) : String(error),
@@ -156,7 +155,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
     const incarnation = this.#incarnation
     const { partition } = this.#options
     const batches = outcomeBatches(this.#options, outcome, partition.maxBatchSize)
-    // All of them or none: what is left half done has to be loaded again, and answers others with errors.
+    // Sizes are checked first, because a partial append forces a reload, which fails other requests.
     if (batches.some(({ batch }) => batch.length > partition.maxBatchSize)) {
       if (outcome.otherwise !== undefined) this.#append(outcome.otherwise())
       else this.#onRefused(outcome, ErrorCode.RECORD_LIST_TOO_LARGE, false)
@@ -164,7 +163,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
     }
     for (const [index, { batch, records }] of batches.entries()) {
       const result = partition.append(batch)
-      // A partition may find out while it appends that it has lost its log, and have told us by now.
+      // The append may have discovered a failed log and reset this shard.
       if (this.#incarnation !== incarnation) return
       if (result.errorCode !== ErrorCode.NONE) {
         this.#onRefused(outcome, result.errorCode, index > 0)
@@ -208,7 +207,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
     if (this.#logLimiter.take()) host.logger.warn(what, { partition: name, error: errorName(errorCode) })
   }
 
-  /** The event is over: its answers leave when the log is committed up to here. */
+  /** Ends an event: its responses are delivered when the log is committed up to its current end. */
   #release(): void {
     if (this.#sent.length === 0) return
     const replies = this.#sent
@@ -223,7 +222,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
 
   #deliver(replies: readonly OpenReply[]): void {
     for (const reply of replies) {
-      // One that waited too long has been refused by then.
+      // A reply that timed out has already been failed.
       if (this.#open.delete(reply)) reply.deliver()
     }
   }
@@ -243,7 +242,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
     if (this.#afterCommit.length > 0) this.#options.host.timers.endOfTurn(() => this.#runCommitted())
   }
 
-  /** The oldest waiting answers are refused when the disk (or, later, the replicas) take too long. The records stay. */
+  /** Fails the responses whose records take too long to commit. The records stay in the log. */
   #watchCommit(): void {
     const oldest = this.#waiting[0]
     if (oldest === undefined) return
@@ -327,7 +326,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
     for (const outcome of outcomes) {
       if (this.#incarnation === incarnation) this.#execute(() => outcome)
     }
-    // One that makes it load again leaves the others for then.
+    // If an event causes a reload, the remaining events wait for that load.
     while (this.#incarnation === incarnation && this.#postponed.length > 0) {
       const event = this.#postponed.shift()!
       this.#execute(() => event(this.#machine))
@@ -365,8 +364,8 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
 
 const COMMIT_TIMER = 'commit'
 const LOAD_TIMER = 'load'
-/** Between attempts to load; doubled each time. */
+/** The backoff between load attempts, doubled each time. */
 const MIN_LOAD_PAUSE_MS = 100
 const MAX_LOAD_PAUSE_MS = 10_000
-/** Loads that clients may have noticed are worth a line. */
+/** A load that takes this long is logged, since clients may have noticed it. */
 const SLOW_LOAD_MS = 1000

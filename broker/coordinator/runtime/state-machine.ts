@@ -1,7 +1,7 @@
-// The shape of a coordinator's state machine, after CoordinatorShard of Apache Kafka. An event looks at the state and
-// answers with an Outcome: records to append, and what to do when they are in the log. The durable part of the state
-// changes only in replay(), with the same calls in the same order on the leader that appended and on one that loads the
-// log; the part that no log holds (who waits for an answer, which timers run) is the event's own to change.
+// The interface of a coordinator's state machine, after CoordinatorShard of Apache Kafka. An event reads the state and
+// returns an Outcome: records to append, and callbacks for when they are in the log. Durable state changes only in
+// replay(), with the same calls in the same order on the leader that appended and on one that loads the log. An event
+// may change soft state (waiting requests, timers) directly.
 
 import type { LogFields } from '../../../host/host.ts'
 
@@ -14,7 +14,7 @@ export interface StateMachine<R> {
   onLoaded(): Outcome<R>[]
 }
 
-/** Whose transaction records belong to. */
+/** The producer whose transaction the records belong to. */
 export interface TransactionProducer {
   readonly producerId: bigint
   readonly producerEpoch: number
@@ -33,23 +33,20 @@ export interface Outcome<R> {
   readonly producer?: TransactionProducer
   /** A marker, appended instead of records. */
   readonly marker?: TransactionEnd
-  /** For clean-ups and targets of any size, whose pieces may take effect one without the other. */
+  /** The records need not be atomic. For clean-ups and target assignments, which can have any size. */
   readonly inPieces?: boolean
-  /** Where a piece may begin; anywhere, if it is not said. */
+  /** Whether a batch may start at this record. If omitted, it may start anywhere. */
   beginsPiece?(record: R): boolean
   /** Carried out instead when the records do not fit into one batch. */
   readonly otherwise?: () => Outcome<R>
-  /** Runs after the records are replayed: the place to answer from the new state. It must not fail or append. */
+  /** Runs after the records are replayed, to respond from the new state. It must not throw or append. */
   readonly applied?: () => void
-  /**
-   * Runs when all of it is committed, and everything before it, in a turn of its own; never, when the shard has loaded
-   * its log again by then.
-   */
+  /** Runs in its own turn once the log is committed through this outcome. Never runs if the shard reloads first. */
   readonly committed?: () => void
   /**
-   * Runs when the records were refused before anything was appended. An outcome without it has changed what no log
-   * holds, so its shard forgets everything and loads again, as it does when some of the pieces were appended.
-   * As in Kafka every answer that is still open then asks the client to try again.
+   * Runs if the log rejected the records before any was appended. An outcome without this callback has changed soft
+   * state, so its shard discards all state and reloads, as it does after a partial append. As in Kafka, every open
+   * request then gets a retriable error.
    */
   readonly refused?: (errorCode: number) => void
 }
@@ -58,10 +55,10 @@ export const NOTHING: Outcome<never> = { records: [], refused: () => {} }
 
 /** How the records of one internal topic are written; null: a type that this release does not know. */
 export interface RecordFormat<R> {
-  /** Of batches without a producer: of Kafka's coordinators that for transactions alone writes none. */
+  /** The base sequence of batches without a producer. In Kafka only the transaction coordinator writes none. */
   readonly baseSequence: number
   encode(record: R): { key: Uint8Array; value: Uint8Array | null }
-  /** Key and value are views of memory that is used again. Throws MalformedRequest when damaged. */
+  /** `key` and `value` are views of a reused buffer. Throws MalformedRequest for a damaged record. */
   decode(key: Uint8Array, value: Uint8Array | null): R | null
   describe(key: Uint8Array): LogFields
 }

@@ -1,6 +1,5 @@
-// Timers by key, as coordinators use them: setting one again replaces it. Sessions are extended with every heartbeat,
-// so moving a deadline away costs no timer: the one that is armed finds on waking that it came too early and arms the
-// rest.
+// Timers by key; setting a key again replaces its timer. Every heartbeat extends a session, so postponing a deadline
+// creates no timer: the armed one fires early and re-arms for the remainder.
 
 import type { Host, Timer } from '../../../host/host.ts'
 
@@ -50,7 +49,7 @@ export class TimerTable {
   #wake(key: string): void {
     const entry = this.#entries.get(key)
     if (entry === undefined || this.#isEarly(key, entry)) return
-    // First what sockets have brought: this process may have stood still for as long as a session, and its clients not.
+    // Pending requests are read first: this process may have been paused for a whole session while its clients ran.
     this.#host.timers.endOfTurn(() => {
       if (this.#entries.get(key) !== entry || this.#isEarly(key, entry)) return
       this.#entries.delete(key)
@@ -58,7 +57,7 @@ export class TimerTable {
     })
   }
 
-  /** The deadline has moved away: the rest is armed. */
+  /** Re-arms the timer if its deadline was postponed. */
   #isEarly(key: string, entry: Entry): boolean {
     // Timers may wake a fraction of a millisecond early; waiting for less than one would spin.
     const left = entry.deadline - this.#host.clock.monotonic()

@@ -1,5 +1,6 @@
-// DescribeCluster (60), v0–2. KIP-700, KIP-919 (endpoint type, v1), KIP-1073 (fenced brokers, v2). A listener tells of
-// its own kind: the brokers', or the controllers'. Version 0 can only ask for brokers, and knows no error for it.
+// DescribeCluster (60), v0–2. KIP-700, KIP-919 (endpoint type, v1), KIP-1073 (fenced brokers, v2). A listener describes
+// only its own kind of endpoint: brokers or controllers. Version 0 can only ask for brokers, and has no error code for
+// a mismatch.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { ControlServices } from '../../services.ts'

@@ -1,6 +1,6 @@
-// DescribeConfigs (32), v1–4. KIP-133, KIP-226 (synonyms), KIP-569 (type and documentation, v3); of client metrics
-// KIP-714, of groups KIP-848. Null keys are all, and so are no keys. What is shown of each kind of resource is told by
-// config/describe.ts; documentation is Milena's own.
+// DescribeConfigs (32), v1–4. KIP-133, KIP-226 (synonyms), KIP-569 (type and documentation, v3), KIP-714 (client
+// metrics), KIP-848 (groups). A null or empty list of keys means all keys. config/describe.ts decides what is shown for
+// each resource type; the documentation texts are Milena's own.
 
 import type { NamedLogger } from '../../../host/logging/loggers.ts'
 import { type ApiError, apiError } from '../../../protocol/api-error.ts'
@@ -23,7 +23,7 @@ import { invalidRequest } from './resources.ts'
 
 type Result = ResponseInputOf<'DescribeConfigs'>['results'][number]
 
-/** Settings looked at for one answer, those of 30,000 topics: five bytes of a request may ask for 35 KB. */
+/** The most settings in one response, enough for 30,000 topics. Five bytes of a request can ask for 35 KB. */
 const MAX_DESCRIBED = 1_000_000
 
 export const describeConfigs = controlHandler('DescribeConfigs', (services, request) => {
@@ -41,7 +41,7 @@ export const describeConfigs = controlHandler('DescribeConfigs', (services, requ
       .map((config) => ({
         ...config,
         synonyms: request.includeSynonyms ? config.synonyms : [],
-        // The empty one of a logger is told unasked, as in Kafka.
+        // A logger's empty documentation is sent even if it was not requested, as in Kafka.
         documentation: request.includeDocumentation || config.documentation === '' ? config.documentation : null,
       }))
     return { errorCode: ErrorCode.NONE, errorMessage: '', resourceType, resourceName, configs }

@@ -10,7 +10,7 @@ import { ALTER } from '../../controller/configs.ts'
 import { NO_ERROR } from '../../controller/decision.ts'
 import { type AlteredResource, invalidRequest, nodeFault } from './resources.ts'
 
-/** All changes, or none and what is wrong. */
+/** Applies all changes, or applies none and returns the error. */
 export function alterLoggers(
   { resourceName, configs }: AlteredResource,
   nodeId: number,
@@ -19,7 +19,7 @@ export function alterLoggers(
 ): ApiError {
   const otherNode = nodeFault(resourceName, nodeId)
   if (otherNode !== null) return otherNode
-  /** null: what it inherits. */
+  /** A null level means the inherited one. */
   const levels: [logger: string, level: LogLevel | null][] = []
   for (const { name, value, configOperation } of configs) {
     const wrong = operationFault(configOperation)

@@ -1,5 +1,5 @@
-// What the requests about configs have in common: which broker a resource names, checks that the broker makes before
-// the controller is asked, and an answer for each resource. Source: ConfigAdminManager.
+// Shared by the config APIs: which broker a resource names, the checks that the broker makes before it asks the
+// controller, and a result for each resource. Source: ConfigAdminManager.
 
 import { type ApiError, apiError } from '../../../protocol/api-error.ts'
 import type { ResponseInputOf } from '../../../protocol/apis.ts'
@@ -29,10 +29,7 @@ export interface AlteredResource {
   }[]
 }
 
-/**
- * What is wrong with how each resource is asked for, or what `check` says of it; one without an entry goes on to the
- * controller.
- */
+/** The errors of malformed resources and of those that fail `check`. Resources without one go to the controller. */
 export function preliminaryFaults<R extends AlteredResource>(
   resources: readonly R[],
   check: (resource: R) => ApiError | null,
@@ -54,7 +51,7 @@ export function preliminaryFaults<R extends AlteredResource>(
 
 type AlterResponse = ResponseInputOf<'AlterConfigs'>
 
-/** `ask` has the controller decide on the resources without a fault, where there are any. */
+/** `ask` sends the resources without an error to the controller, if there are any. */
 export async function respondToEach<R extends AlteredResource>(
   resources: readonly R[],
   faults: ReadonlyMap<R, ApiError>,
@@ -115,7 +112,7 @@ export function kindProblem(
   }
 }
 
-/** Without any connections nobody could take it back, not even after a restart. */
+/** With no connections allowed, nobody could revert the setting, even after a restart. */
 function lockoutFault(resource: AlteredResource, config: ControlServices['config']): ApiError | null {
   for (const { name, value, configOperation } of resource.configs) {
     if (configOperation !== ALTER.delete && isListenerBound(name) && Number(value) === 0)
@@ -134,7 +131,7 @@ function threadsFault(resource: AlteredResource, config: ControlServices['config
   return null
 }
 
-/** What will count for a key that holds one value once the resource is changed. */
+/** The values that will apply to a single-valued key after the change. */
 function textsAfter({ resourceName, configs }: AlteredResource, config: ControlServices['config']) {
   const levels = [new Map(config.dynamicValues()), new Map(config.dynamicDefaults())] as const
   const changed = resourceName === '' ? levels[1] : levels[0]

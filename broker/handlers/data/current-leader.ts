@@ -1,5 +1,5 @@
-// Who leads a partition that a client has looked for here in vain, and where that broker is (KIP-951): the client goes
-// on without asking for metadata first. Produce says so from v10 on, Fetch from v16 on.
+// Leader hints (KIP-951): the id and endpoint of the leader of a partition that is not led here, so that the client can
+// retry without a Metadata request. Sent from Produce v10 and Fetch v16.
 
 import { ZERO_UUID } from '../../../protocol/wire.ts'
 import type { Services } from '../../services.ts'
@@ -18,7 +18,7 @@ export function currentLeader(services: Services, name: string, topicId: string,
   return partition === undefined ? NOBODY : { leaderId: partition.leader, leaderEpoch: partition.leaderEpoch }
 }
 
-/** Where these brokers listen, under the name of the listener that the client came in by. */
+/** The endpoints of these brokers on the listener that the client used. */
 export function leaderEndpoints(services: Services, listener: string, leaderIds: ReadonlySet<number>) {
   const { brokers } = services.metadata.image
   return Array.from(leaderIds).flatMap((id) => brokers.endpoint(id, listener) ?? [])

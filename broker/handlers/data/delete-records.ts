@@ -22,7 +22,7 @@ export const deleteRecords = handler('DeleteRecords', async (services, request) 
       if (isInternalTopic(name)) return refused(ErrorCode.INVALID_TOPIC_EXCEPTION)
       if (!partition.isLeader) return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER)
       const { log } = partition
-      // Without any policy records are kept until somebody deletes them.
+      // With an empty cleanup policy, only DeleteRecords removes records.
       const { cleanupPolicy } = log.config
       if (cleanupPolicy.includes('compact') && !cleanupPolicy.includes('delete'))
         return refused(ErrorCode.POLICY_VIOLATION)
@@ -33,7 +33,7 @@ export const deleteRecords = handler('DeleteRecords', async (services, request) 
       return { partitionIndex, lowWatermark: BigInt(log.logStartOffset), errorCode: ErrorCode.NONE }
     }),
   }))
-  // The checkpoint that makes the new starts outlive a kill.
+  // The checkpoint makes the new log start offsets survive a crash.
   const { directories } = services.replicas
   const errors = await Promise.all(directories.map((directory) => directory.keepLogStartOffsets()))
   const failed = directories.filter((_, index) => errors[index] !== null)

@@ -1,9 +1,9 @@
 // Fetch (1), v4–18. KIP-74 (size limits), KIP-98 (read committed), KIP-227 (sessions), KIP-320 (leader epochs), KIP-516
 // (topic ids, v13), KIP-951 (current leader, v16).
 //
-// Resolves the request's session; fetch/fetch-service.ts reads and waits; the targets it fills are the answer's
-// partitions, and carry the log's own slices. Records are never null, which librdkafka cannot parse, and batches always
-// whole.
+// This handler resolves the request's session; fetch/fetch-service.ts reads and waits. The targets that it fills are
+// the partitions of the response, and carry the log's own slices. Records are never null, which librdkafka cannot
+// parse, and batches are always whole.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { FetchRequest } from '../../../protocol/messages/data/fetch.ts'
@@ -53,7 +53,7 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
       setAbortedTransactions(target, limits.readCommitted)
       if (target.partition !== null && follower === null) target.partition.bytesOut += target.recordsSize
       if (target.errorCode !== ErrorCode.NONE && !USUAL_FETCH_ERRORS.has(target.errorCode)) hasFailed = true
-      // Clients as old as that would take it for the end.
+      // Clients this old would treat KAFKA_STORAGE_ERROR as fatal.
       if (target.errorCode === ErrorCode.KAFKA_STORAGE_ERROR && call.apiVersion < STORAGE_ERROR_SINCE) {
         target.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER
       }
@@ -76,8 +76,8 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
 })
 
 /**
- * Beyond a quota nothing is given, and nothing counted: the client asks again when it has kept still. A session is not
- * told of, for its client does not yet know what it would begin with.
+ * Above its quota a client gets no records and is not charged; it fetches again after the throttle time. A new session
+ * is not reported, because the client has not received its initial state.
  */
 function respondIfThrottled(services: Services, context: FetchContext, call: Call<'Fetch'>): boolean {
   const quota = services.quotas.fetch
@@ -106,7 +106,7 @@ function consumerKind({ replicaId, replicaState, rackId }: FetchRequest): FetchR
   return isDebugging || rackId !== '' ? 'any-replica' : 'consumer'
 }
 
-/** Partitions that follow each other in one topic share its entry. */
+/** Consecutive partitions of one topic share a topic entry. */
 function byTopic(targets: readonly FetchTarget[]): readonly ResponseTopic[] {
   if (targets.length === 0) return NOTHING
   let last = responseTopic(targets[0]!)
@@ -135,7 +135,7 @@ const responseTopic = (first: FetchTarget): ResponseTopic => ({
   partitions: [first],
 })
 
-/** Null where nobody asked, or where a partition that is here has an error; but empty for one that is not here. */
+/** Null if not requested or if a local partition has an error, but empty for an unknown partition. */
 function setAbortedTransactions(target: FetchTarget, readCommitted: boolean): void {
   if (target.partition === null) target.abortedTransactions = []
   else if (!readCommitted || target.errorCode !== ErrorCode.NONE) target.abortedTransactions = null
@@ -143,8 +143,8 @@ function setAbortedTransactions(target: FetchTarget, readCommitted: boolean): vo
 }
 
 /**
- * Fills in who leads what the client has looked for here, or looked for as of a former leadership; where those brokers
- * are is for the answer as a whole.
+ * Adds leader hints to partitions that are not led here or were fetched with a stale epoch. Returns the leaders'
+ * endpoints, which belong to the whole response.
  */
 function nameLeaders(targets: readonly FetchTarget[], services: Services, { listener }: Call<'Fetch'>) {
   let leaderIds: Set<number> | undefined

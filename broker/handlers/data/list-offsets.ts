@@ -15,7 +15,7 @@ const MAX_TIMESTAMP = -3
 const EARLIEST_LOCAL = -4
 const LATEST_TIERED = -5
 const EARLIEST_PENDING_UPLOAD = -6
-/** First version that knows each special timestamp; asked for earlier, it is a mistake of the client's. */
+/** The first version that supports each special timestamp. Using it in an earlier one is a client error. */
 const SINCE: Readonly<Record<number, number>> = {
   [MAX_TIMESTAMP]: 7,
   [EARLIEST_LOCAL]: 8,
@@ -74,13 +74,13 @@ export const listOffsets = handler('ListOffsets', async (services, request, { ap
   }
   type Row = Awaited<ReturnType<typeof response>>
   const rows = new Map<string, Map<number, Row>>()
-  // Of thousands of partitions, if somebody asks for them.
+  // A request can name thousands of partitions.
   const slices = new TimeBudget(services.host)
   for (const { name, partitions } of request.topics) {
     const ofTopic = rows.get(name) ?? new Map<number, Row>()
     rows.set(name, ofTopic)
     for (const { partitionIndex, currentLeaderEpoch, timestamp } of partitions) {
-      // One row each, also for what was asked twice.
+      // One row per partition, even if it was requested twice.
       if (ofTopic.has(partitionIndex)) continue
       if (slices.isOver) await slices.next()
       ofTopic.set(partitionIndex, await response(name, partitionIndex, currentLeaderEpoch, Number(timestamp)))
@@ -96,8 +96,8 @@ function mayGoBack({ leader, highWatermark }: Partition, timestamp: number, foun
 }
 
 /**
- * null: what is searched by time is read from the disk, and the disk has failed, or is full with the last batches
- * unwritten, or the log has been closed meanwhile. Clients ask again.
+ * Null if a timestamp search needs the disk and cannot use it: the disk has failed, is full with the last batches
+ * unwritten, or the log was closed meanwhile. Clients retry.
  */
 async function findOrFail(
   partition: Partition,

@@ -51,7 +51,7 @@ export const produce = deferredHandler('Produce', (services, request, call) => {
   new ProduceCall(services, call, request.acks).start(request)
 })
 
-/** Fills in who leads what is not led here; where those brokers are is for the answer as a whole. */
+/** Adds leader hints to partitions that are not led here, and returns the leaders' endpoints. */
 function nameLeaders(responses: readonly ProducedTopic[], services: Services, { listener }: Call<'Produce'>) {
   const leaderIds = new Set<number>()
   for (const { name, topicId, partitionResponses } of responses) {

@@ -1,5 +1,5 @@
-// What failedfetchrequests_total and failedproducerequests_total leave out, so that they tell of what nobody expects: a
-// topic that is gone, a leader that has changed, a consumer that retention has overtaken. Source: ReplicaManager.
+// The expected errors that failedfetchrequests_total and failedproducerequests_total do not count: a deleted topic, a
+// change of leader, a consumer that has fallen behind retention. Source: ReplicaManager.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 

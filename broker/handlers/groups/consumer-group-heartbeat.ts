@@ -1,6 +1,5 @@
-// ConsumerGroupHeartbeat (68), v0–1. KIP-848: members of consumer groups join, learn their partitions, give up what
-// they shall not have, and leave. v1: regular expressions, and member ids that clients make. Answered when the log
-// has what it says.
+// ConsumerGroupHeartbeat (68), v0–1. KIP-848: members of consumer groups join, receive and revoke partitions, and
+// leave. v1: regular expressions and client-generated member ids. The response waits until its records are committed.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { heartbeatError } from '../../coordinator/group/consumer/heartbeat-response.ts'

@@ -1,6 +1,6 @@
-// DeleteGroups (42), v0–3. KIP-229; error messages since v3. Groups without members only. Of share groups the delivery
-// state goes first, which is kept elsewhere; a group whose state cannot go stays, or the next one of its name could not
-// have any.
+// DeleteGroups (42), v0–3. KIP-229; error messages since v3. Only empty groups can be deleted. A share group's delivery
+// state, which the share coordinator holds, is deleted first. If that fails the group stays, because a new group with
+// the same id could not initialize its state.
 
 import type { ApiError } from '../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'

@@ -1,6 +1,6 @@
-// Whether groups of a newer kind are served: the cluster's feature must be on, and
-// group.coordinator.rebalance.protocols must name the kind. Otherwise clients are told UNSUPPORTED_VERSION, upon
-// which they take the classic protocol.
+// Whether a newer group protocol is enabled: the cluster's feature must be on, and
+// group.coordinator.rebalance.protocols must list it. Otherwise clients get UNSUPPORTED_VERSION and fall back to the
+// classic protocol.
 
 import type { Services } from '../../services.ts'
 

@@ -1,5 +1,5 @@
-// StreamsGroupDescribe (89), v0–1. KIP-1071; the assignor, and a description of the topology for people (KIP-1331),
-// which no plug-in keeps here, since v1.
+// StreamsGroupDescribe (89), v0–1. KIP-1071. v1 adds the assignor and a human-readable topology description (KIP-1331),
+// which needs a plug-in that Milena does not have.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { describeStreamsGroupError } from '../../coordinator/group/streams/describe.ts'

@@ -1,6 +1,6 @@
-// StreamsGroupHeartbeat (88), v0–1. KIP-1071: members of streams groups join with their topology, learn their tasks,
-// give up what they shall not have, and leave. v1: clients know all statuses. Answered when the log has what it says;
-// internal topics that the topology lacks are asked for meanwhile.
+// StreamsGroupHeartbeat (88), v0–1. KIP-1071: members of streams groups join with their topology, receive and revoke
+// tasks, and leave. v1: clients know all statuses. The response waits until its records are committed. Missing internal
+// topics are created in the background.
 
 import type { RequestOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -14,7 +14,7 @@ import { handler } from '../handler.ts'
 import { isGroupProtocolEnabled } from './protocol-enabled.ts'
 import { createInternalTopics } from './streams-internal-topics.ts'
 
-/** Of topics that could not be made. */
+/** The most topic creation failures that one status lists. */
 const MAX_SHOWN = 3
 
 export const streamsGroupHeartbeat = handler('StreamsGroupHeartbeat', async (services, request, context) => {
@@ -38,7 +38,7 @@ export const streamsGroupHeartbeat = handler('StreamsGroupHeartbeat', async (ser
   return { ...response, status }
 })
 
-/** Topics that no application may use, or that cannot be. */
+/** Finds topic names that are reserved or invalid. */
 function namesProblem({ topology }: RequestOf<'StreamsGroupHeartbeat'>): string | null {
   const names = new Set<string>()
   for (const subtopology of topology?.subtopologies ?? []) {

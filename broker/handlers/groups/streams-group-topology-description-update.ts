@@ -1,6 +1,6 @@
-// StreamsGroupTopologyDescriptionUpdate (93), v0. KIP-1331: a member hands in a description of its topology for a
-// plug-in, a Java class, that keeps it. There is none, and no member is asked: the answer is that of Apache Kafka
-// without one.
+// StreamsGroupTopologyDescriptionUpdate (93), v0. KIP-1331: a member submits a description of its topology to a Java
+// plug-in that stores it. Milena has no plug-in and never asks for a description, so it responds as Kafka does without
+// one.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { handler } from '../handler.ts'

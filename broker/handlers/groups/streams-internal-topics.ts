@@ -1,6 +1,6 @@
-// Repartition and changelog topics, made when a member of a streams group first needs them. Until they are there the
-// group gives out no tasks; what keeps them from being made is told with the next heartbeats, and tried again when that
-// has been told for a while. Source: AutoTopicCreationManager of Apache Kafka.
+// Creates repartition and changelog topics when a member of a streams group first needs them. The group assigns no
+// tasks until they exist. A creation failure is reported in the following heartbeats, and retried after a delay.
+// Source: AutoTopicCreationManager of Apache Kafka.
 
 import type { ApiError } from '../../../protocol/api-error.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
@@ -16,7 +16,7 @@ interface Failure {
 }
 
 interface Creations {
-  /** Names that the controller was asked for and has not answered. */
+  /** The topics whose creation request is in flight. */
   readonly inFlight: Set<string>
   /** By name. */
   readonly failures: Map<string, Failure>
@@ -24,12 +24,12 @@ interface Creations {
 
 const TIMEOUT_MS = 30_000
 const DEFAULT = -1
-/** A client that names ever new topics must not fill the memory. */
+/** Bounds the memory that a client can use by naming new topics. */
 const MAX_FAILURES = 1_000
 
 const creationsOf = new WeakMap<Services, Creations>()
 
-/** Returns at once: what is wrong with any of them, by name. */
+/** Does not wait for the creation. Returns the cached failures of these topics, by name. */
 export function createInternalTopics(
   services: Services,
   topics: readonly TopicInfo[],
@@ -72,8 +72,8 @@ function create(
     configs: topicConfigs.map(({ key, value }) => ({ name: key, value })),
   }))
   const request = { topics: creatable, timeoutMs: TIMEOUT_MS, validateOnly: false }
+    // After a timeout the topics may still exist by the next heartbeat.
   const onNoResponse = (fault: ApiError) => {
-    // Without an answer they may be there by the next heartbeat.
     if (fault !== TIMED_OUT) for (const { name } of topics) fail(name, fault.errorMessage ?? errorName(fault.errorCode))
     return { throttleTimeMs: 0, topics: [] }
   }

@@ -16,7 +16,7 @@ const MATCH = { exact: 0, default: 1, any: 2 } as const
 export const describeClientQuotas = handler('DescribeClientQuotas', (services, { components, strict }) => {
   const wrong = filterProblem(components)
   if (wrong !== null) return { ...wrong, entries: null }
-  // Strictly nothing is what no entity has.
+  // A strict filter without components matches no entity.
   const isAsked = (entity: QuotaEntity) =>
     (!strict || entity.length === components.length) && components.every((component) => isMatch(component, entity))
   const entries = quotasOf(services.metadata.image)

@@ -1,8 +1,7 @@
-// AlterReplicaLogDirs (34), v1–2. KIP-113: moves replicas of this broker to another of its log directories, while they
-// are written to and read. Answered when the move has begun; DescribeLogDirs tells how far it has come.
+// AlterReplicaLogDirs (34), v1–2. KIP-113: moves replicas between this broker's log directories while they stay online.
+// The response is sent when the move has begun; DescribeLogDirs reports its progress.
 //
-// A partition that is not here yet will be created in the directory wished for, and is answered with an error all the
-// same, as Kafka does.
+// A partition that is not here yet will be created in the requested directory, but still gets an error, as in Kafka.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
@@ -40,6 +39,6 @@ function move({ replicas, metadata }: Services, topic: string, index: number, ta
   if (replicas.isOffline(topic, index)) return ErrorCode.KAFKA_STORAGE_ERROR
   replicas.placement.moves.prefer(topic, index, target)
   const isKnown = metadata.image.topics.byName(topic)?.partitions[index] !== undefined
-  // kafka-reassign-partitions goes on after this one alone.
+  // kafka-reassign-partitions tolerates only REPLICA_NOT_AVAILABLE.
   return isKnown ? ErrorCode.REPLICA_NOT_AVAILABLE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 }

@@ -46,7 +46,7 @@ async function topicsIn({ replicas }: Services, directory: LogDirectory, wanted:
     if (partitions === undefined) byTopic.set(topic, [described])
     else partitions.push(described)
   }
-  // The size of a log that nobody has used yet takes a look at each of its files.
+  // The size of a log that has not been used yet costs a stat of each of its files.
   for (const log of [...directory.logs()]) {
     if (slices.isOver) await slices.next()
     const isHere = directory.log(log.topic, log.partition) === log

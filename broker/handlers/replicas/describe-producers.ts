@@ -7,7 +7,7 @@ import type { Partition } from '../../replication/partition.ts'
 import { handler } from '../handler.ts'
 
 export const describeProducers = handler('DescribeProducers', (services, request) => {
-  // Of one that is named a million times there is one list.
+  // A partition that is requested many times shares one list.
   const described = new Map<Partition, ReturnType<typeof activeProducers>>()
   const producersOf = (partition: Partition) => {
     const producers = described.get(partition) ?? activeProducers(partition)
@@ -36,7 +36,7 @@ export const describeProducers = handler('DescribeProducers', (services, request
   return { topics }
 })
 
-/** null: they have yet to be read, and cannot be. */
+/** Null if the producer state has to be loaded from disk and that fails. */
 function activeProducers({ log }: Partition) {
   try {
     return log.producers.active().map((producer) => ({

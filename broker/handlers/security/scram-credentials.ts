@@ -8,7 +8,7 @@ import { credentialsOf } from '../../metadata/kept.ts'
 import { controlHandler } from '../handler.ts'
 import { forwarded } from '../topics/controller-request.ts'
 
-/** No names are all, and so is null. */
+/** A null or empty list of users means all users. */
 export const describeUserScramCredentials = controlHandler('DescribeUserScramCredentials', (services, { users }) => {
   const byName = Map.groupBy(credentialsOf(services.metadata.image), ({ name }) => textKey(name))
   const asked = Map.groupBy(users ?? [], ({ name }) => textKey(name))

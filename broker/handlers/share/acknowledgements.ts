@@ -1,5 +1,5 @@
-// What is wrong with acknowledgements before the records are looked at, partition by partition: offsets the wrong way
-// round, types that there are not, or not one for all or one for each. For ShareFetch and ShareAcknowledge.
+// Validates and applies the acknowledgements of ShareFetch and ShareAcknowledge. A partition is rejected for offsets
+// out of order, unknown types, or a number of types that is neither one nor one per offset.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Services } from '../../services.ts'
@@ -33,7 +33,7 @@ export interface AcknowledgedPartition {
   readonly errorMessage: string | null
 }
 
-/** Null: they cannot be taken. */
+/** Null if the batches are invalid. */
 function checked(batches: readonly AskedBatch[], mayRenew: boolean, isRenewal: boolean): Acknowledgement[] | null {
   let end = -1
   const last = mayRenew ? RENEW : REJECT
@@ -52,7 +52,7 @@ function checked(batches: readonly AskedBatch[], mayRenew: boolean, isRenewal: b
   return acknowledgements
 }
 
-/** `done` is called, now or later, when all of it is durable or refused; with what became of each partition. */
+/** `done` is called with each partition's result, now or later, when all are durable or rejected. */
 export function acknowledgeAll(
   services: Services,
   shares: SharePartitions,
@@ -62,7 +62,7 @@ export function acknowledgeAll(
   done: (responses: readonly AcknowledgedPartition[]) => void,
 ): void {
   const responses: AcknowledgedPartition[] = []
-  // One more than there are, so that it is not over before all have been asked.
+  // Starts at one, so that the count cannot reach zero before every partition has been started.
   let open = 1
   const end = () => {
     if (--open === 0) done(responses)

@@ -1,5 +1,5 @@
-// AlterShareGroupOffsets (91), v0. KIP-932: a group without members begins elsewhere. Its state is initialised anew
-// with a greater epoch, so that whatever was under way is refused.
+// AlterShareGroupOffsets (91), v0. KIP-932: resets the start offsets of an empty group. Its state is reinitialized with
+// a higher epoch, which fences writes in flight.
 
 import { apiError } from '../../../protocol/api-error.ts'
 import type { RequestOf } from '../../../protocol/apis.ts'
@@ -21,7 +21,7 @@ export const alterShareGroupOffsets = handler('AlterShareGroupOffsets', async (s
   const { groups, shareState, shares, metadata } = services
   const { groupId } = request
   if (groupId === '') return { ...NO_NAME, responses: [] }
-  // As they are now: what comes, or is made anew, while the offsets are set is none of those that were asked for.
+  // A snapshot: a topic created or recreated during the request is not one that the client asked for.
   const { topics: hosted } = metadata.image
   const topicOf = (name: string) => hosted.byName(name)
   const offsets = startOffsetsOf(request, hosted)
@@ -65,7 +65,7 @@ export const alterShareGroupOffsets = handler('AlterShareGroupOffsets', async (s
   return { errorCode: ErrorCode.NONE, errorMessage: null, responses }
 })
 
-/** By topic id and partition, for the partitions that exist. Of a partition that is named twice, the last counts. */
+/** By topic id and partition, for the partitions that exist. If a partition is named twice, the last entry wins. */
 function startOffsetsOf({ topics }: RequestOf<'AlterShareGroupOffsets'>, hosted: TopicsImage) {
   const offsets = new Map<string, Map<number, number>>()
   for (const { topicName, partitions } of topics) {

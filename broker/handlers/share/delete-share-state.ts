@@ -1,4 +1,4 @@
-// Deletes the delivery state that share groups have of topics: for DeleteShareGroupOffsets, and before a group goes.
+// Deletes a share group's delivery state for topics, for DeleteShareGroupOffsets and DeleteGroups.
 
 import type { ApiError } from '../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -8,7 +8,7 @@ import type { Services } from '../../services.ts'
 
 const NO_TOPIC = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 
-/** `topicIds` null: all. Resolves to what became of each topic that there was state of, or why nothing was done. */
+/** Null `topicIds` means all. Resolves to an error code for each topic that had state, or an error for the group. */
 export async function deleteShareState(
   { groups, shareState, shares }: Services,
   groupId: string,
@@ -26,7 +26,7 @@ export async function deleteShareState(
       [...partitions].map((partition) => shareState.delete({ groupId, topicId, partition }, groupEpoch)),
     )
     for (const partition of partitions) shares.onStateReplaced(groupId, topicId, partition)
-    // With a topic its state has gone.
+    // A deleted topic has no state left to delete.
     const failed = responses.find(({ errorCode }) => errorCode !== ErrorCode.NONE && errorCode !== NO_TOPIC)
     codes.set(topicId, failed?.errorCode ?? ErrorCode.NONE)
   }

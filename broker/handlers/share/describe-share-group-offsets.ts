@@ -1,5 +1,5 @@
-// DescribeShareGroupOffsets (90), v0–1. KIP-932; the lag since v1 (KIP-1226): what comes after the start, less what is
-// done with already. Without topics: all that the group has state of.
+// DescribeShareGroupOffsets (90), v0–1. KIP-932. v1 adds the lag (KIP-1226): the records after the start offset, less
+// those already completed. Without a topic list it describes every topic for which the group has state.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
@@ -30,7 +30,7 @@ async function describe(
   },
 ) {
   const { groupId } = asked
-  // While nobody has looked for a coordinator there is no state; only of what there is all cannot be said.
+  // Before the offsets topic exists, named partitions have no state. A request for all topics gets an error.
   const isEarly = asked.topics !== null && services.groups.partitionOf(groupId) === undefined
   const known: KnownState = isEarly
     ? { topics: new Map(), refusal: null }

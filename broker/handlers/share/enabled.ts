@@ -4,7 +4,7 @@ import { apiError } from '../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Services } from '../../services.ts'
 
-/** For answers that have words for it. */
+/** For responses that have an error message field. */
 export const NO_SHARE_GROUPS = apiError(ErrorCode.UNSUPPORTED_VERSION, 'Share groups are disabled: share.version is 0.')
 
 export function hasShareGroups({ metadata }: Services): boolean {

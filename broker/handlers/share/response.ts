@@ -1,5 +1,4 @@
-// What the answers of ShareFetch and ShareAcknowledge have in common: partitions by topic, and who leads those that
-// were looked for here in vain.
+// Shared by the responses of ShareFetch and ShareAcknowledge: grouping partitions by topic, and leader hints.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Services } from '../../services.ts'
@@ -24,7 +23,7 @@ export function byTopic<T extends PartitionResult>(results: readonly T[]): { top
   return Array.from(topics, ([topicId, partitions]) => ({ topicId, partitions }))
 }
 
-/** Fills in the leaders, and returns where they are. */
+/** Adds the leader hints, and returns the leaders' endpoints. */
 export function nameLeaders(services: Services, listener: string, results: readonly PartitionResult[]) {
   const leaderIds = new Set<number>()
   for (const one of results) {

@@ -1,8 +1,8 @@
 // ShareFetch (78), v1–2. KIP-932; KIP-1206 (record limit, v2); KIP-1222 (renewal, v2).
 //
-// Acknowledgements that came along are taken first: what they release may be fetched again by the same request. The
-// answer waits until they are durable, and at the end of a session until others can have what the member still had.
-// Partitions that were acknowledged are in the answer also when nothing is fetched from them.
+// The request's acknowledgements are applied first, so the same request may fetch what they release. The response waits
+// until they are durable and, at the end of a session, until the member's records are released. An acknowledged
+// partition is in the response even if nothing was fetched from it.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { FINAL_EPOCH, INITIAL_EPOCH } from '../../fetch/session-epochs.ts'
@@ -38,7 +38,7 @@ export const shareFetch = deferredHandler('ShareFetch', (services, request, call
   if (request.isRenewAck && fetchesToo(request)) return refuse(ErrorCode.INVALID_REQUEST)
   const session = resolve(services, request, groupId, memberId, call.connectionId)
   if (session === ErrorCode.SHARE_SESSION_LIMIT_REACHED) {
-    // Nobody is helped by trying again at once.
+    // The error is delayed, because an immediate retry would fail too.
     services.host.timers.after(Math.max(0, request.maxWaitMs), () => refuse(session))
     return
   }
@@ -69,7 +69,7 @@ function resolve(
   const added = topics.flatMap(({ topicId, partitions }) =>
     partitions.map(({ partitionIndex }) => ({ topicId, index: partitionIndex })),
   )
-  // A session that begins has nothing to forget.
+  // A new session has no partitions to remove.
   const forgotten = (epoch === INITIAL_EPOCH ? [] : forgottenTopicsData).flatMap(({ topicId, partitions }) =>
     partitions.map((index) => ({ topicId, index })),
   )
@@ -106,7 +106,7 @@ function serve(services: Services, request: Request, call: Call<'ShareFetch'>, s
     response()
     return
   }
-  // Acknowledgements alone: their answer is not kept waiting for records, nor is anything acquired.
+  // A request with only acknowledgements neither waits for records nor acquires any.
   const isNothing = request.maxRecords <= 0 || request.maxBytes <= 0
   const targets = session.nextPartitions().flatMap(({ topicId, index }) => {
     const partition = services.replicas.find('', topicId, index)
@@ -132,7 +132,7 @@ function serve(services: Services, request: Request, call: Call<'ShareFetch'>, s
   })
   reading = fetch
   call.onDisconnect(() => fetch.cancel())
-  // Acknowledgements are synced from the end of this turn on: their sync is not to wait for what is read here.
+  // The fsync of the acknowledgements starts at the end of this turn, and must not wait for this fetch's reads.
   if (acknowledged !== null) fetch.start()
   else host.timers.endOfTurn(() => fetch.start())
 }
@@ -149,7 +149,7 @@ function sendResponse(
   const acknowledgements = new Map<string, AcknowledgedPartition>()
   for (const one of acknowledged) {
     const key = `${one.topicId}:${one.partitionIndex}`
-    // A partition that is named twice has one answer: what was refused is not to look as if it had been taken.
+    // A partition that is named twice has one result, in which an error wins over a success.
     if ((acknowledgements.get(key)?.errorCode ?? ErrorCode.NONE) === ErrorCode.NONE) acknowledgements.set(key, one)
   }
   const results = []
@@ -174,7 +174,7 @@ function sendResponse(
     size += recordsSize
   }
   call.respond({
-    // Beyond its quota the client is given the records all the same, and then kept waiting: they are acquired.
+    // A client above its quota still gets the records, which are already acquired, and is throttled afterwards.
     throttleTimeMs: services.quotas.fetch?.record(call.quotaClient, size) ?? NOT_THROTTLED,
     errorCode: ErrorCode.NONE,
     errorMessage: null,

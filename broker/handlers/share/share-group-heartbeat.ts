@@ -1,6 +1,6 @@
-// ShareGroupHeartbeat (76), v1. KIP-932: members of share groups join, learn their partitions, and leave. Answered when
-// the log has what it says; a member that is the first to name a topic learns its partitions at once, and not with its
-// next heartbeat as in Apache Kafka.
+// ShareGroupHeartbeat (76), v1. KIP-932: members of share groups join, receive partitions, and leave. The response
+// waits until its records are committed. The first member to subscribe to a topic gets its partitions at once; in Kafka
+// it gets them with its next heartbeat.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { shareHeartbeatError } from '../../coordinator/group/share/heartbeat-response.ts'

@@ -1,7 +1,7 @@
-// The APIs of the share coordinator, by which other brokers keep delivery state here: InitializeShareGroupState (83),
+// The share coordinator's APIs, through which other brokers persist delivery state: InitializeShareGroupState (83),
 // ReadShareGroupState (84), WriteShareGroupState (85), DeleteShareGroupState (86), ReadShareGroupStateSummary (87).
-// KIP-932; v1 of 85 and 87 carries what is done with past the start (KIP-1226). Each partition is answered for itself.
-// Five APIs of one shape, hence one file.
+// KIP-932; v1 of 85 and 87 carries the delivery complete count (KIP-1226). Each partition gets its own result. The five
+// APIs have the same shape, hence one file.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { mapInWindows, OUTER_WINDOW_SIZE } from '../../coordinator/runtime/in-windows.ts'
@@ -13,7 +13,7 @@ interface Topic<P> {
   readonly partitions: readonly P[]
 }
 
-/** Once for each partition, however often it is named; nothing for a group without a name. */
+/** Calls `ask` once for each distinct partition, and not at all if the group id is empty. */
 async function forEach<P extends { readonly partition: number }, R>(
   { groupId, topics }: { readonly groupId: string; readonly topics: readonly Topic<P>[] },
   ask: (topicId: string, partition: P) => Promise<R>,
@@ -54,7 +54,7 @@ export const readShareGroupState = handler('ReadShareGroupState', async ({ share
   return { results }
 })
 
-/** Of a partition, in one request: they are looked at in one go. What this broker writes itself has no such bound. */
+/** Per partition and request, since they are processed without yielding. This broker's own writes have no limit. */
 const MAX_BATCHES = 20_000
 const TOO_MANY_BATCHES = {
   errorCode: ErrorCode.INVALID_REQUEST,

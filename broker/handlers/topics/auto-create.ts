@@ -8,7 +8,7 @@ import { askController, creatingClient } from './controller-request.ts'
 
 const TIMEOUT_MS = 30_000
 const DEFAULT = -1
-/** Of one request's topics; each is a line. */
+/** The most failed topics of one request that get a log line each. */
 const MAX_LOGGED = 10
 
 /** The names that each broker is creating: all clients of a new topic ask for it at the same time. */
