@@ -33,7 +33,7 @@ export function syncGroup(machine: GroupMachine, request: RequestOf<'SyncGroup'>
   return refuseSync(reply, ErrorCode.UNKNOWN_MEMBER_ID)
 }
 
-/** The error code to answer. */
+/** Returns the response's error code. */
 export function heartbeat(machine: GroupMachine, request: RequestOf<'Heartbeat'>): number {
   const group = machine.groups.get(request.groupId)
   if (group instanceof ClassicGroup) return heartbeatClassic(machine, group, request)

@@ -67,7 +67,7 @@ export function deleteGroup(machine: GroupMachine, groupId: string, reply: Reply
     return NOTHING
   }
   return {
-    // Of a group with many offsets they do not fit into one batch; the group goes with the last.
+    // The tombstones of a group with many offsets need several batches. The group's own comes last.
     records: groupTombstones(machine, group),
     inPieces: true,
     applied: () => {
@@ -81,7 +81,10 @@ export function deleteGroup(machine: GroupMachine, groupId: string, reply: Reply
 const MISSING: ApiError = { errorCode: ErrorCode.GROUP_ID_NOT_FOUND, errorMessage: null }
 const NEW_STATE: ApiError = { errorCode: ErrorCode.NON_EMPTY_GROUP, errorMessage: null }
 
-/** Of a share group it is deleted before. Somebody has come since; his state would be in the way of the next group. */
+/**
+ * A share group's state is deleted first, so any state here is from a member that joined since. It would block the next
+ * group with this id.
+ */
 function hasDeliveryState(group: Group): boolean {
   return group instanceof ShareGroup && group.state.initialized.size + group.state.initializing.size > 0
 }

@@ -95,7 +95,7 @@ export class GroupCoordinator implements GroupShards {
     this.#runtime.runOnAllOnceLoaded((machine) => deleteOffsetsOfTopics(machine, names))
   }
 
-  /** Topics of these names have come, gone or changed: whoever is subscribed to them looks at them anew. */
+  /** These topics were created, deleted or changed: the groups that subscribe to them refresh their metadata. */
   onTopicsChanged(names: readonly string[]): void {
     if (names.length === 0) return
     const changed = new Set(names)
@@ -190,12 +190,12 @@ export class GroupCoordinator implements GroupShards {
         reply.send({ errorCode: heartbeat(machine, request) })
         return NOTHING
       },
-      // Sessions begin anew when the loading is over: nothing is lost until then.
+      // Session timeouts restart when the load ends, so the member is safe until then.
       (errorCode) => ({ errorCode: errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCode.NONE : errorCode }),
     )
   }
 
-  /** Below v3 one member leaves, and its error is that of the answer. */
+  /** Before v3 a single member leaves, and its error is the response's top-level error. */
   async leaveGroup(
     context: GroupRequestContext,
     request: RequestOf<'LeaveGroup'>,

@@ -1,6 +1,6 @@
-// The state machine of one shard of `__consumer_offsets`: its groups and their offsets, and how records change them.
-// What the kinds do each in their way when the log is loaded, and when a group is deleted, is told apart here; what
-// requests do lies in the folders of the kinds, as functions that take the machine.
+// The state machine of one shard of `__consumer_offsets`: its groups and their offsets, and how records change them. It
+// dispatches on the group type after a load and on deletion. Requests are handled in each type's folder, by functions
+// that take the machine.
 
 import type { Host } from '../../../host/host.ts'
 import type { ShardTimers } from '../runtime/shard.ts'
@@ -83,7 +83,7 @@ export class GroupStateMachine implements GroupMachine, StateMachine<GroupRecord
     return NOTHING
   }
 
-  /** Of the modern kinds heartbeats alone prove that a member is alive. */
+  /** In all but classic groups, only heartbeats extend a member's session. */
   onCommit(group: Group, memberId: string): void {
     if (group instanceof ClassicGroup) onClassicCommit(this, group, memberId)
   }

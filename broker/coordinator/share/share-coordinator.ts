@@ -65,7 +65,7 @@ export class ShareCoordinator {
     })
   }
 
-  /** Of a key as FindCoordinator has it. */
+  /** `key` has the format of FindCoordinator. */
   partitionOf(key: string): number | undefined {
     return this.#runtime.partitionOf(key)
   }
@@ -73,7 +73,7 @@ export class ShareCoordinator {
   onElected(index: number, partition: CoordinatorPartition): void {
     this.#runtime.onElected(index, partition)
     const { hasPartition } = this.#options
-    // A crash may have come between the end of a topic and that of its states.
+    // A crash may have happened between a topic's deletion and that of its share state.
     const isGone = ({ topicId, partition }: ShareKey): boolean => !hasPartition(topicId, partition)
     this.#runtime.shard(index)?.runOnceLoaded((machine) => deleteStates(machine, isGone))
   }
@@ -82,12 +82,12 @@ export class ShareCoordinator {
     this.#runtime.onResigned(index)
   }
 
-  /** Nobody will ask for these states again. */
+  /** Deletes the share state of deleted topics. */
   onTopicsDeleted(topicIds: ReadonlySet<string>): void {
     this.#runtime.runOnAllOnceLoaded((machine) => deleteStates(machine, ({ topicId }) => topicIds.has(topicId)))
   }
 
-  /** By partition of the topic: where the log may begin; null: it is needed from its start. */
+  /** The offset below which this state partition can be pruned; null if all of it is needed. */
   firstNeededOffset(index: number): number | null {
     return this.#runtime.shard(index)?.machine?.firstNeededOffset() ?? null
   }
@@ -139,7 +139,7 @@ export class ShareCoordinator {
   }
 }
 
-/** As clients and brokers name a share partition to find its coordinator. */
+/** The FindCoordinator key of a share partition. */
 export function coordinatorKey({ groupId, topicId, partition }: ShareKey): string {
   return `${groupId}:${topicId}:${partition}`
 }

@@ -19,14 +19,14 @@ export interface ShareKey {
 
 export interface ShareStateConfig {
   readonly updatesPerSnapshot: number
-  /** After so long a state is written whole again, so that the log before it can go. */
+  /** The age at which a state gets a new snapshot, so that the log before it can be pruned. */
   readonly coldSnapshotIntervalMs: number
 }
 
 export const shareRecordFormat: RecordFormat<ShareRecordInput> = {
   baseSequence: 0,
   encode: (record) => shareRecords.encode(record),
-  // What is decoded may view memory that is used again.
+  // Decoded values may be views of a reused buffer.
   decode: (key, value) =>
     (shareRecords.decode(new Uint8Array(key), value === null ? null : new Uint8Array(value)) as
       | ShareRecordInput
@@ -34,13 +34,13 @@ export const shareRecordFormat: RecordFormat<ShareRecordInput> = {
   describe: (key) => ({ type: key.length < 2 ? 'none' : new Reader(key).int16() }),
 }
 
-/** Unlike the key of FindCoordinator it need not be the same everywhere. */
+/** The map key. Unlike the FindCoordinator key, its format is private. */
 function keyText({ groupId, topicId, partition }: ShareKey): string {
   return `${topicId}:${partition}:${groupId}`
 }
 
 const COLD_TIMER = 'cold'
-/** Of a log, for each state: it is not worth while to write states anew for the sake of fewer. */
+/** Log records per state. A shorter log is not worth new snapshots. */
 const FEW_RECORDS = 2
 
 export class ShareMachine implements StateMachine<ShareRecordInput> {
@@ -104,7 +104,7 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
     state.updateCount++
   }
 
-  /** Nothing of transactions is in this log. */
+  /** This log has no transactions. */
   replayMarker(): void {}
 
   onLoaded(): ShareOutcome[] {
@@ -128,7 +128,7 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
     })
   }
 
-  /** A state that hardly ever changes, or never, would keep all that is written of the others in the log. */
+  /** Without new snapshots, an idle state would prevent pruning the records of all the others. */
   #coldSnapshots(): ShareRecordInput[] {
     const recordCount = this.#endOffset - (this.firstNeededOffset() ?? this.#endOffset)
     if (recordCount <= FEW_RECORDS * this.states.size) return []

@@ -1,4 +1,4 @@
-// The share coordinator put together with the parts of a broker that it lives on.
+// Wires the share coordinator to the other parts of the broker.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { CODECS } from '../../../protocol/records/layout.ts'
@@ -16,7 +16,7 @@ export interface ShareStateServices {
   readonly shareTopic: CoordinatorTopic
 }
 
-/** Before the replicas elect: who leads is heard from then on. */
+/** Must be called before partitions get their leaders, because it subscribes to leadership changes. */
 export function createShareStateServices(dependencies: CoordinatorDependencies): ShareStateServices {
   const { host, config, metadata, replicas, router, createTopics } = dependencies
   const topic = new InternalTopic(
@@ -81,7 +81,7 @@ function pruneStateLogs({ metadata, replicas }: CoordinatorDependencies, coordin
     const offset = coordinator.firstNeededOffset(index)
     const partition = replicas.partition(SHARE_TOPIC, index)
     if (offset === null || partition === undefined) continue
-    // A snapshot from which on it is needed may be appended and not be durable.
+    // The snapshot that allows the pruning may not be durable yet.
     const onOffset = (errorCode: number) => {
       if (errorCode === ErrorCode.NONE) partition.deleteRecordsBefore(offset)
     }

@@ -194,7 +194,7 @@ export function summariseState(
   return refuse(reply, { ...DONE, stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount })
 }
 
-/** `lastEpoch`: what has been initialised since, by a later one, stays. */
+/** State that was initialized with an epoch after `lastEpoch` is kept. */
 export function deleteState(
   machine: ShareMachine,
   key: ShareKey,
@@ -214,7 +214,7 @@ export function deleteStates(machine: ShareMachine, isGone: (key: ShareKey) => b
   return { records: keys.map(({ key }) => deletionRecord(key)), inPieces: true, refused: () => {} }
 }
 
-/** An update; now and then all of the state. */
+/** Usually an update record; periodically a full snapshot. */
 function changeRecord(
   machine: ShareMachine,
   key: ShareKey,

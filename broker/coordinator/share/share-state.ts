@@ -12,26 +12,28 @@ export interface StateBatch {
 
 export interface ShareState {
   snapshotEpoch: number
-  /** Grows when the group's offsets are set anew: what was read before may write no more. */
+  /** Incremented when the group's offsets are reset, which fences writers that read the earlier state. */
   stateEpoch: number
-  /** Of the partition's leader that has read last. */
+  /** The epoch of the partition leader that last read the state. */
   leaderEpoch: number
   /** -1: where the group begins has not been decided. */
   startOffset: number
-  /** Records past the start that are done with; -1: not known. */
+  /** The completed records above the start offset; -1 if unknown. */
   deliveryCompleteCount: number
   createTimestamp: number
-  /** Of the last snapshot. */
+  /** When the last snapshot was written. */
   writeTimestamp: number
   /** Ascending, without overlap. */
   batches: StateBatch[]
   /** Records since the last snapshot. */
   updateCount: number
-  /** Of the last snapshot, in the log: what was written before it is not needed for this state. */
+  /** The log offset of the last snapshot. This state needs no earlier record. */
   snapshotOffset: number
 }
 
-/** Puts `added` over `batches`; where they overlap the further delivered wins, and of equals the later. */
+/**
+ * Merges `added` into `batches`. In an overlap, the batch whose delivery is further along wins; in a tie, the later.
+ */
 export function combine(
   batches: readonly StateBatch[],
   added: readonly StateBatch[],

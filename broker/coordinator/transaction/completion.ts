@@ -1,18 +1,17 @@
-// A decision is carried out: its marker is written to every partition of the transaction, and once all of them are
-// committed, Complete is written. Partitions that refuse for now are tried again, each attempt an event of the shard:
-// none outlives the leadership that it belongs to, or the next transaction might be ended by it. A coordinator that
-// loads a decision carries it out from the beginning; a marker that is written twice ends nothing the second time.
-// Source: TransactionMarkerChannelManager.
+// Completes a transaction: writes its marker to every partition and, once all markers are committed, the Complete
+// record. Retriable failures are retried as events of the shard, so no retry outlives its leadership and ends the next
+// transaction. A coordinator that loads a prepared transaction starts from the beginning; a duplicate marker has no
+// effect. Source: TransactionMarkerChannelManager.
 
 import { NO_PRODUCER_ID } from '../../../protocol/records/layout.ts'
 import { NOTHING } from '../runtime/state-machine.ts'
 import { isDeciding, NO_PARTITIONS, step, type TopicPartitions, type Transaction } from './transaction.ts'
 import type { Marker, TransactionMachine, TransactionOutcome } from './transaction-machine.ts'
 
-/** Between attempts at what a partition, or our own log, has refused. */
+/** The backoff after a partition, or the coordinator's own log, has rejected a write. */
 const RETRY_MS = 100
 
-/** Of a decision that is committed. */
+/** The Prepare record of `decided` must be committed. */
 export function writeMarkers(machine: TransactionMachine, decided: Transaction, partitions: TopicPartitions): void {
   const { transactionalId, producerId, producerEpoch } = decided
   if (partitions.size === 0) {

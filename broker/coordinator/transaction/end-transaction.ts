@@ -1,9 +1,9 @@
 // EndTxn, and the ends that the coordinator itself brings about: a timeout, a new producer of the same transactional
-// id. The answer tells of the decision, not of its being carried out.
+// id. The response reports the decision, not its completion.
 //
 // Below EndTxn v5 (transaction version 0 and 1) the epoch stays, and a request that comes late, or again, looks like
 // one of the transaction that is open by then: only the state tells them apart. From v5 on (version 2) the epoch rises
-// with the decision. What a producer of the current epoch, or of the one before it, is answered:
+// with the decision. The response to a producer with the current or the previous epoch:
 //
 //                     abort                     commit
 //                     before      current       before      current
@@ -40,14 +40,14 @@ export interface EndRequest {
   readonly clientVersion: number
 }
 
-/** The producer's next id and epoch; -1 both where there are none to tell. */
+/** The producer's next id and epoch; both -1 if the response has none. */
 export interface ProducerResponse {
   readonly errorCode: number
   readonly producerId: bigint
   readonly producerEpoch: number
 }
 
-/** A new producer id is needed, and none is at hand: to be asked again when there is. */
+/** A new producer id is needed and none is available. The caller retries after allocating a block. */
 export const AWAITS_PRODUCER_ID = Symbol('awaits a producer id')
 export type AwaitsProducerId = typeof AWAITS_PRODUCER_ID
 
@@ -107,20 +107,20 @@ function classicVerdict(transaction: Transaction, { producerId, producerEpoch, c
 function bumpingVerdict(transaction: Transaction, { producerId, producerEpoch, committed }: EndRequest): Verdict {
   const { state } = transaction
   if (isNextIdentity(transaction, producerId, producerEpoch)) return ErrorCode.CONCURRENT_TRANSACTIONS
-  // It has not heard that its epoch has risen, or that its id has been replaced with its epochs. An end told by older
-  // rules raises none: then a newer producer has the next epoch.
+  // The producer has missed an epoch bump, or the replacement of its exhausted id. Older clients get no bump at the end
+  // of a transaction, so for them the next epoch belongs to a newer producer.
   const hasRisen = transaction.clientVersion >= EPOCH_BUMP_VERSION && transaction.producerEpoch === producerEpoch + 1
   const isReplaced =
     transaction.previousProducerId === producerId && producerEpoch === MAX_EPOCH - 1 && transaction.producerEpoch === 0
   const isComplete = state === 'CompleteCommit' || state === 'CompleteAbort'
   const isRetry = hasRisen || isReplaced
   if (transaction.producerId !== producerId && !isReplaced) return ErrorCode.INVALID_PRODUCER_ID_MAPPING
-  // Two ends of its own it would not ask for: the coordinator has aborted what took too long, or for another producer.
+  // A producer would not ask for both outcomes: the coordinator aborted, after a timeout or for a new producer.
   if (isRetry && committed && (state === 'PrepareAbort' || state === 'CompleteAbort')) return ErrorCode.PRODUCER_FENCED
   const isCurrent = transaction.producerEpoch === producerEpoch
   if (!isCurrent && !(isRetry && state !== 'Empty' && state !== 'Ongoing')) return ErrorCode.PRODUCER_FENCED
   if (state === 'Ongoing') return 'end'
-  // The end of the next transaction, while this one is being carried out: franz-go aborts what it has not begun.
+  // This ends the next transaction while the last is completing: franz-go aborts transactions it has not begun.
   if (isDeciding(transaction) && isCurrent) return ErrorCode.CONCURRENT_TRANSACTIONS
   if (isDeciding(transaction)) {
     return isSameEnd(transaction, committed) ? ErrorCode.CONCURRENT_TRANSACTIONS : ErrorCode.INVALID_TXN_STATE
@@ -129,12 +129,12 @@ function bumpingVerdict(transaction: Transaction, { producerId, producerEpoch, c
   return committed ? ErrorCode.INVALID_TXN_STATE : 'end'
 }
 
-/** Of a transaction that has been decided. */
+/** Whether a decided transaction has the requested outcome. */
 function isSameEnd({ state }: Transaction, committed: boolean): boolean {
   return committed === (state === 'PrepareCommit' || state === 'CompleteCommit')
 }
 
-/** The transaction as its client is to go on with it; below v5 it is told nothing. */
+/** The id and epoch with which the producer continues. Before v5 the response carries none. */
 function doneResponse(transaction: Transaction, clientVersion: number): ProducerResponse {
   if (clientVersion < EPOCH_BUMP_VERSION) return failed(ErrorCode.NONE)
   const { nextProducerId, producerId, producerEpoch } = transaction
@@ -152,7 +152,7 @@ function decide(
   const now = machine.now()
   const decided = step(transaction, {
     state: committed ? 'PrepareCommit' : 'PrepareAbort',
-    // An abort of nothing begins with its end.
+    // The abort of an empty transaction uses the current time as its start.
     startTimestamp: transaction.state === 'Ongoing' ? transaction.startTimestamp : now,
     lastUpdateTimestamp: now,
     clientVersion,
@@ -170,8 +170,8 @@ function raiseEpoch(machine: TransactionMachine, decided: Transaction): Transact
 }
 
 /**
- * An open transaction aborted by the coordinator, with an epoch that shuts its producer out; undefined when that takes
- * a producer id that is not at hand.
+ * Aborts an open transaction with an epoch that fences its producer. Undefined if that needs a new producer id and none
+ * is available.
  */
 export function fence(machine: TransactionMachine, transaction: Transaction): Transaction | undefined {
   const clientVersion = machine.config.transactionVersion >= EPOCH_BUMP_VERSION ? EPOCH_BUMP_VERSION : 0
@@ -181,7 +181,7 @@ export function fence(machine: TransactionMachine, transaction: Transaction): Tr
   return { ...decided, producerEpoch: Math.min(decided.producerEpoch + 1, MAX_EPOCH), lastProducerEpoch: NO_EPOCH }
 }
 
-/** Writes decisions, and has them carried out when they are committed. */
+/** Writes the Prepare records, and completes the transactions once those are committed. */
 export function decision(machine: TransactionMachine, ...decided: readonly Transaction[]): TransactionOutcome {
   return {
     records: decided.map((transaction) => ({ transactionalId: transaction.transactionalId, transaction })),

@@ -1,5 +1,5 @@
-// What time does to transactions: those that take longer than their producer has said are aborted, by an epoch that
-// shuts it out; ids that nobody has used for transactional.id.expiration.ms are forgotten.
+// Timeouts: a transaction that exceeds its producer's timeout is aborted with an epoch that fences the producer, and a
+// transactional id unused for transactional.id.expiration.ms is deleted.
 
 import { decision, fence } from './end-transaction.ts'
 import type { Transaction } from './transaction.ts'
@@ -30,7 +30,7 @@ function abortTimedOut(machine: TransactionMachine): TransactionOutcome {
       timeoutMs: transaction.timeoutMs,
     })
   }
-  // Those that are refused are as late the next time.
+  // If the append is rejected, the next check finds the same transactions again.
   return { ...decision(machine, ...aborted), refused: () => {} }
 }
 

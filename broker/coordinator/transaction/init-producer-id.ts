@@ -1,7 +1,7 @@
-// InitProducerId with a transactional id: the producer gets the next epoch of the id, which shuts out whoever had it
-// before; an open transaction of theirs is aborted first, while the new producer is told to ask again. A producer that
-// names the id and epoch that it has goes on after an error (KIP-360): it is let in if nobody else has come meanwhile.
-// Source: TransactionCoordinator.prepareInitProducerIdTransit, TransactionMetadata.
+// InitProducerId with a transactional id: the producer gets the id's next epoch, which fences the previous producer. An
+// open transaction is aborted first, while the new producer gets a retriable error. A producer that sends its current
+// id and epoch is recovering from an error (KIP-360), and succeeds unless another producer has taken over. Source:
+// TransactionCoordinator.prepareInitProducerIdTransit, TransactionMetadata.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { NO_PRODUCER_ID } from '../../../protocol/records/layout.ts'
@@ -21,7 +21,7 @@ import type { TransactionMachine, TransactionOutcome } from './transaction-machi
 export interface InitRequest {
   readonly transactionalId: string
   readonly timeoutMs: number
-  /** What the producer has; null: nothing. */
+  /** The producer's current id and epoch; null for a new producer. */
   readonly current: { readonly producerId: bigint; readonly producerEpoch: number } | null
 }
 
@@ -49,7 +49,7 @@ export function initProducerId(
       }
       return {
         ...decision(machine, fenced),
-        // The epoch that shuts them out is nobody's: the next one comes when the abort is complete.
+        // No producer gets the fencing epoch. The new one gets the next epoch once the abort is complete.
         applied: () => reply.send(failed(ErrorCode.CONCURRENT_TRANSACTIONS)),
         refused: (errorCode) => reply.sendError(errorCode),
       }
@@ -86,7 +86,7 @@ function create(machine: TransactionMachine, { transactionalId, timeoutMs }: Ini
   }
 }
 
-/** Its id is the one of now, or the one before, whose epochs are spent; or this broker knows of none. */
+/** The producer's id is the current one, or the previous one whose epochs are exhausted, or none is known here. */
 function mayBe(transaction: Transaction, current: NonNullable<InitRequest['current']>): boolean {
   return (
     transaction.producerEpoch === NO_EPOCH ||
@@ -97,8 +97,8 @@ function mayBe(transaction: Transaction, current: NonNullable<InitRequest['curre
 }
 
 /**
- * Somebody else has opened the transaction, who has a later epoch. Kafka aborts it and shuts its producer out, before
- * the zombie finds with its next attempt that it is one.
+ * A producer with a later epoch owns the open transaction. Kafka aborts it and fences its owner, and only fences the
+ * zombie at its next attempt.
  */
 function isZombie({ state, producerId, producerEpoch }: Transaction, current: NonNullable<InitRequest['current']>) {
   return state === 'Ongoing' && (producerId !== current.producerId || producerEpoch !== current.producerEpoch)
@@ -147,6 +147,6 @@ function nextProducer(
   if (isCurrent) {
     return { producerEpoch: producerEpoch + 1, lastProducerEpoch: current === null ? NO_EPOCH : producerEpoch }
   }
-  // It asks again, for it has not got the answer; had anybody else come since, there would be no last epoch.
+  // A retry after a lost response. Had another producer taken over, the last epoch would have been cleared.
   return current.producerEpoch === lastProducerEpoch ? {} : 'fenced'
 }

@@ -18,7 +18,7 @@ export interface MarkerWriterOptions {
   readonly partition: (topic: string, index: number) => Partition | undefined
   /** The topic whose partitions group coordinators write to themselves. */
   readonly groupTopic: string
-  /** Appends before it returns; kept when the marker is committed, or refused. */
+  /** Appends synchronously; resolves when the marker is committed or rejected. */
   readonly endGroupTransaction: (index: number, marker: Marker) => Promise<number>
 }
 
@@ -29,7 +29,7 @@ export class MarkerWriter {
     this.#options = options
   }
 
-  /** Appends before it returns; the error code comes when the marker is committed, or refused. */
+  /** Appends synchronously; resolves to an error code when the marker is committed or rejected. */
   write(marker: Marker, topic: string, index: number): Promise<number> {
     const { partition: find, groupTopic, endGroupTransaction } = this.#options
     const partition = find(topic, index)

@@ -1,6 +1,5 @@
-// Gives out producer ids from blocks that the controller allocates, so that no two brokers, and no two lives of one
-// broker, ever give out the same (KIP-730; Kafka: RPCProducerIdManager). The rest of a block is lost with the process:
-// ids are plenty.
+// Hands out producer ids from blocks that the controller allocates, so that ids are unique across brokers and restarts
+// (KIP-730; Kafka: RPCProducerIdManager). A restart discards the rest of the block.
 
 import type { ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -18,7 +17,7 @@ export class ProducerIds {
     this.#allocate = allocate
   }
 
-  /** The next id, or the error code that the controller answered with. */
+  /** The next id, or the controller's error code. */
   async next(): Promise<bigint | number> {
     for (;;) {
       const id = this.take()
@@ -28,12 +27,12 @@ export class ProducerIds {
     }
   }
 
-  /** The next id; undefined when there is none at hand, until `replenish` has brought some. */
+  /** The next id; undefined if the block is used up and `replenish` is needed. */
   take(): bigint | undefined {
     return this.#next === this.#end ? undefined : this.#next++
   }
 
-  /** Has a block allocated, unless there are ids. The controller's error code, or that there is none who can write. */
+  /** Allocates a block unless ids are left. Resolves to an error code. */
   replenish(): Promise<number> {
     if (this.#next !== this.#end) return Promise.resolve(ErrorCode.NONE)
     // Many producers may ask at once: one allocation serves all of them.

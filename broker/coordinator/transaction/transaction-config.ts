@@ -1,4 +1,4 @@
-// The server properties that transactions depend on, read anew at each use. Names are those of the properties.
+// The broker properties that transactions depend on, read at each use.
 
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
@@ -12,7 +12,7 @@ export interface TransactionConfig {
   readonly abortTimedOutIntervalMs: number
   /** transaction.remove.expired.transaction.cleanup.interval.ms */
   readonly removeExpiredIntervalMs: number
-  /** How long an answer may wait for its records to be committed: request.timeout.ms. */
+  /** How long a response may wait for its records to be committed: request.timeout.ms. */
   readonly commitTimeoutMs: number
   /** add.partitions.to.txn.retry.backoff.max.ms: how long a batch waits for the transaction before its own. */
   readonly addPartitionsWaitMs: number

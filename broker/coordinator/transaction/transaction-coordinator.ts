@@ -109,7 +109,7 @@ export class TransactionCoordinator {
     return this.#withProducerIds(transactionalId, (machine, reply) => endTransaction(machine, request, reply))
   }
 
-  /** Runs an event that may want a producer id, again once there are some. */
+  /** Runs an event that may need a producer id, and runs it again after allocating a block if none was left. */
   async #withProducerIds(
     transactionalId: string,
     event: (machine: TransactionMachine, reply: Reply<ProducerResponse | AwaitsProducerId>) => TransactionOutcome,
@@ -153,8 +153,8 @@ export class TransactionCoordinator {
   }
 
   /**
-   * As addPartitions, but waits for a while for the transaction before this one to be complete: that takes two syncs
-   * after the answer to its EndTxn, and clients that are told to come again keep still for 20 ms and more.
+   * Like addPartitions, but waits a while for the previous transaction to complete. That takes two fsyncs after the
+   * EndTxn response, whereas a client that is asked to retry backs off for 20 ms or more.
    */
   async addPartitionsWhenIdle(request: AddRequest): Promise<number> {
     const { clock, timers } = this.#options.host
@@ -165,7 +165,7 @@ export class TransactionCoordinator {
       if (errorCode !== ErrorCode.CONCURRENT_TRANSACTIONS || left <= 0) return errorCode
       const machine = this.#machineOf(request.transactionalId)
       const transaction = machine?.transactions.get(request.transactionalId)
-      // It has become so while the answer was under way.
+      // The transaction has completed while the response was pending.
       if (transaction !== undefined && !isDeciding(transaction)) continue
       await new Promise<void>((resolve) => {
         const forget = machine?.whenIdle(request.transactionalId, () => {
@@ -224,12 +224,12 @@ export class TransactionCoordinator {
   }
 }
 
-/** By the version of an EndTxn. */
+/** The client's transaction version, from its EndTxn version. */
 export function clientVersionOfEnd(apiVersion: number): number {
   return apiVersion >= 5 ? EPOCH_BUMP_VERSION : 0
 }
 
-/** By the version of an AddPartitionsToTxn. */
+/** The client's transaction version, from its AddPartitionsToTxn version. */
 export function clientVersionOfAdd(apiVersion: number): number {
   return apiVersion >= 4 ? EPOCH_BUMP_VERSION : 0
 }

@@ -12,18 +12,18 @@ export type TransactionOutcome = Outcome<TransactionRecord>
 
 /** How a transaction ended, for the partitions that it has touched. */
 export interface Marker extends TransactionEnd {
-  /** By whose rules: from EPOCH_BUMP_VERSION on, its epoch is later than that of the records. */
+  /** The transaction version. From EPOCH_BUMP_VERSION on, the marker's epoch is later than that of the records. */
   readonly transactionVersion: number
 }
 
 export interface MachineDependencies {
   readonly host: Host
   readonly config: TransactionConfig
-  /** undefined: none at hand, more are on their way. */
+  /** Undefined if no id is available; a new block is then being allocated. */
   takeProducerId(): bigint | undefined
   /**
-   * One attempt at writing a marker to partitions, which appends before it returns. Those that have to be tried again
-   * come when the others are committed, or fail.
+   * One attempt to write a marker, which appends synchronously. Resolves to the partitions that need a retry, once the
+   * others have committed or failed.
    */
   writeMarker(marker: Marker, partitions: TopicPartitions): Promise<TopicPartitions>
 }
@@ -37,9 +37,6 @@ export interface TransactionMachine {
 
   now(): number
 
-  /**
-   * Called once, when no decision about a transaction of this id is under way any more. What is answered is called by
-   * whoever does not wait any longer.
-   */
+  /** Calls `run` once, when no transaction of this id is completing. Returns a function that cancels the wait. */
   whenIdle(transactionalId: string, run: () => void): () => void
 }

@@ -1,4 +1,4 @@
-// The transaction coordinator put together with the parts of a broker that it lives on.
+// Wires the transaction coordinator to the other parts of the broker.
 
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { GROUP_TOPIC, TRANSACTION_TOPIC } from '../../metadata/internal-topics.ts'
@@ -24,7 +24,7 @@ export interface TransactionServices {
   readonly transactionTopic: CoordinatorTopic
 }
 
-/** Before the replicas elect: who leads is heard from then on. */
+/** Must be called before partitions get their leaders, because it subscribes to leadership changes. */
 export function createTransactionServices(
   { host, config, metadata, replicas, router, createTopics }: CoordinatorDependencies,
   groups: GroupCoordinator,

@@ -48,8 +48,8 @@ export class TransactionStateMachine implements TransactionMachine, StateMachine
   onLoaded(): TransactionOutcome[] {
     scheduleTimeouts(this)
     scheduleExpiry(this)
-    // Decided, and perhaps not carried out everywhere. The end of the log that was read may still be lost, and a
-    // decision with it: markers must not come before it.
+    // These transactions are decided, but may lack markers. The loaded log's tail, and a decision in it, may not be
+    // committed yet, and markers must wait until it is.
     const decided = [...this.transactions.values()].filter(isDeciding)
     const carryOut = (): void => {
       for (const transaction of decided) writeMarkers(this, transaction, transaction.partitions)

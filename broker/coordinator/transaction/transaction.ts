@@ -26,18 +26,18 @@ export const TRANSACTION_STATES = [
 ] as const
 export type TransactionState = (typeof TRANSACTION_STATES)[number]
 
-/** Partitions by topic; never changed, but replaced. */
+/** Partitions by topic. Immutable: a change replaces the map. */
 export type TopicPartitions = ReadonlyMap<string, ReadonlySet<number>>
 
 export interface Transaction {
   readonly transactionalId: string
   readonly producerId: bigint
-  /** As of the step before: that of a retry which has not heard of the new one. -1n: none. */
+  /** The producer id before the last step, which a retry may still carry. -1n: none. */
   readonly previousProducerId: bigint
-  /** Takes over when the decided transaction is complete, for its epochs are spent. -1n: none. */
+  /** The id that replaces one with exhausted epochs once the transaction is complete. -1n: none. */
   readonly nextProducerId: bigint
   readonly producerEpoch: number
-  /** The epoch before, as long as its holder may repeat the request that raised it; -1: none. No log holds it. */
+  /** The previous epoch, while its holder may retry the request that bumped it; -1: none. Not persisted. */
   readonly lastProducerEpoch: number
   readonly timeoutMs: number
   readonly state: TransactionState
@@ -45,7 +45,7 @@ export interface Transaction {
   /** -1: there is none. */
   readonly startTimestamp: number
   readonly lastUpdateTimestamp: number
-  /** By which rules its client plays: 0, or 2 when epochs rise with every transaction. */
+  /** The client's transaction version: 0, or 2 if the epoch is bumped with every transaction. */
   readonly clientVersion: number
 }
 
@@ -69,7 +69,7 @@ export function isDeciding({ state }: Transaction): boolean {
   return state === 'PrepareCommit' || state === 'PrepareAbort'
 }
 
-/** EndTxn has told it already, with the last epoch of the id before; it counts once the transaction is complete. */
+/** EndTxn has already returned the next producer id, which takes effect once the transaction is complete. */
 export function isNextIdentity(transaction: Transaction, producerId: bigint, producerEpoch: number): boolean {
   return isDeciding(transaction) && transaction.nextProducerId === producerId && producerEpoch === 0
 }

@@ -1,5 +1,5 @@
-// SyncGroup (14), v0–5. KIP-345 (static members, v3), KIP-559 (protocol type and name, which v5 must bring). Answered
-// when the leader's assignment is in the log.
+// SyncGroup (14), v0–5. KIP-345 (static members, v3), KIP-559 (protocol type and name, which v5 must bring). The
+// response is sent when the leader's assignment is in the log.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { handler } from '../handler.ts'

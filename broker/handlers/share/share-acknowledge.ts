@@ -1,5 +1,5 @@
 // ShareAcknowledge (79), v1–2. KIP-932; KIP-1222 (renewal, v2). Acknowledgements without a fetch; with epoch -1 the
-// session ends, and what the member still has is released. The answer waits until all of it is durable.
+// session ends, and what the member still has is released. The response waits until all of it is durable.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { FINAL_EPOCH, INITIAL_EPOCH } from '../../fetch/session-epochs.ts'

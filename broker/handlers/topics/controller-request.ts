@@ -1,5 +1,5 @@
-// Requests that this broker hands on to the controller. The answer is given when this broker's own image has what
-// changed, so that a client finds the topic that it has just created.
+// Requests that this broker forwards to the controller. The response waits until this broker's own image has the
+// change, so that a client finds the topic that it has just created.
 
 import { type ApiError, apiError } from '../../../protocol/api-error.ts'
 import { type ApiName, apis, type RequestOf, type ResponseInputOf } from '../../../protocol/apis.ts'
@@ -21,7 +21,7 @@ const MAX_TIMEOUT_MS = 25_000
 /** After this the client gets its response although this broker's image lags: the change has been made. */
 const CATCH_UP_MS = 5_000
 
-/** `unanswered`: what the client is told when the controller does not take the request, or does not answer. */
+/** `unanswered` builds the response for a request that the controller rejects or does not respond to. */
 export async function askController<Name extends ControllerApi>(
   services: ControlServices,
   name: Name,

@@ -4,7 +4,7 @@ import type { ApiError } from '../../../protocol/api-error.ts'
 import { controlHandler } from '../handler.ts'
 import { askController } from './controller-request.ts'
 
-/** Before it a client does not know THROTTLING_QUOTA_EXCEEDED (KIP-599). */
+/** Earlier versions do not support THROTTLING_QUOTA_EXCEEDED (KIP-599). */
 const STRICT_SINCE = 3
 
 export const createPartitions = controlHandler('CreatePartitions', (services, request, client) => {

@@ -1,4 +1,4 @@
-// CreateTopics (19), v2–7. KIP-4, KIP-464 (defaults), KIP-525 (configs in the answer, v5), KIP-516 (topic id, v7).
+// CreateTopics (19), v2–7. KIP-4, KIP-464 (defaults), KIP-525 (configs in the response, v5), KIP-516 (topic id, v7).
 //
 // Decided by the controller (controller/topics.ts).
 
@@ -10,7 +10,7 @@ import { askController } from './controller-request.ts'
 
 type Result = ResponseInputOf<'CreateTopics'>['topics'][number]
 
-/** Before it a client does not know THROTTLING_QUOTA_EXCEEDED (KIP-599). */
+/** Earlier versions do not support THROTTLING_QUOTA_EXCEEDED (KIP-599). */
 const STRICT_SINCE = 6
 
 function refused(name: string, { errorCode, errorMessage }: ApiError): Result {

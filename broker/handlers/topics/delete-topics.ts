@@ -6,10 +6,10 @@ import { ZERO_UUID } from '../../../protocol/wire.ts'
 import { controlHandler } from '../handler.ts'
 import { askController } from './controller-request.ts'
 
-/** Before it a client does not know TOPIC_DELETION_DISABLED. */
+/** Earlier versions do not support TOPIC_DELETION_DISABLED. */
 const DISABLED_SINCE = 3
 
-/** Before it a client does not know THROTTLING_QUOTA_EXCEEDED (KIP-599). */
+/** Earlier versions do not support THROTTLING_QUOTA_EXCEEDED (KIP-599). */
 const STRICT_SINCE = 5
 
 export const deleteTopics = controlHandler('DeleteTopics', async (services, request, client) => {

@@ -24,7 +24,7 @@ export interface PartitionView {
   readonly offlineReplicas: readonly number[]
 }
 
-/** `tellsListener`: the client knows LISTENER_NOT_FOUND (Metadata v6). */
+/** `reportsMissingListener`: the client knows LISTENER_NOT_FOUND (Metadata v6). */
 export function partitionView(
   image: MetadataImage,
   partition: PartitionImage,

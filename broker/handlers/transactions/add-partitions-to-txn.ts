@@ -1,7 +1,7 @@
 // AddPartitionsToTxn (24), v0–5. KIP-98, KIP-890 (v4: many transactions, verifyOnly; v5: TRANSACTION_ABORTABLE).
 //
 // From v4 on brokers speak to each other by it, and some clients do as well, who are served alike. All partitions of a
-// transaction are added, or none is: those that could be are then answered OPERATION_NOT_ATTEMPTED.
+// transaction are added, or none is: the valid ones then get OPERATION_NOT_ATTEMPTED.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { mapInWindows } from '../../coordinator/runtime/in-windows.ts'

@@ -1,4 +1,4 @@
-// EndTxn (26), v0–5. KIP-98, KIP-588 (PRODUCER_FENCED, v2), KIP-890 (v5: the answer tells the next id and epoch).
+// EndTxn (26), v0–5. KIP-98, KIP-588 (PRODUCER_FENCED, v2), KIP-890 (v5: the response carries the next id and epoch).
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { clientVersionOfEnd } from '../../coordinator/transaction/transaction-coordinator.ts'

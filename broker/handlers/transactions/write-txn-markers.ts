@@ -1,6 +1,6 @@
 // WriteTxnMarkers (27), v1–2. KIP-98, KIP-664 (tools that end hanging transactions); v2: by whose rules a marker is.
 //
-// What coordinators send to leaders. Answered when the markers are committed.
+// What coordinators send to leaders. The response is sent when the markers are committed.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { WriteTxnMarkersRequest } from '../../../protocol/messages/transactions/write-txn-markers.ts'

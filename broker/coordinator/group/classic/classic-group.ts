@@ -47,7 +47,7 @@ export class ClassicGroup implements Group {
   readonly shouldExpire = true
   state: ClassicGroupState = 'Empty'
   previousState: ClassicGroupState = 'Empty'
-  /** ms; -1 where a record of an old version did not tell. */
+  /** In ms; -1 if it was loaded from an old record version without this field. */
   stateTimestamp: number
   generationId = 0
   /** null: never had members; its offsets were committed by a consumer that assigns itself. */
@@ -146,7 +146,7 @@ export class ClassicGroup implements Group {
     this.#count(member, 1)
   }
 
-  /** Parks the join of a member, or takes note that it is answered (null). */
+  /** Parks a member's join, or clears it (null) once it has its response. */
   park(member: ClassicMember, join: JoinReply | null): void {
     if (member.join !== null) this.awaitingJoinCount--
     member.join = join
@@ -175,7 +175,7 @@ export class ClassicGroup implements Group {
     return protocols.some(({ name }) => this.#isSupportedByAll(name))
   }
 
-  /** Of the protocols that all support, the one that most members prefer; of several the one in use. */
+  /** Among the protocols that all members support, the one that most prefer. A tie goes to the current one. */
   selectProtocol(): string {
     const votes = new Map<string, number>()
     for (const member of this.members.values()) {

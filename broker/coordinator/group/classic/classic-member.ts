@@ -41,7 +41,7 @@ export class ClassicMember {
    * Has not been through a rebalance: while its join is parked its client cannot send heartbeats, and it may expire.
    */
   isNew = false
-  /** Where the answer to its JoinGroup is to go, while the group waits for the others. */
+  /** The member's parked JoinGroup, while the group waits for the other members. */
   join: JoinReply | null = null
   /** Likewise for SyncGroup, while the leader works out the assignment. */
   sync: SyncReply | null = null

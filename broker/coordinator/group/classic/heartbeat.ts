@@ -6,7 +6,7 @@ import type { GroupMachine } from '../model/group-machine.ts'
 import type { ClassicGroup } from './classic-group.ts'
 import { extendSession } from './rebalance.ts'
 
-/** The error code to answer. */
+/** Returns the response's error code. */
 export function heartbeatClassic(machine: GroupMachine, group: ClassicGroup, request: RequestOf<'Heartbeat'>): number {
   const errorCode = group.memberError(request.memberId, request.groupInstanceId)
   if (errorCode !== ErrorCode.NONE) return errorCode

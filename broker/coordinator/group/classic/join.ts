@@ -1,9 +1,9 @@
-// JoinGroup, to a classic group: a member asks to be in the next generation. Its answer is parked until that one
+// JoinGroup for a classic group: a member asks to be in the next generation, and its response is parked until that
 // begins.
 //
-// A dynamic member without an id first gets one (KIP-394, v4+: MEMBER_ID_REQUIRED), so that a client which gives up and
-// comes back is not somebody new. A static member (KIP-345) takes over the place of its instance, and while the group
-// is stable and its choice of protocol would stay the same, nobody else notices. Source:
+// A dynamic member without an id first gets one (KIP-394, v4+: MEMBER_ID_REQUIRED), so that a client that times out and
+// retries is not counted as a new member. A static member (KIP-345) replaces the member with its instance id; that
+// causes no rebalance if the group is stable and would keep its protocol. Source:
 // GroupMetadataManager.classicGroupJoin.
 
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
@@ -34,7 +34,7 @@ export interface JoinRequest extends Omit<RequestOf<'JoinGroup'>, 'protocols'> {
   readonly clientHost: string
   /** v4+: a member must have an id before it joins. */
   readonly requiresMemberId: boolean
-  /** v9+: a static leader that comes back to a stable group can be told not to assign again. */
+  /** v9+: a static leader that rejoins a stable group can skip the assignment. */
   readonly canSkipAssignment: boolean
 }
 
@@ -167,7 +167,7 @@ function rejoin(machine: GroupMachine, group: ClassicGroup, request: JoinRequest
   const member = group.members.get(memberId)
   if (errorCode !== ErrorCode.NONE || member === undefined) return refuseJoin(reply, errorCode, memberId)
   if (group.state === 'Empty') return refuseJoin(reply, ErrorCode.UNKNOWN_MEMBER_ID, memberId)
-  // Nothing new: it may have missed the answer. But a leader that joins a stable group again wants to assign again.
+  // An unchanged join may be a retry after a lost response. But a leader that rejoins a stable group wants to reassign.
   const isRepeat = member.matches(protocols) && !(group.state === 'Stable' && group.leaderId === memberId)
   if (isRepeat && group.state !== 'PreparingRebalance') {
     reply.send(joinResponse(group, member))
@@ -181,7 +181,7 @@ function updateMember(group: ClassicGroup, member: ClassicMember, request: JoinR
   group.update(member, request.protocols)
   member.rebalanceTimeoutMs = request.rebalanceTimeoutMs
   member.sessionTimeoutMs = request.sessionTimeoutMs
-  // Its connection broke while the first request was parked: nobody reads that answer any more.
+  // The connection of the first, parked request has broken, so nobody will read its response.
   member.join?.send(joinError(ErrorCode.REBALANCE_IN_PROGRESS, member.memberId))
   group.park(member, reply)
 }
@@ -194,7 +194,7 @@ function replaceStaticMember(
   request: JoinRequest,
   reply: JoinReply,
 ): GroupOutcome {
-  // Whoever runs under the same instance id is shut out at once.
+  // The previous member with this instance id is fenced at once.
   old.join?.send(joinError(ErrorCode.FENCED_INSTANCE_ID, old.memberId))
   old.sync?.send({ errorCode: ErrorCode.FENCED_INSTANCE_ID, assignment: EMPTY_BYTES })
   group.park(old, null)
@@ -220,9 +220,8 @@ function replaceStaticMember(
 }
 
 /**
- * A static member has come back to a stable group. Before v9 even a leader is told that somebody else leads (itself,
- * under its old id), so that it does not assign; from v9 on it learns the members, to watch their topics, and is told
- * to skip.
+ * A static member has rejoined a stable group. Before v9 the response names another leader even to the leader (its own
+ * old id), so that it does not assign. From v9 the leader gets the members, to watch their topics, and skipAssignment.
  */
 function replacedResponse(
   group: ClassicGroup,

@@ -2,7 +2,7 @@
 
 import type { Random } from '../../../../host/host.ts'
 
-/** Of the client's name: with all of one that is as long as it may be, no record and no answer could hold the id. */
+/** The most characters taken from the client id. A full-length one would not fit into a record or a response. */
 const MAX_PREFIX_LENGTH = 10_000
 
 /** The client's or instance's name and a random UUID (version 4). */

@@ -1,5 +1,5 @@
-// SyncGroup, in a classic group: members fetch their assignment; the leader brings all of them. Answers are parked
-// until the assignment is in the log.
+// SyncGroup for a classic group: the leader sends all assignments, and each member fetches its own. Responses are
+// parked until the assignment is in the log.
 
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -31,7 +31,7 @@ export function syncClassic(
     reply.send(syncResponse(group, member, ErrorCode.NONE))
     return NOTHING
   }
-  // Its connection broke while the first request was parked: nobody reads that answer any more.
+  // The connection of the first, parked request has broken, so nobody will read its response.
   member.sync?.send({ errorCode: ErrorCode.REBALANCE_IN_PROGRESS, assignment: EMPTY_BYTES })
   member.sync = reply
   return group.leaderId === member.memberId ? assign(machine, group, request) : NOTHING

@@ -1,6 +1,7 @@
-// Classic members of a consumer group: JoinGroup, SyncGroup and Heartbeat, served as if somebody else led and had
-// assigned already. A join is a heartbeat that is answered at once; the assignment comes with SyncGroup; and when the
-// member has another step to take, its heartbeats tell it to join again. Generation = member epoch.
+// Classic members of a consumer group: JoinGroup, SyncGroup and Heartbeat are served as if another member were the
+// leader and had already assigned. A join is a heartbeat with an immediate response, and SyncGroup returns the
+// assignment. When the member has another reconciliation step to take, Heartbeat asks it to rejoin. The generation is
+// the member epoch.
 
 import { randomUuid } from '../../../../host/random/random-uuid.ts'
 import { isApiError } from '../../../../protocol/api-error.ts'
@@ -184,7 +185,7 @@ function syncResponse(
   return { errorCode: ErrorCode.NONE, protocolType, protocolName, assignment }
 }
 
-/** The error code to answer. */
+/** Returns the response's error code. */
 export function heartbeatConsumers(
   machine: GroupMachine,
   group: ConsumerGroup,

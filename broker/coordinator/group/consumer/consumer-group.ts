@@ -52,7 +52,7 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment> imple
   hasPartitionMetadata = false
   /** Its regular expressions are about to be resolved: once at a time. */
   isResolving = false
-  /** Classic members that were told to join, and have not. */
+  /** Classic members that were asked to rejoin and have not yet. */
   readonly awaitedJoins = new Set<string>()
 
   get stateName(): 'Empty' | 'Assigning' | 'Reconciling' | 'Stable' {
@@ -77,7 +77,7 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment> imple
     return mostWanted(this.assignorCounts)
   }
 
-  /** Of whoever has the partition; -1: nobody does. */
+  /** The epoch of the partition's owner; -1 if it has none. */
   partitionEpoch(topicId: string, partition: number): number {
     return this.#partitionEpochs.get(topicId)?.get(partition) ?? -1
   }
@@ -191,7 +191,7 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment> imple
         epochs = new Map()
         this.#partitionEpochs.set(topicId, epochs)
       }
-      // Compaction may leave a former owner's record before the one by which it let go: the newer epoch counts.
+      // After compaction, a former owner's record may be replayed before its revocation. The newer epoch wins.
       for (const partition of partitions.keys()) {
         epochs.set(partition, Math.max(epoch, epochs.get(partition) ?? epoch))
       }

@@ -61,7 +61,7 @@ export function groupEpochTombstone(groupId: string): ConsumerRecord {
   return modernRecord('ConsumerGroupMetadata', { groupId }, null)
 }
 
-/** Of a record that Kafka wrote until 4.0 and writes no more. */
+/** The tombstone for a record type that Kafka wrote only until 4.0. */
 export function partitionMetadataTombstone(groupId: string): ConsumerRecord {
   return modernRecord('ConsumerGroupPartitionMetadata', { groupId }, null)
 }

@@ -1,7 +1,7 @@
-// A consumer group becomes a classic group while it is in use, when the last member has gone that speaks the newer
-// protocol. The others keep what their target says and are told to join: none of them knows yet that it leads. The
-// record names no leader, so that a broker that loads the group tells them as well.
-// group.consumer.migration.policy may forbid it.
+// Online downgrade: a consumer group becomes a classic group when its last consumer protocol member leaves. The others
+// keep their target assignment and must rejoin, since none of them knows that it is the leader. The record names no
+// leader, so a broker that loads the group triggers that rebalance too. group.consumer.migration.policy can forbid the
+// downgrade.
 
 import { ClassicGroup, classicGroup } from '../classic/classic-group.ts'
 import { ClassicMember } from '../classic/classic-member.ts'

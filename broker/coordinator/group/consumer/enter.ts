@@ -98,7 +98,7 @@ function enterStatic(
     return { before: group.members.get(memberId) ?? newMember(memberId), replaces: null }
   }
   const isAnother = current.memberId !== memberId
-  // One that asks again has not had its answer.
+  // The same member retrying after a lost response is not a conflict.
   if (isAnother && !isClassic && current.classic === null && current.memberEpoch !== LEAVE_STATIC_EPOCH) {
     return unreleasedInstance(current, memberId, instanceId)
   }
@@ -114,7 +114,7 @@ function enterStatic(
   return { before, replaces: current }
 }
 
-/** The last answer may have been lost: the epoch before passes, while the member claims no more than it has. */
+/** The last response may have been lost, so the previous epoch is accepted if the member claims no extra partitions. */
 function epochError(member: ConsumerMember, { memberEpoch, owned, isClassic }: EntryRequest): ApiError | null {
   if (isClassic || memberEpoch === 0 || memberEpoch === member.memberEpoch) return null
   const isBehind = memberEpoch < member.memberEpoch

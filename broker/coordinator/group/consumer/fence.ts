@@ -1,4 +1,4 @@
-// Members are taken out of a consumer group: they leave, or are shut out because they did not keep up.
+// Removes members from a consumer group: they leave, or are fenced after a timeout.
 
 import { NOTHING } from '../../runtime/state-machine.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'

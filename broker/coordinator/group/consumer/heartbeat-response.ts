@@ -1,4 +1,4 @@
-// What ConsumerGroupHeartbeat is asked with and answers.
+// The request and response types of ConsumerGroupHeartbeat.
 
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'

@@ -1,6 +1,6 @@
-// ConsumerGroupHeartbeat: members join (epoch 0), tell that they are alive and what they own, and leave (epoch -1; -2
-// for a static member that is going to come back). The answer has the member's epoch, and what it shall own when that
-// has changed. Source: GroupMetadataManager of Apache Kafka.
+// ConsumerGroupHeartbeat: members join (epoch 0), report that they are alive and what they own, and leave (epoch -1; -2
+// for a static member that will return). The response carries the member's epoch, and its assignment if that has
+// changed. Source: GroupMetadataManager of Apache Kafka.
 
 import { type ApiError, isApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'

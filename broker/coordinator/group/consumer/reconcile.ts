@@ -1,6 +1,6 @@
-// One step of a member towards its target: give up what it shall not have, then take what others have let go. It gets
-// the target's epoch only when it has nothing left to give up; what somebody else still has it gets later, heartbeat by
-// heartbeat. Source: CurrentAssignmentBuilder of Apache Kafka.
+// One reconciliation step of a member towards its target assignment: revoke the partitions it must lose, then take
+// those that others have released. It moves to the target's epoch only when it has nothing left to revoke, and gets
+// partitions that others still own in later heartbeats. Source: CurrentAssignmentBuilder of Apache Kafka.
 
 import type { Assignment, TopicPartitions } from '../modern/assignment.ts'
 import { type ConsumerMember, type EpochAssignment, MEMBER_STATE, NOTHING_ASSIGNED } from './consumer-member.ts'
@@ -13,7 +13,7 @@ export interface Reconciliation {
   readonly hasSubscriptionChanged: boolean
   /** Topics that it is subscribed to and that exist. */
   readonly isSubscribedTo: (topicId: string) => boolean
-  /** Of whoever has the partition; -1: nobody does. */
+  /** The epoch of the partition's owner; -1 if it has none. */
   readonly partitionEpoch: (topicId: string, partition: number) => number
   /** What it says that it owns; null: it did not say. */
   readonly owned: readonly TopicPartitions[] | null
@@ -32,7 +32,7 @@ export function reconcile(given: Reconciliation): ConsumerMember | null {
     case MEMBER_STATE.unreleasedPartitions:
       return moveOn(given, member.memberEpoch)
     case MEMBER_STATE.unknown:
-      // A broker of a later release has put it there. It begins anew.
+      // A later broker release wrote this state. The member must start over.
       return owned === null || owned.length > 0 ? null : moveOn(given, targetEpoch)
   }
 }

@@ -26,7 +26,7 @@ export function refreshRegexes(
   if (group === undefined || group.isResolving || regexes.size === 0) return
   const { timestamp, version } = group.lastResolved
   const now = machine.now()
-  // One of the future tells of a clock that was set back.
+  // A timestamp in the future means that the clock was set back.
   const isAhead = timestamp > now
   if (!isAhead && now <= timestamp + LEAST_INTERVAL_MS) return
   const isDue =

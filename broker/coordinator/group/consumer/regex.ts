@@ -49,7 +49,7 @@ function compile(regex: string): RE2JS | string {
   }
 }
 
-/** `error parsing regexp: WHAT: `WHERE``, of which Kafka tells the first part. */
+/** Extracts WHAT from `error parsing regexp: WHAT: `WHERE``, the part that Kafka reports. */
 function descriptionOf({ message }: Error): string {
   return message.replace(/^error parsing regexp: /, '').replace(/: `.*`$/s, '')
 }

@@ -1,7 +1,6 @@
-// The timers of a consumer group's members, by key: `session GROUP MEMBER` until a member that does not heartbeat
-// counts as gone; `rebalance GROUP MEMBER` until one that has partitions to give up is shut out; for members of the
-// classic protocol `join GROUP MEMBER` until one that was told to join has, and `sync GROUP MEMBER` until it has
-// fetched its assignment. Source: GroupMetadataManager.
+// The timers of a consumer group's members. `session` fences a member that stops heartbeating, and `rebalance` one that
+// does not revoke its partitions in time. For classic protocol members, `join` fences one that does not rejoin when
+// asked, and `sync` one that does not fetch its assignment. Source: GroupMetadataManager.
 
 import { NOTHING } from '../../runtime/state-machine.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
@@ -26,7 +25,7 @@ export function extendSession(machine: GroupMachine, groupId: string, { memberId
   fenceAfter(machine, 'session', groupId, memberId, timeoutMs, 'its session has expired')
 }
 
-/** A member that was told to give partitions up has the rebalance timeout to do it. */
+/** A member has the rebalance timeout to revoke its partitions. */
 export function awaitRevocation(machine: GroupMachine, groupId: string, member: ConsumerMember): void {
   const { memberId, memberEpoch, rebalanceTimeoutMs } = member
   machine.timers.schedule(memberTimer('rebalance', groupId, memberId), rebalanceTimeoutMs, () => {
@@ -40,7 +39,7 @@ export function endRevocation(machine: GroupMachine, groupId: string, memberId: 
   cancelMemberTimer(machine, 'rebalance', groupId, memberId)
 }
 
-/** A classic member was told to join; it is told so with every heartbeat, and the first time counts. */
+/** Every heartbeat asks a classic member to rejoin; the timeout starts with the first. */
 export function awaitJoin(machine: GroupMachine, group: ConsumerGroup, member: ConsumerMember): void {
   const { memberId, rebalanceTimeoutMs } = member
   if (group.awaitedJoins.has(memberId)) return

@@ -1,6 +1,6 @@
-// A classic group of consumers becomes a consumer group while it is in use, when the first member comes that speaks the
-// newer protocol. Its members stay what they are, with what they have, and are told to join once more; from then on the
-// group serves them as if it were a classic one (classic-members.ts). group.consumer.migration.policy may forbid it.
+// Online upgrade: a classic group of consumers becomes a consumer group when the first consumer protocol member joins.
+// The existing members keep their protocol and partitions and are asked to rejoin; classic-members.ts serves them from
+// then on. group.consumer.migration.policy can forbid the upgrade.
 
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -143,7 +143,7 @@ class Owners {
     this.#epoch = epoch
   }
 
-  /** Of the partitions those that are there, and that nobody has. */
+  /** Assigns only the partitions that exist and have no owner. */
   give({ assigned }: Converted['member'], topics: readonly TopicPartitions[]): void {
     for (const { topicId, partitions } of topics) {
       const taken = this.#taken.get(topicId) ?? new Set()

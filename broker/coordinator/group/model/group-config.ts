@@ -1,5 +1,5 @@
-// The server properties that groups depend on, read anew at each use, for most can change while the broker runs. Names
-// are those of the properties in camel case.
+// The broker properties that groups depend on, read at each use because most are dynamic. The names are the property
+// names in camel case.
 
 import { CODECS, type Codec } from '../../../../protocol/records/layout.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'

@@ -1,6 +1,6 @@
-// The state machine of one shard of `__consumer_offsets` as the functions of requests see it: the groups and offsets of
-// the shard, and what these stand on. State changes by replay alone (group-state-machine.ts, which implements this);
-// a request looks at it and answers with records, and with what to do when they are in the log.
+// The state machine of one shard of `__consumer_offsets` as request functions see it: its groups, offsets and
+// dependencies. State changes only by replay (group-state-machine.ts implements this interface). A request reads the
+// state and returns records, with callbacks for when they are in the log.
 
 import type { Host } from '../../../../host/host.ts'
 import type { ShardTimers } from '../../runtime/shard.ts'

@@ -36,7 +36,7 @@ export interface GroupMetadataRecord {
   readonly value: GroupMetadataValue | null
 }
 
-/** The records of KIP-848 groups, decoded, told apart by `type`. */
+/** The decoded records of KIP-848 groups, discriminated by `type`. */
 export type ConsumerRecord = Extract<(typeof groupRecords)['record'], { type: `ConsumerGroup${string}` }> & {
   readonly kind: 'consumer'
 }

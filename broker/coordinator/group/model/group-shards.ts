@@ -28,7 +28,7 @@ export interface GroupShards {
   ): Promise<T>
 }
 
-/** What is told of each group, in the order asked. */
+/** Describes each group, in request order. */
 export function describeEach<T>(
   groups: GroupShards,
   groupIds: readonly string[],

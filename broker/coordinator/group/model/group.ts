@@ -20,7 +20,7 @@ export type GroupType = 'classic' | 'consumer' | 'share' | 'streams'
 export interface Group {
   readonly groupId: string
   readonly type: GroupType
-  /** As ListGroups tells them. */
+  /** The name as ListGroups reports it. */
   readonly stateName: string
   readonly listedProtocolType: string
 

@@ -1,6 +1,6 @@
-// The timers of members, by key: `KIND GROUP MEMBER`. What each waits for is told where it is armed (KIND/timers.ts,
-// classic/rebalance.ts). Ids of groups and members are what clients make of them, blanks included, so the length says
-// where the one ends: a group `a` with a member `b c` shares no timer with a group `a b` and its `c`.
+// The timers of members, keyed by `KIND GROUP MEMBER`. Each is explained where it is armed (KIND/timers.ts,
+// classic/rebalance.ts). Clients choose group and member ids, spaces included, so the key also holds a length: group
+// `a` with member `b c` shares no timer with group `a b` and member `c`.
 
 import type { GroupMachine } from './group-machine.ts'
 

@@ -11,8 +11,8 @@ export interface TopicLookup {
   names(): Iterable<string>
   /** Offset of the image. */
   version(): number
-  /** Of the last image that brought a topic of a new name. */
+  /** The version of the last image that added a topic name. */
   versionWithNewTopics(): number
-  /** What `compute` answers for the topic, kept as long as the topic is as it is. */
+  /** The result of `compute` for the topic, cached until the topic changes. */
   hashOf(name: string, compute: (topics: TopicLookup, name: string) => bigint): bigint
 }

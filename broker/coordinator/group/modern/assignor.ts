@@ -1,5 +1,5 @@
-// What a server-side assignor is given and what it answers. Members and topics come in an order that decides where
-// partitions that could go to several of them go. Source: GroupSpec, SubscribedTopicDescriber of Apache Kafka.
+// The input and output of a server-side assignor. The order of members and topics breaks ties. Source: GroupSpec,
+// SubscribedTopicDescriber of Apache Kafka.
 
 import type { Assignment } from './assignment.ts'
 

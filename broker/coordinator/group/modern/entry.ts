@@ -11,7 +11,7 @@ export function notAMember(groupId: string, memberId: string): ApiError {
   return apiError(ErrorCode.UNKNOWN_MEMBER_ID, `Member ${memberId} is not a member of group ${groupId}.`)
 }
 
-/** Of a member whose last answer may have been lost the epoch before passes, too: each kind looks at that itself. */
+/** Each group type checks first whether it accepts the previous epoch, from a member whose response was lost. */
 export function fencedEpoch(kind: GroupKind, member: ModernMember, memberEpoch: number): ApiError {
   const which = memberEpoch < member.memberEpoch ? 'smaller' : 'greater'
   return apiError(

@@ -5,7 +5,7 @@
 import type { TopicLookup } from '../model/topic-lookup.ts'
 import { xxh3 } from './xxh3.ts'
 
-/** Of the topics of these names that exist; 0n: none does. */
+/** The hash of those named topics that exist; 0n if none does. */
 export function metadataHash(topics: TopicLookup, names: Iterable<string>): bigint {
   const known = [...names].filter((name) => topics.idOf(name) !== undefined).sort()
   if (known.length === 0) return 0n

@@ -32,12 +32,12 @@ export interface ModernMember {
 
 export abstract class ModernGroup<M extends ModernMember, Target> {
   readonly groupId: string
-  /** Of a member that has none. */
+  /** The target assignment of a member that has none. */
   protected abstract readonly noTarget: Target
   readonly isSimple = false
-  /** Of a group without any record; its first change makes it 2. */
+  /** A group without records has epoch 1; its first change makes it 2. */
   groupEpoch = 1
-  /** Of the topics that the members are subscribed to, at the group epoch (metadata-hash.ts); 0n: none. */
+  /** The hash of the subscribed topics at the group epoch (metadata-hash.ts); 0n if there are none. */
   metadataHash = 0n
   readonly members = new Map<string, M>()
   /** Member id by instance id. */
@@ -83,7 +83,7 @@ export abstract class ModernGroup<M extends ModernMember, Target> {
     else this.targetAssignment.set(memberId, target)
   }
 
-  /** The last target is not yet so old that it may be worked out anew; one of the future tells of a clock set back. */
+  /** Whether the target assignment is too recent to recompute. A future timestamp means that the clock was set back. */
   isTargetYoung(now: number, intervalMs: number): boolean {
     const { assignmentTimestamp } = this
     return assignmentTimestamp > 0 && now >= assignmentTimestamp && now < assignmentTimestamp + intervalMs

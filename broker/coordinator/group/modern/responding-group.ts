@@ -1,9 +1,9 @@
-// What happens because of a request, and the answer to it.
+// The outcome of a request together with its response.
 
 import type { Reply } from '../../runtime/reply.ts'
 import type { GroupOutcome } from '../model/group-machine.ts'
 
-/** The answer is given when the outcome is applied, whichever it comes to. */
+/** Sends the response when the outcome, or its fallback, is applied. */
 export function responded<T>(outcome: GroupOutcome, reply: Reply<T>, response: T): GroupOutcome {
   const { otherwise } = outcome
   return {

@@ -10,8 +10,8 @@ const TARGETS: readonly string[] = [
 ]
 
 /**
- * They are written in several. Those that a crash leaves without the others are of no epoch yet, and are worked out
- * anew; the records of a group that changes kind stay together.
+ * Target assignments may be written in several batches. Those that a crash leaves incomplete belong to no epoch yet,
+ * and are recomputed. The records of a group that changes its type stay in one batch.
  */
 export function inPiecesByTarget(records: readonly GroupRecord[]): Partial<GroupOutcome> {
   if (records.some(({ kind }) => kind === 'group')) return {}

@@ -65,8 +65,8 @@ export function fetchOffsets(
 }
 
 /**
- * The topic was deleted and made anew under its name, and its offsets have survived: a broker that stops in between
- * hears of the deletion no more. To go on from there would pass over records. Kafka compares ids from v10 on only.
+ * The topic was deleted and recreated, and its offsets survived because the broker stopped before it had processed the
+ * deletion. Resuming from them would skip records. Kafka compares topic ids only from v10.
  */
 function isOfFormerTopic({ topics }: GroupMachine, name: string, { topicId }: CommittedOffset): boolean {
   if (topicId === ZERO_UUID) return false

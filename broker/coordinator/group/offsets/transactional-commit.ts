@@ -17,8 +17,8 @@ const BY_ID = 10
 type Request = RequestOf<'TxnOffsetCommit'>
 
 /**
- * `admit`: asks the transaction's coordinator, before anything is committed. `isOpen`: whether what it has said still
- * holds. Both answer with an error code.
+ * `admit` verifies the transaction with its coordinator before anything is committed. `isOpen` checks that the
+ * verification still holds. Both return an error code.
  */
 export async function commitTransactionalOffsets(
   groups: GroupShards,

@@ -1,4 +1,4 @@
-// The answer to a heartbeat of a share group, and what is to be done because of it.
+// The response to a share group heartbeat, and the follow-up work that it needs.
 
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'

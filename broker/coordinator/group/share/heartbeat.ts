@@ -1,6 +1,6 @@
-// ShareGroupHeartbeat: members join (epoch 0), tell that they are alive and what they subscribe to, and leave (epoch
-// -1). Partitions are assigned once the share coordinator keeps state of them, which is asked for because of the
-// heartbeat that first names their topic. Source: GroupMetadataManager of Apache Kafka.
+// ShareGroupHeartbeat: members join (epoch 0), report that they are alive and their subscription, and leave (epoch -1).
+// A partition is assigned once the share coordinator has initialized its state, which the first heartbeat that names
+// its topic triggers. Source: GroupMetadataManager of Apache Kafka.
 
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'

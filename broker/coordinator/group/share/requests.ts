@@ -43,7 +43,7 @@ export async function shareGroupHeartbeat(
   // Kafka lets the member find out with its next heartbeat, which is five seconds away.
   if (!(await initialize(groups, shareState, request.groupId, toInitialize))) return response
   const second = await beat(response.memberEpoch)
-  // Of a topic that has come meanwhile; its partitions are told with the next heartbeat.
+  // A topic was created meanwhile. The next heartbeat delivers its partitions.
   if (second.toInitialize.length > 0) await initialize(groups, shareState, request.groupId, second.toInitialize)
   if (second.response.errorCode !== ErrorCode.NONE) return response
   return { ...second.response, assignment: second.response.assignment ?? response.assignment ?? null }

@@ -47,7 +47,7 @@ function change(group: ShareGroup, state: StateTopics, reply: Reply<number>): Gr
   }
 }
 
-/** Of what the group has state, by topic id: nothing, when there is no such group; or why nothing can be said. */
+/** The topics for which the group has state, by id (empty if the group does not exist), or an error. */
 export type KnownState = { readonly topics: ReadonlyMap<string, StateTopic>; readonly refusal: ApiError | null }
 
 export function knownState(machine: GroupMachine, groupId: string, reply: Reply<KnownState>): GroupOutcome {
@@ -97,9 +97,9 @@ export function beginAlteration(
 
 export interface Deletion {
   readonly refusal: ApiError | null
-  /** Of these there is state, to be deleted. */
+  /** The topics whose state is to be deleted. */
   readonly topics: ReadonlyMap<string, StateTopic>
-  /** Of whoever comes to the group meanwhile the state is later. */
+  /** State initialized for a member that joins meanwhile has a later epoch than this. */
   readonly groupEpoch: number
 }
 
@@ -121,7 +121,7 @@ export function beginDeletion(
   const topics = new Map<string, StateTopic>()
   for (const topicId of new Set(topicIds ?? all)) {
     const [initialized, initializing] = [state.initialized.get(topicId), state.initializing.get(topicId)]
-    // Of a deletion that a crash has cut short nobody knows how far it had come.
+    // After a crash during a deletion, it is unknown which partitions were deleted.
     const interrupted = state.deleting.get(topicId)
     const name = initialized?.name ?? initializing?.name ?? interrupted
     if (name === undefined) continue

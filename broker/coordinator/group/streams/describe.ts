@@ -16,7 +16,7 @@ export type DescribedStreamsGroup = ResponseInputOf<'StreamsGroupDescribe'>['gro
 type DescribedMember = DescribedStreamsGroup['members'][number]
 type DescribedTopology = NonNullable<DescribedStreamsGroup['topology']>
 
-/** Of the description for people: nobody keeps one. */
+/** The status of the human-readable topology description, which Milena never stores. */
 const DESCRIPTION_STATUS = { notAsked: 0, notStored: 1 } as const
 
 export function describeStreamsGroupError(

@@ -11,7 +11,7 @@ import { sorted, type TaskPartitions } from './tasks.ts'
 type EndpointPartitions = NonNullable<HeartbeatResponse['partitionsByUserEndpoint']>[number]
 type TopicPartitions = NonNullable<EndpointPartitions['activePartitions']>[number]
 
-/** Of all members that have an endpoint, the update last. */
+/** Covers every member that has an endpoint. The member being updated comes last. */
 export function partitionsByEndpoint(
   topics: TopicLookup,
   { group, replaces }: MemberUpdate,

@@ -76,7 +76,7 @@ function enterStatic(
   }
   if (current === undefined) return { before: group.members.get(memberId) ?? newMember(memberId), replaces: null }
   const isAnother = current.memberId !== memberId
-  // One that asks again has not had its answer.
+  // The same member retrying after a lost response is not a conflict.
   if (isAnother && current.memberEpoch !== LEAVE_STATIC_EPOCH) {
     return unreleasedInstance(current, memberId, instanceId)
   }
@@ -91,7 +91,7 @@ function enterStatic(
   return { before, replaces: current }
 }
 
-/** The answer to the last heartbeat may be lost: its epoch passes while the member claims no more than it has. */
+/** The last response may have been lost, so the previous epoch is accepted if the member claims no extra tasks. */
 function epochError(member: StreamsMember, request: HeartbeatRequest): ApiError | null {
   const { memberEpoch } = request
   if (memberEpoch === 0 || memberEpoch === member.memberEpoch) return null

@@ -1,4 +1,4 @@
-// A member is taken out of a streams group: it leaves, or is shut out because it did not keep up.
+// Removes a member from a streams group: it leaves, or is fenced after a timeout.
 
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import { forgetMember } from '../model/member-timers.ts'

@@ -1,4 +1,4 @@
-// What StreamsGroupHeartbeat is asked with and answers.
+// The request and response types of StreamsGroupHeartbeat.
 
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'

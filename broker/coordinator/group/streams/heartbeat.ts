@@ -1,7 +1,7 @@
-// StreamsGroupHeartbeat: members join (epoch 0) with their topology, tell that they are alive and which tasks they
-// have, and leave (epoch -1; -2 for a static member that is going to come back). The answer has the member's epoch, the
-// tasks that it shall have when they have changed, what is wrong with the group as a list of statuses, and who serves
-// what when that has changed since the member was told last. Source: GroupMetadataManager of Apache Kafka.
+// StreamsGroupHeartbeat: members join (epoch 0) with their topology, report that they are alive and which tasks they
+// own, and leave (epoch -1; -2 for a static member that will return). The response carries the member's epoch and the
+// group's problems as a list of statuses. If they have changed, it also carries the member's tasks and the partitions
+// of each endpoint. Source: GroupMetadataManager of Apache Kafka.
 
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import { isApiError } from '../../../../protocol/api-error.ts'
@@ -86,7 +86,7 @@ const LOST: ApiError = {
   errorMessage: 'The streams group member is in a unknown state. The member must abandon all its tasks and rejoin.',
 }
 
-/** Without fields that no schema here knows: what is kept of a request is written to the log, and told to others. */
+/** Drops unknown tagged fields, because what is kept of a request is written to the log and sent to other members. */
 function onlyKnown<T>(value: T): T {
   if (Array.isArray(value)) return value.map(onlyKnown) as T
   if (typeof value !== 'object' || value === null) return value
@@ -198,8 +198,8 @@ function responseFor(
 }
 
 /**
- * It says what it has, and that is not what it was told to have: the answer may be lost. Kafka tells it no more, and
- * the tasks stand still until the next change.
+ * The member reports other tasks than it was assigned, so the response may have been lost. Kafka does not resend it,
+ * and the tasks stall until the next change.
  */
 function hasMissedTasks(request: HeartbeatRequest, { assigned }: StreamsMember): boolean {
   const owned = ownedBy(request)

@@ -1,5 +1,5 @@
-// A heap that gives the least first, with the ties of java.util.PriorityQueue: which of two equally loaded processes
-// gets a task decides where all others go, and a group that moves between brokers shall not be dealt anew.
+// A min-heap that breaks ties as java.util.PriorityQueue does. Which of two equally loaded processes gets a task
+// decides where all later tasks go, and a group that moves between Kafka and Milena must keep its assignment.
 
 export class LeastFirst<T> {
   readonly #items: T[] = []

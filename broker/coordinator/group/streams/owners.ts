@@ -42,7 +42,7 @@ export class TaskOwners {
   #remove({ active, standby, warmup }: HeldTasks, processId: string): void {
     for (const [subtopologyId, partition] of eachTask(active)) {
       const key = taskKey(subtopologyId, partition)
-      // Compaction may leave a former owner's record before the one by which it let go.
+      // After compaction, a former owner's record may be replayed before its revocation.
       if (this.#active.get(key) === processId) this.#active.delete(key)
     }
     removeAll(this.#standby, standby, processId)

@@ -7,13 +7,13 @@ import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { Subtopology } from './topology.ts'
 
-/** What the members are told, again and again, until it is put right. */
+/** A problem that every heartbeat response reports until it is fixed. */
 export interface TopicStatus {
   readonly statusCode: number
   readonly statusDetail: string
 }
 
-/** Of the answer's `status`. */
+/** The codes of the response's `status`. */
 export const STATUS = {
   staleTopology: 0,
   missingSourceTopics: 1,
@@ -26,7 +26,7 @@ export const STATUS = {
 
 /** By topic. */
 export type PartitionCounts = ReadonlyMap<string, number>
-/** Of a topic that exists or has been decided on; 0: of neither. */
+/** The partition count of a topic that exists or is planned; otherwise 0. */
 type CountOf = (topic: string) => number
 
 export function wrongPartitions(statusDetail: string): TopicStatus {
@@ -128,7 +128,7 @@ function copartition(
   return null
 }
 
-/** Of the whole topology. `fixed`: those with a number of partitions of their own. */
+/** The repartition topics of the whole topology. `fixed`: those with an explicit partition count. */
 interface RepartitionTopics {
   readonly fixed: ReadonlySet<string>
   readonly fixedCounts: ReadonlySet<number>

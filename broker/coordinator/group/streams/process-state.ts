@@ -14,7 +14,7 @@ export function newTask(subtopologyId: string, partition: number): Task {
   return { subtopologyId, partition, key: taskKey(subtopologyId, partition) }
 }
 
-/** Of one member. */
+/** One member's share of the tasks. */
 export interface Share {
   readonly active: Task[]
   readonly standby: Task[]

@@ -45,7 +45,7 @@ export interface MemberUpdate {
   readonly topology: Topology
 }
 
-/** With what is wrong with the group, as the answer is to tell. */
+/** A draft with the statuses that the response will report. */
 export interface StreamsDraft extends Draft {
   readonly status: TopicStatus[]
 }

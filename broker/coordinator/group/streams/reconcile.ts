@@ -34,7 +34,7 @@ export function reconcile(given: Reconciliation): StreamsMember | null {
     case MEMBER_STATE.unreleasedTasks:
       return moveOn(given, member.memberEpoch)
     case MEMBER_STATE.unknown:
-      // A broker of a later release has put it there. It begins anew.
+      // A later broker release wrote this state. The member must start over.
       return owned === null || !isEmpty(owned) ? null : moveOn(given, targetEpoch)
   }
 }

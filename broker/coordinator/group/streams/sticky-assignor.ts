@@ -204,7 +204,7 @@ interface Candidate {
   readonly offset: bigint
 }
 
-/** Standby tasks first; then state on disk that only its offsets tell of, as a process has that was started again. */
+/** Standby tasks come first, then on-disk state known only from task offsets, as after a process restart. */
 function collectCandidates(candidates: Map<string, Candidate[]>, member: AssignedMember, holder: Holder): void {
   const { assigned, offsets: reported = NO_OFFSETS } = member
   const add = (subtopologyId: string, partition: number, isStandby: boolean, offset: bigint): void => {

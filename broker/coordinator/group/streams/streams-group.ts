@@ -48,7 +48,7 @@ export class StreamsGroup extends ModernGroup<StreamsMember, TaskSets> implement
   readonly taskOffsets = new Map<string, TaskOffsets>()
   /** Grows with every change of who serves which partitions under which endpoint. */
   endpointEpoch = 0
-  /** The member that wants the whole application to end; all others are told, until nobody is left. */
+  /** The member that asked to shut down the application. All members are notified until the group is empty. */
   shutdownRequestedBy: string | null = null
   /** The first members are waited for. */
   isDelayed = false

@@ -14,7 +14,7 @@ import { type HeldTasks, isSameHeld, NONE_HELD } from './tasks.ts'
 export const MEMBER_STATE = { stable: 1, unrevokedTasks: 2, unreleasedTasks: 3, unknown: 127 } as const
 export type MemberState = (typeof MEMBER_STATE)[keyof typeof MEMBER_STATE]
 
-/** Where the process answers queries of its state. */
+/** Where the process serves interactive queries. */
 export interface Endpoint {
   readonly host: string
   readonly port: number

@@ -9,10 +9,10 @@ import { type EpochTasks, inOrder, type TaskSets, type Tasks, toTaskIds } from '
 export interface GroupEpoch {
   readonly groupEpoch: number
   readonly metadataHash: bigint
-  /** Of the topology that all topics are there for; -1: some are not. */
+  /** The epoch of the topology whose topics all exist; -1 if some are missing. */
   readonly validatedTopologyEpoch: number
   readonly assignmentConfigs: AssignmentConfigs
-  /** Of what a plug-in of Apache Kafka keeps (KIP-1331), which is not known here: they stay as they are. */
+  /** Used by a Kafka plug-in (KIP-1331) that Milena lacks. The values are preserved. */
   readonly storedDescriptionTopologyEpoch: number
   readonly failedDescriptionTopologyEpoch: number
 }

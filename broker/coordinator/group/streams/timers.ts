@@ -1,5 +1,5 @@
-// The timers of a streams group's members: `session` until a member that does not heartbeat counts as gone, `rebalance`
-// until one that has tasks to give up is shut out. Source: GroupMetadataManager of Apache Kafka.
+// The timers of a streams group's members. `session` fences a member that stops heartbeating, and `rebalance` one that
+// does not revoke its tasks in time. Source: GroupMetadataManager of Apache Kafka.
 
 import { NOTHING } from '../../runtime/state-machine.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
@@ -26,7 +26,7 @@ export function extendSession(machine: GroupMachine, groupId: string, memberId: 
   )
 }
 
-/** A member that was told to give tasks up has the rebalance timeout to do it. */
+/** A member has the rebalance timeout to revoke its tasks. */
 export function awaitRevocation(machine: GroupMachine, groupId: string, member: StreamsMember): void {
   const { memberId, memberEpoch, rebalanceTimeoutMs } = member
   machine.timers.schedule(memberTimer('rebalance', groupId, memberId), rebalanceTimeoutMs, () => {

@@ -8,7 +8,7 @@ interface Range {
   readonly partitionCount: number
   memberCount: number
   next: number
-  /** Of the first members, which get one more. */
+  /** How many of the first members get one extra partition. */
   extra: number
 }
 
