@@ -308,7 +308,10 @@ t.test('the metadata log', async (t) => {
     const world = await World.start(t, TWO)
     await world.stop()
     const found = await refusal(world, world.node.restart(), { ...world.properties, 'log.dirs': '/b,/a' })
-    t.match(found, /^StorageFault: \/a\/__cluster_metadata-0 is not in the metadata log directory, \/b: set metadata\.log\.dir=\/a/)
+    t.match(
+      found,
+      /^StorageFault: \/a\/__cluster_metadata-0 is not in the metadata log directory, \/b: set metadata\.log\.dir=\/a/,
+    )
     const properties = { ...world.properties, 'log.dirs': '/b,/a', 'metadata.log.dir': '/a' }
     t.equal(await refusal(world, world.node.restart(), properties), 'started')
   })

@@ -72,8 +72,8 @@ function create(
     configs: topicConfigs.map(({ key, value }) => ({ name: key, value })),
   }))
   const request = { topics: creatable, timeoutMs: TIMEOUT_MS, validateOnly: false }
-    // After a timeout the topics may still exist by the next heartbeat.
   const onNoResponse = (fault: ApiError) => {
+    // After a timeout the topics may still exist by the next heartbeat.
     if (fault !== TIMED_OUT) for (const { name } of topics) fail(name, fault.errorMessage ?? errorName(fault.errorCode))
     return { throttleTimeMs: 0, topics: [] }
   }
