@@ -24,7 +24,7 @@ export interface CleanedDirectory {
   readonly isClosed: boolean
   logs(): Iterable<Log>
   /** Resolves to null once the recovery points are durable, or to the error. */
-  keepRecoveryPoints(): Promise<DiskError | null>
+  persistRecoveryPoints(): Promise<DiskError | null>
   checkpointCleanedOffsets(): void
 }
 
@@ -143,7 +143,7 @@ export class LogCleaner {
     const pace = new Pace(host, () => this.#settings().maxBytesPerSecond, isAborted)
     const startMs = host.clock.monotonic()
     try {
-      const error = await directory.keepRecoveryPoints()
+      const error = await directory.persistRecoveryPoints()
       if (error !== null) throw error
       // Retention may have deleted meanwhile what was to be cleaned.
       if (log.segments[0]!.baseOffset > target.firstDirtyOffset) throw new CleaningAborted()

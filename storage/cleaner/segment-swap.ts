@@ -33,18 +33,18 @@ export async function swapIn(
   const { disk } = environment.host
   const { directory } = cleaned
   await sync(disk, cleaned)
-  await syncNames(disk, directory)
+  await syncDirectory(disk, directory)
   if (!isCurrent(log, old)) throw new CleaningAborted()
   rename(disk, cleaned, CLEANED_SUFFIX, SWAP_SUFFIX)
-  await syncNames(disk, directory)
+  await syncDirectory(disk, directory)
   if (!log.replaceSegments(cleaned, old)) throw new CleaningAborted()
   await Promise.all(old.map((segment) => markStray(environment, log, segment)))
   if (log.isEnding || cleaned.isReleased) return
-  await syncNames(disk, directory)
+  await syncDirectory(disk, directory)
   await whenClosed(environment, cleaned)
   if (cleaned.isReleased) return
   rename(disk, cleaned, SWAP_SUFFIX, '')
-  await syncNames(disk, directory)
+  await syncDirectory(disk, directory)
 }
 
 /** Removes the files of a failed attempt. */
@@ -86,7 +86,7 @@ function rename(disk: Disk, segment: Segment, from: string, to: string): void {
   segment.renamed(to)
 }
 
-function syncNames(disk: Disk, directory: string): Promise<void> {
+function syncDirectory(disk: Disk, directory: string): Promise<void> {
   return new Promise((resolve, reject) => {
     disk.syncDirectoryLater(directory, (error) => {
       if (error !== null) reject(error)

@@ -67,16 +67,18 @@ export class DirectoryRetention {
   }
 
   /** Makes the directories of new logs durable, because the checkpoint refers to them. Resolves to null on success. */
-  syncNames(): Promise<DiskError | null> {
-    this.#directorySyncs = this.#directorySyncs.then(() => this.#syncNames())
+  syncNewLogs(): Promise<DiskError | null> {
+    this.#directorySyncs = this.#directorySyncs.then(() => this.#syncNewLogs())
     return this.#directorySyncs
   }
 
-  async #syncNames(): Promise<DiskError | null> {
+  async #syncNewLogs(): Promise<DiskError | null> {
     const budget = new TimeBudget(this.#host, SLICE_MS)
-    const logs = [...this.#directory.logs()].filter((log) => log.logStartOffset > 0 && log.names.needsDirectorySync)
+    const logs = [...this.#directory.logs()].filter(
+      (log) => log.logStartOffset > 0 && log.directoryEntries.needsDirectorySync,
+    )
     for (const log of logs) {
-      const error = await this.#run(budget, log, log.names.syncDirectoryEntries())
+      const error = await this.#run(budget, log, log.directoryEntries.syncDirectoryEntries())
       if (error !== null) return error
     }
     return null

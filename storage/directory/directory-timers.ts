@@ -27,7 +27,7 @@ export function startTimers(state: DirectoryState, intervals: DirectoryIntervals
     repeat(intervals.checkpointIntervalMs, () => {
       for (const checkpoint of state.checkpoints.all) checkpointWriter.writeLater(checkpoint)
       opener.removeLeftovers()
-      for (const log of state.logs()) log.names.requestDirectorySync()
+      for (const log of state.logs()) log.directoryEntries.requestDirectorySync()
     }),
     repeat(intervals.highWatermarkCheckpointIntervalMs, () => {
       checkpointWriter.writeLater(state.checkpoints.highWatermarks)

@@ -78,7 +78,7 @@ export class LogDirectory {
       throw error
     }
     const retention = new DirectoryRetention(host, this)
-    const checkpointWriter = new CheckpointWriter(this.#state, () => retention.syncNames())
+    const checkpointWriter = new CheckpointWriter(this.#state, () => retention.syncNewLogs())
     const opener = new LogOpener(this.#state, this.#directories, checkpointWriter)
     this.#retention = retention
     this.#checkpointWriter = checkpointWriter
@@ -203,7 +203,7 @@ export class LogDirectory {
   }
 
   /** Resolves to null once the recovery points are durable, as they must be before compaction leaves gaps. */
-  keepRecoveryPoints(): Promise<DiskError | null> {
+  persistRecoveryPoints(): Promise<DiskError | null> {
     return this.#checkpointWriter.persistRecoveryPoints()
   }
 

@@ -201,7 +201,10 @@ export class Log {
   }
 
   /** The directory fsyncs of a new log, whose directory is durable only in the journal. */
-  get names(): Pick<LocalLog['sync'], 'needsDirectorySync' | 'requestDirectorySync' | 'syncDirectoryEntries'> {
+  get directoryEntries(): Pick<
+    LocalLog['sync'],
+    'needsDirectorySync' | 'requestDirectorySync' | 'syncDirectoryEntries'
+  > {
     return this.#local.sync
   }
 
