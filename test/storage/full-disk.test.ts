@@ -76,7 +76,7 @@ t.test('segments that cannot be renamed are left, and nobody falls over it', asy
   node.disk.fault = (operation, path) => (operation === 'rename' && path.endsWith('.log') ? 'denied' : null)
   directory.applyRetention()
   await simulation.run(2000)
-  t.match(node.logger.lines().join('\n'), /stays on disk/)
+  t.match(node.logger.lines().join('\n'), /an expired segment could not be deleted/)
   t.match(log, { logStartOffset: log.segments[0]!.baseOffset, isOffline: false })
   node.kill()
   node.disk.fault = null

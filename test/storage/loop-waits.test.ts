@@ -75,7 +75,7 @@ async function setUp(config: Partial<LogConfig>, recordCount = 1) {
 
 t.test('retention of logs that expire whole', async (t) => {
   const { simulation, node, directory, logs } = await setUp({ retentionMs: 1 })
-  t.ok(logs.every(({ names }) => names.needsDirectorySync))
+  t.ok(logs.every(({ directoryEntries }) => directoryEntries.needsDirectorySync))
   const synced = loopSyncs(node)
   directory.applyRetention()
   await simulation.run(100)
