@@ -23,7 +23,7 @@ export interface RetainingDirectory {
   readonly isOffline: boolean
   readonly isClosed: boolean
   logs(): Iterable<Log>
-  keepLogStartOffsets(): Promise<DiskError | null>
+  persistLogStartOffsets(): Promise<DiskError | null>
 }
 
 export class DirectoryRetention {
@@ -98,7 +98,7 @@ export class DirectoryRetention {
   }
 
   async #delete(budget: TimeBudget, starts: ReadonlyMap<Log, number>): Promise<void> {
-    const error = await this.#directory.keepLogStartOffsets()
+    const error = await this.#directory.persistLogStartOffsets()
     // Retention is what frees a full disk, so there it proceeds without the checkpoint.
     if (error !== null && error.reason !== 'full') return
     for (const [log, start] of starts) {

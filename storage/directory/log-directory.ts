@@ -198,7 +198,7 @@ export class LogDirectory {
   // Checkpoints and retention
 
   /** Resolves to null once the log start offsets are durable. DeleteRecords and segment deletion wait for it. */
-  keepLogStartOffsets(): Promise<DiskError | null> {
+  persistLogStartOffsets(): Promise<DiskError | null> {
     return this.#checkpointWriter.persistLogStartOffsets()
   }
 

@@ -193,7 +193,7 @@ class Run {
     this.moveHighWatermarks()
     if (log.highWatermark <= log.logStartOffset) return
     const offset = log.deleteRecordsBefore(this.random.between(log.logStartOffset, log.highWatermark))
-    void this.directory.keepLogStartOffsets().then((error) => {
+    void this.directory.persistLogStartOffsets().then((error) => {
       if (error === null) model.deletedTo = Math.max(model.deletedTo, offset)
     })
   }

@@ -35,7 +35,7 @@ export const deleteRecords = handler('DeleteRecords', async (services, request) 
   }))
   // The checkpoint makes the new log start offsets survive a crash.
   const { directories } = services.replicas
-  const errors = await Promise.all(directories.map((directory) => directory.keepLogStartOffsets()))
+  const errors = await Promise.all(directories.map((directory) => directory.persistLogStartOffsets()))
   const failed = directories.filter((_, index) => errors[index] !== null)
   const codes = await awaitFollowerDeletion(services, moved, request.timeoutMs)
   const errorOf = (name: string, index: number): number => {

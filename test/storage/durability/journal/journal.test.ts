@@ -93,7 +93,7 @@ t.test('a new log gets a durable directory after a while, at a roll, and when it
   young[0]!.roll()
   young[1]!.updateHighWatermark(1)
   young[1]!.deleteRecordsBefore(1)
-  t.equal(await simulation.complete(directory.keepLogStartOffsets()), null)
+  t.equal(await simulation.complete(directory.persistLogStartOffsets()), null)
   losePower(node)
   const exists = (partition: number) => node.host.disk.exists(fileOf(partition))
   t.same([4, 5, 6, 7, 8, 9].map(exists), [true, true, true, false, true, true])
