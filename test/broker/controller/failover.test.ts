@@ -88,3 +88,14 @@ t.test('a reassignment moves a partition to another broker', async (t) => {
   await client.request('AlterPartitionReassignments', 0, { timeoutMs: 1000, topics })
   t.strictSame(await roles(3000), [1, [1, 3]])
 })
+
+t.test('a last leader that returns with an empty directory follows the eligible replica', async (t) => {
+  const { cluster, roles } = await start({ 'min.insync.replicas': '2' })
+  await cluster.stop(3)
+  cluster.node(2).kill()
+  await cluster.simulation.run(200)
+  await cluster.start(2, { 'log.dirs': '/empty' })
+  t.strictSame(await roles(2000), [-1, []])
+  await cluster.start(3)
+  t.strictSame(await roles(3000), [3, [2, 3]])
+})
