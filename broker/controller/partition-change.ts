@@ -6,6 +6,9 @@
 //   2. the ELR, if the ISR is empty: replicas that left while the high watermark stood still below min ISR
 //   3. the last known leader, if both are empty: it has crashed, but had fsynced what it acknowledged
 //   4. any replica, in an unclean election, which may lose committed records
+//
+// `lastKnownElr` lists the last known leader first, if there is no leader, and then the replicas that would be in the
+// ELR but for a crash. If the last known leader returns with an empty disk, the next of them takes its place.
 
 import { DIRECTORIES_METADATA_VERSION } from '../metadata/features.ts'
 import type { BrokerImage, MetadataImage, PartitionImage, TopicImage } from '../metadata/image.ts'
@@ -67,16 +70,15 @@ export function nextState(state: ClusterState, { topic, partition: before }: Par
   next = withCompletedReassignment(next, minInsyncReplicas)
   next = withElr(before, next, change, hasElr ? minInsyncReplicas : 0)
   next = withLeader(state.image, next, change, uncleanLeaderElectionEnable)
-  if (next.isr.length >= Math.min(minInsyncReplicas, next.replicas.length) || (!hasElr && next.isr.length > 0)) {
-    next = { ...next, eligibleLeaderReplicas: [] }
-  }
+  const { isr, leader } = next
+  const isBelowMinimum = hasElr && isr.length < Math.min(minInsyncReplicas, next.replicas.length)
+  // At min ISR the high watermark advances without the replicas outside the ISR.
+  const eligibleLeaderReplicas = isBelowMinimum || isr.length === 0 ? next.eligibleLeaderReplicas : []
+  const isCrashed = (id: number) => isBelowMinimum && !isr.includes(id) && !eligibleLeaderReplicas.includes(id)
+  const lastKnownElr = leader === NO_LEADER ? next.lastKnownElr : next.lastKnownElr.filter(isCrashed)
   // A removed replica may be added again with an empty log, and the leader must not remember its earlier progress.
   const isNewEpoch = next.leader !== before.leader || before.replicas.some((id) => !next.replicas.includes(id))
-  return {
-    ...next,
-    lastKnownElr: next.leader === NO_LEADER ? next.lastKnownElr : [],
-    leaderEpoch: before.leaderEpoch + (isNewEpoch ? 1 : 0),
-  }
+  return { ...next, eligibleLeaderReplicas, lastKnownElr, leaderEpoch: before.leaderEpoch + (isNewEpoch ? 1 : 0) }
 }
 
 /** The ISR keeps its last member where no ELR records it, and where it is the only replica. */
@@ -109,10 +111,9 @@ function withElr(before: PartitionImage, next: PartitionImage, { leaving }: Chan
   const outside = replicas.filter((id) => complete.includes(id) && !isr.includes(id))
   const eligibleLeaderReplicas = outside.filter((id) => lostBy(id) === 'nothing')
   const hasLog = (id: number) => replicas.includes(id) && lostBy(id) !== 'everything'
-  const lastLeader = before.leader !== NO_LEADER && minInsyncReplicas > 0 ? [before.leader] : before.lastKnownElr
-  let lastKnownElr = lastLeader.filter(hasLog)
-  // If the last leader has lost its log, the last eligible replica to crash takes its place.
-  if (lastKnownElr.length === 0 && eligibleLeaderReplicas.length === 0) lastKnownElr = outside.filter(hasLog)
+  const lastLeader = before.leader !== NO_LEADER && minInsyncReplicas > 0 ? [before.leader] : []
+  const crashed = outside.filter((id) => lostBy(id) === 'unsynced')
+  const lastKnownElr = [...new Set([...lastLeader, ...before.lastKnownElr, ...crashed])].filter(hasLog)
   return { ...next, eligibleLeaderReplicas, lastKnownElr }
 }
 
@@ -128,14 +129,15 @@ function withLeader(image: MetadataImage, partition: PartitionImage, change: Cha
   // A leader in controlled shutdown that has no successor serves until it is fenced.
   const broker = brokerOf(current)
   if (isr.includes(current) && broker?.fenced === false && isInOnlineDirectory(broker, partition)) return partition
-  const complete = elr.length === 0 && lastKnownElr.length === 1 ? lastKnownElr : elr
+  const complete = elr.length === 0 ? lastKnownElr.slice(0, 1) : elr
   const clean = isr.length === 0 ? live.find((id) => complete.includes(id)) : undefined
   if (clean !== undefined) {
     return { ...partition, leader: clean, isr: [clean], eligibleLeaderReplicas: elr.filter((id) => id !== clean) }
   }
   if (live.length === 0 || !(allowsUnclean || change.election === 'unclean')) return { ...partition, leader: NO_LEADER }
   const leader = live.find((id) => lastKnownElr.includes(id)) ?? live[0]!
-  return { ...partition, leader, isr: [leader], eligibleLeaderReplicas: [], leaderRecoveryState: RECOVERING }
+  const noneEligible = { eligibleLeaderReplicas: [], lastKnownElr: [] }
+  return { ...partition, ...noneEligible, leader, isr: [leader], leaderRecoveryState: RECOVERING }
 }
 
 const LISTS = [
@@ -171,8 +173,8 @@ export function sameList<T>(left: readonly T[], right: readonly T[]): boolean {
 export function clearElr(image: MetadataImage, topicName: string): MetadataRecord[] {
   const named = image.topics.byName(topicName)
   const topics = topicName === '' ? [...image.topics.values()] : named === undefined ? [] : [named]
-  const isStale = ({ leader, eligibleLeaderReplicas }: PartitionImage) =>
-    leader !== NO_LEADER && eligibleLeaderReplicas.length > 0
+  const isStale = ({ leader, eligibleLeaderReplicas, lastKnownElr }: PartitionImage) =>
+    leader !== NO_LEADER && eligibleLeaderReplicas.length + lastKnownElr.length > 0
   if (!topics.some(({ partitions }) => partitions.some(isStale))) return []
   const restored = topics.flatMap((topic) =>
     topic.partitions.flatMap((partition, index) => {

@@ -49,7 +49,7 @@ export class ControllerModel {
     return this.image.topics.byName('a')!.id
   }
 
-  /** Leader, ISR, ELR and last known leader. */
+  /** Leader, ISR, ELR and last known ELR. */
   get roles() {
     const { leader, isr, eligibleLeaderReplicas, lastKnownElr } = this.partition
     return [leader, isr, eligibleLeaderReplicas, lastKnownElr]

@@ -1,4 +1,4 @@
-// `roles` is [leader, ISR, ELR, last known leader].
+// `roles` is [leader, ISR, ELR, last known ELR].
 
 import t from 'tap'
 import { ControllerModel } from './model.ts'
@@ -51,7 +51,7 @@ t.test('a new incarnation leaves leadership and the ISR at once, and the ELR aft
   model.restart(3)
   t.strictSame(model.roles, [-1, [], [2], [3]], 'the crashed leader waits for the replica that stopped cleanly')
   model.heartbeat(2)
-  t.strictSame(model.roles, [2, [2], [], []])
+  t.strictSame(model.roles, [2, [2], [], [3]])
 })
 
 t.test('when all have crashed the last known leader is elected', async (t) => {
@@ -59,9 +59,9 @@ t.test('when all have crashed the last known leader is elected', async (t) => {
   model.fence(1, 2, 3)
   model.restart(1)
   model.restart(2)
-  t.strictSame(model.roles, [-1, [], [3], [3]])
+  t.strictSame(model.roles, [-1, [], [3], [3, 2]])
   model.restart(3)
-  t.strictSame([model.roles, model.partition.leaderRecoveryState], [[3, [3], [], []], 0])
+  t.strictSame([model.roles, model.partition.leaderRecoveryState], [[3, [3], [], [2]], 0])
 })
 
 t.test('a replica with a wiped disk is not elected', async (t) => {
@@ -79,6 +79,28 @@ t.test('a replica with a wiped disk is not elected', async (t) => {
   old.restart(3, 'wipe')
   old.restart(3, 'clean stop')
   t.strictSame(old.roles, [-1, [], [], []])
+})
+
+t.test('a leader that crashed is elected again if its successor turns out to be wiped', async (t) => {
+  const model = new ControllerModel()
+  model.fence(3)
+  model.restart(1)
+  t.strictSame(model.roles, [2, [2], [], [1]])
+  model.restart(2, 'wipe')
+  t.strictSame(model.roles, [1, [1], [], []])
+})
+
+t.test('a replica that crashed is forgotten once the high watermark can advance without it', async (t) => {
+  const model = new ControllerModel()
+  model.propose([1, 2])
+  model.restart(1)
+  model.propose([2, 3])
+  t.strictSame(model.roles, [2, [2, 3], [], []])
+  model.restart(3)
+  t.strictSame(model.roles, [2, [2], [], [3]])
+  model.setTopicConfig('min.insync.replicas', '1')
+  model.restart(2, 'wipe')
+  t.strictSame(model.roles, [-1, [], [], []])
 })
 
 t.test('with unclean.leader.election.enable a replica that lags is elected, as recovering', async (t) => {
