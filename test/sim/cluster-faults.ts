@@ -9,6 +9,8 @@ import type { FaultyCluster, PartitionState } from './faulty-cluster.ts'
 /** Node 1 holds the only copy of the metadata log, so its disk is never wiped. */
 const CONTROLLER_ID = 1
 
+const SEGMENT = /(?<!__cluster_metadata)-\d+\/\d+\.log$/
+
 export const NODES = [1, 2, 3]
 /** From less than a round trip to more than the session timeout. */
 const PAUSES_MS = [10, 200, 1500, 4000]
@@ -38,7 +40,7 @@ export function replicatedProperties(seed: number): Record<string, string> {
 }
 
 export class ClusterFaults {
-  readonly counts = { outages: 0, blackouts: 0, splits: 0, wipes: 0, reassignments: 0 }
+  readonly counts = { outages: 0, blackouts: 0, splits: 0, wipes: 0, badDisks: 0, reassignments: 0 }
   readonly #cluster: FaultyCluster
   readonly #random: SeededRandom
 
@@ -71,6 +73,7 @@ export class ClusterFaults {
       () => this.#split(),
       () => this.#split(),
       () => this.#wipe(),
+      () => this.#failWrites(),
       () => this.#reassign(),
     ]
     await this.#random.pick(faults)()
@@ -129,6 +132,20 @@ export class ClusterFaults {
     }
   }
 
+  /** Some or all writes to segments fail on one node for lack of space, as leader and as follower. */
+  async #failWrites(): Promise<void> {
+    this.counts.badDisks++
+    const random = this.#random
+    const id = random.pick(this.#cluster.nodeIds)
+    const chance = random.pick([0.05, 0.3, 1])
+    this.#cluster.note(`writes fail on node ${id} with chance ${chance}`)
+    const { disk } = this.#cluster.node(id)
+    disk.fault = (operation, path) =>
+      operation === 'write' && SEGMENT.test(path) && random.chance(chance) ? 'full' : null
+    await this.#cluster.simulation.run(random.pick(PAUSES_MS) * random.fraction())
+    disk.fault = null
+  }
+
   /** Only from a state in which the other replicas have all records. */
   async #wipe(): Promise<void> {
     await this.recover()
@@ -153,7 +170,10 @@ export class ClusterFaults {
       cluster.note(`reassign ${name}-${partitionIndex} to ${replicas}`)
       const request = { timeoutMs: 10_000, topics: [{ name, partitions: [{ partitionIndex, replicas }] }] }
       const { responses } = await client.request('AlterPartitionReassignments', 0, request)
-      assert.equal(responses[0]?.partitions[0]?.errorCode, ErrorCode.NONE, 'the reassignment is accepted')
+      const result = responses[0]?.partitions[0]
+      // The controller refuses to drop the last replica that has all committed records.
+      if (result?.errorMessage?.startsWith('None of the replicas')) continue
+      assert.equal(result?.errorCode, ErrorCode.NONE, `the reassignment is accepted: ${result?.errorMessage}`)
     }
     client.close()
   }

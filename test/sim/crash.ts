@@ -31,23 +31,27 @@ const maxShown = 5
 const print = (line: string) => process.stdout.write(`${line}\n`)
 type Run = (seed: number, onLog?: (line: string) => void) => Promise<object>
 const faults = values.faults === 'all' ? 'all' : 'logs'
-const kinds: Record<string, Run> = {
-  log: runLogCrash,
-  compaction: runCompactionCrash,
-  broker: (seed, onLog) => runBrokerCrash(seed, onLog, faults),
-  txn: runTransactionCrash,
+/** Each costs over a second per seed, so without --kind they run a tenth of the seeds. */
+const clusterKinds: Record<string, Run> = {
   replication: runReplicationCrash,
   'replicated-share': runReplicatedShareGroup,
   'remote-txn': runRemoteTransactions,
   'remote-share': runRemoteShareGroup,
 }
+const kinds: Record<string, Run> = {
+  log: runLogCrash,
+  compaction: runCompactionCrash,
+  broker: (seed, onLog) => runBrokerCrash(seed, onLog, faults),
+  txn: runTransactionCrash,
+  ...clusterKinds,
+}
 const first = Number(values.seed ?? values.from)
-const count = values.seed === undefined ? Number(values.seeds) : 1
+const seedCount = values.seed === undefined ? Number(values.seeds) : 1
 if (values.kind !== undefined && !Object.hasOwn(kinds, values.kind)) {
   throw new Error(`--kind ${values.kind}: one of ${Object.keys(kinds).join(', ')}`)
 }
 if (faults !== values.faults) throw new Error(`--faults ${values.faults}: all or logs`)
-if (!Number.isSafeInteger(first) || !(count > 0)) throw new Error('--seed, --seeds and --from are whole numbers')
+if (!Number.isSafeInteger(first) || !(seedCount > 0)) throw new Error('--seed, --seeds and --from are whole numbers')
 let failed = 0
 
 /** A promise that nobody handles ends a real broker: the run has failed too. */
@@ -63,6 +67,7 @@ function orUnhandled<T>(run: Promise<T>): Promise<T> {
 
 for (const [kind, run] of Object.entries(kinds)) {
   if (values.kind !== undefined && values.kind !== kind) continue
+  const count = values.kind === undefined && kind in clusterKinds ? Math.ceil(seedCount / 10) : seedCount
   const start = performance.now()
   const sums: Record<string, number> = {}
   let failedOfKind = 0

@@ -72,11 +72,13 @@ export class FaultyCluster extends SimulatedCluster {
     if (this.#failures.length > 0) throw this.#failures[0]
   }
 
-  /** None of the injected faults is a reason for a broker to fail or to log an error. */
+  /** Except for a full disk, no injected fault is a reason for a broker to fail or to log an error. */
   check(): void {
     if (this.#failures.length > 0) throw this.#failures[0]
     const lines = this.log()
-    const errors = lines.filter((line) => / ERROR /.test(line) && !isAboutDeletedReplica(line, lines))
+    const errors = lines.filter(
+      (line) => / ERROR (?!.*no space left)/.test(line) && !isAboutDeletedReplica(line, lines),
+    )
     assert.deepEqual(errors, [], 'no broker logs an error')
   }
 

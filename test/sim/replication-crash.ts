@@ -13,10 +13,13 @@ import { FaultyCluster, withCluster } from './faulty-cluster.ts'
 import { fetchedRecords } from './fetched.ts'
 import { creatableTopic, type Placement, rotatingPlacement } from './placement.ts'
 import { LastingProducer } from './producer.ts'
+import { RecordDeleter } from './record-deleter.ts'
 import { readReplica, verifyReplicas } from './replica-check.ts'
 
 const TOPIC = 'events'
 const PARTITIONS = [0, 1, 2]
+/** Its records are deleted soon after they are written. */
+const TRIMMED = 'trimmed'
 
 export function runReplicationCrash(seed: number, onLog?: (line: string) => void) {
   const cluster = new FaultyCluster(replicatedProperties(seed), seed)
@@ -28,12 +31,13 @@ export function runReplicationCrash(seed: number, onLog?: (line: string) => void
     const placement = rotatingPlacement(NODES, random.below(NODES.length))
     await cluster.createCoordinatorTopics(placement)
     const streams = await startStreams(cluster, placement)
+    const trimmed = startTrimmed(cluster)
     const chain = new ChainWorkload((name) => simulation.node(name).host, cluster.bootstrap, random.fork())
     await simulation.complete(chain.start(placement))
     const check = () => {
       cluster.check()
       chain.check()
-      for (const { fault } of streams.flatMap(Object.values)) if (fault !== null) throw fault
+      for (const { fault } of [...streams, trimmed].flatMap(Object.values)) if (fault !== null) throw fault
     }
 
     const faults = new ClusterFaults(cluster)
@@ -42,15 +46,19 @@ export function runReplicationCrash(seed: number, onLog?: (line: string) => void
     const counts = streams.map(({ producer }) => producer.acknowledged.length)
     await runChecked(() => streams.every(({ producer }, index) => producer.acknowledged.length > counts[index]!))
     chain.finish()
-    for (const { producer } of streams) producer.finish()
-    await runChecked(() => chain.isDone && streams.every(isDrained))
+    trimmed.deleter.stop()
+    for (const { producer } of [...streams, trimmed]) producer.finish()
+    await runChecked(() => chain.isDone && trimmed.producer.isDone && streams.every(isDrained))
     // A duplicate may arrive late, and an abandoned transaction has to time out.
     await simulation.run(3000)
     check()
     const { transactions } = chain.verify()
     for (const stream of streams) await verifyStream(cluster, stream)
+    verifyOffsets(trimmed.producer)
     await simulation.run(3000)
-    for (const partition of await faults.recover()) await verifyReplicas(cluster, partition)
+    for (const state of await faults.recover()) {
+      await verifyReplicas(cluster, state, state.topic === TRIMMED ? trimmed.deleter.keptOffset : 0)
+    }
     const records = streams.reduce((sum, { consumer }) => sum + consumer.seen.length, 0)
     const truncations = cluster.log().filter((line) => line.includes('log truncated')).length
     return { ...faults.counts, records, transactions, truncations }
@@ -70,9 +78,9 @@ interface Stream {
 async function startStreams(cluster: FaultyCluster, placement: Placement): Promise<Stream[]> {
   const { simulation, bootstrap } = cluster
   const client = await cluster.connect(1)
-  const topics = [creatableTopic(TOPIC, PARTITIONS.length, placement)]
+  const topics = [creatableTopic(TOPIC, PARTITIONS.length, placement), creatableTopic(TRIMMED, 1, placement)]
   const created = await client.request('CreateTopics', 7, { topics, timeoutMs: 30_000, validateOnly: false })
-  assert.equal(created.topics[0]?.errorCode, ErrorCode.NONE)
+  for (const { errorCode } of created.topics) assert.equal(errorCode, ErrorCode.NONE)
   client.close()
   return PARTITIONS.map((partition) => {
     const setting = (name: string) => ({
@@ -91,16 +99,29 @@ async function startStreams(cluster: FaultyCluster, placement: Placement): Promi
   })
 }
 
+function startTrimmed({ simulation, bootstrap }: FaultyCluster) {
+  const setting = { name: TRIMMED, host: simulation.node(TRIMMED).host, broker: bootstrap, topic: TRIMMED }
+  const writes = { partition: 0, isIdempotent: true, sizes: [100], random: simulation.random.fork() }
+  const producer = new LastingProducer({ ...setting, ...writes })
+  const deleter = new RecordDeleter(setting, producer)
+  producer.start()
+  deleter.start()
+  return { producer, deleter }
+}
+
 function isDrained({ producer, consumer }: Stream): boolean {
   const last = producer.acknowledged.at(-1)
   return producer.isDone && consumer.seen.length >= (last === undefined ? 0 : last.baseOffset + last.values.length)
 }
 
 /** The producer is alone in its partition, so a record's offset is its sequence number. */
+function verifyOffsets({ name, hasGivenUp, acknowledged }: LastingProducer): void {
+  assert.ok(!hasGivenUp, `${name} learns the outcome of every batch`)
+  for (const { baseOffset, baseSequence } of acknowledged) assert.equal(baseOffset, baseSequence, name)
+}
+
 async function verifyStream(cluster: FaultyCluster, { producer, consumer }: Stream): Promise<void> {
-  assert.ok(!producer.hasGivenUp, `${producer.name} learns the outcome of every batch`)
-  for (const { baseOffset, baseSequence } of producer.acknowledged)
-    assert.equal(baseOffset, baseSequence, producer.name)
+  verifyOffsets(producer)
   const sent = producer.acknowledged.flatMap(({ values }) => values)
   assert.deepEqual(consumer.seen, sent, `${consumer.name} has seen what was acknowledged`)
   consumer.stop()
