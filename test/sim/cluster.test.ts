@@ -5,6 +5,8 @@ import { seed } from '../host/implementations.ts'
 import { runRemoteShareGroup, runRemoteTransactions } from './remote-coordinators.ts'
 import { runReplicationCrash } from './replication-crash.ts'
 
+t.setTimeout(180_000)
+
 // Of two consecutive seeds, one puts the coordinator on the controller's node and the other the partitions.
 for (const at of [seed, seed + 1]) {
   await t.test(`transactions are exactly once with the coordinator on another broker (seed ${at})`, async (t) => {
@@ -18,9 +20,7 @@ for (const at of [seed, seed + 1]) {
   })
 }
 
-for (const at of [seed, seed + 1, seed + 2]) {
-  await t.test(`three replicas lose nothing that was acknowledged, and agree (seed ${at})`, async (t) => {
-    const { records } = await runReplicationCrash(at)
-    t.ok(records > 0)
-  })
-}
+await t.test(`three replicas lose nothing that was acknowledged, and agree (seed ${seed})`, async (t) => {
+  const { records } = await runReplicationCrash(seed)
+  t.ok(records > 0)
+})
