@@ -46,11 +46,12 @@ t.test('a consumer that does not take its answers is cut off, whatever else it h
   const { host } = world.simulation.node('consumer')
   const connection = await world.simulation.complete(host.network.connect({ host: 'broker', port: 9092 }))
   let isClosed = false
+  let isReading = false
   let readSize = 0
   connection.start({
     onBytes: (bytes) => {
       readSize += bytes.length
-      connection.pause()
+      if (!isReading) connection.pause()
     },
     onDrain: () => {},
     onClose: () => {
@@ -65,6 +66,8 @@ t.test('a consumer that does not take its answers is cut off, whatever else it h
     await world.simulation.run(10_000)
     await other.createTopic(`topic-${second}`)
   }
+  // The close arrives behind the bytes in transit, which may come in several reads.
+  isReading = true
   connection.resume()
   await world.simulation.run(1_000)
   t.ok(isClosed)
