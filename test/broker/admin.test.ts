@@ -331,7 +331,7 @@ t.test('groups keep what they have when their topic gets more partitions', async
     await offsets(),
     groups.map(() => 5n),
   )
-  t.match(world.logLines(), /its topic has more partitions/)
+  t.match(world.logLines(), /the internal topic gained partitions/)
   await world.stop()
 })
 
