@@ -134,9 +134,9 @@ export class LogPlacement {
         const served = find(topic, partition)?.log.directory
         const fields = { topic, partition, in: directory.path }
         if (served === undefined)
-          logger.warn('a partition directory belongs to no topic and is marked as stray', fields)
+          logger.warn('a partition that no topic has is set aside', fields)
         else
-          logger.error('a partition exists in two log directories: one copy is marked as stray', { ...fields, served })
+          logger.error('a partition lies in two log directories: one is set aside', { ...fields, served })
         directory.markStray(topic, partition)
       }
     }

@@ -202,7 +202,7 @@ t.test('a directory that is taken out of log.dirs: what lay there begins anew in
   await world.restart()
   const both = await world.connect()
   t.equal((await both.fetch('t', 0, { index })).read.length, 1)
-  t.match(world.logLines(), /ERROR a partition exists in two .* in=\/b served=\/a\/t-/, 'what was there before is kept')
+  t.match(world.logLines(), /ERROR a partition lies in two .* in=\/b served=\/a\/t-/, 'what was there before is kept')
   t.ok(world.node.host.disk.list('/b').some(({ name }) => name.startsWith(`t-${index}.`) && name.endsWith('-stray')))
 })
 
