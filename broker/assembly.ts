@@ -1,9 +1,8 @@
 // The composition root: a broker, put together in the order of docs/ARCHITECTURE.md.
-// `assemble` names the steps; below it they follow, each with why it stands where it does. A step gets what those
-// before it have made, and nothing reaches forward.
+// `assemble` lists the steps. Each step's comment says why it stands where it does, and it uses only earlier steps.
 //
-// Each part that must be ended says how as soon as it is there, so that a step that fails leaves nothing behind.
-// Endings run latest first: a part goes before what it stands on.
+// Each part registers its shutdown hook as soon as it exists, so that a failed start leaves nothing behind. Hooks run
+// in reverse order: a part stops before the parts that it depends on.
 
 import type { Host } from '../host/host.ts'
 import type { Address } from '../host/network.ts'
@@ -50,7 +49,7 @@ import { ClientTelemetry } from './telemetry/client-telemetry.ts'
 /** For the reads of all followers together: six fetches of the default replica.fetch.response.max.bytes. */
 const FOLLOWER_FETCH_MEMORY = 64 * 1024 * 1024
 
-/** What must be ended, latest first. */
+/** Stops one part of the broker. */
 export type ShutdownHook = () => void | Promise<void>
 
 export interface OpenListener {
@@ -60,7 +59,7 @@ export interface OpenListener {
   readonly advertised: ListenerAddress | null
 }
 
-/** What whoever started the broker may know of it. */
+/** What `Broker` exposes about a started broker. */
 export interface BrokerFacts {
   readonly clusterId: string
   readonly nodeId: number
@@ -71,7 +70,7 @@ export interface BrokerFacts {
   readonly failure: Promise<Error>
 }
 
-/** Resolves when the broker serves. Where it throws, `endings` are the caller's to run, as at a stop. */
+/** Resolves when the broker serves. If it throws, the caller runs `shutdownHooks`, as at a stop. */
 export async function assemble(
   host: Host,
   properties: Properties,
@@ -135,7 +134,7 @@ function createBase(
     loggers,
     /** The host as a part sees it: with its own logger. */
     hostOf: (part: keyof typeof LOGGERS): Host => ({ ...host, logger: loggers.named(LOGGERS[part]) }),
-    /** Memory of what is on its way. A batch is a request's until it is written, so that storage counts with it too. */
+    /** A batch counts as request memory until it is written, so storage charges that budget too. */
     budgets: {
       requests: new MemoryBudget(requestMemory(config), (run) => host.timers.endOfTurn(run)),
       responses: new MemoryBudget(config.get('milena.queued.max.response.bytes')),
@@ -145,7 +144,7 @@ function createBase(
   }
 }
 
-/** Opened first and closed last: who asks is told that the broker starts, or stops, for as long as that takes. */
+/** Opened first and closed last: /readyz reports the whole of start-up and shutdown. */
 async function openHttp({ config, hostOf, shutdownHooks, startup }: Base) {
   const http = new OperatorHttp(hostOf('http'))
   http.waitingFor = () => startup.waitingFor
@@ -180,7 +179,7 @@ function openStorage(
   shutdownHooks.push(() => environment.space.stop())
   const { descriptors } = environment.host
   if (descriptors !== undefined) shutdownHooks.push(descriptors.onShortage(() => environment.files.closeIdleFile()))
-  /** Of this life, for the next one to tell; -1 while the broker is not registered. */
+  /** The broker epoch for the clean-shutdown marker; -1 while the broker is not registered. */
   const life = { brokerEpoch: () => -1 }
   const { online, offlinePaths, first, metadata } = openLogDirs(
     environment,
@@ -196,7 +195,7 @@ function openStorage(
   return { environment, directories: online, offlinePaths, first, metadata, clusterId: first.clusterId, life }
 }
 
-/** Before the controller, which is told where it is reached, and the registration. Nothing is read before `serve`. */
+/** The controller and the registration need the bound addresses. Nothing is read before `serve`. */
 async function takePorts({ host, config, hostOf, budgets, shutdownHooks }: Base, plan: ListenerPlan) {
   const quotas = new Quotas(host.clock, config)
   const { network, clock, timers, slabs, logger } = hostOf('network')
@@ -253,11 +252,11 @@ function createControlServices(base: Base, storage: Storage, ports: Ports, contr
     maxSize: () => config.get('telemetry.max.bytes'),
     areMetricsServed: (config.get('milena.http.listeners') ?? []).length > 0,
   })
-  // The first to hear of an image, so that all others find its settings in force.
+  // The first subscriber, so that all others find the image's settings in force.
   metadata.subscribe((image, delta) => {
     const cordoned = config.text('cordoned.log.dirs')
     config.apply(image.configs, delta.changedConfigs)
-    // The next topic is to be placed by it.
+    // The controller needs this before it places the next topic.
     if (config.text('cordoned.log.dirs') !== cordoned) lifecycle.report()
     environment.options.producerIdExpirationMs = config.get('producer.id.expiration.ms')
     if (delta.quotasChanged) quotas.apply(image)
@@ -314,18 +313,18 @@ function interBrokerListener(config: BrokerConfig, listeners: readonly OpenListe
   return wanted ?? names.find((name) => name === config.get('security.inter.broker.protocol')) ?? names[0]!
 }
 
-/** Until the controller has taken it in, the broker is nobody. At a stop it says so while all behind it still works. */
+/** Registers with the controller. At a stop, the controlled shutdown runs while the replicas still work. */
 async function register(storage: Storage, control: Control, { replicas }: Data) {
   const { lifecycle } = control
   replicas.onDirectoryOffline = () => lifecycle.report()
   await control.register()
-  // Asked for at the stop: the controller may have it register anew.
+  // Read at the stop, because the broker may have registered again by then.
   storage.life.brokerEpoch = () => Number(lifecycle.brokerEpoch)
 }
 
 /**
- * Not before the registration, which moves every leader epoch: coordinators would load their logs twice. What has been
- * recovered is on disk when it resolves: before that nobody may be told of it.
+ * Runs after the registration, which moves every leader epoch: coordinators would otherwise load their logs twice.
+ * Resolves when all recovered records are on disk; no client may see them earlier.
  */
 async function startReplicas({ directories }: Storage, { metadata }: Control, { replicas }: Data) {
   metadata.subscribe((image, delta) => replicas.apply(image, delta))
@@ -372,13 +371,13 @@ function createServices(base: Base, controlServices: ControlServices, data: Data
   }
 }
 
-/** The doors open, and close first: nobody is answered while the parts behind the answers go. */
+/** The listeners open last and close first, so that no request meets a part that is stopping. */
 function serve({ shutdownHooks }: Base, { clients }: Ports, services: Services): void {
   clients.serve(new Dispatch(services, handlers))
   shutdownHooks.push(() => clients.close())
 }
 
-/** Ready, in the eyes of who supervises the process; at a stop no more, before anything else is ended. */
+/** /readyz reports ready from here on, and stops doing so before any other part shuts down. */
 function serveHttp(
   { budgets, shutdownHooks }: Base,
   http: OperatorHttp,

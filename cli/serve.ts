@@ -61,8 +61,8 @@ function ignoreOutputErrors(): void {
 /** `sinceStartMs`: performance.now() counts from the start of the process. */
 function readyLine(broker: Broker, sinceStartMs: number): string {
   const addresses = broker.listeners.map(({ address, advertised }) => {
-    const [here, told] = [hostAndPort(address), advertised === null ? 'nobody' : hostAndPort(advertised)]
-    return `${here} (${address.name}${told === here ? '' : `, advertised as ${told}`})`
+    const [here, announced] = [hostAndPort(address), advertised === null ? 'nobody' : hostAndPort(advertised)]
+    return `${here} (${address.name}${announced === here ? '' : `, advertised as ${announced}`})`
   })
   const data = broker.logDirs.map(nearPath).join(', ')
   const ready = `ready in ${Math.round(sinceStartMs)} ms`

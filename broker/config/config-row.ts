@@ -36,7 +36,7 @@ export interface RowOptions {
   readonly dynamic?: 'cluster' | 'broker'
   /** Not shown by DescribeConfigs. */
   readonly internal?: true
-  /** Of a topic's or a group's config: the server property that it inherits from. */
+  /** For a topic's or a group's config: the server property that it inherits from. */
   readonly server?: string
   /** What the key does in Milena; a row without it is accepted and shown, and does nothing. */
   readonly doc?: string
@@ -203,18 +203,18 @@ function valuesFault(row: ConfigRow, value: unknown, text: string): [shown: stri
   return null
 }
 
-/** Of max.connections.per.ip.overrides. */
+/** The check for max.connections.per.ip.overrides. */
 export function hostCounts(text: string): string | null {
   const given = splitList(text).filter((one) => one !== '')
   return given.every((one) => /^.+:\s*\d+$/.test(one)) ? null : 'Must be a list of HOST:COUNT'
 }
 
-/** Of log.retention.ms and its kin: 0 would delete the records of all topics, and is more often meant as no limit. */
+/** For retention settings: 0 would delete the records of all topics, and is more often meant as no limit. */
 export function retentionTime(text: string): string | null {
   return Number(text) === 0 ? 'Value must be unlimited (-1) or at least 1' : null
 }
 
-/** Of leader.replication.throttled.replicas: `*`, `none`, or PARTITION:BROKER pairs. */
+/** Checks leader.replication.throttled.replicas: `*`, `none`, or PARTITION:BROKER pairs. */
 export function throttledReplicas(text: string): string | null {
   const given = splitList(text)
   if (given.length === 0 || text === '*' || text === 'none') return null
@@ -224,7 +224,7 @@ export function throttledReplicas(text: string): string | null {
 }
 
 /**
- * Of share.auto.offset.reset (KIP-932): latest, earliest or by_duration: and an ISO 8601 duration that is not negative.
+ * Checks share.auto.offset.reset (KIP-932): latest, earliest, or by_duration: with a non-negative ISO 8601 duration.
  */
 export function offsetReset(text: string): string | null {
   if (text === 'latest' || text === 'earliest') return null

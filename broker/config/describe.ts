@@ -52,7 +52,7 @@ const UNKNOWN_TYPE = 0
 const IDLE = 'Accepted and shown; without effect in this release.'
 
 function isSensitive(row: ConfigRow | undefined): boolean {
-  // Of a key that is not known it cannot be said that it is harmless.
+  // An unknown key may hold a secret.
   return row === undefined || row.type === 'PASSWORD'
 }
 

@@ -16,7 +16,7 @@ export function actsOfListener(name: string): boolean {
   return LISTENER_BOUNDS.some((bound) => bound === base)
 }
 
-/** Of one listener, or of the broker. */
+/** Properties that can be set for one listener or for the whole broker. */
 export function isListenerBound(name: string): boolean {
   const base = baseOfListener(name) ?? name
   return LISTENER_BOUNDS.some((bound) => bound === base)

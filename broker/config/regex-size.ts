@@ -1,7 +1,7 @@
 // What an expression of RE2 takes in memory: `x{1000}` is written out, a thousand instructions of some 100 bytes each,
 // and a text of 4 KB can hold 600 of the kind.
 
-/** Of one expression, which is some 20 MB. */
+/** The limit for one expression; it takes about 20 MB. */
 export const MAX_PROGRAM_SIZE = 200_000
 
 const REPEAT = /\{(\d+)(?:,(\d*))?\}/y
@@ -10,10 +10,10 @@ const ATOM = /\\[pP]\{[^}]*\}|\\.|\[\^?\]?(?:\\.|[^\]\\])*\]/sy
 
 /** Instructions, roughly: those of a repetition as often as it asks for them. */
 export function programSize(regex: string): number {
-  /** Of the groups that are open. */
+  /** The sizes of the open groups. */
   const outer: number[] = []
   let size = 0
-  /** Of what a repetition behind it would repeat. */
+  /** The size of the last item, which a following repetition would multiply. */
   let last = 0
   for (let index = 0; index < regex.length; index++) {
     const character = regex[index]!

@@ -5,12 +5,11 @@
 //      │                                                ▲
 //      └──too little──▶ wait ──progress or time-out──▶ read again
 //
-// No promise and no timer on the way of a fetch that finds its data. While it waits, a partition that has grown costs a
-// subtraction (behind an open transaction also a look at the last stable offset), until there is enough: a hundred
-// consumers of one partition are all told of each of its batches. Then only what has changed is read, unless there was
-// something, but too little, before; and not before the callback ends in which it changed: one turn writes several
-// partitions, and answered at the first of them, the client would have to ask once more for the others. A fetch that
-// gets no memory waits as if there were nothing, and is answered with nothing when its time is up.
+// A fetch that finds its data needs no promise and no timer. While it waits, growth of a partition costs one
+// subtraction (and a look at the last stable offset behind an open transaction), because every waiting consumer is
+// notified of every batch. Once there is enough, it reads only the changed partitions, unless it had found some records
+// before. It reads in a microtask, since one turn may write several partitions and one response should carry them all.
+// A fetch that gets no memory waits as if there were no records, and responds with none when its time is up.
 //
 // The bytes that are read are retained (host/memory/slab.ts). The response takes over those that it carries; those of a
 // read that brought too little, or of a cancelled fetch, are released here.
@@ -48,7 +47,7 @@ export interface FetchLimits {
 const NONE: FetchTarget[] = []
 const NO_SEGMENTS: ReadableLog['segments'] = []
 
-/** They wait, and there is enough: read as soon as the callback ends that has brought it. */
+/** Waiting fetches that now have enough to read. They read when the current callback has ended. */
 let awake: DelayedFetch[] = []
 
 function wake(fetch: DelayedFetch): void {
@@ -68,17 +67,17 @@ export class DelayedFetch extends Deadline {
   readonly #memory: FetchMemory
   readonly #done: () => void
   #waiting = false
-  /** While it waits: `onAwake` follows. */
+  /** The fetch is in `awake`, so `onAwake` will be called. */
   #isAwake = false
   #isDone = false
-  /** What there is, is enough. */
+  /** The wait is over: the fetch responds with whatever it finds. */
   #isTimeUp: boolean
   /** What is being read: all targets, or those that have changed. */
   #reading: readonly FetchTarget[] = NONE
   #index = 0
   /** Where the target at #index is read on: a read ends with its segment. */
   #nextOffset = -1
-  /** Of that target's log, when the reading of it began. */
+  /** The segments of that target's log when its read began. */
   #segments: ReadableLog['segments'] = NO_SEGMENTS
   #totalSize = 0
   /** What the limits left when a batch did not fit in. Kafka fills that with a piece of the batch, and counts it. */
@@ -87,24 +86,24 @@ export class DelayedFetch extends Deadline {
   #granted = 0
   #maxSize = 0
   #hasError = false
-  /** A read was overtaken, and done again. One of a slow disk that takes no writes might be each time. */
+  /** A stale read was repeated. It is repeated only once, since on a failing disk every read may be stale. */
   #hasReadAgain = false
-  /** There is something to wait for. */
+  /** At least one target's partition exists, so waiting can help. */
   #hasPartition = false
-  /** The last time, there was no memory to read. */
+  /** The last read was granted no memory. */
   #isStarved = false
   /** A read is under way. */
   #isReading = false
-  /** Its answer has not come within the call. */
+  /** The current read did not complete synchronously. */
   #isAsync = false
-  /** Since reading began, others have had their turn. */
+  /** The event loop has run since reading began. */
   #hasYielded = false
-  /** While it waits: those that have changed. */
+  /** The targets that have changed during the wait. */
   #changed: FetchTarget[] = NONE
-  /** While it waits: how many bytes more must become visible. */
+  /** During the wait: how many bytes more must become visible. */
   #missingSize = 0
 
-  /** `done` is called once, when the answers stand in `targets`; their records are its own. */
+  /** `done` is called once, when `targets` hold the results; it takes over their records. */
   constructor(
     targets: readonly FetchTarget[],
     limits: FetchLimits,
@@ -144,7 +143,7 @@ export class DelayedFetch extends Deadline {
     this.#readOn()
   }
 
-  /** More is visible in a target's partition, or something must be told of it. */
+  /** More is visible in a target's partition, or its role has changed. */
   onProgress(target: FetchTarget): void {
     const { partition } = target
     if (!this.#waiting || partition === null) return
@@ -162,7 +161,7 @@ export class DelayedFetch extends Deadline {
     wake(this)
   }
 
-  /** For `readAwake` alone. Its time may have come first, or its connection gone. */
+  /** For `readAwake` alone. The fetch may have timed out or been cancelled meanwhile. */
   onAwake(): void {
     if (this.#waiting && this.#isAwake) this.#readAgain()
   }
@@ -172,7 +171,7 @@ export class DelayedFetch extends Deadline {
     if (this.#waiting) this.#readAgain()
   }
 
-  /** The connection is gone: nothing is answered. */
+  /** The connection is gone: no response is sent. */
   cancel(): void {
     if (this.#isDone) return
     this.#isDone = true
@@ -184,7 +183,7 @@ export class DelayedFetch extends Deadline {
   }
 
   #readAgain(): void {
-    // Of the others it is known that there was nothing, but where reads were overtaken.
+    // The unchanged targets are known to be empty, unless a read was stale.
     const isKnown = this.#totalSize === 0 && !this.#isStarved && !this.#hasReadAgain
     const targets = isKnown ? this.#changed : this.#targets
     this.#endWait()
@@ -253,7 +252,7 @@ export class DelayedFetch extends Deadline {
     this.#segments = NO_SEGMENTS
   }
 
-  /** Fills in the offsets that go with an answer. False: there is nothing to read. */
+  /** Fills in the offsets that go with the response. False: there is nothing to read. */
   #describe(target: FetchTarget, partition: Partition): boolean {
     const { log } = partition
     target.seenProgress = this.#progressOf(partition)
@@ -290,7 +289,7 @@ export class DelayedFetch extends Deadline {
     return partition.leaderEpoch === target.leaderEpoch ? ErrorCode.NONE : ErrorCode.FENCED_LEADER_EPOCH
   }
 
-  /** Log: of the target at #index. */
+  /** Called by the log with the result for the target at #index. */
   readonly #onRead = (errorCode: number, records: readonly Chunk[], size: number, nextOffset: number): void => {
     this.#isReading = false
     if (this.#isDone) {
@@ -308,7 +307,7 @@ export class DelayedFetch extends Deadline {
       return
     }
     if (errorCode !== ErrorCode.NONE && target.recordsSize > 0) {
-      // What is there goes first. The next fetch begins where the error is, and is told of it.
+      // The records read so far are returned. The next fetch begins at the error, and reports it.
       this.#hasError = true
       this.#nextTarget()
       return
@@ -336,7 +335,7 @@ export class DelayedFetch extends Deadline {
       this.#nextOffset = -1
       return
     }
-    // The first batch of an answer fits in always; this one is too large for what is left, if anything is.
+    // The first batch of a response always fits; this one is too large for what is left, if anything is.
     if (this.#totalSize > 0) {
       const left = Math.min(target.maxSize - target.recordsSize, this.#maxSize - this.#totalSize)
       this.#cutSize += Math.max(0, left)
@@ -369,7 +368,7 @@ export class DelayedFetch extends Deadline {
     this.#isDone = true
     this.#deadlines.remove(this)
     this.#done()
-    // They are the answer's now.
+    // The response owns the records now.
     for (const target of this.#targets) target.records = NO_RECORDS
   }
 
@@ -383,7 +382,7 @@ export class DelayedFetch extends Deadline {
       target.partition?.watch(target, this.#limits.reader === 'follower')
     }
     if (!this.#hasYielded) return
-    // What became visible while a cold read was under way told nobody.
+    // The fetch was not watching while an asynchronous read was under way.
     for (const target of this.#targets) {
       const { partition } = target
       if (partition === null) continue
@@ -422,12 +421,12 @@ function hasSurfaced({ lastStableOffset, highWatermark }: FetchTarget, log: Read
   try {
     return lastStableOffset < highWatermark && log.lastStableOffset > lastStableOffset
   } catch (error) {
-    if (error instanceof DiskError) return true // told by the read that follows
+    if (error instanceof DiskError) return true // reported by the read that follows
     throw error
   }
 }
 
-/** What the answer will not carry. */
+/** Releases records that the response will not carry. */
 export function dropRecords(target: FetchTarget): void {
   dropChunks(target.records)
   target.records = NO_RECORDS

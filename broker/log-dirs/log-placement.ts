@@ -133,10 +133,8 @@ export class LogPlacement {
         if (isUnavailable(topic, partition)) continue
         const served = find(topic, partition)?.log.directory
         const fields = { topic, partition, in: directory.path }
-        if (served === undefined)
-          logger.warn('a partition that no topic has is set aside', fields)
-        else
-          logger.error('a partition lies in two log directories: one is set aside', { ...fields, served })
+        if (served === undefined) logger.warn('a partition that no topic has is set aside', fields)
+        else logger.error('a partition lies in two log directories: one is set aside', { ...fields, served })
         directory.markStray(topic, partition)
       }
     }

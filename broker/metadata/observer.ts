@@ -43,7 +43,7 @@ export class MetadataObserver {
     this.#channel = channel
   }
 
-  /** Of the last committed record that was replayed; -1 before the first. */
+  /** Taken from the last committed record that was replayed; -1 before the first. */
   get offset(): number {
     return this.#committed.endOffset - 1
   }

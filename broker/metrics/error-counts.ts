@@ -1,6 +1,6 @@
-// The errors in answers, NONE among them: by API, each `errorCode` of an answer counts once, wherever it stands, as in
-// Kafka's ErrorsPerSec. Every answer comes by here, so that a function is made of the declaration of each response, as
-// the codec makes its own (protocol/codec.ts): 6 ns for an answer about one partition. The source is made of declared
+// Counts the error codes in responses, NONE included: each `errorCode` field counts once for its API, as in
+// Kafka's ErrorsPerSec. Every response passes here, so a function is compiled from each response's schema, as
+// the codec makes its own (protocol/codec.ts): 6 ns for a response with one partition. The source is made of declared
 // names only.
 
 import type { Field, Fields } from '../../protocol/field.ts'
@@ -29,7 +29,7 @@ export function compileErrorCount({ fields }: Pick<Message, 'fields'>, version: 
   return new Function(source)() as CountErrors
 }
 
-/** Of the struct in the variable `v` and its depth; empty when there is no error in it. */
+/** The source for the struct in the variable `v` at this depth; empty if it has no error code. */
 function inStruct(fields: Fields, version: number, depth: number): string {
   let source = ''
   for (const [name, field] of Object.entries(fields)) {
@@ -42,7 +42,7 @@ function inStruct(fields: Fields, version: number, depth: number): string {
 /** AddPartitionsToTxn has the one with a name of its own. */
 const CODES = new Set(['errorCode', 'partitionErrorCode'])
 
-/** What an answer leaves out is 0. */
+/** A field that a response omits counts as 0. */
 function inCode(value: string): string {
   return `{ const code = ${value}; if (code === 0 || code === undefined) counts.none++; else counts.add(code) }\n`
 }

@@ -10,15 +10,15 @@ export class ApiMetrics {
   readonly minVersion: number
   /** By version, from minVersion on. */
   readonly counts: number[]
-  /** Frames of requests and answers, sizes included. */
+  /** Frames of requests and responses, sizes included. */
   requestBytes = 0
   responseBytes = 0
-  /** The connection was closed instead of an answer. */
+  /** The connection was closed instead of a response. */
   closed = 0
   /** Beyond a quota, and for how long altogether. */
   throttled = 0
   throttleMs = 0
-  /** From the whole frame to the encoded answer. */
+  /** From the whole frame to the encoded response. */
   readonly latencies = new Latencies()
   readonly errors = new ErrorCounts()
   readonly #response: Api['response']
@@ -37,7 +37,7 @@ export class ApiMetrics {
     this.requestBytes += size
   }
 
-  /** Of an answer that is about to be encoded; or into other counts, for the request log. */
+  /** Counts the errors of a response before it is encoded; into other counts for the request log. */
   countErrors(version: number, response: unknown, counts: ErrorCounts = this.errors): void {
     const index = version - this.minVersion
     let count = this.#countErrors[index]
@@ -57,7 +57,7 @@ export class ApiMetrics {
 
 export class RequestMetrics {
   readonly #byName = new Map<string, ApiMetrics>()
-  /** Requests that are dispatched and not answered. */
+  /** Requests that are dispatched and have no response yet. */
   inFlight = 0
   failedProduces = 0
   failedFetches = 0

@@ -46,7 +46,7 @@ const SNAPSHOT_BYTES = 8 * 1024 * 1024
 const MIN_FETCH_VERSION = 13
 const DEFAULT_TIMEOUT_MS = 30_000
 const RETRY_MS = 20
-/** Of one fetch: from a follower to the leader, and from an old epoch to the current one. */
+/** The redirects that one fetch may follow: from a follower to the leader, and from an old epoch to the current one. */
 const MAX_REDIRECTS = 3
 /** DescribeCluster's endpoint type. */
 const CONTROLLERS = 2

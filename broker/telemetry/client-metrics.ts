@@ -5,11 +5,11 @@ import { type MetricPoint, TooManyPoints } from './otlp.ts'
 import { labelsOf, metricName } from './series-names.ts'
 import type { ClientAttributes } from './subscription.ts'
 
-/** Of all clients. The client that has pushed least recently is evicted first. */
+/** The limits for all clients together. The client that has pushed least recently is evicted first. */
 const MAX_SERIES = 100_000
 /** Bytes of names and labels, likewise. This also bounds what clients add to a scrape. */
 const MAX_SIZE = 32 * 1024 * 1024
-/** Of one client, so that a single push cannot evict all others. */
+/** The limits for one client, so that a single push cannot evict all others. */
 const MAX_CLIENT_SERIES = 10_000
 const MAX_CLIENT_SIZE = 4 * 1024 * 1024
 

@@ -34,7 +34,7 @@ interface Instance {
   readonly subscriptionId: number
   readonly metrics: readonly string[]
   readonly intervalMs: number
-  /** Of the subscriptions that it was made from. */
+  /** Identifies the subscriptions that the entry was made from. */
   readonly generation: number
   readonly connectionId: number
   /** Monotonic milliseconds; -Infinity: never. */

@@ -104,7 +104,7 @@ function topicRow(
   return { ...topicHead(topic), partitions, topicAuthorizedOperations: topicOperations(request) }
 }
 
-/** Of a topic that is asked for by its name, also where there is none. */
+/** For a topic that is requested by name, whether or not it exists. */
 function topicOperations({ includeTopicAuthorizedOperations }: RequestOf<'Metadata'>): number {
   return includeTopicAuthorizedOperations ? TOPIC_OPERATIONS : OPERATIONS_NOT_ASKED
 }

@@ -26,7 +26,7 @@ export const listTransactions = handler('ListTransactions', async ({ transaction
   const transactionStates: (typeof listed)[number][] = []
   const slices = new TimeBudget(host)
   for (const transaction of listed) {
-    // Of a pattern that is built to be slow a single id takes 0.1 s.
+    // A pattern that is built to be slow takes 0.1 s for a single id.
     if (slices.isOver) await slices.next()
     if (matches(transaction.transactionalId)) transactionStates.push(transaction)
   }
