@@ -83,7 +83,9 @@ export class SwapDirectory {
     return {
       stop: async (isClean) => {
         await this.#ended('milena', child, isClean)
-        assert.ok(statSync(join(data, '.milena-journal-0')).size > 0, 'no journal was made')
+        // A start after a kill empties both files, and goes on in either of them.
+        const size = (index: number) => statSync(join(data, `.milena-journal-${index}`)).size
+        assert.ok(size(0) + size(1) > 0, 'no journal was made')
       },
     }
   }
