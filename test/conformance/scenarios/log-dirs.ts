@@ -11,6 +11,12 @@ const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 /** Kafka's cleaner looks every 15 s. */
 const CLEANED_MS = 60_000
+const KEYS = 101
+/**
+ * One record per key, and a filler each in the last closed segment and the active one. A pass of the cleaner that
+ * begins between two fillers leaves more, until the next pass.
+ */
+const FULLY_CLEANED = KEYS + 2
 
 async function moves(s: Session): Promise<void> {
   await s.topic('moved', 2)
@@ -41,7 +47,7 @@ async function compaction(s: Session): Promise<void> {
   await s.topic('compacted', 1, configs)
   for (let round = 0; round < 60; round++) {
     const records = Array.from({ length: 20 }, (_, index) => ({
-      key: encoder.encode(`k${(round * 7 + index * 13) % 101}`),
+      key: encoder.encode(`k${(round * 7 + index * 13) % KEYS}`),
       value: (round + index) % 9 === 0 ? null : encoder.encode(`${round}`.padEnd((index * 337) % 4000, '.')),
     }))
     const compression = (['none', 'gzip', 'lz4', 'zstd', 'snappy'] as const)[round % 5]!
@@ -54,7 +60,7 @@ async function compaction(s: Session): Promise<void> {
   }
   const end = performance.now() + CLEANED_MS
   let found = await read(s)
-  while (found.length > 300 && performance.now() < end) {
+  while (found.length > FULLY_CLEANED && performance.now() < end) {
     await new Promise((resolve) => setTimeout(resolve, 500))
     found = await read(s)
   }
