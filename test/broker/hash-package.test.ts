@@ -1,7 +1,9 @@
 // The XXH3 package fails to load. A file of its own, because a process loads the package only once.
 
 import { createRequire } from 'node:module'
+import { setTimeout } from 'node:timers/promises'
 import t from 'tap'
+import { loadXxhash, xxh3 } from '../../broker/coordinator/group/modern/xxh3.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { World } from './harness.ts'
 
@@ -18,7 +20,7 @@ const JOIN = {
   topicPartitions: [],
 }
 
-t.test('a heartbeat gets an error while the hash package cannot be loaded, and succeeds once it can', async (t) => {
+t.test('groups wait while the process is out of files, and use WebAssembly where no binary is prebuilt', async (t) => {
   const world = await World.start(t, {})
   const client = await world.connect()
   await client.createTopic('letters', 2, {})
@@ -30,21 +32,33 @@ t.test('a heartbeat gets an error while the hash package cannot be loaded, and s
   t.teardown(() => {
     extensions['.js'] = loadScript
   })
-  const failures = [
-    ['EMFILE: too many open files', ErrorCode.COORDINATOR_NOT_AVAILABLE, 'the process is out of files or memory'],
-    ['Cannot find native binding', ErrorCode.UNKNOWN_SERVER_ERROR, 'it has no build for this platform'],
-  ] as const
-  for (const [cause, errorCode, reason] of failures) {
+  const failWith = (cause, pattern) => {
     extensions['.js'] = (module, path) => {
-      if (path.includes('xxhash')) throw new Error(cause)
+      if (pattern.test(path)) throw new Error(cause)
       return loadScript(module, path)
     }
-    const detail = `the package @node-rs/xxhash could not be loaded: ${reason}`
-    const errorMessage = `The group protocol is unavailable: ${detail}.`
-    t.has(await client.request('ConsumerGroupHeartbeat', 1, JOIN), { errorCode, errorMessage })
-    t.has(await client.request('ShareGroupHeartbeat', 1, { ...JOIN, groupId: 'workers' }), { errorCode, errorMessage })
   }
+  const join = () => client.request('ConsumerGroupHeartbeat', 1, JOIN)
+
+  failWith('EMFILE: too many open files', /xxhash/)
+  const detail = 'the package @node-rs/xxhash could not be loaded: the process is out of files or memory'
+  const refusal = {
+    errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE,
+    errorMessage: `The group protocol is unavailable: ${detail}.`,
+  }
+  t.has(await join(), refusal)
+  t.has(await client.request('ShareGroupHeartbeat', 1, { ...JOIN, groupId: 'workers' }), refusal)
+
+  failWith('Cannot find native binding', /@node-rs.xxhash/)
+  t.has(await join(), { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS })
+  for (let attempt = 0; attempt < 3000 && !loadXxhash(); attempt++) await setTimeout(10)
+  t.has(await join(), { errorCode: ErrorCode.NONE, memberEpoch: 2 })
 
   extensions['.js'] = loadScript
-  t.has(await client.request('ConsumerGroupHeartbeat', 1, JOIN), { errorCode: ErrorCode.NONE, memberEpoch: 2 })
+  const native = createRequire(import.meta.url)('@node-rs/xxhash').xxh3
+  // XXH3 has a branch for each of these ranges of length.
+  for (const length of [0, 3, 8, 16, 128, 240, 1024, 100_000]) {
+    const input = Uint8Array.from({ length }, (_, index) => index * 31)
+    t.equal(xxh3(input), native.xxh64(input), `WebAssembly gives the same hash of ${length} bytes`)
+  }
 })

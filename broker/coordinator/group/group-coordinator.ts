@@ -116,8 +116,7 @@ export class GroupCoordinator implements GroupShards {
   /** Called before an event runs, because an event that throws makes its shard reload all its groups. */
   loadHashPackage(): ApiError | null {
     try {
-      loadXxhash()
-      return null
+      return loadXxhash() ? null : apiError(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, 'The group protocol is loading.')
     } catch (error) {
       if (!(error instanceof PackageUnavailable)) throw error
       if (this.#logLimiter.take()) {
