@@ -129,10 +129,7 @@ export class BrokerConfig {
   }
 
   #logConfigOf(own: ReadonlyMap<string, string>): LogConfig {
-    return toLogConfig(topicConfigValues(this, own), {
-      validatesRecords: this.get('milena.validate.records'),
-      flushOnAcksAll: this.get('milena.flush.on.acks.all'),
-    })
+    return toLogConfig(topicConfigValues(this, own), { validatesRecords: this.get('milena.validate.records') })
   }
 
   /** The settings of a topic's logs. The object stays the same until a change. */

@@ -138,7 +138,8 @@ function inheriting(
 ): DescribedConfig[] {
   const entries: DescribedConfig[] = []
   for (const [name, row] of Object.entries(table)) {
-    if (row.internal && !own.has(name)) continue
+    // Tools copy a topic's listed configs to other clusters, and Kafka refuses names that it does not know.
+    if ((row.internal || name.startsWith('milena.')) && !own.has(name)) continue
     const text = own.get(name)
     const usable = text !== undefined && configFault(name, row, text) === null
     const value = usable ? canonicalText(row, text) : inheritedText(config, row)

@@ -48,10 +48,7 @@ function isCodec(name: string): name is Codec {
   return CODECS.some((codec) => codec === name)
 }
 
-export function toLogConfig(
-  values: TopicConfigValues,
-  server: Pick<LogConfig, 'validatesRecords' | 'flushOnAcksAll'>,
-): LogConfig {
+export function toLogConfig(values: TopicConfigValues, server: Pick<LogConfig, 'validatesRecords'>): LogConfig {
   const compression = values['compression.type']
   const policies = values['cleanup.policy']
   const maxDecompressed = values['max.decompressed.message.bytes']
@@ -65,6 +62,7 @@ export function toLogConfig(
     fileDeleteDelayMs: values['file.delete.delay.ms'],
     flushMessages: values['flush.messages'],
     flushMs: values['flush.ms'] ?? UNLIMITED,
+    flushOnAcksAll: values['milena.flush.on.acks.all'],
     indexIntervalBytes: values['index.interval.bytes'],
     localRetentionBytes: values['local.retention.bytes'],
     localRetentionMs: values['local.retention.ms'],

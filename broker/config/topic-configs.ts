@@ -1,5 +1,5 @@
 // Kafka's topic configs, each with the server property from which a topic without a value of its own inherits.
-// A row with `doc` acts in Milena.
+// A row with `doc` acts in Milena. Milena's own are named `milena.*`, and are listed only where they are set.
 
 import { boolean, double, int, list, long, string, throttledReplicas, UNLIMITED } from './config-row.ts'
 
@@ -93,6 +93,10 @@ export const topicConfigs = {
     server: 'log.message.timestamp.type',
     values: ['CreateTime', 'LogAppendTime'],
     doc: 'Whether a record carries the time it was created or the time it was appended.',
+  }),
+  'milena.flush.on.acks.all': boolean(true, {
+    server: 'milena.flush.on.acks.all',
+    doc: 'Whether acks=all waits for the fsync on every in-sync replica; false trusts the page cache, as Kafka does.',
   }),
   'min.cleanable.dirty.ratio': double(0.5, {
     server: 'log.cleaner.min.cleanable.ratio',

@@ -16,7 +16,7 @@ export interface LogConfig {
   /** With UNLIMITED, only acks=all and rolling cause an fsync. */
   readonly flushMessages: number
   readonly flushMs: number
-  /** The broker's milena.flush.on.acks.all. */
+  /** The topic's milena.flush.on.acks.all. */
   readonly flushOnAcksAll: boolean
   readonly indexIntervalBytes: number
   readonly localRetentionBytes: number
