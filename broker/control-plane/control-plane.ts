@@ -6,6 +6,7 @@
 // listeners first, so that its clients never see it fenced.
 
 import { isBrokerOnly } from '../config/controllers.ts'
+import { heartbeatIntervalMs } from '../config/session-timing.ts'
 import type { Controller } from '../controller/controller.ts'
 import { BrokerLifecycle } from '../metadata/broker-lifecycle.ts'
 import { type ControllerChannel, NotCommitted } from '../metadata/controller-channel.ts'
@@ -60,7 +61,7 @@ export class ControlPlane {
       cordonedLogDirs: () =>
         directories.filter(({ path }) => config.isCordoned(path)).map(({ directoryId }) => directoryId),
       previousBrokerEpoch: BigInt(epochs.size === 1 ? first.previousBrokerEpoch : -1),
-      heartbeatIntervalMs: () => config.get('broker.heartbeat.interval.ms'),
+      heartbeatIntervalMs: () => heartbeatIntervalMs(config, channel.isKafka !== true && !this.isAlone),
       duplicateTimeoutMs: config.get('initial.broker.registration.timeout.ms'),
       onReplaced: failure.resolve,
     })

@@ -10,6 +10,7 @@ import type { Host, Timer } from '../../host/host.ts'
 import { randomUuid } from '../../host/random/random-uuid.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
+import { sessionTimeoutMs } from '../config/session-timing.ts'
 import { type ControllerApi, type Mutations, NotCommitted } from '../metadata/controller-channel.ts'
 import { MetadataImage } from '../metadata/image.ts'
 import { type MetadataRecord, newRecord } from '../metadata/records.ts'
@@ -36,7 +37,8 @@ import { type LoadedSizes, Snapshotter } from './snapshotter.ts'
 import { createPartitions, createTopics, deleteTopics } from './topics.ts'
 
 /** How often the controller looks for expired sessions and for scheduled elections that are due. */
-const TICK_MS = 500
+const TICK_MS = 100
+const SINGLE_NODE_TICK_MS = 500
 const UNCLEAN_ELECTION = 'unclean.leader.election.enable'
 
 type Decide<Name extends ControllerApi> = (
@@ -107,7 +109,12 @@ export class Controller {
     this.quorum = options.quorum
     this.#clusterId = options.clusterId
     this.#config = options.config
-    this.#sessions = new Sessions(options.host.clock, () => this.#config.get('broker.session.timeout.ms'))
+    // This node's broker cannot fall silent without the controller, and sends few heartbeats while it is alone.
+    this.#sessions = new Sessions(options.host.clock, (brokerId, longestGapMs) =>
+      brokerId === this.quorum.nodeId
+        ? this.#config.get('broker.session.timeout.ms')
+        : sessionTimeoutMs(this.#config, longestGapMs),
+    )
     this.#probes = new Probes({
       host: options.host,
       nodeId: this.quorum.nodeId,
@@ -326,8 +333,9 @@ export class Controller {
   }
 
   #scheduleTick(): void {
-    this.#timer = this.#host.timers.after(TICK_MS, () => {
-      for (const { brokerId, epoch } of this.#sessions.expired(TICK_MS)) {
+    const tickMs = this.image.brokers.size > 1 ? TICK_MS : SINGLE_NODE_TICK_MS
+    this.#timer = this.#host.timers.after(tickMs, () => {
+      for (const { brokerId, epoch } of this.#sessions.expired(tickMs)) {
         this.#fence(brokerId, epoch, 'broker is fenced: its session has timed out')
       }
       const config = this.#config

@@ -2,6 +2,9 @@
 // replayed the log. A new controller grants every unfenced broker a full session.
 
 import type { Clock } from '../../host/host.ts'
+import { HeartbeatGaps } from './heartbeat-gaps.ts'
+
+type Timeout = (brokerId: number, longestGapMs: number) => number
 
 interface Session {
   readonly epoch: bigint
@@ -17,11 +20,12 @@ const HAND_OVER_LIMIT_MS = 2500
 
 export class Sessions {
   readonly #clock: Clock
-  readonly #timeoutMs: () => number
+  readonly #timeoutMs: Timeout
+  readonly #gaps = new HeartbeatGaps()
   readonly #sessions = new Map<number, Session>()
   #lastCheck: number
 
-  constructor(clock: Clock, timeoutMs: () => number) {
+  constructor(clock: Clock, timeoutMs: Timeout) {
     this.#clock = clock
     this.#timeoutMs = timeoutMs
     this.#lastCheck = clock.monotonic()
@@ -29,6 +33,7 @@ export class Sessions {
 
   touch(brokerId: number, epoch: bigint): void {
     const lastContact = this.#clock.monotonic()
+    this.#gaps.record(brokerId, epoch, lastContact)
     const session = this.#sessions.get(brokerId)
     if (session?.epoch === epoch) session.lastContact = lastContact
     else this.#sessions.set(brokerId, { epoch, lastContact, metadataOffset: -1, handOver: null })
@@ -58,7 +63,7 @@ export class Sessions {
   isLive(brokerId: number, epoch: bigint): boolean {
     const session = this.#sessions.get(brokerId)
     if (session === undefined || session.epoch !== epoch) return false
-    return this.#clock.monotonic() - session.lastContact < this.#timeoutMs()
+    return !this.#hasExpired(brokerId, session, this.#clock.monotonic())
   }
 
   end(brokerId: number): void {
@@ -66,19 +71,20 @@ export class Sessions {
   }
 
   /**
-   * Brokers without a heartbeat for the timeout. To be called every `intervalMs`. A call that comes much later means
-   * that this process was paused, so the pause does not count against the brokers.
+   * Brokers without a heartbeat for the timeout. To be called every `intervalMs`. A late call means that this
+   * process stood still and could not receive heartbeats, so the delay does not count against the brokers.
    */
   expired(intervalMs: number): { readonly brokerId: number; readonly epoch: bigint }[] {
     const now = this.#clock.monotonic()
-    const pause = now - this.#lastCheck - intervalMs
+    const pause = Math.max(0, now - this.#lastCheck - intervalMs)
     this.#lastCheck = now
-    if (pause > intervalMs) {
-      for (const session of this.#sessions.values()) session.lastContact += pause
-      return []
-    }
+    for (const session of this.#sessions.values()) session.lastContact = Math.min(now, session.lastContact + pause)
     return [...this.#sessions]
-      .filter(([, session]) => now - session.lastContact >= this.#timeoutMs())
+      .filter(([brokerId, session]) => this.#hasExpired(brokerId, session, now))
       .map(([brokerId, session]) => ({ brokerId, epoch: session.epoch }))
+  }
+
+  #hasExpired(brokerId: number, { lastContact }: Session, now: number): boolean {
+    return now - lastContact >= this.#timeoutMs(brokerId, this.#gaps.longestMs(brokerId))
   }
 }

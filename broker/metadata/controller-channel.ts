@@ -64,6 +64,8 @@ export interface ControllerChannel {
   readonly fault: string | null
   /** The node id of the active controller; -1 while it is unknown. */
   readonly controllerId: number
+  /** The controllers are Apache Kafka's. Known once one of them has responded. */
+  readonly isKafka?: boolean
   /**
    * The last committed offset of the metadata log: an image at this offset shows the effect of every response so far.
    * null when only a fetch can tell.

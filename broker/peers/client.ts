@@ -58,12 +58,19 @@ export class PeerClient {
   #idle: PeerConnection[] = []
   /** After a failed connection attempt, requests that need a new connection fail at once until then. */
   #backoff: { readonly untilMs: number; readonly delayMs: number; readonly cause: string } | null = null
+  /** As of the latest connection. */
+  #versions: PeerConnection['versions'] | null = null
   #isClosed = false
 
   constructor(host: PeerHost, address: Address, clientId: string) {
     this.#host = host
     this.address = address
     this.#clientId = clientId
+  }
+
+  /** False until a connection has been made. */
+  serves(name: ApiName): boolean {
+    return this.#versions?.has(apis[name].key) === true
   }
 
   /** Rejects with PeerError. */
@@ -165,6 +172,7 @@ export class PeerClient {
       throw connection.close(this.#error('unsupported', `ApiVersions failed with ${errorName(response.errorCode)}`))
     }
     for (const range of response.apiKeys) connection.versions.set(range.apiKey, range)
+    this.#versions = connection.versions
     return connection
   }
 

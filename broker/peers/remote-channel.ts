@@ -78,6 +78,7 @@ export interface RemoteChannelOptions {
 export class RemoteChannel implements ControllerChannel {
   readonly fault = null
   readonly committedOffset = null
+  isKafka = false
   readonly #options: RemoteChannelOptions
   /** The node that the next fetch goes to. */
   #client: PeerClient
@@ -138,6 +139,8 @@ export class RemoteChannel implements ControllerChannel {
       this.#leaderEpoch = leaderEpoch
       if (partition.errorCode === ErrorCode.NONE) {
         if (client === this.#client) this.#leaderId = leaderId
+        // Only a member of a Raft quorum takes votes.
+        this.isKafka = client.serves('Vote')
         return fetchedOf(response)
       }
       const leader = this.#addressOf(leaderId, response)

@@ -8,13 +8,15 @@ export const clusterConfigs = {
   'auto.leader.rebalance.enable': boolean(true, {
     doc: 'Whether the controller periodically gives partitions back to their preferred replicas.',
   }),
-  'broker.heartbeat.interval.ms': int(2000, { doc: 'Interval between broker heartbeats to the controller.' }),
+  'broker.heartbeat.interval.ms': int(2000, {
+    doc: "Interval between heartbeats to the controller. If not set, 200 in a cluster with Milena's controller.",
+  }),
   'broker.id': int(-1, { doc: 'Older name of node.id.' }),
   'broker.rack': string(null, {
     doc: 'Rack of this node. Reported to clients; the replicas of a new partition are spread over racks.',
   }),
   'broker.session.timeout.ms': int(9000, {
-    doc: 'Time without a heartbeat after which the controller fences a broker.',
+    doc: 'Silence after which the controller fences a broker. If not set, 2000, or more for a slow broker.',
   }),
   'controlled.shutdown.enable': boolean(true),
   'controller.listener.names': list(null, {

@@ -96,7 +96,11 @@ t.test('settings that cannot work are refused', async (t) => {
 })
 
 t.test('a broker that is behind the start of the log loads a snapshot, and acts on the difference', async (t) => {
-  const cluster = await SimulatedCluster.start(2, { 'metadata.log.max.record.bytes.between.snapshots': '200' })
+  const cluster = await SimulatedCluster.start(2, {
+    'metadata.log.max.record.bytes.between.snapshots': '200',
+    // Topics cannot be placed on a fenced broker.
+    'broker.session.timeout.ms': '9000',
+  })
   const [controller, broker] = [await cluster.connect(1), await cluster.connect(2)]
   const onBroker = { numPartitions: -1, replicationFactor: -1, assignments: [{ partitionIndex: 0, brokerIds: [2] }] }
   const create = (name: string) => controller.request('CreateTopics', 7, createTopicsRequest(topicOf(name, onBroker)))
