@@ -25,6 +25,10 @@ type Sent = Uint8Array | 'end'
 export interface Process {
   /** False once the process has ended; none of its callbacks run after that. */
   readonly isAlive: boolean
+  /** The operating system still receives and accepts for a paused process. */
+  readonly isPaused: boolean
+  /** Runs a callback of the process: at once, when a pause ends, or never if the process has ended. */
+  dispatch(run: () => void): void
 }
 
 /** What lies between the two ends (network.ts). */
@@ -33,7 +37,10 @@ export interface Wire {
   readonly random: SeededRandom
   /** The chance that a chunk's arrival resets its connection instead. */
   readonly resetChance: number
-  isCut(a: string, b: string): boolean
+  /** Nothing passes in this direction. */
+  isCut(from: string, to: string): boolean
+  /** Calls the endpoint's `onHealed` when its direction is open again, even if it has been closed meanwhile. */
+  awaitHealing(endpoint: Endpoint): void
   drawLatency(): number
   forget(endpoint: Endpoint): void
 }
@@ -52,12 +59,15 @@ export class Endpoint implements Connection {
   #inFlightSize = 0
   /** No chunk arrives before this time, which keeps the chunks in order. */
   #lastArrivalMs = 0
+  #delayedUntilMs = 0
+  /** Sent and not arrived, in order. The first `#heldCount` of them are overdue because of a partition. */
+  readonly #inTransit: Sent[] = []
+  #heldCount = 0
   #needsDrain = false
   #isEnding = false
   #endIsSent = false
 
   readonly #received: Sent[] = []
-  readonly #heldUp: Sent[] = []
   /** The buffer for the next read, from the owner's last `receiveInto`. */
   #target: Uint8Array | null = null
   #isPaused = false
@@ -133,7 +143,7 @@ export class Endpoint implements Connection {
     if (this.#received.length > 0) {
       // Closing with unread input makes the operating system send a reset.
       const { peer } = this
-      this.#wire.time.schedule(this.#wire.drawLatency(), () => {
+      this.#wire.time.schedule(this.remainingDelayMs + this.#wire.drawLatency(), () => {
         peer.fail('ECONNRESET', 'connection reset by peer')
       })
     } else if (!this.#endIsSent) this.#transmit('end')
@@ -148,8 +158,17 @@ export class Endpoint implements Connection {
   }
 
   onHealed(): void {
-    for (const sent of this.#heldUp.splice(0)) this.#transmit(sent)
-    this.#send()
+    for (; this.#heldCount > 0; this.#heldCount--) this.#scheduleArrival()
+  }
+
+  /** What is sent from now on arrives no sooner than in `delayMs`, as when a lost packet is retransmitted late. */
+  delay(delayMs: number): void {
+    this.#delayedUntilMs = this.#wire.time.nowMs + delayMs
+    this.#lastArrivalMs = Math.max(this.#lastArrivalMs, this.#delayedUntilMs)
+  }
+
+  get remainingDelayMs(): number {
+    return Math.max(0, this.#delayedUntilMs - this.#wire.time.nowMs)
   }
 
   #send(): void {
@@ -204,12 +223,19 @@ export class Endpoint implements Connection {
   }
 
   #transmit(sent: Sent): void {
+    this.#inTransit.push(sent)
+    this.#scheduleArrival()
+  }
+
+  #scheduleArrival(): void {
     const { time } = this.#wire
     const arrivalMs = Math.max(this.#lastArrivalMs, time.nowMs + this.#wire.drawLatency())
     this.#lastArrivalMs = arrivalMs
     time.schedule(arrivalMs - time.nowMs, () => {
-      if (this.#wire.isCut(this.local.host, this.remote.host)) this.#heldUp.push(sent)
-      else this.peer.#arrive(sent)
+      if (this.#wire.isCut(this.local.host, this.remote.host)) {
+        this.#heldCount++
+        this.#wire.awaitHealing(this)
+      } else this.peer.#arrive(this.#inTransit.shift()!)
     })
   }
 
@@ -221,7 +247,8 @@ export class Endpoint implements Connection {
       return
     }
     this.#received.push(sent)
-    this.#deliver()
+    if (this.host.isPaused) this.#deliverLater()
+    else this.#deliver()
   }
 
   #deliverLater(): void {
@@ -271,7 +298,9 @@ export class Endpoint implements Connection {
 
   #onTaken(size: number): void {
     this.#inFlightSize -= size
-    if (!this.#isClosed && this.host.isAlive) this.#send()
+    this.host.dispatch(() => {
+      if (!this.#isClosed) this.#send()
+    })
   }
 
   #close(): void {
@@ -291,8 +320,6 @@ export class Endpoint implements Connection {
   }
 
   #later(run: () => void): void {
-    this.#wire.time.schedule(0, () => {
-      if (this.host.isAlive) run()
-    })
+    this.#wire.time.schedule(0, () => this.host.dispatch(run))
   }
 }

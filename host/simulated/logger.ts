@@ -14,6 +14,8 @@ export class SimulatedLogger implements Logger {
   readonly events: LogEvent[] = []
   /** Has no effect here, because a broker's own loggers do the filtering (host/logging/loggers.ts). */
   level: LogLevel = 'info'
+  /** Lets a test merge the logs of machines whose clocks differ. */
+  onEvent: ((event: LogEvent) => void) | null = null
   readonly #now: () => number
 
   constructor(now: () => number) {
@@ -42,6 +44,8 @@ export class SimulatedLogger implements Logger {
   }
 
   #add(level: LogLevel, message: string, fields: LogFields = {}): void {
-    this.events.push({ timeMs: this.#now(), level, message, fields })
+    const event = { timeMs: this.#now(), level, message, fields }
+    this.events.push(event)
+    this.onEvent?.(event)
   }
 }

@@ -12,6 +12,8 @@ import type { VirtualTime } from './event-queue.ts'
 import type { SeededRandom } from './random.ts'
 
 const firstEphemeralPort = 32768
+/** As on Linux, an unanswered SYN is sent again after this time, which doubles with each attempt. */
+const firstSynRetryMs = 1000
 const ownNames = new Set(['localhost', '127.0.0.1', '::1', '0.0.0.0', '::', ''])
 
 interface BoundListener {
@@ -30,7 +32,9 @@ export class SimulatedFabric implements Wire {
   readonly random: SeededRandom
   readonly #listeners = new Map<string, BoundListener>()
   readonly #endpoints = new Set<Endpoint>()
-  readonly #cuts = new Set<string>()
+  /** When each direction was cut, by `cutKey`. */
+  readonly #cuts = new Map<string, number>()
+  readonly #awaitingHealing = new Set<Endpoint>()
   readonly #nextPorts = new Map<string, number>()
 
   constructor(time: VirtualTime, random: SeededRandom) {
@@ -50,16 +54,37 @@ export class SimulatedFabric implements Wire {
 
   /** Nothing passes between the two, either way, until `heal`. */
   partition(a: string, b: string): void {
-    this.#cuts.add(cutKey(a, b))
+    this.cut(a, b)
+    this.cut(b, a)
+  }
+
+  /** A one-way partition. Open connections still carry bytes the other way; neither side can connect. */
+  cut(from: string, to: string): void {
+    if (this.isCut(from, to)) return
+    const sinceMs = this.time.nowMs
+    this.#cuts.set(cutKey(from, to), sinceMs)
     this.time.schedule(this.resetAfterMs, () => {
-      if (!this.#cuts.has(cutKey(a, b))) return
-      for (const endpoint of this.#between(a, b)) endpoint.fail('ETIMEDOUT', 'no answer from the peer')
+      if (this.#cuts.get(cutKey(from, to)) !== sinceMs) return
+      for (const endpoint of this.#between(from, to)) endpoint.fail('ETIMEDOUT', 'no answer from the peer')
     })
   }
 
+  /** Opens both directions. */
   heal(a: string, b: string): void {
     this.#cuts.delete(cutKey(a, b))
-    for (const endpoint of this.#between(a, b)) endpoint.onHealed()
+    this.#cuts.delete(cutKey(b, a))
+    for (const endpoint of this.#awaitingHealing) {
+      if (this.isCut(endpoint.local.host, endpoint.remote.host)) continue
+      this.#awaitingHealing.delete(endpoint)
+      endpoint.onHealed()
+    }
+  }
+
+  /** Holds up one direction of open connections, each with this chance. Requests on other connections overtake them. */
+  delay(from: string, to: string, delayMs: number, chance = 1): void {
+    for (const endpoint of this.#between(from, to)) {
+      if (endpoint.local.host === from && this.random.chance(chance)) endpoint.delay(delayMs)
+    }
   }
 
   /** Resets all connections between the two. */
@@ -67,8 +92,12 @@ export class SimulatedFabric implements Wire {
     for (const endpoint of this.#between(a, b)) endpoint.fail('ECONNRESET', 'connection reset by the network')
   }
 
-  isCut(a: string, b: string): boolean {
-    return this.#cuts.has(cutKey(a, b))
+  isCut(from: string, to: string): boolean {
+    return this.#cuts.size > 0 && this.#cuts.has(cutKey(from, to))
+  }
+
+  awaitHealing(endpoint: Endpoint): void {
+    this.#awaitingHealing.add(endpoint)
   }
 
   drawLatency(): number {
@@ -87,7 +116,8 @@ export class SimulatedFabric implements Wire {
       if (endpoint.host !== host) continue
       this.#endpoints.delete(endpoint)
       const delayMs = how === 'kill' ? this.drawLatency() : this.random.below(this.silentMs + 1)
-      this.time.schedule(delayMs, () => endpoint.peer.fail('ECONNRESET', 'connection reset by peer'))
+      const reset = () => endpoint.peer.fail('ECONNRESET', 'connection reset by peer')
+      this.time.schedule(endpoint.remainingDelayMs + delayMs, reset)
     }
   }
 
@@ -114,13 +144,9 @@ export class SimulatedFabric implements Wire {
     const target = ownNames.has(address.host) ? nodeName : address.host
     return new Promise((resolve, reject) => {
       const fail = (code: string, message: string) => {
-        if (host.isAlive) reject(new NetworkError(code, `${message} ${address.host}:${address.port}`))
+        host.dispatch(() => reject(new NetworkError(code, `${message} ${address.host}:${address.port}`)))
       }
-      if (this.isCut(nodeName, target)) {
-        this.time.schedule(this.resetAfterMs, () => fail('ETIMEDOUT', 'no answer from'))
-        return
-      }
-      this.time.schedule(this.drawLatency(), () => {
+      const arrive = () => {
         const listener = this.#listeners.get(`${target}:${address.port}`)
         if (listener === undefined) return fail('ECONNREFUSED', 'connection refused by')
         if (!host.isAlive) return
@@ -131,11 +157,16 @@ export class SimulatedFabric implements Wire {
         client.join(server)
         this.#endpoints.add(client)
         this.#endpoints.add(server)
-        listener.onConnection(server)
-        this.time.schedule(this.drawLatency(), () => {
-          if (host.isAlive) resolve(client)
-        })
-      })
+        listener.host.dispatch(() => listener.onConnection(server))
+        this.time.schedule(this.drawLatency(), () => host.dispatch(() => resolve(client)))
+      }
+      const attempt = (retryMs: number, leftMs: number) => {
+        if (!this.isCut(nodeName, target) && !this.isCut(target, nodeName)) {
+          this.time.schedule(this.drawLatency(), arrive)
+        } else if (retryMs < leftMs) this.time.schedule(retryMs, () => attempt(2 * retryMs, leftMs - retryMs))
+        else this.time.schedule(leftMs, () => fail('ETIMEDOUT', 'no answer from'))
+      }
+      attempt(firstSynRetryMs, this.resetAfterMs)
     })
   }
 
@@ -154,6 +185,6 @@ export class SimulatedFabric implements Wire {
   }
 }
 
-function cutKey(a: string, b: string): string {
-  return a < b ? `${a} ${b}` : `${b} ${a}`
+function cutKey(from: string, to: string): string {
+  return `${from} ${to}`
 }

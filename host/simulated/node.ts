@@ -74,6 +74,15 @@ export class SimulatedNode {
     this.disk.kill()
   }
 
+  /** SIGSTOP: the process runs nothing until `resume`, while its clocks, disk and connections go on. */
+  pause(): void {
+    this.#host.isPaused = true
+  }
+
+  resume(): void {
+    this.#host.resume()
+  }
+
   /** Starts a new process on the same disk, and kills the previous one if it still runs. */
   restart(): Host {
     if (this.#host.isAlive) this.kill()
@@ -101,6 +110,7 @@ export class SimulatedNode {
 
 export class SimulatedHost implements Host, Process {
   isAlive = true
+  isPaused = false
   readonly clock: Clock
   readonly timers: Timers
   readonly random: Random
@@ -110,17 +120,23 @@ export class SimulatedHost implements Host, Process {
   readonly slabs = new SlabPool({ poisons: true })
   readonly offload: Host['offload'] = async (_inPool, atOnce) => atOnce()
   readonly logger: SimulatedLogger
+  readonly #time: VirtualTime
+  /** The callbacks that became due during a pause. */
+  readonly #overdue: (() => void)[] = []
 
   constructor(node: SimulatedNode, time: VirtualTime, network: SimulatedFabric, random: SeededRandom) {
+    this.#time = time
     this.random = random
     this.logger = node.logger
     this.clock = { now: () => node.wallClockMs(), monotonic: () => time.nowMs }
-    const whileAlive = (run: () => void) => () => {
-      if (this.isAlive) run()
-    }
+    const whileAlive = (run: () => void) => () => this.dispatch(run)
     this.timers = {
       after: (delayMs, run) => {
-        const event = time.schedule(Math.max(0, Math.ceil(delayMs)), whileAlive(run))
+        // An overdue timer of a paused process can still be cancelled.
+        const unlessCancelled = () => {
+          if (event.run !== null) run()
+        }
+        const event = time.schedule(Math.max(0, Math.ceil(delayMs)), whileAlive(unlessCancelled))
         return {
           cancel: () => {
             event.run = null
@@ -132,5 +148,16 @@ export class SimulatedHost implements Host, Process {
     this.disk = node.disk.session((delayMs, run) => time.schedule(delayMs, whileAlive(run)))
     this.network = network.session(this, node.name)
     this.http = new SimulatedHttp(this.network)
+  }
+
+  dispatch(run: () => void): void {
+    if (!this.isAlive) return
+    if (this.isPaused) this.#overdue.push(run)
+    else run()
+  }
+
+  resume(): void {
+    this.isPaused = false
+    for (const run of this.#overdue.splice(0)) this.#time.schedule(0, () => this.dispatch(run))
   }
 }

@@ -380,6 +380,58 @@ t.test('simulated network', async (t) => {
     })
   })
 
+  t.test('a one-way partition holds one direction, and keeps its order when it heals', async (t) => {
+    const simulation = simulate(seed)
+    const { client, server } = await simulation.complete(
+      pair(simulation.node('a').host.network, simulation.node('b').host.network, 'a'),
+    )
+    simulation.network.cut('b', 'a')
+    client.send('one ')
+    server.send('back')
+    await simulation.run(100)
+    t.strictSame([server.receivedSize, client.received.toString()], [0, 'back'])
+    client.send('two')
+    client.connection.destroy()
+    simulation.network.heal('a', 'b')
+    await simulation.complete(server.until((peer) => peer.closes > 0))
+    t.equal(server.received.toString(), 'one two')
+  })
+
+  t.test('delayed bytes arrive even if their sender has been killed', async (t) => {
+    const simulation = simulate(seed)
+    const { client, server } = await simulation.complete(
+      pair(simulation.node('a').host.network, simulation.node('b').host.network, 'a'),
+    )
+    simulation.network.delay('b', 'a', 1000)
+    client.send('late')
+    simulation.node('b').kill()
+    await simulation.run(999)
+    t.strictSame([server.receivedSize, server.closes], [0, 0])
+    await simulation.complete(server.until((peer) => peer.closes > 0))
+    t.equal(server.received.toString(), 'late')
+  })
+
+  t.test('a paused process gets its bytes and timers when it resumes', async (t) => {
+    const simulation = simulate(seed)
+    const node = simulation.node('a')
+    const { client, server } = await simulation.complete(
+      pair(node.host.network, simulation.node('b').host.network, 'a'),
+    )
+    const fired: string[] = []
+    node.host.timers.after(1, () => {
+      fired.push('first')
+      second.cancel()
+    })
+    const second = node.host.timers.after(2, () => fired.push('second'))
+    node.pause()
+    client.send('hello')
+    await simulation.run(1000)
+    t.strictSame([server.receivedSize, fired], [0, []])
+    node.resume()
+    await simulation.run(1)
+    t.strictSame([server.received.toString(), fired], ['hello', ['first']])
+  })
+
   t.test('the end of a process resets its connections, and its port is free', async (t) => {
     for (const how of ['kill', 'crash'] as const) {
       const simulation = simulate(seed)
