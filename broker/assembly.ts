@@ -10,6 +10,7 @@ import { LogCleaner } from '../storage/cleaner/log-cleaner.ts'
 import { createStorageEnvironment } from '../storage/environment.ts'
 import { BrokerConfig } from './config/broker-config.ts'
 import { cleanerSettings } from './config/cleaner-settings.ts'
+import { isBrokerOnly } from './config/controllers.ts'
 import { createLoggers, LOGGERS } from './config/loggers.ts'
 import type { Properties } from './config/properties.ts'
 import { unusableSettings } from './config/unusable-settings.ts'
@@ -27,17 +28,12 @@ import { OperatorHttp } from './http/operator-http.ts'
 import { openLogDirs } from './log-dirs/open-log-dirs.ts'
 import { RequestMetrics } from './metrics/request-metrics.ts'
 import type { MetricSources } from './metrics/sources.ts'
-import {
-  checkHosts,
-  type ListenerAddress,
-  type ListenerPlan,
-  type PlannedListener,
-  parsePairs,
-  planListeners,
-} from './network/listeners.ts'
+import { readListeners } from './network/listener-setup.ts'
+import { checkHosts, type ListenerAddress, type ListenerPlan, type PlannedListener } from './network/listeners.ts'
 import { MemoryBudget } from './network/memory-budget.ts'
 import { Server } from './network/server.ts'
 import { requestMemory, serverLimits } from './network/server-limits.ts'
+import type { PeerSecurity } from './peers/peer-security.ts'
 import { Router } from './peers/router.ts'
 import { ValidationQueue } from './produce/validation-queue.ts'
 import { Quotas } from './quotas/quotas.ts'
@@ -79,14 +75,14 @@ export async function assemble(
 ): Promise<BrokerFacts> {
   const base = createBase(host, properties, shutdownHooks, signal)
   const { http, httpListeners } = await openHttp(base)
-  const plan = readListeners(base)
+  const plan = base.listeners
   await checkHosts(host.network, plan)
   const home = chooseHome(base)
   const storage = openStorage(base, home, await home.clusterIdForNewDirectories())
   const ports = await takePorts(base, plan)
   const control = await openControlPlane(base, home, storage, ports)
   const controlServices = createControlServices(base, storage, ports, control)
-  const data = createReplicas(base, storage, ports, control)
+  const data = createReplicas(base, storage, control)
   await control.loadMetadata()
   ports.controller?.serve(new Dispatch(controlServices, controllerHandlers))
   await register(storage, control, data)
@@ -124,6 +120,8 @@ function createBase(
   signal: AbortSignal | undefined,
 ) {
   const config = new BrokerConfig(properties)
+  // Before anything is written: a mistake in the listeners leaves the disk as it is.
+  const listeners = readListeners(config, isBrokerOnly(properties))
   const loggers = createLoggers(host.logger, config.get('milena.log.levels'))
   shutdownHooks.push(() => loggers.close())
   return {
@@ -141,6 +139,8 @@ function createBase(
     },
     shutdownHooks,
     startup: new Startup(host, signal),
+    listeners,
+    peerSecurity: (_listener: string): PeerSecurity => ({}),
   }
 }
 
@@ -151,16 +151,6 @@ async function openHttp({ config, hostOf, shutdownHooks, startup }: Base) {
   shutdownHooks.push(() => http.close())
   const httpListeners = await http.listen(config.get('milena.http.listeners') ?? [])
   return { http, httpListeners }
-}
-
-/** Before anything is written: a mistake in the listeners leaves the disk as it is. */
-function readListeners({ config }: Base): ListenerPlan {
-  return planListeners(
-    config.get('listeners'),
-    config.get('advertised.listeners') ?? [],
-    (config.get('controller.listener.names') ?? []).map((name) => name.toUpperCase()),
-    parsePairs(config.get('listener.security.protocol.map').toUpperCase()),
-  )
 }
 
 /** The log directories, locked: from here on no other process has them. */
@@ -217,8 +207,8 @@ async function takePorts({ host, config, hostOf, budgets, shutdownHooks }: Base,
     shutdownHooks.push(() => server.close())
     return server
   }
-  const open = async (server: Server, { listen, advertise }: PlannedListener): Promise<OpenListener> => {
-    const { port } = await server.listen(listen.name, listen)
+  const open = async (server: Server, { listen, advertise, protocol }: PlannedListener): Promise<OpenListener> => {
+    const { port } = await server.listen(listen.name, listen, { protocol })
     const address = { ...listen, port }
     if (advertise === null) return { address, advertised: null }
     // Port 0 has become whichever was free.
@@ -282,14 +272,14 @@ function createControlServices(base: Base, storage: Storage, ports: Ports, contr
 
 /** Replicas follow the image, and coordinators the replicas: all of them are there before the first image is. */
 function createReplicas(
-  { config, nodeId, hostOf, shutdownHooks }: Base,
+  { config, nodeId, hostOf, shutdownHooks, listeners, peerSecurity }: Base,
   storage: Storage,
-  ports: Ports,
   control: Control,
 ) {
   const { channel, metadata, sender } = control
   const host = hostOf('replicas')
-  const router = new Router({ host, nodeId, metadata, listener: interBrokerListener(config, ports.listeners) })
+  const listener = listeners.interBroker
+  const router = new Router({ host, nodeId, metadata, listener, security: peerSecurity(listener) })
   shutdownHooks.push(() => router.close())
   metadata.subscribe((_image, delta) => router.onBrokersChanged(delta.changedBrokers))
   const { directories, offlinePaths } = storage
@@ -304,13 +294,6 @@ function createReplicas(
   shutdownHooks.push(() => coordinators.groups.close())
   shutdownHooks.push(() => coordinators.transactions.close())
   return { replicas, router, coordinators, createTopics }
-}
-
-/** As in Kafka; but a broker whose listeners all have other names, as a single node's may, uses its first. */
-function interBrokerListener(config: BrokerConfig, listeners: readonly OpenListener[]): string {
-  const names = listeners.flatMap(({ advertised }) => advertised?.name ?? [])
-  const wanted = config.get('inter.broker.listener.name')?.toUpperCase()
-  return wanted ?? names.find((name) => name === config.get('security.inter.broker.protocol')) ?? names[0]!
 }
 
 /** Registers with the controller. At a stop, the controlled shutdown runs while the replicas still work. */

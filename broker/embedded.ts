@@ -25,5 +25,9 @@ export function embedded({ host, properties }: CheckedOptions): {
   if (isOnDisk) return { host: real, properties: { ...PROPERTIES, ...properties }, isInMemory: false }
   // An fsync costs nothing in memory, so the journal would gain nothing.
   const inMemory = { ...PROPERTIES, 'milena.journal.size': '0', ...properties }
-  return { host: { ...real, disk: memoryDisk(real.timers) }, properties: inMemory, isInMemory: true }
+  return {
+    host: { ...real, disk: memoryDisk(real.timers), configDisk: real.disk },
+    properties: inMemory,
+    isInMemory: true,
+  }
 }

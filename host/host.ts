@@ -12,6 +12,8 @@ export interface Host {
   readonly timers: Timers
   readonly random: Random
   readonly disk: Disk
+  /** Where the files lie that the configuration names (config-file.ts), if `disk` is only in memory. */
+  readonly configDisk?: Disk
   readonly network: Network
   readonly http: Http
   /** Memory for batches, from a socket to the disk and on to consumers. */

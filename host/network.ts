@@ -5,6 +5,7 @@
 //       └──► memory from `receiveInto` ──onBytes──► already in place           the rest of a large frame
 
 import type { Chunk } from './file-part.ts'
+import type { TlsClientOptions, TlsOptions, TlsServerOptions } from './tls.ts'
 
 export interface Address {
   readonly host: string
@@ -12,9 +13,19 @@ export interface Address {
 }
 
 export interface Network {
-  /** Port 0 binds a free port, which the listener's address reports. Rejects with NetworkError. */
-  listen(address: Address, onConnection: (connection: Connection) => void): Promise<Listener>
-  connect(address: Address): Promise<Connection>
+  /**
+   * Port 0 binds a free port, which the listener's address reports. Rejects with NetworkError. With `tls`, which is
+   * called for each handshake, a connection is handed over before its handshake, and `start` begins that.
+   */
+  listen(
+    address: Address,
+    onConnection: (connection: Connection) => void,
+    tls?: () => TlsServerOptions,
+  ): Promise<Listener>
+  /** With `tls`, resolves after the handshake. Rejects with NetworkError. */
+  connect(address: Address, tls?: TlsClientOptions): Promise<Connection>
+  /** Why no connection could be made with these options, for example a key that is too short; null if one could. */
+  checkTls(options: TlsOptions): Promise<string | null>
   /** Resolves a host name or an address to canonical addresses. Rejects with NetworkError if there are none. */
   addressesOf(host: string): Promise<readonly string[]>
   /** The canonical host name of this machine, as far as the machine can resolve it. */
@@ -47,6 +58,10 @@ export interface ConnectionEvents {
 export interface Connection {
   readonly remote: Address
   readonly local: Address
+  /** With TLS, after the handshake: the peer's verified certificate in DER, or null if it sent none. */
+  readonly peerCertificate?: Uint8Array | null
+  /** Set by the owner of an accepted TLS connection before `start`. Called after the handshake, before any bytes. */
+  onHandshake?: (() => void) | null
   /** Starts reading. No event is emitted within this call. */
   start(events: ConnectionEvents): void
   /**

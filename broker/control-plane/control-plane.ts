@@ -12,12 +12,11 @@ import { BrokerLifecycle } from '../metadata/broker-lifecycle.ts'
 import { type ControllerChannel, NotCommitted } from '../metadata/controller-channel.ts'
 import { MetadataLoader } from '../metadata/loader.ts'
 import { unsupportedFeature } from '../metadata/unsupported-features.ts'
+import { SECURITY_PROTOCOLS } from '../network/security-protocol.ts'
 import type { MetadataHome, NodeContext, NodeEndpoints, NodeStorage, OpenHome } from './home.ts'
 import { localHome } from './local-home.ts'
 import { remoteHome } from './remote-home.ts'
 
-/** SecurityProtocol.PLAINTEXT. */
-const PLAINTEXT = 0
 /** For the image to show the new leaders after a controlled shutdown, so that error responses can name them. */
 const HAND_OVER_MS = 500
 
@@ -54,7 +53,10 @@ export class ControlPlane {
       metadata: this.metadata,
       nodeId,
       clusterId,
-      endPoints: advertised.map((address) => ({ ...address, securityProtocol: PLAINTEXT })),
+      endPoints: advertised.map((address) => ({
+        ...address,
+        securityProtocol: SECURITY_PROTOCOLS[node.listeners.protocols.get(address.name)!].id,
+      })),
       rack: config.get('broker.rack'),
       logDirs: directories.map(({ directoryId }) => directoryId),
       offlineLogDirs: () => directories.filter(({ isOffline }) => isOffline).map(({ directoryId }) => directoryId),

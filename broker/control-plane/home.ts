@@ -9,7 +9,9 @@ import type { Properties } from '../config/properties.ts'
 import type { Controller } from '../controller/controller.ts'
 import type { LogDirs } from '../log-dirs/open-log-dirs.ts'
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
+import type { ListenerSetup } from '../network/listener-setup.ts'
 import type { ListenerAddress } from '../network/listeners.ts'
+import type { PeerSecurity } from '../peers/peer-security.ts'
 import type { Startup } from './startup.ts'
 
 export interface NodeContext {
@@ -21,6 +23,9 @@ export interface NodeContext {
   /** Shutdown hooks; they run in reverse order. */
   readonly shutdownHooks: (() => void | Promise<void>)[]
   readonly startup: Startup
+  readonly listeners: ListenerSetup
+  /** For connections to the listener with this name on other nodes. */
+  readonly peerSecurity: (listener: string) => PeerSecurity
 }
 
 export interface NodeStorage extends Pick<LogDirs, 'first' | 'metadata'> {

@@ -8,7 +8,6 @@ import { RegistrationError } from '../metadata/broker-lifecycle.ts'
 import { ControllerUnavailable } from '../metadata/controller-channel.ts'
 import { OutageLog } from '../metadata/outage-log.ts'
 import { pause } from '../metadata/pause.ts'
-import { checkProtocol, ListenerError, parseListeners, parsePairs } from '../network/listeners.ts'
 import { RemoteChannel } from '../peers/remote-channel.ts'
 import type { MetadataHome, NodeContext } from './home.ts'
 import { markBrokerOnly } from './marker.ts'
@@ -17,10 +16,10 @@ const RETRY_MS = 100
 
 export function remoteHome(node: NodeContext): MetadataHome {
   const { host, properties, config, nodeId, shutdownHooks } = node
-  checkControllerListeners(node)
   const controllers = controllersOf(properties)
   const requestTimeoutMs = config.get('controller.quorum.request.timeout.ms')
-  const channel = new RemoteChannel({ host, nodeId, controllers, requestTimeoutMs })
+  const security = node.peerSecurity(node.listeners.toControllers!)
+  const channel = new RemoteChannel({ host, nodeId, controllers, requestTimeoutMs, security })
   shutdownHooks.push(() => channel.close())
   let asked: Promise<string> | undefined
   const clusterId = () => {
@@ -45,20 +44,6 @@ export function remoteHome(node: NodeContext): MetadataHome {
       }
     },
   }
-}
-
-/** Controllers that expect TLS or SASL are not spoken to in plain text. */
-function checkControllerListeners({ config }: NodeContext): void {
-  const names = (config.get('controller.listener.names') ?? []).map((name) => name.toUpperCase())
-  const own = parseListeners('listeners', config.get('listeners')).find(({ name }) => names.includes(name))
-  if (own !== undefined) {
-    throw new ListenerError(
-      `listeners has the controller listener ${own.name}, but this node is only a broker: remove it`,
-    )
-  }
-  const protocols = parsePairs(config.get('listener.security.protocol.map').toUpperCase())
-  const [used] = names
-  if (used !== undefined && protocols.has(used)) checkProtocol(used, protocols)
 }
 
 async function waitForClusterId({ config, hostOf, startup, shutdownHooks }: NodeContext, channel: RemoteChannel) {

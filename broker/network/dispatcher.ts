@@ -1,6 +1,7 @@
 // The interfaces between a connection and the code that handles its requests (broker/dispatch.ts).
 
 import type { Chunk } from '../../host/file-part.ts'
+import type { SecurityProtocol } from './security-protocol.ts'
 
 /**
  * The outcome of a request: chunks to send (a whole frame with its size prefix; the connection takes ownership of the
@@ -26,6 +27,9 @@ export interface Peer {
   readonly host: string
   readonly port: number
   readonly listener: string
+  readonly securityProtocol: SecurityProtocol
+  /** On an SSL listener, the principal of the client's certificate, as `User:NAME`. Set before the first frame. */
+  certificatePrincipal: string | null
 }
 
 export interface Dispatcher {

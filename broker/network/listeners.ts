@@ -7,6 +7,7 @@
 // A client is given the addresses of the listener that it connected to. Source: KafkaConfig, ListenerInfo.
 
 import { type Address, canonicalAddress, type Network, NetworkError } from '../../host/network.ts'
+import { isSecurityProtocol, isSupported, SECURITY_PROTOCOLS, type SecurityProtocol } from './security-protocol.ts'
 
 export interface ListenerAddress extends Address {
   /** In capitals, e.g. PLAINTEXT. */
@@ -20,8 +21,7 @@ export class ListenerError extends Error {}
 const LISTENER =
   /^([^:/\s]+):\/\/(\[[0-9a-fA-F:.]+(?:%[\w.-]+)?\]|[\w.-]*|[0-9a-fA-F]*:[0-9a-fA-F.]*:[0-9a-fA-F:.]*):(\d+)$/
 const MAX_PORT = 65_535
-const PLAINTEXT = 'PLAINTEXT'
-const SECURITY_PROTOCOLS = new Set([PLAINTEXT, 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'])
+const PROTOCOL_MAP = 'listener.security.protocol.map'
 
 export const isWildcard = (host: string): boolean => host === '0.0.0.0' || canonicalAddress(host) === '::'
 
@@ -44,6 +44,7 @@ export interface PlannedListener {
   readonly listen: ListenerAddress
   /** Port 0 stands for the bound port, and an empty host for the machine's name. null: not advertised. */
   readonly advertise: ListenerAddress | null
+  readonly protocol: SecurityProtocol
 }
 
 export interface ListenerPlan {
@@ -71,7 +72,11 @@ export function planListeners(
   const advertiseOf = ({ name }: ListenerAddress) => advertisedAll.find((one) => one.name === name) ?? null
   const clients = all.filter(isClient)
   if (clients.length === 0) throw new ListenerError('listeners has no listener for clients; add PLAINTEXT://HOST:PORT')
-  for (const { name } of clients) checkProtocol(name, securityProtocols)
+  const planned = clients.map((listen) => ({
+    listen,
+    advertise: advertiseOf(listen),
+    protocol: protocolOf(listen.name, securityProtocols),
+  }))
   const known = clients.map(({ name }) => name).join(', ')
   for (const { name, host, port } of advertisedAll.filter(isClient)) {
     if (!clients.some((one) => one.name === name)) {
@@ -85,13 +90,10 @@ export function planListeners(
   const first = clients.map(advertiseOf).find((one) => one !== null)
   if (first === undefined) throw new ListenerError(`advertised.listeners names no listener for clients; add ${known}`)
   const controller = all.find((one) => !isClient(one))
-  return {
-    clients: clients.map((listen) => ({ listen, advertise: advertiseOf(listen) })),
-    controller:
-      controller === undefined || (securityProtocols.get(controller.name) ?? PLAINTEXT) !== PLAINTEXT
-        ? null // A controller listener with TLS or SASL stays closed: no other node needs it.
-        : { listen: controller, advertise: withUsableHost(advertiseOf(controller) ?? controller, first) },
-  }
+  if (controller === undefined) return { clients: planned, controller: null }
+  const advertise = withUsableHost(advertiseOf(controller) ?? controller, first)
+  const protocol = controllerProtocolOf(controller.name, securityProtocols, planned)
+  return { clients: planned, controller: { listen: controller, advertise, protocol } }
 }
 
 /** Two listeners may share a port only on different hosts. */
@@ -123,13 +125,27 @@ export async function checkHosts(network: Network, { clients, controller }: List
   }
 }
 
-export function checkProtocol(name: string, securityProtocols: ReadonlyMap<string, string>): void {
+/** Throws ListenerError if the listener has no protocol, or one that is not supported. */
+export function protocolOf(name: string, securityProtocols: ReadonlyMap<string, string>): SecurityProtocol {
   const protocol = securityProtocols.get(name) ?? name
-  if (protocol === PLAINTEXT) return
-  if (securityProtocols.has(name) || SECURITY_PROTOCOLS.has(protocol)) {
-    throw new ListenerError(`listener ${name} asks for ${protocol}; only PLAINTEXT is supported`)
+  if (isSecurityProtocol(protocol)) {
+    if (isSupported(protocol)) return protocol
+    throw new ListenerError(`listener ${name} asks for ${protocol}, which is not supported`)
   }
-  throw new ListenerError(`listener.security.protocol.map lacks ${name}; add ${name}:PLAINTEXT`)
+  const choices = Object.keys(SECURITY_PROTOCOLS).join(', ')
+  if (securityProtocols.has(name)) throw new ListenerError(`${PROTOCOL_MAP}: ${protocol} is none of ${choices}`)
+  throw new ListenerError(`${PROTOCOL_MAP} lacks ${name}; add ${name}:PLAINTEXT, or another of ${choices}`)
+}
+
+/** As in Kafka, a controller listener that the map omits is PLAINTEXT only if all listeners for clients are. */
+export function controllerProtocolOf(
+  name: string,
+  securityProtocols: ReadonlyMap<string, string>,
+  clients: readonly PlannedListener[],
+): SecurityProtocol {
+  const isOmitted = !securityProtocols.has(name) && !isSecurityProtocol(name)
+  if (isOmitted && clients.every(({ protocol }) => protocol === 'PLAINTEXT')) return 'PLAINTEXT'
+  return protocolOf(name, securityProtocols)
 }
 
 /** A controller listener without a usable host is advertised under the broker's host. */

@@ -6,9 +6,10 @@ import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
 import type { SlabPool } from '../../host/memory/slab.ts'
 import type { Address, Connection, Listener, Network, NetworkError } from '../../host/network.ts'
 import { ClientConnection, type ConnectionOptions } from './connection.ts'
-import type { Dispatcher } from './dispatcher.ts'
+import type { Dispatcher, Peer } from './dispatcher.ts'
 import { LargeRequests } from './large-requests.ts'
 import type { MemoryBudget } from './memory-budget.ts'
+import type { SecurityProtocol } from './security-protocol.ts'
 import { FlushQueue } from './slot.ts'
 
 /** A peer that stops in the middle of a frame is disconnected after this time, because the frame occupies memory. */
@@ -61,9 +62,16 @@ export interface ServerOptions {
   readonly admission: ConnectionAdmission
 }
 
+export interface ListenerSecurity {
+  readonly protocol: SecurityProtocol
+}
+
+const PLAINTEXT: ListenerSecurity = { protocol: 'PLAINTEXT' }
+
 interface AcceptedSocket {
   readonly connection: Connection
   readonly listener: string
+  readonly security: ListenerSecurity
 }
 
 /** The most connections that may wait, either for the broker to start or for a quota. */
@@ -103,9 +111,9 @@ export class Server {
    * Resolves to the bound address, with the actual port if 0 was given. Connections are accepted at once but read only
    * after `serve`, so that the broker can register its port before it responds. Call once per listener.
    */
-  async listen(listener: string, address: Address): Promise<Address> {
+  async listen(listener: string, address: Address, security = PLAINTEXT): Promise<Address> {
     this.#countByListener.set(listener, 0)
-    const accept = (connection: Connection) => this.#accept({ connection, listener })
+    const accept = (connection: Connection) => this.#accept({ connection, listener, security })
     const listening = await this.#options.network.listen(address, accept)
     this.#listening.push(listening)
     return listening.address
@@ -225,11 +233,18 @@ export class Server {
     this.#delayed.set(accepted, timer)
   }
 
-  #admit({ connection, listener }: AcceptedSocket, connectionOptions: ConnectionOptions): void {
+  #admit({ connection, listener, security }: AcceptedSocket, connectionOptions: ConnectionOptions): void {
     const { host, port } = connection.remote
     count(this.#countByHost, host, 1)
     count(this.#countByListener, listener, 1)
-    const peer = { connectionId: ++lastConnectionId, host, port, listener }
+    const peer: Peer = {
+      connectionId: ++lastConnectionId,
+      host,
+      port,
+      listener,
+      securityProtocol: security.protocol,
+      certificatePrincipal: null,
+    }
     const client = new ClientConnection(connection, peer, connectionOptions)
     this.#connections.add(client)
     client.start()

@@ -11,6 +11,7 @@ import { type Api, type ApiName, apis, type RequestInputOf, type ResponseOf } fr
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { PeerConnection, type Received } from './connection.ts'
 import { PeerError } from './peer-error.ts'
+import type { PeerSecurity } from './peer-security.ts'
 
 /** Kafka's default request.timeout.ms. */
 const DEFAULT_TIMEOUT_MS = 30_000
@@ -53,6 +54,7 @@ export class PeerClient {
   readonly address: Address
   readonly #host: PeerHost
   readonly #clientId: string
+  readonly #security: PeerSecurity
   readonly #lanes = new Map<ApiName, Lane>()
   readonly #attempts = new Set<Attempt>()
   #idle: PeerConnection[] = []
@@ -62,8 +64,9 @@ export class PeerClient {
   #versions: PeerConnection['versions'] | null = null
   #isClosed = false
 
-  constructor(host: PeerHost, address: Address, clientId: string) {
+  constructor(host: PeerHost, address: Address, clientId: string, security: PeerSecurity = {}) {
     this.#host = host
+    this.#security = security
     this.address = address
     this.#clientId = clientId
   }
@@ -181,7 +184,7 @@ export class PeerClient {
     const backoff = this.#backoff
     if (backoff !== null && clock.monotonic() < backoff.untilMs) throw this.#error('unreachable', backoff.cause)
     try {
-      const socket = await network.connect(this.address)
+      const socket = await network.connect(this.address, this.#security.tls?.())
       this.#backoff = null
       return socket
     } catch (error) {

@@ -37,6 +37,7 @@ import {
 import { pause } from '../metadata/pause.ts'
 import { PeerClient, type PeerHost } from './client.ts'
 import { PeerError } from './peer-error.ts'
+import type { PeerSecurity } from './peer-security.ts'
 
 /** As Kafka's observers. A frozen controller is noticed after this and the request timeout. */
 const FETCH_WAIT_MS = 500
@@ -73,6 +74,7 @@ export interface RemoteChannelOptions {
   readonly controllers: readonly ControllerAddress[]
   /** For one attempt of a fetch, beyond the time that it asks the controller to wait. */
   readonly requestTimeoutMs: number
+  readonly security?: PeerSecurity
 }
 
 export class RemoteChannel implements ControllerChannel {
@@ -238,7 +240,7 @@ export class RemoteChannel implements ControllerChannel {
   }
 
   #clientOf({ host, port }: Address): PeerClient {
-    return new PeerClient(this.#options.host, { host, port }, `broker-${this.#options.nodeId}`)
+    return new PeerClient(this.#options.host, { host, port }, `broker-${this.#options.nodeId}`, this.#options.security)
   }
 }
 

@@ -7,6 +7,7 @@ import type { ApiName, RequestInputOf, ResponseOf } from '../../protocol/apis.ts
 import type { MetadataImage } from '../metadata/image.ts'
 import { PeerClient, type SendOptions } from './client.ts'
 import { PeerError } from './peer-error.ts'
+import type { PeerSecurity } from './peer-security.ts'
 
 const NO_BROKER = -1
 
@@ -35,6 +36,7 @@ export interface RouterOptions {
   readonly metadata: { readonly image: MetadataImage }
   /** The name of the listener at which brokers reach each other. */
   readonly listener: string
+  readonly security?: PeerSecurity
 }
 
 export class Router {
@@ -84,7 +86,9 @@ export class Router {
   newClient(brokerId: number, clientId: string): PeerClient | undefined {
     const { host, metadata, listener } = this.#options
     const endpoint = metadata.image.brokers.endpoint(brokerId, listener)
-    return endpoint && new PeerClient(host, { host: endpoint.host, port: endpoint.port }, clientId)
+    return (
+      endpoint && new PeerClient(host, { host: endpoint.host, port: endpoint.port }, clientId, this.#options.security)
+    )
   }
 
   /** Fails what waits for brokers that were fenced or have registered again: a frozen process never responds. */

@@ -1,4 +1,4 @@
-// TCP, through node:net.
+// TCP, through node:net. TLS is in tls/.
 //
 // Bytes are received into one buffer for the whole process (`onread`). That takes a quarter to a half of the CPU per
 // byte of 'data' events, which allocate 64 KiB per read. The rest of a large frame is received into its owner's buffer.
@@ -18,7 +18,6 @@ import {
   type SocketConstructorOpts,
 } from 'node:net'
 import { hostname } from 'node:os'
-import { types } from 'node:util'
 import { setFlagsFromString } from 'node:v8'
 import { areInMemory, type Chunk, dropChunks } from '../file-part.ts'
 import type { Logger } from '../host.ts'
@@ -33,10 +32,12 @@ import {
   type Network,
   NetworkError,
 } from '../network.ts'
+import type { TlsClientOptions, TlsOptions, TlsServerOptions } from '../tls.ts'
 import { descriptors } from './descriptors.ts'
 import { FairScheduler, type ScheduledTask } from './fair-scheduler.ts'
 import { setImmediate, setTimeout } from './globals.ts'
 import { Outbox, type OutboxOwner } from './outbox.ts'
+import { addressOf, networkError } from './socket-facts.ts'
 import { realClock, realTimers } from './time.ts'
 
 /** The most that one read receives. More gains nothing (measured: 0.17 CPU s/GB at 64 KiB, 0.11 at 256 KiB). */
@@ -86,10 +87,7 @@ function countAccepted(change: 1 | -1): void {
 const receiveBuffer = new Uint8Array(receiveBufferSize)
 const nothing = new Uint8Array(0)
 
-function networkError(error: unknown): NetworkError {
-  if (!types.isNativeError(error)) return new NetworkError('UNKNOWN', String(error))
-  return new NetworkError('code' in error ? String(error.code) : 'UNKNOWN', error.message)
-}
+const loadTls = () => import('./tls/handshakes.ts')
 
 export class RealNetwork implements Network {
   readonly #logger: Logger
@@ -106,9 +104,14 @@ export class RealNetwork implements Network {
     if (this.#acceptFailures.take()) this.#logger.error('a connection could not be accepted', { error: message })
   }
 
-  async listen({ host, port }: Address, onConnection: (connection: Connection) => void): Promise<Listener> {
+  async listen(
+    { host, port }: Address,
+    onConnection: (connection: Connection) => void,
+    tls?: () => TlsServerOptions,
+  ): Promise<Listener> {
+    const acceptor = tls === undefined ? null : new (await loadTls()).TlsAcceptor(tls, sends)
     const accept = (accepted: Socket): void => {
-      const connection = adopt(accepted)
+      const connection = acceptor === null ? adopt(accepted) : acceptor.accept(accepted)
       if (connection !== null) onConnection(connection)
     }
     const servers: Server[] = []
@@ -136,7 +139,8 @@ export class RealNetwork implements Network {
     }
   }
 
-  connect(address: Address): Promise<Connection> {
+  connect(address: Address, tls?: TlsClientOptions): Promise<Connection> {
+    if (tls !== undefined) return loadTls().then(({ connectTls }) => connectTls(address, tls, sends))
     return new Promise((resolve, reject) => {
       const connection = new RealConnection({})
       connection.connect(address, (error) => {
@@ -144,6 +148,10 @@ export class RealNetwork implements Network {
         else reject(error)
       })
     })
+  }
+
+  async checkTls(options: TlsOptions): Promise<string | null> {
+    return (await loadTls()).checkOptions(options)
   }
 
   async addressesOf(host: string): Promise<readonly string[]> {
@@ -306,7 +314,7 @@ class RealConnection implements Connection, OutboxOwner, ScheduledTask {
 
   get local(): Address {
     const { localAddress, localPort } = this.#socket
-    return address(localAddress, localPort)
+    return addressOf(localAddress, localPort)
   }
 
   connect(address: Address, done: (error: NetworkError | null) => void): void {
@@ -487,7 +495,7 @@ class RealConnection implements Connection, OutboxOwner, ScheduledTask {
 
   #setRemote(): void {
     const { remoteAddress, remotePort } = this.#socket
-    this.remote = address(remoteAddress, remotePort)
+    this.remote = addressOf(remoteAddress, remotePort)
   }
 }
 
@@ -501,9 +509,4 @@ function onDrain(this: OwnedSocket): void {
 
 function onClose(this: OwnedSocket): void {
   this.owner?.onClose()
-}
-
-/** A dual-stack listener shows IPv4 peers as ::ffff:127.0.0.1; logs and quotas know them by their IPv4 address. */
-function address(host: string | undefined, port: number | undefined): Address {
-  return { host: (host ?? '').replace(/^::ffff:/, ''), port: port ?? 0 }
 }

@@ -8,6 +8,7 @@ import { DiskError } from '../disk.ts'
 import { type Chunk, dropChunks, type FilePart, isPart } from '../file-part.ts'
 import { release } from '../memory/slab.ts'
 import { type Address, type Connection, type ConnectionEvents, NetworkError } from '../network.ts'
+import { HANDSHAKE_FAILED } from '../tls.ts'
 import type { VirtualTime } from './event-queue.ts'
 import type { SeededRandom } from './random.ts'
 
@@ -49,6 +50,10 @@ export class Endpoint implements Connection {
   readonly local: Address
   readonly remote: Address
   readonly host: Process
+  peerCertificate: Uint8Array | null = null
+  onHandshake: (() => void) | null = null
+  /** Accepted by a TLS listener from a client without TLS: the first bytes close the connection. */
+  awaitsHandshake = false
   readonly #wire: Wire
   #peer: Endpoint | null = null
   #events: ConnectionEvents | null = null
@@ -98,7 +103,10 @@ export class Endpoint implements Connection {
   start(events: ConnectionEvents): void {
     this.#events = events
     if (this.#isClosed) this.#later(() => this.#tellClose())
-    else this.#deliverLater()
+    else {
+      if (this.onHandshake !== null && !this.awaitsHandshake) this.onHandshake()
+      this.#deliverLater()
+    }
   }
 
   write(chunks: readonly Chunk[]): boolean {
@@ -269,6 +277,11 @@ export class Endpoint implements Connection {
         // Like node:net without half-open connections, this side sends its unsent output and then ends too.
         this.end()
         this.#closeWhenEnded()
+        return
+      }
+      if (this.awaitsHandshake) {
+        this.#error = new NetworkError(HANDSHAKE_FAILED, 'the peer does not use TLS; check its security protocol')
+        this.destroy()
         return
       }
       this.peer.#onTaken(this.#receive(sent, this.#events))

@@ -6,10 +6,12 @@
 // a timeout.
 
 import { type Address, type Connection, type Listener, type Network, NetworkError } from '../network.ts'
+import { HANDSHAKE_FAILED, type TlsClientOptions, type TlsServerOptions } from '../tls.ts'
 import type { Latency } from './disk-options.ts'
 import { Endpoint, type Process, type Wire } from './endpoint.ts'
 import type { VirtualTime } from './event-queue.ts'
 import type { SeededRandom } from './random.ts'
+import { handshake } from './tls.ts'
 
 const firstEphemeralPort = 32768
 /** As on Linux, an unanswered SYN is sent again after this time, which doubles with each attempt. */
@@ -19,6 +21,7 @@ const ownNames = new Set(['localhost', '127.0.0.1', '::1', '0.0.0.0', '::', ''])
 interface BoundListener {
   readonly host: Process
   readonly onConnection: (connection: Connection) => void
+  readonly tls: (() => TlsServerOptions) | undefined
 }
 
 export class SimulatedFabric implements Wire {
@@ -45,8 +48,9 @@ export class SimulatedFabric implements Wire {
   /** One process's view of the network. */
   session(host: Process, nodeName: string): Network {
     return {
-      listen: (address, onConnection) => this.#listen(host, nodeName, address, onConnection),
-      connect: (address) => this.#connect(host, nodeName, address),
+      listen: (address, onConnection, tls) => this.#listen(nodeName, address, { host, onConnection, tls }),
+      connect: (address, tls) => this.#connect(host, nodeName, address, tls),
+      checkTls: () => Promise.resolve(null),
       addressesOf: (host) => Promise.resolve([host]),
       ownName: () => Promise.resolve(nodeName),
     }
@@ -121,16 +125,10 @@ export class SimulatedFabric implements Wire {
     }
   }
 
-  async #listen(
-    host: Process,
-    nodeName: string,
-    address: Address,
-    onConnection: (connection: Connection) => void,
-  ): Promise<Listener> {
+  async #listen(nodeName: string, address: Address, listener: BoundListener): Promise<Listener> {
     const port = address.port === 0 ? this.#freePort(nodeName) : address.port
     const key = `${nodeName}:${port}`
     if (this.#listeners.has(key)) throw new NetworkError('EADDRINUSE', `address in use: ${address.host}:${port}`)
-    const listener: BoundListener = { host, onConnection }
     this.#listeners.set(key, listener)
     return {
       address: { host: address.host, port },
@@ -140,7 +138,7 @@ export class SimulatedFabric implements Wire {
     }
   }
 
-  #connect(host: Process, nodeName: string, address: Address): Promise<Connection> {
+  #connect(host: Process, nodeName: string, address: Address, tls?: TlsClientOptions): Promise<Connection> {
     const target = ownNames.has(address.host) ? nodeName : address.host
     return new Promise((resolve, reject) => {
       const fail = (code: string, message: string) => {
@@ -157,7 +155,13 @@ export class SimulatedFabric implements Wire {
         client.join(server)
         this.#endpoints.add(client)
         this.#endpoints.add(server)
+        const failure = secure(client, server, address.host, tls, listener.tls?.())
         listener.host.dispatch(() => listener.onConnection(server))
+        if (failure !== null) {
+          server.fail(HANDSHAKE_FAILED, failure)
+          client.destroy()
+          return fail(HANDSHAKE_FAILED, `TLS handshake failed: ${failure}, at`)
+        }
         this.time.schedule(this.drawLatency(), () => host.dispatch(() => resolve(client)))
       }
       const attempt = (retryMs: number, leftMs: number) => {
@@ -183,6 +187,25 @@ export class SimulatedFabric implements Wire {
       return (local.host === a && remote.host === b) || (local.host === b && remote.host === a)
     })
   }
+}
+
+/** Gives each end its peer's certificate. Returns why the handshake fails, or null. */
+function secure(
+  client: Endpoint,
+  server: Endpoint,
+  host: string,
+  clientTls: TlsClientOptions | undefined,
+  serverTls: TlsServerOptions | undefined,
+): string | null {
+  if (clientTls === undefined) {
+    server.awaitsHandshake = serverTls !== undefined
+    return null
+  }
+  const result = handshake(host, clientTls, serverTls)
+  if (result.failure !== null) return result.failure
+  client.peerCertificate = result.serverCertificate
+  server.peerCertificate = result.clientCertificate
+  return null
 }
 
 function cutKey(from: string, to: string): string {

@@ -68,9 +68,6 @@ t.test('a topic made at the controller is there for the broker', async (t) => {
   await broker.stop()
 })
 
-t.test('one that asks for more than PLAINTEXT is left closed', async (t) => {
-  const protocols = 'CONTROLLER:SASL_PLAINTEXT,PLAINTEXT:PLAINTEXT'
-  const { world: broker, connect } = await world({ 'listener.security.protocol.map': protocols })
-  await t.rejects(connect(9093))
-  await broker.stop()
+t.test('one that asks for TLS and has no key stops the start', async (t) => {
+  await t.rejects(world({ 'listener.security.protocol.map': 'CONTROLLER:SSL,PLAINTEXT:PLAINTEXT' }), /CONTROLLER/)
 })

@@ -88,7 +88,14 @@ function open(budget = new MemoryBudget(1000), responses = new MemoryBudget(1000
   const time = { now: 0 }
   const client = new ClientConnection(
     connection,
-    { connectionId: 1, host: '127.0.0.1', port: 50_000, listener: 'PLAINTEXT' },
+    {
+      connectionId: 1,
+      host: '127.0.0.1',
+      port: 50_000,
+      listener: 'PLAINTEXT',
+      securityProtocol: 'PLAINTEXT',
+      certificatePrincipal: null,
+    },
     {
       dispatcher,
       requests: budget,

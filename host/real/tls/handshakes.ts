@@ -1,0 +1,189 @@
+// TLS handshakes on accepted and on outgoing sockets. This module, and node:tls with it, is loaded on first use.
+
+import { isIP, type Socket } from 'node:net'
+import {
+  checkServerIdentity,
+  connect,
+  createSecureContext,
+  createServer,
+  type SecureContext,
+  type Server,
+  type TLSSocket,
+} from 'node:tls'
+import type { Timer } from '../../host.ts'
+import { type Address, type Connection, NetworkError } from '../../network.ts'
+import {
+  HANDSHAKE_FAILED,
+  HANDSHAKE_TIMEOUT_MS,
+  type TlsClientOptions,
+  type TlsOptions,
+  type TlsServerOptions,
+} from '../../tls.ts'
+import { descriptors } from '../descriptors.ts'
+import type { FairScheduler } from '../fair-scheduler.ts'
+import { networkError } from '../socket-facts.ts'
+import { realTimers } from '../time.ts'
+import { TlsConnection } from './connection.ts'
+import { contextOptions } from './context.ts'
+
+/** Per listener. One more closes the oldest, so that peers which never finish cannot keep others out. */
+export const MAX_HANDSHAKES = 2048
+
+/** OpenSSL's errors for first bytes that are no TLS record. */
+const NOT_TLS = /^ERR_SSL_(WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|HTTPS?_(PROXY_)?REQUEST|RECORD_TOO_SMALL)$/
+
+function reasonOf(error: Error): string {
+  const { code, message } = networkError(error)
+  if (NOT_TLS.test(code)) return 'the peer does not use TLS; check its security protocol'
+  return 'reason' in error ? String(error.reason) : message
+}
+
+const failure = (reason: string) => new NetworkError(HANDSHAKE_FAILED, reason)
+
+/** Why OpenSSL does not accept the options, for example a key that is too short; null if it does. */
+export function checkOptions(options: TlsOptions): string | null {
+  try {
+    createSecureContext(contextOptions(options))
+    return null
+  } catch (error) {
+    if (!(error instanceof Error)) throw error
+    return reasonOf(error)
+  }
+}
+
+/** The server side of one listener. */
+export class TlsAcceptor {
+  readonly #currentOptions: () => TlsServerOptions
+  readonly #sends: FairScheduler
+  readonly #connections = new WeakMap<Socket, TlsConnection>()
+  /** The oldest first. */
+  readonly #handshakes = new Map<Socket, Timer>()
+  /** It never listens: it is given sockets, and verifies their clients' certificates. */
+  #server: { readonly options: TlsServerOptions; readonly server: Server } | null = null
+
+  constructor(currentOptions: () => TlsServerOptions, sends: FairScheduler) {
+    this.#currentOptions = currentOptions
+    this.#sends = sends
+  }
+
+  /** The handshake begins when the connection is started, so a connection that is refused costs none. */
+  accept(transport: Socket): Connection {
+    const connection = new TlsConnection(transport, this.#sends, () => this.#begin(transport))
+    this.#connections.set(transport, connection)
+    descriptors.opened('connection')
+    transport.once('close', () => {
+      descriptors.closed('connection')
+      this.#finish(transport)
+    })
+    return connection
+  }
+
+  #begin(transport: Socket): void {
+    const [oldest] = this.#handshakes.keys()
+    if (oldest !== undefined && this.#handshakes.size >= MAX_HANDSHAKES) {
+      this.#abort(oldest, failure(`it is the oldest of ${MAX_HANDSHAKES} unfinished handshakes`))
+    }
+    const timeOut = () => {
+      // A peer that sent nothing only checks whether the port is open.
+      const code = transport.bytesRead === 0 ? 'ETIMEDOUT' : HANDSHAKE_FAILED
+      this.#abort(transport, new NetworkError(code, `not finished within ${HANDSHAKE_TIMEOUT_MS} ms`))
+    }
+    this.#handshakes.set(transport, realTimers.after(HANDSHAKE_TIMEOUT_MS, timeOut))
+    this.#currentServer().emit('connection', transport)
+  }
+
+  #finish(transport: Socket): void {
+    this.#handshakes.get(transport)?.cancel()
+    this.#handshakes.delete(transport)
+  }
+
+  #abort(transport: Socket, error: NetworkError): void {
+    this.#finish(transport)
+    this.#connections.get(transport)?.fail(error)
+  }
+
+  #currentServer(): Server {
+    const options = this.#currentOptions()
+    if (this.#server?.options === options) return this.#server.server
+    const server = createServer({
+      ...contextOptions(options),
+      requestCert: options.clientAuth !== 'none',
+      rejectUnauthorized: options.clientAuth === 'required',
+    })
+    server.on('secureConnection', (socket) => this.#onSecure(socket))
+    server.on('tlsClientError', (error, socket) => this.#onError(error, socket))
+    this.#server = { options, server }
+    return server
+  }
+
+  #onSecure(socket: TLSSocket): void {
+    const transport = transportOf(socket)
+    const connection = this.#connections.get(transport)
+    if (connection === undefined) socket.destroy()
+    else if (!socket.authorized && socket.getPeerX509Certificate() !== undefined) {
+      socket.on('error', () => socket.destroy())
+      this.#abort(transport, certificateFailure(socket))
+    } else {
+      this.#finish(transport)
+      connection.secure(socket)
+    }
+  }
+
+  #onError(error: Error, socket: TLSSocket): void {
+    const transport = transportOf(socket)
+    if (socket.authorizationError) this.#abort(transport, certificateFailure(socket))
+    else this.#abort(transport, 'reason' in error ? failure(reasonOf(error)) : networkError(error))
+    socket.destroy()
+  }
+}
+
+const certificateFailure = ({ authorizationError }: TLSSocket) =>
+  failure(`the client's certificate is not valid: ${authorizationError}`)
+
+/** The events of tls.Server do not say which socket they concern. Without this field no handshake would succeed. */
+const transportOf = (socket: TLSSocket): Socket => (socket as unknown as { _parent: Socket })._parent
+
+const clientContexts = new WeakMap<TlsClientOptions, SecureContext>()
+
+/** Resolves once the server's certificate is verified. Rejects with NetworkError. */
+export function connectTls({ host, port }: Address, options: TlsClientOptions, sends: FairScheduler) {
+  return new Promise<Connection>((resolve, reject) => {
+    const secureContext = clientContexts.get(options) ?? createSecureContext(contextOptions(options))
+    clientContexts.set(options, secureContext)
+    const socket = connect({
+      host,
+      port,
+      ...(isIP(host) === 0 && { servername: host }),
+      secureContext,
+      // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED has no effect.
+      rejectUnauthorized: true,
+      checkServerIdentity: options.verifiesHostName ? checkServerIdentity : () => undefined,
+    })
+    let isConnected = false
+    const fail = (error: NetworkError): void => {
+      timer.cancel()
+      socket.destroy()
+      reject(error)
+    }
+    const timer = realTimers.after(HANDSHAKE_TIMEOUT_MS, () =>
+      fail(new NetworkError('ETIMEDOUT', `no TLS connection within ${HANDSHAKE_TIMEOUT_MS} ms`)),
+    )
+    const onError = (error: Error): void => {
+      const isReset = networkError(error).code === 'ECONNRESET'
+      const reason = isReset ? 'the peer closed the connection; does its listener use TLS?' : reasonOf(error)
+      fail(isConnected ? failure(`TLS handshake failed: ${reason}`) : networkError(error))
+    }
+    socket.on('error', onError)
+    socket.once('connect', () => {
+      isConnected = true
+      socket.setNoDelay(true)
+    })
+    socket.once('secureConnect', () => {
+      timer.cancel()
+      socket.off('error', onError)
+      const connection = new TlsConnection(socket, sends, null)
+      connection.secure(socket)
+      resolve(connection)
+    })
+  })
+}
