@@ -7,7 +7,7 @@ import type { SeededRandom } from '../../host/simulated/random.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { INPUT, LastingChain, OUTPUT, OUTPUT_PARTITIONS, transformed } from './chain.ts'
 import { CommittedConsumer } from './committed-consumer.ts'
-import type { LastingClient } from './lasting-client.ts'
+import type { ClientSetting, LastingClient, Pace } from './lasting-client.ts'
 import { creatableTopic, type Placement } from './placement.ts'
 import { LastingProducer } from './producer.ts'
 import { type Bootstrap, connectTo } from './routing-client.ts'
@@ -22,10 +22,11 @@ export interface ChainReport {
 export class ChainWorkload {
   readonly #hostOf: (name: string) => Host
   readonly #broker: Bootstrap
+  readonly #setting: (name: string) => ClientSetting
   readonly #source: LastingProducer
   readonly #chains: readonly LastingChain[]
-  readonly #consumers: readonly CommittedConsumer[]
-  readonly #clients: readonly LastingClient[]
+  readonly #consumers: CommittedConsumer[] = []
+  readonly #clients: LastingClient[]
 
   /** `hasChains` false: they run elsewhere. `mayBeKafka`: see ClientSetting. */
   constructor(
@@ -34,10 +35,12 @@ export class ChainWorkload {
     random: SeededRandom,
     hasChains = true,
     mayBeKafka = false,
+    pace?: Pace,
   ) {
     this.#hostOf = hostOf
     this.#broker = broker
-    const setting = (name: string) => ({ name, host: hostOf(name), broker, mayBeKafka })
+    const setting = (name: string) => ({ name, host: hostOf(name), broker, mayBeKafka, pace })
+    this.#setting = setting
     const source = { topic: INPUT, partition: 0, isIdempotent: true, sizes: [1, 50] }
     this.#source = new LastingProducer({ ...setting('source'), ...source, random: random.fork() })
     const isClassic = random.chance(0.4)
@@ -52,10 +55,22 @@ export class ChainWorkload {
         random: random.fork(),
       })
     })
-    this.#consumers = Array.from({ length: OUTPUT_PARTITIONS }, (_, partition) => {
-      return new CommittedConsumer({ ...setting(`reader${partition}`), topic: OUTPUT, partition })
+    this.#clients = [this.#source, ...this.#chains]
+    this.#addConsumers('reader')
+  }
+
+  #addConsumers(name: string): CommittedConsumer[] {
+    const added = Array.from({ length: OUTPUT_PARTITIONS }, (_, partition) => {
+      return new CommittedConsumer({ ...this.#setting(`${name}${partition}`), topic: OUTPUT, partition })
     })
-    this.#clients = [this.#source, ...this.#chains, ...this.#consumers]
+    this.#consumers.push(...added)
+    this.#clients.push(...added)
+    return added
+  }
+
+  /** Starts further consumers from the first offset, which notice a loss of what the others have already seen. */
+  readAgain(): void {
+    for (const consumer of this.#addConsumers('rereader')) consumer.start()
   }
 
   async start(placement?: Placement): Promise<void> {
@@ -94,8 +109,9 @@ export class ChainWorkload {
   /** Everything that was put in has come out. */
   get isDone(): boolean {
     if (this.#clients.some(({ fault }) => fault !== null)) return true
-    const seen = this.#consumers.reduce((sum, consumer) => sum + consumer.seen.length, 0)
-    return this.#source.isDone && seen >= this.#inputs.length
+    if (!this.#source.isDone) return false
+    const inputCount = this.#source.acknowledged.reduce((sum, { values }) => sum + values.length, 0)
+    return this.#consumers.every(({ seen, partition }) => seen.length >= (inputCount - partition) / OUTPUT_PARTITIONS)
   }
 
   /** Committed by the chains, so far. */

@@ -90,12 +90,15 @@ export class LastingChain extends LastingClient {
 
   async #work(client: Requester): Promise<void> {
     const { isContended, random } = this.#setting
-    if (isContended && this.setbacks > 0) await this.#pause(random.between(0, 1000))
+    if (isContended && this.setbacks > 0) {
+      await new Promise<void>((resolve) => this.host.timers.after(random.between(0, 1000), resolve))
+    }
     await this.#find(client, 1, this.#setting.transactionalId)
     await this.#find(client, 0, GROUP)
     await this.#begin(client)
     let offset = await this.#committedOffset(client)
     while (!this.isStopped && this.client === client) {
+      if (this.pace !== undefined) await this.#pause()
       const values = await this.#read(client, offset)
       if (values.length === 0) continue
       await this.#transact(client, offset, values)
@@ -276,8 +279,8 @@ export class LastingChain extends LastingClient {
     assert.ok(errorCode !== undefined && EXPECTED.has(errorCode), `${this.name}: ${name} answers ${errorCode}`)
   }
 
-  #pause(ms = 20): Promise<void> {
-    return new Promise((resolve) => this.host.timers.after(ms, resolve))
+  #pause(): Promise<void> {
+    return new Promise((resolve) => (this.pace ? this.pace.later(resolve) : this.host.timers.after(20, resolve)))
   }
 }
 

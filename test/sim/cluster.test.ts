@@ -1,26 +1,25 @@
-// A few seeds of each simulation of several brokers. More of them: test/sim/crash.ts.
+// One run of the cluster campaign for each workload. More of them: test/sim/crash.ts.
 
 import t from 'tap'
 import { seed } from '../host/implementations.ts'
-import { runRemoteShareGroup, runRemoteTransactions } from './remote-coordinators.ts'
-import { runReplicationCrash } from './replication-crash.ts'
+import { runCampaign, WORKLOADS } from './cluster/campaign.ts'
 
 t.setTimeout(180_000)
 
-// Of two consecutive seeds, one puts the coordinator on the controller's node and the other the partitions.
-for (const at of [seed, seed + 1]) {
-  await t.test(`transactions are exactly once with the coordinator on another broker (seed ${at})`, async (t) => {
-    const { transactions } = await runRemoteTransactions(at)
-    t.ok(transactions > 0)
-  })
-
-  await t.test(`a share group loses nothing with state and dead letters on another broker (seed ${at})`, async (t) => {
-    const { accepted } = await runRemoteShareGroup(at)
-    t.ok(accepted > 0)
-  })
+const EVIDENCE = {
+  records: 'records',
+  trimmed: 'records',
+  offsets: 'commits',
+  transactions: 'transactions',
+  share: 'accepted',
 }
 
-await t.test(`three replicas lose nothing that was acknowledged, and agree (seed ${seed})`, async (t) => {
-  const { records } = await runReplicationCrash(seed)
-  t.ok(records > 0)
-})
+for (const [index, [name, count]] of Object.entries(EVIDENCE).entries()) {
+  await t.test(
+    `a cluster under faults keeps its promises to the ${name} workload (seed ${seed + index})`,
+    async (t) => {
+      const report = await runCampaign(seed + index, { workloads: { [name]: WORKLOADS[name]! } })
+      t.ok(report[count]! > 0)
+    },
+  )
+}

@@ -4,15 +4,14 @@
 //   node --conditions=milena-source test/sim/crash.ts --seeds 500 --from 1001
 //   node --conditions=milena-source test/sim/crash.ts --seed 42                one again, with what the broker logged
 //   … --kind log | compaction | broker | txn | …                               only one of `kinds`
+//   … --verbose                                  a line for each seed that passes, too
 //   … --faults all                               writes fail on any file of a broker, not on the logs of topics alone
 
 import { parseArgs } from 'node:util'
 import { runBrokerCrash } from './broker-crash.ts'
+import { runCampaign } from './cluster/campaign.ts'
 import { runCompactionCrash } from './compaction-crash.ts'
 import { runLogCrash } from './log-crash.ts'
-import { runRemoteShareGroup, runRemoteTransactions } from './remote-coordinators.ts'
-import { runReplicatedShareGroup } from './replicated-share.ts'
-import { runReplicationCrash } from './replication-crash.ts'
 import { runTransactionCrash } from './transaction-crash.ts'
 
 const { values } = parseArgs({
@@ -21,6 +20,7 @@ const { values } = parseArgs({
     from: { type: 'string', default: '1' },
     seed: { type: 'string' },
     kind: { type: 'string' },
+    verbose: { type: 'boolean', default: false },
     faults: { type: 'string', default: 'logs' },
   },
 })
@@ -31,19 +31,12 @@ const maxShown = 5
 const print = (line: string) => process.stdout.write(`${line}\n`)
 type Run = (seed: number, onLog?: (line: string) => void) => Promise<object>
 const faults = values.faults === 'all' ? 'all' : 'logs'
-/** Each costs over a second per seed, so without --kind they run a tenth of the seeds. */
-const clusterKinds: Record<string, Run> = {
-  replication: runReplicationCrash,
-  'replicated-share': runReplicatedShareGroup,
-  'remote-txn': runRemoteTransactions,
-  'remote-share': runRemoteShareGroup,
-}
 const kinds: Record<string, Run> = {
   log: runLogCrash,
   compaction: runCompactionCrash,
   broker: (seed, onLog) => runBrokerCrash(seed, onLog, faults),
   txn: runTransactionCrash,
-  ...clusterKinds,
+  cluster: (seed, onLog) => runCampaign(seed, { onLog }),
 }
 const first = Number(values.seed ?? values.from)
 const seedCount = values.seed === undefined ? Number(values.seeds) : 1
@@ -67,13 +60,13 @@ function orUnhandled<T>(run: Promise<T>): Promise<T> {
 
 for (const [kind, run] of Object.entries(kinds)) {
   if (values.kind !== undefined && values.kind !== kind) continue
-  const count = values.kind === undefined && kind in clusterKinds ? Math.ceil(seedCount / 10) : seedCount
   const start = performance.now()
   const sums: Record<string, number> = {}
   let failedOfKind = 0
-  for (let seed = first; seed < first + count; seed++) {
+  for (let seed = first; seed < first + seedCount; seed++) {
     try {
       const report = await orUnhandled(run(seed, values.seed === undefined ? undefined : print))
+      if (values.verbose) print(`${kind}, seed ${seed}: ok ${JSON.stringify(report)}`)
       for (const [name, value] of Object.entries(report)) sums[name] = (sums[name] ?? 0) + value
     } catch (error) {
       failedOfKind++
@@ -84,6 +77,6 @@ for (const [kind, run] of Object.entries(kinds)) {
   failed += failedOfKind
   const totals = Object.entries(sums).map(([name, value]) => `${value} ${name}`)
   const seconds = ((performance.now() - start) / 1000).toFixed(1)
-  print(`${kind}: ${count} seeds from ${first}, ${failedOfKind} failed; ${totals.join(', ')}; ${seconds} s`)
+  print(`${kind}: ${seedCount} seeds from ${first}, ${failedOfKind} failed; ${totals.join(', ')}; ${seconds} s`)
 }
 process.exitCode = failed > 0 ? 1 : 0

@@ -3,10 +3,12 @@
 
 import { strict as assert } from 'node:assert'
 import type { Broker } from '../../broker/broker.ts'
+import type { Disk } from '../../host/disk.ts'
+import type { Host } from '../../host/host.ts'
+import { logLine } from '../../host/logging/log-line.ts'
 import type { Address } from '../../host/network.ts'
-import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { LogEvent } from '../../host/simulated/logger.ts'
 import { SimulatedCluster } from '../broker/cluster.ts'
-import { creatableTopic, type Placement } from './placement.ts'
 
 export type Outage = 'crash' | 'kill' | 'stop'
 
@@ -18,12 +20,36 @@ export interface PartitionState {
   readonly isr: readonly number[]
 }
 
+interface LogEntry {
+  readonly source: string
+  readonly event: LogEvent
+}
+
+const NO_SPACE = /no space left/
+/** All that a broker learns of a full disk under the dead letter topic. */
+const DEAD_LETTER_REFUSED = /dead letters cannot be written; retrying .*KAFKA_STORAGE_ERROR/
+
 export class FaultyCluster extends SimulatedCluster {
   readonly #states = new Map<number, 'starting' | 'running' | 'stopping' | 'down'>()
   readonly #failures: unknown[] = []
+  readonly #log: LogEntry[] = []
 
   get nodeIds(): number[] {
     return [...this.#states.keys()]
+  }
+
+  /** The nodes whose disk may be replaced: node 1 holds the only copy of the metadata log. */
+  get replaceableNodeIds(): number[] {
+    return this.nodeIds.filter((id) => id !== 1)
+  }
+
+  /** The names of all machines but the clients'. */
+  get machines(): string[] {
+    return this.nodeIds.map((id) => `node${id}`)
+  }
+
+  get clientHost(): Host {
+    return this.simulation.node('client').host
   }
 
   get bootstrap(): Address[] {
@@ -36,9 +62,11 @@ export class FaultyCluster extends SimulatedCluster {
 
   /** Starts those of the nodes that are down, and runs the simulation until all of them serve clients. */
   async startAll(ids: readonly number[] = this.nodeIds): Promise<void> {
-    await this.runUntil(() => ids.every((id) => this.stateOf(id) !== 'stopping'))
-    for (const id of ids) this.beginStart(id)
-    await this.runUntil(() => ids.every((id) => this.stateOf(id) === 'running'))
+    while (ids.some((id) => this.stateOf(id) !== 'running')) {
+      for (const id of ids) this.beginStart(id)
+      const states = () => ids.map((id) => this.stateOf(id))
+      await this.runUntil(() => states().includes('down') || states().every((state) => state === 'running'))
+    }
   }
 
   /** Does nothing unless the node is down. */
@@ -51,7 +79,8 @@ export class FaultyCluster extends SimulatedCluster {
       this.#states.set(id, 'running')
       void broker.failure.then(this.#fail)
     }
-    this.launch(id).then(onStarted, this.#fail)
+    this.node(id).logger.onEvent = (event) => this.#onLogged(id, event)
+    this.launch(id).then(onStarted, (error) => this.#onExit(id, error))
   }
 
   /** A node that is starting or stopping is killed instead of being stopped cleanly. */
@@ -59,12 +88,25 @@ export class FaultyCluster extends SimulatedCluster {
     this.note(`${outage} node ${id}`)
     if (outage === 'stop' && this.stateOf(id) === 'running') {
       this.#states.set(id, 'stopping')
+      this.node(id).resume()
       const stopped = this.brokers.get(id)!.stop()
-      stopped.then(() => this.#states.set(id, 'down'), this.#fail)
+      stopped.then(
+        () => this.#states.set(id, 'down'),
+        (error) => this.#onExit(id, error),
+      )
       return
     }
     this.node(id)[outage === 'crash' ? 'crash' : 'kill']()
     this.#states.set(id, 'down')
+  }
+
+  /** The node loses power, and gets an empty disk. */
+  wipe(id: number): void {
+    this.takeDown(id, 'crash')
+    this.note(`wipe node ${id}`)
+    const { disk } = this.node(id).restart()
+    removeContents(disk, '/data')
+    disk.syncDirectory('/data')
   }
 
   async runUntil(isDone: () => boolean, limitMs = 60_000): Promise<void> {
@@ -72,40 +114,55 @@ export class FaultyCluster extends SimulatedCluster {
     if (this.#failures.length > 0) throw this.#failures[0]
   }
 
-  /** Except for a full disk, no injected fault is a reason for a broker to fail or to log an error. */
+  /** Runs the simulation until the promise settles, and returns or throws its outcome. */
+  async runUntilSettled<T>(promise: Promise<T>): Promise<T> {
+    let isSettled = false
+    const onSettled = () => {
+      isSettled = true
+    }
+    promise.then(onSettled, onSettled)
+    await this.runUntil(() => isSettled)
+    return promise
+  }
+
+  /** A rejection of this promise fails the run. */
+  watch(promise: Promise<unknown>): void {
+    promise.catch(this.#fail)
+  }
+
   check(): void {
     if (this.#failures.length > 0) throw this.#failures[0]
-    const lines = this.log()
-    const errors = lines.filter(
-      (line) => / ERROR (?!.*no space left)/.test(line) && !isAboutDeletedReplica(line, lines),
-    )
-    assert.deepEqual(errors, [], 'no broker logs an error')
   }
 
   note(event: string): void {
-    this.simulation.node('faults').logger.info(`simulation: ${event}`)
+    const timeMs = this.simulation.nowMs
+    this.#log.push({ source: 'simulation', event: { timeMs, level: 'info', message: event, fields: {} } })
   }
 
-  /** The lines of all nodes and the injected faults, in order of time. */
+  countLogged(message: string): number {
+    return this.#log.filter(({ event }) => event.message === message).length
+  }
+
+  /** The lines of all nodes and the injected faults, stamped with virtual time because the nodes' clocks differ. */
   log(): string[] {
-    const names = ['faults', ...this.nodeIds.map((id) => `node${id}`)]
-    const lines = names.flatMap((name) => {
-      const { logger } = this.simulation.node(name)
-      return logger.lines().map((line) => ({ time: line.slice(0, line.indexOf(' ')), text: `${name} ${line}` }))
-    })
-    return lines.sort((a, b) => a.time.localeCompare(b.time)).map(({ text }) => text)
+    return this.#log.map(lineOf)
   }
 
-  /** Creates the topics of the three coordinators, each with one partition. */
-  async createCoordinatorTopics(placement: Placement): Promise<void> {
-    const policies = { __consumer_offsets: 'compact', __transaction_state: 'compact', __share_group_state: 'delete' }
-    const topics = Object.entries(policies).map(([name, value]) => {
-      return { ...creatableTopic(name, 1, placement), configs: [{ name: 'cleanup.policy', value }] }
-    })
-    const client = await this.connect(1)
-    const response = await client.request('CreateTopics', 7, { topics, timeoutMs: 30_000, validateOnly: false })
-    client.close()
-    for (const { name, errorCode } of response.topics) assert.equal(errorCode, ErrorCode.NONE, `${name} is created`)
+  /** Except for a full disk, no injected fault is a reason for an error or for the loss of committed records. */
+  #onLogged(id: number, event: LogEvent): void {
+    const entry = { source: `node${id}`, event: { ...event, timeMs: this.simulation.nowMs } }
+    this.#log.push(entry)
+    if (event.level !== 'error' && !event.message.startsWith('log truncated below its high watermark')) return
+    const line = lineOf(entry)
+    if (NO_SPACE.test(line) || DEAD_LETTER_REFUSED.test(line) || isAboutDeletedReplica(line, this.log())) return
+    this.#fail(new assert.AssertionError({ message: `a broker logs: ${line}` }))
+  }
+
+  /** A full disk may fail a start or a clean stop, which ends the process. */
+  #onExit(id: number, error: unknown): void {
+    if (!NO_SPACE.test(String(error))) this.#fail(error)
+    this.note(`node ${id} exits: ${error}`)
+    this.takeDown(id, 'kill')
   }
 
   /** All partitions, as node 1 knows them. */
@@ -138,6 +195,20 @@ export async function withCluster<Report>(
   } catch (error) {
     for (const line of cluster.log()) onLog?.(line)
     throw error
+  }
+}
+
+function lineOf({ source, event }: LogEntry): string {
+  return `${source} ${logLine(event.timeMs, event.level, event.message, event.fields)}`
+}
+
+function removeContents(disk: Disk, directory: string): void {
+  for (const { name, isDirectory } of disk.list(directory)) {
+    const path = `${directory}/${name}`
+    if (isDirectory) {
+      removeContents(disk, path)
+      disk.removeDirectory(path)
+    } else disk.remove(path)
   }
 }
 

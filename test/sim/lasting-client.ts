@@ -6,7 +6,12 @@ import type { ApiName, RequestInputOf, ResponseOf } from '../../protocol/apis.ts
 import { type Bootstrap, connectTo, type Requester } from './routing-client.ts'
 
 /** As real clients wait between two attempts. */
-export const retryMs = 50
+const retryMs = 50
+
+/** Decides when a client takes its next step or retries. */
+export interface Pace {
+  later(run: () => void): void
+}
 
 export interface ClientSetting {
   readonly name: string
@@ -17,6 +22,8 @@ export interface ClientSetting {
    * it knows but the last batch of each producer.
    */
   readonly mayBeKafka?: boolean
+  /** Without it the client works at full speed. */
+  readonly pace?: Pace | undefined
 }
 
 /** The client goes on by beginning anew. */
@@ -29,15 +36,17 @@ export abstract class LastingClient {
   /** The first that the broker did and must not. */
   fault: unknown = null
   protected readonly mayBeKafka: boolean
+  protected readonly pace: Pace | undefined
   readonly #broker: Bootstrap
   #isConnecting = false
   #isStopped = false
 
-  constructor({ name, host, broker, mayBeKafka = false }: ClientSetting) {
+  constructor({ name, host, broker, mayBeKafka = false, pace }: ClientSetting) {
     this.name = name
     this.host = host
     this.#broker = broker
     this.mayBeKafka = mayBeKafka
+    this.pace = pace
   }
 
   start(): void {
@@ -106,7 +115,8 @@ export abstract class LastingClient {
   }
 
   protected later(run: () => void): void {
-    this.host.timers.after(retryMs, run)
+    if (this.pace === undefined) this.host.timers.after(retryMs, run)
+    else this.pace.later(run)
   }
 
   protected abstract onConnected(client: Requester): void

@@ -34,7 +34,12 @@ export abstract class PartitionReader extends LastingClient {
     const fetchOffset = BigInt(this.nextOffset)
     const partitions = [{ partition: this.partition, fetchOffset, partitionMaxBytes: 1 << 20 }]
     const request = {
-      ...{ maxWaitMs: 500, minBytes: 1, maxBytes: 1 << 20, isolationLevel: this.isolationLevel },
+      ...{
+        maxWaitMs: this.pace === undefined ? 500 : 2000,
+        minBytes: 1,
+        maxBytes: 1 << 20,
+        isolationLevel: this.isolationLevel,
+      },
       ...{ sessionId: 0, sessionEpoch: -1, forgottenTopicsData: [], rackId: '' },
       topics: [{ topic: this.#topic, partitions }],
     }
@@ -49,7 +54,8 @@ export abstract class PartitionReader extends LastingClient {
       // After a change of leader, the high watermark of a replica may lag behind what another one has served.
       if (this.isInCluster && !fetched.records?.length) return this.#fetch(client)
       this.take(fetched)
-      this.#fetch(client)
+      if (this.pace === undefined) this.#fetch(client)
+      else this.later(() => this.#fetch(client))
     })
   }
 }

@@ -15,11 +15,11 @@ export function creatableTopic(name: string, partitionCount: number, placement?:
   return { name, numPartitions: -1, replicationFactor: -1, assignments, configs }
 }
 
-/** Every partition is on all nodes, and each call prefers the next node as the leader. */
-export function rotatingPlacement(nodeIds: readonly number[], firstIndex: number): Placement {
+/** Each call prefers the next node as the leader. */
+export function rotatingPlacement(nodeIds: readonly number[], firstIndex: number, replicaCount: number): Placement {
   let count = firstIndex
   return () => {
     const index = count++ % nodeIds.length
-    return [...nodeIds.slice(index), ...nodeIds.slice(0, index)]
+    return [...nodeIds.slice(index), ...nodeIds.slice(0, index)].slice(0, replicaCount)
   }
 }

@@ -6,7 +6,7 @@ import { strict as assert } from 'node:assert'
 import type { SeededRandom } from '../../host/simulated/random.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
-import { type ClientSetting, LastingClient, retryMs } from './lasting-client.ts'
+import { type ClientSetting, LastingClient } from './lasting-client.ts'
 import type { Requester } from './routing-client.ts'
 
 const maxInFlight = 5
@@ -63,7 +63,7 @@ export class LastingProducer extends LastingClient {
   #nextSequence = 0
   #sentCount = 0
   #hasFailed = false
-  #idleUntilMs = 0
+  #isIdle = false
   #wantsMore = true
 
   constructor(setting: ClientSetting & ProducerSetting) {
@@ -87,7 +87,7 @@ export class LastingProducer extends LastingClient {
   protected onConnected(client: Requester): void {
     this.#sentCount = 0
     this.#hasFailed = false
-    this.#idleUntilMs = 0
+    this.#isIdle = false
     if (!this.isIdempotent || this.#producerId >= 0n) {
       this.#send(client)
       return
@@ -110,12 +110,14 @@ export class LastingProducer extends LastingClient {
     while (this.#sentCount < (this.mayBeKafka ? 1 : maxInFlight)) {
       let batch = this.#pending[this.#sentCount]
       if (batch === undefined) {
-        if (!this.#wantsMore || this.host.clock.monotonic() < this.#idleUntilMs) return
+        if (!this.#wantsMore || this.#isIdle) return
         // Not always at full speed: an idle moment changes what shares a sync.
-        if (this.#random.chance(0.3)) {
-          // A cluster runs through many virtual seconds of timeouts, which would be slow to simulate at full speed.
-          if (this.isInCluster) this.#idleUntilMs = this.host.clock.monotonic() + retryMs
-          this.later(() => this.#send(client))
+        if (this.#random.chance(this.pace === undefined ? 0.3 : 0.45)) {
+          this.#isIdle = this.pace !== undefined
+          this.later(() => {
+            this.#isIdle = false
+            this.#send(client)
+          })
           return
         }
         batch = this.#nextBatch()

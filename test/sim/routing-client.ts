@@ -50,7 +50,8 @@ const DESTINATIONS: { readonly [Name in ApiName]?: (request: RequestInputOf<Name
   AddOffsetsToTxn: ({ transactionalId }) => coordinator(TRANSACTION, transactionalId),
   EndTxn: ({ transactionalId }) => coordinator(TRANSACTION, transactionalId),
   TxnOffsetCommit: ({ groupId }) => coordinator(GROUP, groupId),
-  OffsetFetch: ({ groupId }) => coordinator(GROUP, groupId),
+  OffsetCommit: ({ groupId }) => coordinator(GROUP, groupId),
+  OffsetFetch: ({ groupId, groups }) => coordinator(GROUP, groups?.[0]?.groupId ?? groupId),
   ShareGroupHeartbeat: ({ groupId }) => coordinator(GROUP, groupId),
   DescribeShareGroupOffsets: ({ groups }) => coordinator(GROUP, groups?.[0]?.groupId),
 }

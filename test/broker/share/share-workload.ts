@@ -14,6 +14,7 @@ import type { Host } from '../../../host/host.ts'
 import type { SeededRandom } from '../../../host/simulated/random.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { fetchedRecords } from '../../sim/fetched.ts'
+import type { Pace } from '../../sim/lasting-client.ts'
 import { creatableTopic, type Placement } from '../../sim/placement.ts'
 import { type Bootstrap, connectTo, type Requester } from '../../sim/routing-client.ts'
 import { batchOf } from '../harness.ts'
@@ -22,7 +23,6 @@ import { batch, type Delivered, ShareMember } from './harness.ts'
 export const TOPIC = 'q'
 export const DEAD_LETTERS = 'dlq.q'
 const GROUP = 'g'
-const WORKERS = 20
 const RECORDS_A_BATCH = 50
 const HEARTBEAT_MS = 3_000
 
@@ -59,11 +59,24 @@ export interface ShareWorkloadReport {
   readonly faults: readonly string[]
 }
 
+export interface ShareWorkloadSize {
+  readonly partitionCount: number
+  readonly workerCount: number
+  /** Until `finish`, the workers take a few records at a time, at this pace. */
+  readonly pace?: Pace
+}
+
+const FULL_SIZE: ShareWorkloadSize = { partitionCount: 4, workerCount: 20 }
+const FEW_RECORDS = { maxRecords: 4, batchSize: 4, shareAcquireMode: 1 }
+const MANY_RECORDS = { maxRecords: 60, batchSize: 20 }
+
 export class ShareWorkload {
   readonly #host: Host
   readonly #broker: Bootstrap
   readonly #random: Pick<SeededRandom, 'below'>
   readonly #partitionCount: number
+  readonly #workerCount: number
+  #pace: Pace | undefined
   #topicId = ''
   #recordCount = 0
   /** How often each record was accepted by an acknowledgement that was answered. */
@@ -76,8 +89,10 @@ export class ShareWorkload {
   #isOver = false
   #workers: Promise<void>[] = []
 
-  constructor(host: Host, broker: Bootstrap, random: Pick<SeededRandom, 'below'>, partitionCount = 4) {
-    this.#partitionCount = partitionCount
+  constructor(host: Host, broker: Bootstrap, random: Pick<SeededRandom, 'below'>, size = FULL_SIZE) {
+    this.#partitionCount = size.partitionCount
+    this.#workerCount = size.workerCount
+    this.#pace = size.pace
     this.#host = host
     this.#broker = broker
     this.#random = random
@@ -86,6 +101,11 @@ export class ShareWorkload {
   /** So far, in all. */
   get deliveries(): number {
     return this.#deliveries
+  }
+
+  /** The violations found so far. */
+  get faults(): readonly string[] {
+    return this.#faults
   }
 
   /** Creates the topic, configures the group and starts the workers. A placement also covers the dead letter topic. */
@@ -101,7 +121,7 @@ export class ShareWorkload {
       await client.send('IncrementalAlterConfigs', 1, { resources, validateOnly: false })
       await client.send('FindCoordinator', 6, { key: '', keyType: 0, coordinatorKeys: [GROUP] })
     })
-    this.#workers = Array.from({ length: WORKERS }, () => this.#work())
+    this.#workers = Array.from({ length: this.#workerCount }, () => this.#work())
   }
 
   /** As many records more, durable. */
@@ -126,6 +146,7 @@ export class ShareWorkload {
 
   /** Waits until the group is done with all records, for as long as this; then what came of each. */
   async finish(patienceMs: number): Promise<ShareWorkloadReport> {
+    this.#pace = undefined
     const giveUpAt = this.#host.clock.monotonic() + patienceMs
     let lag = await this.#lag()
     while (lag !== 0 && this.#host.clock.monotonic() < giveUpAt) {
@@ -180,7 +201,9 @@ export class ShareWorkload {
           continue
         }
       }
-      const { response, records } = await member.fetch({ maxRecords: 60, batchSize: 20, maxWaitMs: 300 })
+      if (this.#pace !== undefined) await this.#pause(0)
+      const amount = this.#pace === undefined ? MANY_RECORDS : FEW_RECORDS
+      const { response, records } = await member.fetch({ ...amount, maxWaitMs: 300 })
       if (response.errorCode !== ErrorCode.NONE) throw new Error(`fetch: ${response.errorCode}`)
       this.#deliveries += records.length
       for (const { value, deliveryCount } of records) {
@@ -281,6 +304,6 @@ export class ShareWorkload {
   }
 
   #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => this.#host.timers.after(ms, resolve))
+    return new Promise((resolve) => (this.#pace ? this.#pace.later(resolve) : this.#host.timers.after(ms, resolve)))
   }
 }

@@ -1,11 +1,9 @@
 // Keeps deleting a partition's records up to the last one acknowledged, so that a follower that was away finds the
 // leader's log start beyond its own end, and often inside a batch.
 
-import { type ClientSetting, LastingClient } from './lasting-client.ts'
-import type { LastingProducer } from './producer.ts'
-import type { Requester } from './routing-client.ts'
-
-const INTERVAL_MS = 400
+import { type ClientSetting, LastingClient } from '../lasting-client.ts'
+import type { LastingProducer } from '../producer.ts'
+import type { Requester } from '../routing-client.ts'
 
 export class RecordDeleter extends LastingClient {
   /** No request has asked to delete this offset or a later one. */
@@ -25,7 +23,7 @@ export class RecordDeleter extends LastingClient {
     this.keptOffset = last === undefined ? 0 : last.baseOffset + last.values.length - 1
     const partitions = [{ partitionIndex: this.#producer.partition, offset: BigInt(this.keptOffset) }]
     this.ask(client, 'DeleteRecords', 2, { topics: [{ name: this.#topic, partitions }], timeoutMs: 100 }, () => {
-      this.host.timers.after(INTERVAL_MS, () => this.reconnect(client))
+      this.reconnect(client)
     })
   }
 }

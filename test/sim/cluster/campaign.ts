@@ -1,0 +1,188 @@
+// One run of the cluster campaign. The seed chooses the cluster, a workload and a few kinds of fault. Few kinds in a
+// run repeat and overlap more often than all kinds would, which is what reaches rare states (swarm testing).
+//
+//   start ──▶ ( burst of requests ─ fault ─ wait ─ end some faults ─ wait ) … ──▶ end all faults ──▶ drain ──▶ verify
+
+import { strict as assert } from 'node:assert'
+import { SeededRandom } from '../../../host/simulated/random.ts'
+import { WORKLOAD_PROPERTIES } from '../../broker/share/share-workload.ts'
+import { FaultyCluster, withCluster } from '../faulty-cluster.ts'
+import { rotatingPlacement } from '../placement.ts'
+import * as faults from './faults.ts'
+import { startOffsets } from './offsets.ts'
+import { BurstPace } from './pace.ts'
+import { startRecords, startTrimmedRecords } from './records.ts'
+import { type CommittedLogs, ReplicaAudit } from './replica-audit.ts'
+import { startShareGroup } from './share.ts'
+import { startTransactions } from './transactions.ts'
+import type { StartWorkload, Workload } from './workload.ts'
+
+/** A seed draws a row in proportion to its weight. */
+export type Choices<T> = Readonly<Record<string, readonly [weight: number, value: T]>>
+
+export const WORKLOADS: Choices<StartWorkload> = {
+  records: [9, startRecords],
+  trimmed: [2, startTrimmedRecords],
+  offsets: [3, startOffsets],
+  transactions: [3, startTransactions],
+  share: [3, startShareGroup],
+}
+
+export const FAULTS: Choices<faults.Fault> = {
+  outage: [6, faults.outage],
+  blackout: [2, faults.blackout],
+  pause: [2, faults.pause],
+  partition: [5, faults.partition],
+  delay: [3, faults.delay],
+  resets: [1, faults.resets],
+  clockJump: [1, faults.clockJump],
+  fullDisk: [2, faults.fullDisk],
+  slowDisk: [2, faults.slowDisk],
+  wipe: [1, faults.wipe],
+  reassignment: [2, faults.reassignment],
+  preferredElection: [1, faults.preferredElection],
+}
+
+export interface CampaignOptions {
+  readonly workloads?: Choices<StartWorkload>
+  readonly faults?: Choices<faults.Fault>
+  /** Broker properties that override the campaign's own. */
+  readonly properties?: Readonly<Record<string, string>>
+  /** Gets the log of all nodes and the injected faults if the run fails. */
+  readonly onLog?: ((line: string) => void) | undefined
+}
+
+const SESSION_TIMEOUT_MS = 1000
+/** The virtual time that the cluster may take to recover once all faults have ended. */
+const RECOVERY_LIMIT_MS = 60_000
+
+/** Returns counts of what happened. Throws if a check fails. */
+export function runCampaign(seed: number, options: CampaignOptions = {}): Promise<Record<string, number>> {
+  const random = new SeededRandom(-seed)
+  const cluster = new FaultyCluster({ ...brokerProperties(random), ...options.properties }, seed)
+  return withCluster(cluster, options.onLog, async () => {
+    const { simulation } = cluster
+    simulation.network.latencyMs = [0.05, random.pick([0.3, 2, 15])]
+    await cluster.startAll(random.chance(0.15) ? [1, 2, 3, 4] : [1, 2, 3])
+    const replicationFactor = random.pick([3, 3, 3, 3, 3, 3, 3, 3, 2, 1])
+    const placement = rotatingPlacement(cluster.nodeIds, random.below(4), replicationFactor)
+    const pace = new BurstPace(simulation)
+    const [name, start] = draw(options.workloads ?? WORKLOADS, random)
+    cluster.note(`workload ${name}, replication factor ${replicationFactor}`)
+    const workload = await start({ cluster, placement, pace })
+    const partitions = await cluster.partitions()
+    const audit = new ReplicaAudit(cluster, partitions, (topic) => workload.keptOffset?.(topic) ?? 0)
+    const target = { cluster, random, partitions, mayDestroyCopy: replicationFactor > 1 }
+    try {
+      const injected = await injectFaults(target, options.faults ?? FAULTS, pace, audit, workload)
+      await retry(cluster, async () => whyNotInSync(cluster))
+      await workload.drain()
+      const logs = await retry(cluster, async () => (await whyNotInSync(cluster)) ?? readAll(cluster, audit))
+      const truncations = cluster.countLogged("log truncated to match the leader's")
+      return { ...injected, truncations, ...workload.verify(logs), events: simulation.eventCount }
+    } finally {
+      // What a client has found says more than the timeout that it causes.
+      workload.check()
+    }
+  })
+}
+
+/** Short timeouts and intervals, so that faults meet them. */
+function brokerProperties(random: SeededRandom): Record<string, string> {
+  return {
+    ...WORKLOAD_PROPERTIES,
+    'min.insync.replicas': '2',
+    'offsets.topic.num.partitions': '1',
+    'transaction.state.log.num.partitions': '1',
+    'share.coordinator.state.topic.num.partitions': '1',
+    'transaction.abort.timed.out.transaction.cleanup.interval.ms': '1000',
+    'broker.heartbeat.interval.ms': '400',
+    'broker.session.timeout.ms': String(SESSION_TIMEOUT_MS),
+    'replica.lag.time.max.ms': random.pick(['700', '700', '2000']),
+    'replica.socket.timeout.ms': random.pick(['1000', '5000']),
+    'replica.fetch.max.bytes': random.pick(['1', '1048576', '1048576']),
+    'replica.high.watermark.checkpoint.interval.ms': random.pick(['700', '5000']),
+    'log.flush.offset.checkpoint.interval.ms': random.pick(['900', '60000']),
+    'log.message.timestamp.after.max.ms': String(3 * faults.MAX_CLOCK_SKEW_MS),
+    // Replicas are compared byte for byte, and each would compact at a time of its own.
+    'log.cleaner.backoff.ms': '3600000',
+    'log.roll.ms': random.pick(['1000', '86400000', '86400000']),
+    'num.replica.fetchers': random.pick(['1', '1', '2']),
+    'milena.journal.size': random.pick(['0', '65536']),
+    'milena.journal.after.syncs': random.pick(['0', '5']),
+    'metadata.log.max.record.bytes.between.snapshots': random.pick(['1000', '1000000']),
+  }
+}
+
+/** Returns how many faults of each kind were injected. All have ended, and all nodes run. */
+async function injectFaults(
+  target: faults.Target,
+  choices: Choices<faults.Fault>,
+  pace: BurstPace,
+  audit: ReplicaAudit,
+  workload: Workload,
+): Promise<Record<string, number>> {
+  const { cluster, random } = target
+  const { simulation } = cluster
+  const kinds = Array.from({ length: random.between(2, 4) }, () => draw(choices, random))
+  const counts: Record<string, number> = {}
+  const active = new Set<() => void>()
+  const repair = (chance: number) => {
+    for (const end of active) if (random.chance(chance) && active.delete(end)) end()
+    for (const id of cluster.nodeIds) if (random.chance(chance)) cluster.beginStart(id)
+  }
+  // Either the next step meets the reaction to this one, or the timeouts expire first.
+  const wait = async () => {
+    if (random.chance(0.5)) await simulation.run(SESSION_TIMEOUT_MS * (0.5 + 1.2 * random.fraction()))
+    await pace.burst(random.between(0, 120))
+  }
+  await pace.burst(random.between(0, 200))
+  for (let left = random.between(3, 7); left > 0; left--) {
+    const [name, inject] = random.pick(kinds)
+    counts[name] = (counts[name] ?? 0) + 1
+    const end = inject(target)
+    if (end !== undefined) active.add(end)
+    await wait()
+    if (random.chance(0.3)) continue
+    audit.sample(random.pick(cluster.nodeIds))
+    repair(0.7)
+    await wait()
+    cluster.check()
+    workload.check()
+  }
+  cluster.note('all faults end')
+  repair(1)
+  // No clock goes back, which would put off transaction timeouts by as much.
+  if ('clockJump' in counts) for (const id of cluster.nodeIds) cluster.node(id).clockSkewMs = faults.MAX_CLOCK_SKEW_MS
+  await cluster.startAll()
+  return counts
+}
+
+async function whyNotInSync(cluster: FaultyCluster): Promise<string | undefined> {
+  const partitions = await cluster.partitions()
+  const lagging = partitions.filter(({ leaderId, replicas, isr }) => leaderId < 0 || isr.length < replicas.length)
+  return lagging.length > 0 ? `not in sync: ${JSON.stringify(lagging)}` : undefined
+}
+
+async function readAll(cluster: FaultyCluster, audit: ReplicaAudit): Promise<CommittedLogs | string> {
+  return audit.readAll(await cluster.partitions())
+}
+
+/** Repeats an attempt for as long as it returns a reason. */
+async function retry<T>(cluster: FaultyCluster, attempt: () => Promise<T | string>): Promise<T> {
+  const { simulation } = cluster
+  const endMs = simulation.nowMs + RECOVERY_LIMIT_MS
+  for (let pauseMs = 100; ; pauseMs *= 1.5) {
+    const result = await attempt()
+    if (typeof result !== 'string') return result
+    cluster.check()
+    assert.ok(simulation.nowMs < endMs, `no progress after the last fault: ${result}`)
+    await simulation.run(pauseMs)
+  }
+}
+
+function draw<T>(choices: Choices<T>, random: SeededRandom): readonly [name: string, value: T] {
+  return random.pick(
+    Object.entries(choices).flatMap(([name, [weight, value]]) => Array(weight).fill([name, value] as const)),
+  )
+}

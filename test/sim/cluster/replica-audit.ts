@@ -1,0 +1,159 @@
+// Reads each replica up to its own high watermark (KIP-392). A batch that any replica has ever served is committed: no
+// replica may serve another batch at its offset, and in the end all replicas hold it.
+
+import { strict as assert } from 'node:assert'
+import type { ResponseOf } from '../../../protocol/apis.ts'
+import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
+import { batchLastOffset, viewOf } from '../../../protocol/records/batch.ts'
+import { BatchCursor } from '../../../protocol/records/cursor.ts'
+import type { FaultyCluster, PartitionState } from '../faulty-cluster.ts'
+import { connectTo, type Requester } from '../routing-client.ts'
+
+/** The batches of each partition, by `topic-partition`. */
+export type CommittedLogs = ReadonlyMap<string, Uint8Array>
+
+type PartitionId = Pick<PartitionState, 'topic' | 'partition'>
+type Fetched = ResponseOf<'Fetch'>['responses'][number]['partitions'][number]
+
+/** What has been read of one replica. */
+interface Reading extends PartitionId {
+  offset: number
+  readonly batches: Uint8Array[]
+  readonly abortedTransactions: Set<string>
+  last: Fetched | null
+}
+
+const READ_UNCOMMITTED = 0
+const READ_COMMITTED = 1
+
+export class ReplicaAudit {
+  readonly #cluster: FaultyCluster
+  readonly #keptOffset: (topic: string) => number
+  /** By partition and base offset. */
+  readonly #served = new Map<string, Map<number, { bytes: Uint8Array; lastOffset: number; nodeId: number }>>()
+  /** By node id. */
+  readonly #samples = new Map<number, Reading[]>()
+
+  constructor(cluster: FaultyCluster, partitions: readonly PartitionId[], keptOffset: (topic: string) => number) {
+    this.#cluster = cluster
+    this.#keptOffset = keptOffset
+    for (const partition of partitions) this.#served.set(nameOf(partition), new Map())
+    for (const id of cluster.nodeIds) this.#samples.set(id, partitions.map(newReading))
+  }
+
+  /** Begins to read what a node has added since its last sample. The node may be in any state. */
+  sample(nodeId: number): void {
+    const readings = this.#samples.get(nodeId)!
+    this.#cluster.watch(this.#read(nodeId, readings, READ_UNCOMMITTED))
+  }
+
+  /** Reads all replicas from their start. Returns a reason instead while they may still be converging. */
+  async readAll(partitions: readonly PartitionState[]): Promise<CommittedLogs | string> {
+    const cluster = this.#cluster
+    const byNode = cluster.nodeIds.map((id) => {
+      return { id, readings: partitions.filter(({ replicas }) => replicas.includes(id)).map(newReading) }
+    })
+    await cluster.runUntilSettled(
+      Promise.all(byNode.map(({ id, readings }) => this.#read(id, readings, READ_COMMITTED))),
+    )
+    const firsts = new Map<string, Reading>()
+    for (const { id, readings } of byNode) {
+      for (const reading of readings) {
+        const name = nameOf(reading)
+        const first = firsts.get(name) ?? reading
+        firsts.set(name, first)
+        const problem = this.#problemOf(reading, first)
+        if (problem !== null) return `${name} on node ${id} ${problem}`
+        const aborted = [reading, first].map(({ abortedTransactions }) => [...abortedTransactions].sort())
+        assert.deepEqual(aborted[0], aborted[1], `the replicas of ${name} list the same aborted transactions`)
+      }
+    }
+    return new Map(Array.from(firsts, ([name, { batches }]) => [name, Buffer.concat(batches)]))
+  }
+
+  #problemOf(reading: Reading, other: Reading): string | null {
+    const { last, offset } = reading
+    if (last === null) return 'gives no response'
+    if (last.errorCode !== ErrorCode.NONE) return `fails with ${errorName(last.errorCode)}`
+    if (last.lastStableOffset !== last.highWatermark) return `has an open transaction at ${last.lastStableOffset}`
+    if (offset < last.highWatermark) return `is readable only up to ${offset} of ${last.highWatermark}`
+    const servedEnd = Math.max(
+      0,
+      ...Array.from(this.#served.get(nameOf(reading))!.values(), (one) => one.lastOffset + 1),
+    )
+    if (offset < servedEnd) return `ends at ${offset}, although offsets up to ${servedEnd} were served`
+    return offset === other.offset ? null : `ends at ${offset}, and another replica at ${other.offset}`
+  }
+
+  async #read(nodeId: number, readings: readonly Reading[], isolationLevel: number): Promise<void> {
+    if (readings.length === 0) return
+    const client = await this.#connect(nodeId)
+    for (let left = readings; client !== null && left.length > 0; ) {
+      for (const reading of left) reading.offset = Math.max(reading.offset, this.#keptOffset(reading.topic))
+      const offsets = left.map(({ offset }) => offset)
+      const response = await client.send('Fetch', 11, fetchRequest(left, isolationLevel))
+      if (response === null) break
+      left = left.filter((reading, index) => {
+        // Another sample of this node may have overtaken this one.
+        if (reading.offset !== offsets[index]) return false
+        const partitions = response.responses.flatMap((one) => (one.topic === reading.topic ? one.partitions : []))
+        const fetched = partitions.find(({ partitionIndex }) => partitionIndex === reading.partition)!
+        this.#take(nodeId, reading, fetched)
+        return reading.offset > offsets[index]! && reading.offset < fetched.highWatermark
+      })
+    }
+    client?.close()
+  }
+
+  #connect(nodeId: number): Promise<Requester | null> {
+    const { clientHost, bootstrap, nodeIds } = this.#cluster
+    return connectTo(clientHost, bootstrap[nodeIds.indexOf(nodeId)]!, 'audit').catch(() => null)
+  }
+
+  #take(nodeId: number, reading: Reading, fetched: Fetched): void {
+    reading.last = fetched
+    for (const { producerId, firstOffset } of fetched.abortedTransactions ?? []) {
+      reading.abortedTransactions.add(`${producerId}@${firstOffset}`)
+    }
+    const name = nameOf(reading)
+    const served = this.#served.get(name)!
+    const records = fetched.records ?? new Uint8Array()
+    const view = viewOf(records)
+    const cursor = new BatchCursor()
+    cursor.reset(records, view, 0, records.length)
+    while (cursor.next()) {
+      const { baseOffset, position } = cursor
+      const bytes = records.subarray(position, position + cursor.size)
+      const lastOffset = batchLastOffset(view, position)
+      assert.ok(baseOffset <= reading.offset, `${name} on node ${nodeId} has no gap at ${reading.offset}`)
+      const first = served.get(baseOffset) ?? { bytes, lastOffset, nodeId }
+      served.set(baseOffset, first)
+      const what = `${name} on node ${nodeId} has the batch that node ${first.nodeId} served at ${baseOffset}`
+      assert.ok(Buffer.compare(first.bytes, bytes) === 0, what)
+      reading.batches.push(bytes)
+      reading.offset = lastOffset + 1
+    }
+  }
+}
+
+function nameOf({ topic, partition }: PartitionId): string {
+  return `${topic}-${partition}`
+}
+
+function newReading({ topic, partition }: PartitionId): Reading {
+  return { topic, partition, offset: 0, batches: [], abortedTransactions: new Set(), last: null }
+}
+
+function fetchRequest(readings: readonly Reading[], isolationLevel: number) {
+  const maxBytes = 1 << 20
+  const topics = Array.from(
+    Map.groupBy(readings, ({ topic }) => topic),
+    ([topic, ofTopic]) => ({
+      topic,
+      partitions: ofTopic.map(({ partition, offset }) => {
+        return { partition, fetchOffset: BigInt(offset), partitionMaxBytes: maxBytes }
+      }),
+    }),
+  )
+  return { maxWaitMs: 0, minBytes: 0, maxBytes, isolationLevel, topics, forgottenTopicsData: [], rackId: 'any' }
+}

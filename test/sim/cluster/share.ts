@@ -1,0 +1,29 @@
+// A share group (share-workload.ts): each record is accepted once or becomes a dead letter. The source partition, the
+// share state, the group and the dead letters change leaders independently.
+
+import { strict as assert } from 'node:assert'
+import { ShareWorkload } from '../../broker/share/share-workload.ts'
+import { createTopics, type Stage, type Workload } from './workload.ts'
+
+const RECORDS = 150
+const DRAIN_LIMIT_MS = 50_000
+
+export async function startShareGroup(stage: Stage): Promise<Workload> {
+  const { cluster, placement, pace } = stage
+  await createTopics(stage, { __consumer_offsets: 1, __share_group_state: 1 })
+  // One partition, because the routing client does not split a ShareFetch among leaders.
+  const size = { partitionCount: 1, workerCount: 2, pace }
+  const group = new ShareWorkload(cluster.clientHost, cluster.bootstrap, cluster.simulation.random.fork(), size)
+  await cluster.runUntilSettled(group.start(placement))
+  await cluster.runUntilSettled(group.produce(RECORDS))
+  await cluster.runUntil(() => group.deliveries > 0)
+  let counts: Record<string, number> = {}
+  return {
+    check: () => assert.deepEqual(group.faults, [], 'share acknowledgements are kept'),
+    async drain() {
+      const { accepted, deadLetters } = await cluster.runUntilSettled(group.finish(DRAIN_LIMIT_MS))
+      counts = { accepted, deadLetters }
+    },
+    verify: () => counts,
+  }
+}

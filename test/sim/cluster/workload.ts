@@ -1,0 +1,51 @@
+// What the cluster campaign needs of a workload. A new one is a row in the campaign's table.
+
+import { strict as assert } from 'node:assert'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { FaultyCluster } from '../faulty-cluster.ts'
+import type { ClientSetting, Pace } from '../lasting-client.ts'
+import { creatableTopic, type Placement } from '../placement.ts'
+import type { CommittedLogs } from './replica-audit.ts'
+
+export interface Stage {
+  readonly cluster: FaultyCluster
+  readonly placement: Placement
+  readonly pace: Pace
+}
+
+export interface Workload {
+  /** Throws what a client has found wrong so far. */
+  check(): void
+  /** The faults have ended. Runs the simulation until the clients have made progress and have nothing pending. */
+  drain(): Promise<void>
+  /** Compares what the clients were told with what all replicas hold. Returns counts for the report. */
+  verify(logs: CommittedLogs): Record<string, number>
+  /** Offsets of this topic below the one returned may have been deleted. */
+  keptOffset?(topic: string): number
+}
+
+/** Creates its topics on a healthy cluster, and starts its clients. */
+export type StartWorkload = (stage: Stage) => Promise<Workload>
+
+export function clientSetting({ cluster, pace }: Stage, name: string): ClientSetting {
+  return { name, host: cluster.clientHost, broker: cluster.bootstrap, pace }
+}
+
+const CLEANUP_POLICIES: Readonly<Record<string, string>> = {
+  __consumer_offsets: 'compact',
+  __transaction_state: 'compact',
+}
+
+/** Takes partition counts by topic name. Topics that exist already are left as they are. */
+export async function createTopics({ cluster, placement }: Stage, counts: Record<string, number>): Promise<void> {
+  const topics = Object.entries(counts).map(([name, count]) => {
+    const configs = [{ name: 'cleanup.policy', value: CLEANUP_POLICIES[name] ?? 'delete' }]
+    return { ...creatableTopic(name, count, placement), configs }
+  })
+  const client = await cluster.connect(1)
+  const response = await client.request('CreateTopics', 7, { topics, timeoutMs: 30_000, validateOnly: false })
+  client.close()
+  for (const { name, errorCode } of response.topics) {
+    if (errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) assert.equal(errorCode, ErrorCode.NONE, `${name} is created`)
+  }
+}
