@@ -1,7 +1,9 @@
 // Kafka's group configs (KIP-848, KIP-932, KIP-1071), each with the server property that stands in when a group has no
 // value of its own. A row with `doc` acts in Milena.
 
-import { boolean, int, list, long, offsetReset, string } from './config-row.ts'
+import { boolean, int, list, long, offsetReset, splitList, string } from './config-row.ts'
+
+const MAX_LABELS = 3
 
 export const groupConfigs = {
   'consumer.assignment.interval.ms': int(1000, {
@@ -28,6 +30,26 @@ export const groupConfigs = {
   }),
   'errors.deadletterqueue.topic.name': string('', {
     doc: 'Dead-letter topic for records that are rejected or exceed the delivery limit; empty disables it.',
+  }),
+  'milena.broadcast.enable': boolean(false, {
+    doc: 'Every subscriber of the share group, named by its `client.id`, gets every record.',
+  }),
+  'milena.delivery.limit': int(null, {
+    min: 1,
+    max: 100,
+    also: -1,
+    doc: 'Delivery attempts per record, or -1 for no limit. Replaces `share.delivery.count.limit`.',
+  }),
+  'milena.fifo.enable': boolean(false, {
+    doc: 'The share group gets no record of a partition while an earlier one is locked.',
+  }),
+  'milena.labels': list('', {
+    check: (text) => (splitList(text).length > MAX_LABELS ? `At most ${MAX_LABELS} labels are allowed` : null),
+    doc: 'The share group gets only records with these labels (`dms.tag` headers).',
+  }),
+  'milena.labels.match': string('or', {
+    values: ['and', 'or'],
+    doc: 'Whether a record needs all of `milena.labels` or any of them.',
   }),
   'share.assignment.interval.ms': int(1000, {
     server: 'group.share.assignment.interval.ms',

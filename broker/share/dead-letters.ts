@@ -11,7 +11,9 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { BatchBuilder } from '../../protocol/records/builder.ts'
 import { RECORDS } from '../../protocol/records/layout.ts'
+import { CAUSE_HEADER, isDeadLetterHeader } from '../../protocol/records/queue-headers.ts'
 import type { Partition } from '../replication/partition.ts'
+import type { Ending } from './in-flight-run.ts'
 import { type OffsetRange, SourceRecords } from './source-records.ts'
 
 export interface DeadLetter extends OffsetRange {
@@ -19,6 +21,7 @@ export interface DeadLetter extends OffsetRange {
   readonly partition: Partition
   readonly deliveryCount: number
   readonly reason: string
+  readonly ending: Ending
 }
 
 /** What is configured, read at each attempt. */
@@ -26,6 +29,7 @@ export interface DeadLetterSettings {
   /** The group's dead letter topic. */
   readonly topic: string
   readonly copiesRecords: boolean
+  readonly copiesHeaders: boolean
   /** The prefix that the cluster requires of dead letter topics. */
   readonly prefix: string
   readonly createsTopics: boolean
@@ -77,7 +81,7 @@ export class DeadLetters {
       try {
         checkSettings(settings)
         const target = await this.#target(settings.topic, partition.index)
-        next = await this.#append(letters, from, settings.copiesRecords ? sources : null, target)
+        next = await this.#append(letters, from, settings.copiesRecords ? sources : null, target, settings)
         pauseMs = FIRST_PAUSE_MS
       } catch (error) {
         if (pauseMs >= LOG_FROM_PAUSE_MS && this.#errors.take()) {
@@ -125,6 +129,7 @@ export class DeadLetters {
     from: Position,
     sources: SourceRecords | null,
     target: Target,
+    { copiesHeaders }: DeadLetterSettings,
   ): Promise<Position | null> {
     const builder = new BatchBuilder({ timestamp: this.#dependencies.host.clock.now() })
     const maxMessageBytes = this.#dependencies.maxMessageBytes(target.topic)
@@ -134,8 +139,11 @@ export class DeadLetters {
       const { offset } = next
       if (sources?.has(offset) === false) await sources.read(offset)
       const source = sources?.get(offset)
-      const headers = headersOf(letters[next.letter]!, offset)
-      const whole = { key: source?.key ?? null, value: source?.value ?? null, headers }
+      const letter = letters[next.letter]!
+      const headers = headersOf(letter, offset)
+      if (copiesHeaders) headers.push({ key: CAUSE_HEADER, value: encoder.encode(letter.ending) })
+      const copied = copiesHeaders ? (source?.headers.filter(({ key }) => !isDeadLetterHeader(key)) ?? []) : []
+      const whole = { key: source?.key ?? null, value: source?.value ?? null, headers: [...copied, ...headers] }
       // A record too large for the topic is written without its content, so that it does not block the others.
       const isTooLarge = RECORDS + builder.sizeOf(whole) > maxMessageBytes
       const record = isTooLarge ? { key: null, value: null, headers } : whole

@@ -10,10 +10,14 @@
 // or rolls it back. No other member gets the record meanwhile. After a rollback the record returns to its member, or
 // becomes available if its lock has expired. Locks expire without waiting for the write, as in Kafka: at worst a record
 // is delivered once more.
+//
+// Queue groups differ from Kafka's share groups so that one record cannot stall the others. Their lock limit counts
+// open records, not the span from the start offset. A record that has failed repeatedly is a suspect: it is delivered
+// alone, and once per round; a round ends when new records are delivered or nothing else is left.
 
 import type { ApiError } from '../../protocol/api-error.ts'
 import * as fault from './acknowledge-errors.ts'
-import { type InFlightRun, InFlightRuns, NOBODY, InFlightRun as Run } from './in-flight-run.ts'
+import { type InFlightRun, InFlightRuns, isCompleted, NOBODY, InFlightRun as Run } from './in-flight-run.ts'
 import type { StateBatch } from './record-state.ts'
 import * as state from './record-state.ts'
 
@@ -26,6 +30,9 @@ export interface DeliverySettings {
   readonly mayRenew: boolean
   /** Records that are rejected, or released too often, are copied to a dead letter queue before they are archived. */
   readonly hasDeadLetters: boolean
+  readonly isQueue: boolean
+  /** Nothing is acquired while a record is acquired, pending or on its way to the dead letters. */
+  readonly isFifo: boolean
 }
 
 /** The offsets of the batches that were read, in order. Entries from `count` on are unused. */
@@ -44,6 +51,16 @@ export interface Acquisition {
   /** Where the batches were read from. */
   readonly fetchOffset: number
   readonly nowMs: number
+  /** Replaces the group's lock duration. */
+  readonly lockDurationMs?: number | undefined
+}
+
+type Lock = Pick<Acquisition, 'memberId' | 'nowMs' | 'lockDurationMs'>
+
+/** The offsets from the fetch offset to `lastOffset` are for the group, except for `skipped`. */
+export interface Selection {
+  readonly lastOffset: number
+  readonly skipped: FetchedBatches
 }
 
 /** Fields as in ShareFetchResponse. */
@@ -63,6 +80,8 @@ export interface Acknowledgement {
 const NOTHING: AcquiredRecords[] = []
 /** Batches that have failed before are delivered in smaller pieces, but not after the first failure. */
 const MIN_THROTTLED_DELIVERIES = 2
+/** The persisted count is an int16, and a queue group may have no delivery limit. */
+const MAX_COUNTED_DELIVERIES = 32_767
 
 export class InFlightRecords {
   #startOffset: number
@@ -72,6 +91,8 @@ export class InFlightRecords {
   /** Some run may be available; false: none is. */
   #mayHaveAvailable = false
   #acquisitions = 0
+  /** The suspects below this offset have been delivered in the current round. */
+  #roundOffset = 0
 
   /** `batches` is the persisted state. Offsets missing between them were acquired, and become available. */
   constructor(startOffset: number, batches: readonly StateBatch[], settings: () => DeliverySettings) {
@@ -109,17 +130,42 @@ export class InFlightRecords {
 
   /** Where to read on: the first record that is available again, or else what was never fetched. */
   nextFetchOffset(): number {
-    if (this.#mayHaveAvailable) {
-      for (const run of this.#runs.runs) if (isAvailable(run)) return run.first
-      this.#mayHaveAvailable = false
+    if (!this.#mayHaveAvailable) return this.#nextOffset
+    let isAnyAvailable = false
+    for (const run of this.#runs.runs) {
+      if (!isAvailable(run)) continue
+      isAnyAvailable = true
+      const first = this.#firstDue(run)
+      if (first <= run.last) return first
     }
+    this.#mayHaveAvailable = isAnyAvailable
     return this.#nextOffset
   }
 
-  /** False if the group has reached its limit of record locks. */
+  /** False if the group has reached its limit of record locks, or must wait to keep the order. */
   canAcquire(): boolean {
-    if (this.nextFetchOffset() !== this.#nextOffset) return true
-    return this.#inFlightCount() < this.#settings().maxRecordLocks
+    if (this.#settings().isFifo && !this.#runs.runs.every((run) => isAvailable(run) || isCompleted(run))) return false
+    return this.nextFetchOffset() !== this.#nextOffset || this.freeLocks() > 0
+  }
+
+  freeLocks(): number {
+    return this.#settings().maxRecordLocks - this.#inFlightCount()
+  }
+
+  /** Starts the next round of suspects if nothing else below `readableEnd` can be acquired. */
+  endRoundIfIdle(readableEnd: number): void {
+    if (this.#roundOffset > 0 && (!this.canAcquire() || this.nextFetchOffset() >= readableEnd)) this.#roundOffset = 0
+  }
+
+  /** The first offset of an available run that may be delivered in this round; past its end if there is none. */
+  #firstDue(run: InFlightRun): number {
+    return run.first < this.#roundOffset && this.#isSuspect(run) ? this.#roundOffset : run.first
+  }
+
+  /** A record is a suspect after two deliveries, and in any case before its last one. */
+  #isSuspect({ deliveryCount }: InFlightRun): boolean {
+    if (deliveryCount === 0) return false
+    return deliveryCount >= Math.min(MIN_THROTTLED_DELIVERIES, this.#settings().maxDeliveryCount - 1)
   }
 
   /** The completed records above the start offset (KIP-1226), which do not count towards the lag. */
@@ -135,7 +181,7 @@ export class InFlightRecords {
     if (fetched.count === 0 || ask.maxRecords <= 0) return NOTHING
     const lastFetched = fetched.lasts[fetched.count - 1]!
     if (lastFetched < this.#startOffset) return NOTHING
-    const free = this.#settings().maxRecordLocks - this.#inFlightCount()
+    const free = this.freeLocks()
     // Records that became available again can be acquired even at the lock limit.
     const isFull = free <= 0
     if (isFull && ask.fetchOffset >= this.#nextOffset) return NOTHING
@@ -149,6 +195,62 @@ export class InFlightRecords {
     if (left > 0 && upTo >= this.#nextOffset) this.#acquireNew(ask, fetched, from, upTo, left)
     if (aborted !== null) this.#archiveAborted(aborted)
     return this.#acquiredRanges(from, upTo)
+  }
+
+  /** Acquires for a queue group. The selection has applied the limits on records and bytes. */
+  acquireSelected(ask: Acquisition, { lastOffset, skipped }: Selection): AcquiredRecords[] {
+    const { isFifo } = this.#settings()
+    // The state may have changed during a read from disk.
+    if (!this.canAcquire() || (isFifo && ask.fetchOffset !== this.nextFetchOffset())) return NOTHING
+    if (ask.fetchOffset >= this.#nextOffset) this.#roundOffset = 0
+    if (this.freeLocks() > 0) this.#extendTo(lastOffset)
+    for (let index = 0; index < skipped.count; index++) {
+      this.#archive(skipped.bases[index]!, skipped.lasts[index]!, isAvailable)
+    }
+    const acquired: AcquiredRecords[] = []
+    const { runs } = this.#runs
+    for (let index = this.#runs.indexFrom(ask.fetchOffset); index < runs.length; index++) {
+      const run = runs[index]!
+      if (run.first > lastOffset) break
+      const first = Math.max(ask.fetchOffset, this.#firstDue(run))
+      if (!isAvailable(run) || first > Math.min(run.last, lastOffset)) continue
+      const isSuspect = this.#isSuspect(run)
+      if (isSuspect && acquired.length > 0) break
+      index = this.#acquireRange(index, first, isSuspect ? first : lastOffset, ask)
+      acquired.push({ firstOffset: first, lastOffset: runs[index]!.last, deliveryCount: runs[index]!.deliveryCount })
+      if (!isSuspect) continue
+      if (!isFifo) this.#roundOffset = first + 1
+      break
+    }
+    this.#advance()
+    return acquired
+  }
+
+  /** Acquires one given record, out of order. False if it is not available. The offset must be readable. */
+  claim(offset: number, ask: Lock): boolean {
+    this.#extendTo(offset)
+    const index = this.#runs.indexFrom(offset)
+    const run = this.#runs.runs[index]
+    if (run === undefined || run.first > offset || !isAvailable(run)) return false
+    this.#acquireRange(index, offset, offset, ask)
+    return true
+  }
+
+  /** Adds the offsets that were never fetched as available records. */
+  #extendTo(lastOffset: number): void {
+    if (lastOffset < this.#nextOffset) return
+    this.#add(new Run(this.#nextOffset, lastOffset, state.AVAILABLE, 0))
+    this.#mayHaveAvailable = true
+  }
+
+  /** Acquires a part of the run at `index`, and returns the index of that part. */
+  #acquireRange(index: number, first: number, last: number, ask: Lock): number {
+    const at = this.#runs.cut(index, first)
+    const run = this.#runs.runs[at]!
+    if (run.last > last) this.#runs.cut(at, last + 1)
+    run.deliveryCount = Math.min(MAX_COUNTED_DELIVERIES, run.deliveryCount + 1)
+    this.#give(run, ask)
+    return at
   }
 
   /** Acquires records for redelivery. Returns how many more may be acquired. */
@@ -213,10 +315,10 @@ export class InFlightRecords {
     this.#nextOffset = run.last + 1
   }
 
-  #give(run: InFlightRun, ask: Acquisition): void {
+  #give(run: InFlightRun, ask: Lock): void {
     run.state = state.ACQUIRED
     run.memberId = ask.memberId
-    run.lockedUntilMs = ask.nowMs + this.#settings().lockDurationMs
+    run.lockedUntilMs = ask.nowMs + (ask.lockDurationMs ?? this.#settings().lockDurationMs)
     run.acquisition = this.#acquisitions
   }
 
@@ -343,7 +445,7 @@ export class InFlightRecords {
   }
 
   #stateFor(run: InFlightRun, type: number): state.RecordState {
-    run.isRejected = type === state.REJECT
+    run.ending = type === state.REJECT ? 'rejected' : 'failed'
     switch (type) {
       case state.ACCEPT:
         return state.ACKNOWLEDGED
@@ -368,6 +470,31 @@ export class InFlightRecords {
     run.state = next
     run.isPending = true
     changed.push(run)
+  }
+
+  /** Whether the member has the record, with a lock that has not expired. */
+  isHeldBy(memberId: string, offset: number, nowMs: number): boolean {
+    const run = this.#runs.runs[this.#runs.indexFrom(offset)]
+    if (run === undefined || run.first > offset || run.state !== state.ACQUIRED) return false
+    return run.memberId === memberId && run.lockedUntilMs > nowMs
+  }
+
+  /** Undoes the delivery of a held record. Nothing is written, because acquisitions are not persisted. */
+  giveBack(offset: number): void {
+    const index = this.#runs.cut(this.#runs.indexFrom(offset), offset)
+    const run = this.#runs.runs[index]!
+    if (run.last > offset) this.#runs.cut(index, offset + 1)
+    run.state = state.AVAILABLE
+    run.memberId = NOBODY
+    run.deliveryCount--
+    this.#mayHaveAvailable = true
+  }
+
+  /** The runs that were merged since the last call, which the next write persists. */
+  takeMerged(): InFlightRun[] {
+    const merged = this.#runs.runs.filter(({ isMerged }) => isMerged)
+    for (const run of merged) run.isMerged = false
+    return merged
   }
 
   /** The member is gone: all that it has acquired is released, and pending. */
@@ -404,6 +531,7 @@ export class InFlightRecords {
     for (const run of this.#runs.runs) {
       if (run.state !== state.ACQUIRED || run.lockedUntilMs > nowMs) continue
       run.state = this.#releasedState(run)
+      run.ending = 'timeout'
       run.memberId = NOBODY
       changed.push(run)
       if (run.state === state.AVAILABLE) this.#mayHaveAvailable = true
@@ -455,14 +583,16 @@ export class InFlightRecords {
 
   #advance(): void {
     const { runs } = this.#runs
+    if (this.#settings().isQueue) this.#runs.mergeCompleted()
     let done = 0
-    while (done < runs.length && !runs[done]!.isPending && state.isTerminal(runs[done]!.state)) done++
+    while (done < runs.length && isCompleted(runs[done]!)) done++
     if (done === 0) return
     runs.splice(0, done)
     this.#startOffset = Math.max(this.#startOffset, runs[0]?.first ?? this.#nextOffset)
   }
 
   #inFlightCount(): number {
+    if (this.#settings().isQueue) return this.#runs.openCount()
     return this.isEmpty ? 0 : this.#nextOffset - this.#startOffset
   }
 }

@@ -6,9 +6,11 @@
 //
 // Kafka keeps a batch, or a state for every one of its offsets once they differ (InFlightBatch, InFlightState).
 
-import type { RecordState } from './record-state.ts'
+import { ARCHIVED, isTerminal, type RecordState } from './record-state.ts'
 
 export const NOBODY = ''
+
+export type Ending = 'rejected' | 'failed' | 'timeout' | 'unknown'
 
 export class InFlightRun {
   first: number
@@ -21,8 +23,10 @@ export class InFlightRun {
   lockedUntilMs = 0
   /** `state` is new and not durable yet: until it is, nobody may change or cut the run. */
   isPending = false
-  /** The last acknowledgement rejected the run. Not known for a run that was loaded. */
-  isRejected = false
+  /** How the last delivery ended. Not known for a run that was loaded. */
+  ending: Ending = 'unknown'
+  /** The run has absorbed completed neighbours, and is not persisted in this form yet. */
+  isMerged = false
   /** The owner before the pending change. */
   previousMemberId = NOBODY
   /** The first offset and the record count of the batch that the run was cut from. */
@@ -68,6 +72,34 @@ export class InFlightRuns {
     return low
   }
 
+  /** The records that are not completed. */
+  openCount(): number {
+    let count = 0
+    for (const run of this.runs) if (!isCompleted(run)) count += run.count
+    return count
+  }
+
+  /**
+   * Merges completed neighbours, so that the open records bound the number of runs. A merged run has the highest state
+   * and delivery count of its parts, and therefore replaces all of them in the persisted state too.
+   */
+  mergeCompleted(): void {
+    const { runs } = this
+    let kept = 0
+    for (const run of runs) {
+      const before = kept === 0 ? undefined : runs[kept - 1]
+      if (before === undefined || !isCompleted(before) || !isCompleted(run)) {
+        runs[kept++] = run
+        continue
+      }
+      before.last = run.last
+      if (run.state === ARCHIVED) before.state = ARCHIVED
+      before.deliveryCount = Math.max(before.deliveryCount, run.deliveryCount)
+      before.isMerged = true
+    }
+    runs.length = kept
+  }
+
   /** Cuts the run at `index` so that one begins at `offset`; returns the index of that one. */
   cut(index: number, offset: number): number {
     const run = this.runs[index]!
@@ -88,3 +120,5 @@ export class InFlightRuns {
     return index + 1
   }
 }
+
+export const isCompleted = (run: InFlightRun): boolean => !run.isPending && isTerminal(run.state)

@@ -22,8 +22,10 @@ import { isUnknownPartition } from '../fetch/fetch-target.ts'
 import { Deadline, type Deadlines } from '../replication/deadlines.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { PartitionWatcher } from '../replication/watchers.ts'
-import type { AcquiredRecords } from './in-flight-records.ts'
+import type { AcquiredRecords, Acquisition, FetchedBatches, InFlightRecords } from './in-flight-records.ts'
 import { abortedBatches, ReadBatches } from './read-batches.ts'
+import { select } from './selection.ts'
+import type { ShareGroupSettings } from './share-group-settings.ts'
 import { type SharePartition, type ShareWaiter, UNREADABLE } from './share-partition.ts'
 
 export interface ShareFetchLimits {
@@ -34,6 +36,8 @@ export interface ShareFetchLimits {
   readonly maxRecords: number
   readonly batchSize: number
   readonly isRecordLimit: boolean
+  /** Set for a consumer without a session, which gets single records and chooses the duration of their locks. */
+  readonly lease?: { readonly lockDurationMs: number; readonly maxPayloadSize: number }
 }
 
 /** What a fetch wants of a share partition. */
@@ -41,9 +45,9 @@ export interface FetchedShare
   extends Pick<SharePartition, 'errorCode' | 'records' | 'readableEnd' | 'readableCount' | 'followLogStart'>,
     Pick<
       SharePartition,
-      'isReading' | 'recordSize' | 'requestFlush' | 'watchLocks' | 'wake' | 'addWaiter' | 'removeWaiter'
+      'isReading' | 'recordSize' | 'requestFlush' | 'watchLocks' | 'wake' | 'addWaiter' | 'removeWaiter' | 'onSkipped'
     > {
-  readonly settings: { readonly readCommitted: boolean }
+  readonly settings: Pick<ShareGroupSettings, 'readCommitted' | 'isQueue' | 'filter'>
   readonly partition: Pick<Partition, 'watch' | 'unwatch'> & {
     readonly log: Pick<Partition['log'], 'read' | 'abortedTransactions' | 'segments'>
   }
@@ -114,6 +118,7 @@ export class ShareFetch extends Deadline {
   #index = 0
   #acquiredCount = 0
   #size = 0
+  #payloadSize = 0
   /** The bytes reserved in #memory for the records read, until they are sent. */
   #granted = 0
 
@@ -222,10 +227,11 @@ export class ShareFetch extends Deadline {
     if (records === null || share.isReading || target.acquired !== NOTHING) return DONE
     if (this.#acquiredCount >= maxRecords || (this.#size > 0 && this.#size >= maxSize)) return DONE
     share.followLogStart()
+    const end = share.readableEnd
+    records.endRoundIfIdle(end)
     if (!records.canAcquire()) return DONE
     const { partition } = share
     const fetchOffset = records.nextFetchOffset()
-    const end = share.readableEnd
     if (end === UNREADABLE) target.errorCode = ErrorCode.KAFKA_STORAGE_ERROR
     if (fetchOffset >= end) {
       share.requestFlush()
@@ -279,31 +285,53 @@ export class ShareFetch extends Deadline {
       releaseAll(slices)
       return DONE
     }
-    const { memberId, isRecordLimit, batchSize, maxRecords } = this.#limits
+    const { memberId, isRecordLimit, batchSize, maxRecords, lease } = this.#limits
     share.recordSize = Math.max(1, size / (batches.lasts[batches.count - 1]! - batches.bases[0]! + 1))
-    const acquired = records.acquire(
-      {
-        memberId,
-        isRecordLimit,
-        batchSize: Math.max(1, batchSize),
-        maxRecords: maxRecords - this.#acquiredCount,
-        fetchOffset,
-        nowMs: this.#now(),
-      },
-      batches,
-      aborted,
-    )
+    const ask = {
+      memberId,
+      isRecordLimit,
+      batchSize: Math.max(1, batchSize),
+      maxRecords: maxRecords - this.#acquiredCount,
+      fetchOffset,
+      nowMs: this.#now(),
+      lockDurationMs: lease?.lockDurationMs,
+    }
+    const acquired =
+      share.settings.isQueue || lease !== undefined
+        ? this.#acquireSelected(share, records, ask, batches, aborted)
+        : records.acquire(ask, batches, aborted)
     if (acquired.length === 0) {
       releaseAll(slices)
       return records.nextFetchOffset() !== fetchOffset && ++target.emptyReads < MAX_EMPTY_READS ? AGAIN : DONE
     }
-    share.watchLocks()
+    share.watchLocks(lease?.lockDurationMs)
     const kept = batches.keep(acquired[0]!.firstOffset, acquired[acquired.length - 1]!.lastOffset)
     target.records = kept
     target.acquired = acquired
     for (const { firstOffset, lastOffset } of acquired) this.#acquiredCount += lastOffset - firstOffset + 1
     for (const { length } of kept) this.#size += length
     return DONE
+  }
+
+  #acquireSelected(
+    share: FetchedShare,
+    records: InFlightRecords,
+    ask: Acquisition,
+    batches: ReadBatches,
+    aborted: FetchedBatches | null,
+  ): AcquiredRecords[] {
+    const { fetchOffset, isRecordLimit, maxRecords } = ask
+    const selection = select(batches, aborted, share.settings.filter, {
+      fetchOffset,
+      isRecordLimit,
+      maxRecords: fetchOffset < records.nextOffset ? maxRecords : Math.min(maxRecords, records.freeLocks()),
+      maxPayloadSize: (this.#limits.lease?.maxPayloadSize ?? Number.POSITIVE_INFINITY) - this.#payloadSize,
+      needsOne: this.#acquiredCount === 0,
+    })
+    const acquired = records.acquireSelected(ask, selection)
+    if (acquired.length > 0) this.#payloadSize += selection.payloadSize
+    if (selection.skipped.count > 0) share.onSkipped()
+    return acquired
   }
 
   /** Undefined if the transaction index cannot be read. */

@@ -1,9 +1,10 @@
 // The settings of a share group: its overrides on top of the broker's defaults, cached until either changes.
 
 import type { BrokerConfig } from '../config/broker-config.ts'
-import { type ConfigTable, canonicalText, configFault, parseConfig } from '../config/config-row.ts'
+import { type ConfigTable, canonicalText, configFault, parseConfig, splitList } from '../config/config-row.ts'
 import { groupConfigs } from '../config/group-configs.ts'
 import type { DeliverySettings } from './in-flight-records.ts'
+import { RecordFilter } from './selection.ts'
 
 export interface ShareGroupSettings extends DeliverySettings {
   /** Aborted transactions are not delivered, and undecided ones not yet. */
@@ -13,6 +14,8 @@ export interface ShareGroupSettings extends DeliverySettings {
   /** Empty: there is none. */
   readonly deadLetterTopic: string
   readonly copiesDeadLetters: boolean
+  readonly isBroadcast: boolean
+  readonly filter: RecordFilter
 }
 
 type Name = keyof typeof groupConfigs
@@ -22,6 +25,7 @@ export function shareGroupSettings(
   config: BrokerConfig,
   own: ReadonlyMap<string, string>,
   hasDeadLetters: boolean,
+  groupId: string,
 ): ShareGroupSettings {
   const text = (name: Name): string => {
     const value = own.get(name)
@@ -37,13 +41,24 @@ export function shareGroupSettings(
     return typeof parsed === 'number' ? Math.min(max, Math.max(min, parsed)) : server
   }
   const deadLetterTopic = text('errors.deadletterqueue.topic.name')
+  const limit = text('milena.delivery.limit')
+  const labels = splitList(text('milena.labels'))
+  const isFifo = text('milena.fifo.enable') === 'true'
+  const isBroadcast = text('milena.broadcast.enable') === 'true'
+  const queueLimit = limit === '' ? null : limit === '-1' ? Number.POSITIVE_INFINITY : Number(limit)
   return {
-    maxDeliveryCount: bounded(
-      'share.delivery.count.limit',
-      config.get('group.share.delivery.count.limit'),
-      config.get('group.share.min.delivery.count.limit'),
-      config.get('group.share.max.delivery.count.limit'),
-    ),
+    isQueue: queueLimit !== null || labels.length > 0 || isFifo || isBroadcast,
+    isFifo,
+    isBroadcast,
+    filter: new RecordFilter(groupId, labels, text('milena.labels.match') === 'and'),
+    maxDeliveryCount:
+      queueLimit ??
+      bounded(
+        'share.delivery.count.limit',
+        config.get('group.share.delivery.count.limit'),
+        config.get('group.share.min.delivery.count.limit'),
+        config.get('group.share.max.delivery.count.limit'),
+      ),
     maxRecordLocks: bounded(
       'share.partition.max.record.locks',
       config.get('group.share.partition.max.record.locks'),

@@ -11,6 +11,7 @@ import type { Host, Timer } from '../../host/host.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import type { ShareKey } from '../coordinator/share/share-machine.ts'
 import type { ReadResponse, StateResponse, StateWrite } from '../coordinator/share/share-state-events.ts'
+import { owningGroup } from '../coordinator/share/subscribers.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { DeadLetters } from './dead-letters.ts'
 import { type Acknowledgement, InFlightRecords, stateBatches } from './in-flight-records.ts'
@@ -46,6 +47,9 @@ export type AcknowledgeDone = (errorCode: number, errorMessage: string | null) =
 /** A first guess of how large records are, until some were seen. */
 const RECORD_SIZE = 1024
 
+/** How soon the start offset is persisted after it has passed records that were not for the group. */
+const SKIPPED_WRITE_MS = 1000
+
 /** Returned in place of an offset that could not be read from disk. */
 export const UNREADABLE = -1
 
@@ -72,6 +76,9 @@ export class SharePartition {
   #isEvicting = false
   #lockTimer: Timer | null = null
   #lockTimerAt = 0
+  #skippedTimer: Timer | null = null
+  /** Postpones the eviction while consumers without a session may hold locks. */
+  #retainedUntilMs = 0
 
   constructor(options: SharePartitionOptions) {
     this.#options = options
@@ -89,6 +96,11 @@ export class SharePartition {
   /** The error that it was fenced with; NONE while it is loading or active. */
   get errorCode(): number {
     return this.#errorCode
+  }
+
+  /** Changes when the group's offsets are reset. Valid once the state is loaded. */
+  get stateEpoch(): number {
+    return this.#stateEpoch
   }
 
   get settings(): ShareGroupSettings {
@@ -182,8 +194,16 @@ export class SharePartition {
   }
 
   /** Schedules the lock timeout after records were acquired. */
-  watchLocks(): void {
-    this.#armLockTimer(this.#now() + this.settings.lockDurationMs)
+  watchLocks(lockDurationMs = this.settings.lockDurationMs): void {
+    this.#armLockTimer(this.#now() + lockDurationMs)
+  }
+
+  /** Records were archived without a delivery. Unless that is persisted, the group's lag would never fall. */
+  onSkipped(): void {
+    this.#skippedTimer ??= this.#options.host.timers.after(SKIPPED_WRITE_MS, () => {
+      this.#skippedTimer = null
+      if (this.records !== null) this.#write(this.records, [], () => {})
+    })
   }
 
   /** `done` is called, now or later, when the change is durable or with the error that prevented it. */
@@ -224,6 +244,7 @@ export class SharePartition {
   }
 
   #write(records: InFlightRecords, batches: readonly StateBatch[], done: (response: StateResponse) => void): void {
+    const merged = this.settings.isQueue ? stateBatches(records.takeMerged()) : []
     this.#openCount++
     this.#options.persister
       .write(this.key, {
@@ -232,7 +253,7 @@ export class SharePartition {
         // A start offset chosen by `latest` may not be durable yet, and the persisted one must not exceed the log end.
         startOffset: Math.min(records.startOffset, this.partition.committedOffset),
         deliveryCompleteCount: records.deliveryCompleteCount(),
-        batches,
+        batches: merged.length === 0 ? batches : [...batches, ...merged],
       })
       .then((response) => {
         if (response.errorCode !== ErrorCode.NONE) this.#onWriteFailed(response)
@@ -254,14 +275,15 @@ export class SharePartition {
     const archiving = runs.filter(({ state }) => state === ARCHIVING)
     if (archiving.length === 0) return
     const { maxDeliveryCount } = this.settings
-    const letters = archiving.map(({ first, last, deliveryCount, isRejected }) => ({
-      groupId: this.key.groupId,
+    const letters = archiving.map(({ first, last, deliveryCount, ending }) => ({
+      groupId: owningGroup(this.key.groupId),
       partition: this.partition,
       firstOffset: first,
       lastOffset: last,
       deliveryCount,
+      ending,
       reason:
-        isRejected || deliveryCount < maxDeliveryCount
+        ending === 'rejected' || deliveryCount < maxDeliveryCount
           ? 'Offset rejected by client.'
           : 'Offset delivery count exceeded the threshold.',
     }))
@@ -319,14 +341,25 @@ export class SharePartition {
     this.#errorCode = errorCode
     this.#lockTimer?.cancel()
     this.#lockTimer = null
+    this.#skippedTimer?.cancel()
     this.#options.onFenced(this)
     this.wake()
   }
 
   /** The group has no session left. A later session loads the persisted state. */
   evictWhenIdle(): void {
+    if (this.retainedMs > 0) return
     this.#isEvicting = true
     if (this.#openCount === 0) this.fence(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  }
+
+  /** Prevents the eviction for this long. The caller must call `evictWhenIdle` afterwards. */
+  retain(durationMs: number): void {
+    this.#retainedUntilMs = Math.max(this.#retainedUntilMs, this.#now() + durationMs)
+  }
+
+  get retainedMs(): number {
+    return this.#retainedUntilMs - this.#now()
   }
 
   /** A new session has arrived before the eviction. */
@@ -373,6 +406,7 @@ function clientError(errorCode: number): number {
   switch (errorCode) {
     case ErrorCode.NONE:
     case ErrorCode.GROUP_ID_NOT_FOUND:
+    case ErrorCode.GROUP_MAX_SIZE_REACHED:
     case ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
       return errorCode
     case ErrorCode.NOT_COORDINATOR:

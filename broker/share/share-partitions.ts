@@ -2,6 +2,7 @@
 // or the last session of the group. Source: SharePartitionManager, SharePartitionCache.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { MAX_SUBSCRIBER_NAME_LENGTH, owningGroup, subscriberId } from '../coordinator/share/subscribers.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { ShareGroupSettings } from './share-group-settings.ts'
 import { SharePartition, type SharePartitionOptions } from './share-partition.ts'
@@ -34,6 +35,12 @@ export class SharePartitions {
     return this.#options.settingsOf(groupId)
   }
 
+  /** The id under which a client's deliveries are kept: its own in a broadcast group, otherwise the group's. */
+  subscriptionOf(groupId: string, clientId: string | null): string {
+    if (!this.settingsOf(groupId).isBroadcast) return groupId
+    return subscriberId(groupId, (clientId ?? '').slice(0, MAX_SUBSCRIBER_NAME_LENGTH))
+  }
+
   /** The group's share partition, if the group has fetched from it. */
   find(groupId: string, topicId: string, index: number): SharePartition | undefined {
     return this.#byGroup.get(groupId)?.get(`${topicId}:${index}`)
@@ -41,7 +48,11 @@ export class SharePartitions {
 
   /** The persisted state was reset or deleted, so the next fetch must load it again. */
   onStateReplaced(groupId: string, topicId: string, index: number): void {
-    this.find(groupId, topicId, index)?.fence(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    const ids = this.settingsOf(groupId).isBroadcast ? [...this.#byGroup.keys()] : [groupId]
+    for (const id of ids) {
+      if (id === groupId || owningGroup(id) === groupId)
+        this.find(id, topicId, index)?.fence(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    }
   }
 
   get(groupId: string, partition: Partition): SharePartition {

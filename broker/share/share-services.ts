@@ -3,6 +3,7 @@
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { CreateTopics } from '../coordinator/runtime/internal-topic.ts'
 import type { ShareStateClient } from '../coordinator/share/share-state-client.ts'
+import { owningGroup } from '../coordinator/share/subscribers.ts'
 import { RESOURCE } from '../metadata/image.ts'
 import { type ProduceRoute, produceToLeader } from '../produce/produce-to-leader.ts'
 import { DeadLetters } from './dead-letters.ts'
@@ -29,14 +30,15 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
     features: metadata.image.features,
     byGroup: new Map<string, ShareGroupSettings>(),
   }
-  const settingsOf = (groupId: string): ShareGroupSettings => {
+  const settingsOf = (groupOrSubscriber: string): ShareGroupSettings => {
+    const groupId = owningGroup(groupOrSubscriber)
     const { configs, features } = metadata.image
     if (known.configs !== configs || known.features !== features) known = { configs, features, byGroup: new Map() }
     let settings = known.byGroup.get(groupId)
     if (settings === undefined) {
       // The cache is bounded, because a client can name any group.
       if (known.byGroup.size >= MAX_KNOWN_GROUPS) known.byGroup.clear()
-      settings = shareGroupSettings(config, ownValues(groupId), hasDeadLetters())
+      settings = shareGroupSettings(config, ownValues(groupId), hasDeadLetters(), groupId)
       known.byGroup.set(groupId, settings)
     }
     return settings
@@ -49,10 +51,11 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
   const deadLetters = new DeadLetters({
     host,
     settings: (groupId) => {
-      const { deadLetterTopic, copiesDeadLetters } = settingsOf(groupId)
+      const { deadLetterTopic, copiesDeadLetters, isQueue } = settingsOf(groupId)
       return {
         topic: deadLetterTopic,
-        copiesRecords: copiesDeadLetters,
+        copiesRecords: copiesDeadLetters || isQueue,
+        copiesHeaders: isQueue,
         prefix: config.get('errors.deadletterqueue.topic.name.prefix') ?? '',
         createsTopics: config.get('errors.deadletterqueue.auto.create.topics.enable'),
         isAllowedByTopic: isAllowedByTopic(deadLetterTopic),

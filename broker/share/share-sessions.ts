@@ -92,6 +92,10 @@ export class ShareSessions {
     return this.#byGroup.get(groupId)?.get(memberId)
   }
 
+  hasAny(groupId: string): boolean {
+    return this.#byGroup.has(groupId)
+  }
+
   /** Epoch 0. Null: there is no room for one more. */
   open(groupId: string, memberId: string, connectionId: number): ShareSession | null {
     const old = this.get(groupId, memberId)

@@ -4,10 +4,10 @@
 import { releaseAll } from '../../host/memory/slab.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { isControl, viewOf } from '../../protocol/records/batch.ts'
-import type { RecordInput } from '../../protocol/records/builder.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
-import { visitRecords } from '../../protocol/records/record.ts'
+import type { LogRecord } from '../../protocol/records/log-record.ts'
+import { copyRecord, walkRecords } from '../../protocol/records/record.ts'
 import { STALE_READ } from '../../storage/log/log-reader.ts'
 import type { ReadableLog } from '../replication/partition.ts'
 
@@ -24,7 +24,7 @@ export class SourceRecords {
   /** Ascending. */
   readonly #wanted: readonly OffsetRange[]
   /** The wanted records of the last chunk read, and the chunk's offset range. */
-  #records = new Map<number, RecordInput>()
+  #records = new Map<number, LogRecord>()
   #from = 0
   #end = 0
 
@@ -38,7 +38,7 @@ export class SourceRecords {
   }
 
   /** Undefined if the record was deleted or cannot be read. */
-  get(offset: number): RecordInput | undefined {
+  get(offset: number): LogRecord | undefined {
     return this.#records.get(offset)
   }
 
@@ -86,9 +86,11 @@ export class SourceRecords {
         if (range === undefined) return end
         end = cursor.lastOffset + 1
         if (range.firstOffset >= end || (cursor.magic === 2 && isControl(view, cursor.position))) continue
-        visitReadable(slice, view, cursor.position, ({ offset, key, value }) => {
-          if (offset < (rangeFrom(offset)?.firstOffset ?? Number.POSITIVE_INFINITY)) return
-          this.#records.set(offset, { key: key && new Uint8Array(key), value: value && new Uint8Array(value) })
+        walkReadable(slice, view, cursor.position, range.firstOffset, (record, headers) => {
+          const first = rangeFrom(record.offset)?.firstOffset
+          if (first !== undefined && record.offset >= first)
+            this.#records.set(record.offset, copyRecord(record, headers))
+          return first !== undefined
         })
       }
     }
@@ -97,9 +99,9 @@ export class SourceRecords {
 }
 
 /** A batch with a valid checksum can still hold records that cannot be parsed. */
-function visitReadable(...[bytes, view, position, visit]: Parameters<typeof visitRecords>): void {
+export function walkReadable(...parameters: Parameters<typeof walkRecords>): void {
   try {
-    visitRecords(bytes, view, position, visit)
+    walkRecords(...parameters)
   } catch (error) {
     if (!(error instanceof CorruptBatch)) throw error
   }

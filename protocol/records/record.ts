@@ -13,6 +13,8 @@ import { readLegacyRecords } from './legacy.ts'
 import type { Header, LogRecord, VisitedRecord } from './log-record.ts'
 import { RecordReader } from './varint.ts'
 
+/** A small compressed batch can hold millions of headers, and each copy is an object. */
+const MAX_COPIED_HEADERS = 1000
 const NO_HEADERS: readonly Header[] = []
 /** `ignoreBOM` keeps a byte order mark in a header's key: it is part of the name. */
 const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
@@ -86,6 +88,44 @@ export function visitRecords(
     visit(record)
   }
   if (reader.left !== 0) throw new CorruptBatch(`${reader.left} bytes after the last record of a batch`)
+}
+
+/**
+ * Calls `visit` for each record from `fromOffset` on, until it returns false. `headers` is positioned at the record's
+ * header count, and may be read during the call. Throws CorruptBatch, possibly after some records were visited.
+ */
+export function walkRecords(
+  bytes: Uint8Array,
+  view: DataView,
+  position: number,
+  fromOffset: number,
+  visit: (record: VisitedRecord, headers: RecordReader, headersSize: number) => boolean,
+): void {
+  if (batch.batchMagic(view, position) < 2) {
+    for (const record of readLegacyRecords(bytes, view, position, MAX_DECOMPRESSED_SIZE)) {
+      if (record.offset >= fromOffset && !visit(record, new RecordReader(new Uint8Array(1), 0, 1), 0)) return
+    }
+    return
+  }
+  const { reader, count, ...times } = openBatch(bytes, view, position, MAX_DECOMPRESSED_SIZE)
+  for (let index = 0; index < count; index++) {
+    const end = recordEnd(reader)
+    const start = reader.position++ // attributes: unused
+    reader.varlong()
+    if (times.baseOffset + reader.varint() >= fromOffset) {
+      reader.position = start
+      const record = readHead(reader, times)
+      if (!visit(record, reader, end - reader.position)) return
+    }
+    reader.position = end
+  }
+}
+
+/** Copies a record that `walkRecords` visits, with its first MAX_COPIED_HEADERS headers. */
+export function copyRecord({ offset, timestamp, key, value }: VisitedRecord, headers: RecordReader): LogRecord {
+  const copy = (bytes: Uint8Array | null) => bytes && new Uint8Array(bytes)
+  const copied = readHeaders(headers, MAX_COPIED_HEADERS).map((one) => ({ key: one.key, value: copy(one.value) }))
+  return { offset, timestamp, key: copy(key), value: copy(value), headers: copied }
 }
 
 /** The records of all batches between two positions; a batch cut short is a CorruptBatch, as is a wrong checksum. */
@@ -179,8 +219,8 @@ export function skipHeaders(reader: RecordReader): void {
   }
 }
 
-function readHeaders(reader: RecordReader): readonly Header[] {
-  const count = headerCount(reader)
+function readHeaders(reader: RecordReader, maxCount = Number.POSITIVE_INFINITY): readonly Header[] {
+  const count = Math.min(headerCount(reader), maxCount)
   if (count === 0) return NO_HEADERS
   const headers: Header[] = []
   for (let index = 0; index < count; index++) {

@@ -33,6 +33,7 @@ import {
   summaryFailed,
   writeState,
 } from './share-state-events.ts'
+import { owningGroup } from './subscribers.ts'
 
 export interface ShareCoordinatorOptions {
   readonly host: Host
@@ -141,7 +142,7 @@ export class ShareCoordinator {
 
 /** The FindCoordinator key of a share partition. */
 export function coordinatorKey({ groupId, topicId, partition }: ShareKey): string {
-  return `${groupId}:${topicId}:${partition}`
+  return `${owningGroup(groupId)}:${topicId}:${partition}`
 }
 
 export function isCoordinatorKey(key: string): boolean {

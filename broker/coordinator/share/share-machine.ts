@@ -8,6 +8,7 @@ import { Reader } from '../../../protocol/reader.ts'
 import type { ShardTimers } from '../runtime/shard.ts'
 import type { Outcome, RecordFormat, StateMachine } from '../runtime/state-machine.ts'
 import { combine, type ShareState, type StateBatch } from './share-state.ts'
+import { isSubscriber, owningGroup, SUBSCRIBER_IDLE_MS } from './subscribers.ts'
 
 export type ShareOutcome = Outcome<ShareRecordInput>
 
@@ -48,6 +49,8 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
   readonly config: ShareStateConfig
   readonly #timers: ShardTimers<ShareRecordInput>
   readonly states = new Map<string, { readonly key: ShareKey; readonly state: ShareState }>()
+  /** When each subscriber's state was last changed or loaded, by the key's text. */
+  readonly #subscribers = new Map<string, { readonly key: ShareKey; usedAtMs: number }>()
   /** After the last record that was replayed. */
   #endOffset = 0
 
@@ -61,6 +64,15 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
     return this.states.get(keyText(key))?.state
   }
 
+  /** The subscribers of a broadcast group in one partition. */
+  subscribersOf({ groupId, topicId, partition }: ShareKey): ShareKey[] {
+    if (isSubscriber(groupId)) return []
+    const keys = Array.from(this.#subscribers.values(), ({ key }) => key)
+    return keys.filter(
+      (key) => key.partition === partition && key.topicId === topicId && owningGroup(key.groupId) === groupId,
+    )
+  }
+
   replay(record: ShareRecordInput, offset: number): void {
     this.#endOffset = offset + 1
     if (record.type === 'ShareSnapshot') this.#replaySnapshot(record, offset)
@@ -72,9 +84,11 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
     const text = keyText(key)
     if (value === null) {
       this.states.delete(text)
+      this.#subscribers.delete(text)
       return
     }
     const before = this.states.get(text)?.state
+    if (before === undefined) this.#noteUse(key)
     this.states.set(text, {
       key: { groupId: key.groupId, topicId: key.topicId, partition: key.partition },
       state: {
@@ -102,6 +116,18 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
     state.deliveryCompleteCount = value.deliveryCompleteCount ?? -1
     state.batches = combine(state.batches, value.stateBatches.map(toBatch), state.startOffset)
     state.updateCount++
+    this.#noteUse(key)
+  }
+
+  #noteUse({ groupId, topicId, partition }: ShareKey): void {
+    if (!isSubscriber(groupId)) return
+    const key = { groupId, topicId, partition }
+    this.#subscribers.set(keyText(key), { key, usedAtMs: this.host.clock.monotonic() })
+  }
+
+  #idleSubscribers(): ShareRecordInput[] {
+    const since = this.host.clock.monotonic() - SUBSCRIBER_IDLE_MS
+    return [...this.#subscribers.values()].flatMap(({ key, usedAtMs }) => (usedAtMs < since ? deletionRecord(key) : []))
   }
 
   /** This log has no transactions. */
@@ -124,7 +150,7 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
   #scheduleCold(): void {
     this.#timers.schedule(COLD_TIMER, this.config.coldSnapshotIntervalMs, () => {
       this.#scheduleCold()
-      return { records: this.#coldSnapshots(), inPieces: true, refused: () => {} }
+      return { records: [...this.#coldSnapshots(), ...this.#idleSubscribers()], inPieces: true, refused: () => {} }
     })
   }
 

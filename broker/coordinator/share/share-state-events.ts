@@ -14,6 +14,7 @@ import {
   updateRecord,
 } from './share-machine.ts'
 import { combine, type ShareState, type StateBatch } from './share-state.ts'
+import { isSubscriber, MAX_SUBSCRIBERS, owningGroup } from './subscribers.ts'
 
 export interface StateResponse {
   readonly errorCode: number
@@ -58,6 +59,7 @@ const FENCED_STATE = failed(
   ErrorCode.FENCED_STATE_EPOCH,
   'The share coordinator rejected the request because the share-group state epoch did not match.',
 )
+const TOO_MANY_SUBSCRIBERS = failed(ErrorCode.GROUP_MAX_SIZE_REACHED, `The group has ${MAX_SUBSCRIBERS} subscribers.`)
 const NEGATIVE_PARTITION = invalid('The partition id cannot be a negative number.')
 const NEGATIVE_LEADER_EPOCH = invalid('The leader epoch cannot be a negative number.')
 const NEGATIVE_STATE_EPOCH = invalid('The state epoch cannot be a negative number.')
@@ -112,7 +114,7 @@ export function initializeState(
     updateCount: 0,
     snapshotOffset: -1,
   }
-  return write(reply, [snapshotRecord(key, made)], DONE)
+  return write(reply, [snapshotRecord(key, made), ...machine.subscribersOf(key).map(deletionRecord)], DONE)
 }
 
 /** Notes the leader's epoch when it is a new one. */
@@ -123,7 +125,9 @@ export function readState(
   hasPartition: PartitionCheck,
   reply: Reply<ReadResponse>,
 ): ShareOutcome {
-  const state = machine.get(key)
+  const groupKey = { ...key, groupId: owningGroup(key.groupId) }
+  const isNewSubscriber = isSubscriber(key.groupId) && machine.get(key) === undefined
+  const state = machine.get(isNewSubscriber ? groupKey : key)
   const fault =
     key.partition < 0
       ? NEGATIVE_PARTITION
@@ -139,6 +143,12 @@ export function readState(
   if (fault !== null || state === undefined) return refuse(reply, readFailed(fault ?? UNINITIALISED_READ))
   const { stateEpoch, startOffset, batches } = state
   const response = { ...DONE, stateEpoch, startOffset, batches }
+  if (isNewSubscriber) {
+    if (machine.subscribersOf(groupKey).length >= MAX_SUBSCRIBERS)
+      return refuse(reply, readFailed(TOO_MANY_SUBSCRIBERS))
+    const copy = nextSnapshot({ ...state, leaderEpoch }, machine.host.clock.now())
+    return write(reply, [snapshotRecord(key, copy)], response)
+  }
   if (state.leaderEpoch === leaderEpoch) return refuse(reply, response)
   return write(reply, [changeRecord(machine, key, state, { ...state, leaderEpoch }, [])], response)
 }
@@ -206,7 +216,7 @@ export function deleteState(
   const state = machine.get(key)
   if (state === undefined && !hasPartition(key.topicId, key.partition)) return refuse(reply, UNKNOWN_PARTITION)
   if (state === undefined || state.stateEpoch > lastEpoch) return refuse(reply, DONE)
-  return write(reply, [deletionRecord(key)], DONE)
+  return write(reply, [key, ...machine.subscribersOf(key)].map(deletionRecord), DONE)
 }
 
 export function deleteStates(machine: ShareMachine, isGone: (key: ShareKey) => boolean): ShareOutcome {

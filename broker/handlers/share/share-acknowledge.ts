@@ -24,7 +24,7 @@ export const shareAcknowledge = deferredHandler('ShareAcknowledge', (services, r
   if (!hasShareGroups(services)) return refuse(ErrorCode.UNSUPPORTED_VERSION)
   if (groupId === null || !isMemberId(memberId)) return refuse(ErrorCode.INVALID_REQUEST)
   if (epoch === INITIAL_EPOCH) return refuse(ErrorCode.INVALID_SHARE_SESSION_EPOCH)
-  const session = shares.sessions.resolve(groupId, memberId, epoch)
+  const session = shares.sessions.resolve(shares.subscriptionOf(groupId, call.clientId), memberId, epoch)
   if (typeof session === 'number') return refuse(session)
   const options = { mayRenew: call.apiVersion >= RENEWAL_SINCE, isRenewal: request.isRenewAck }
   acknowledgeAll(services, shares, session, request.topics, options, (responses) => {

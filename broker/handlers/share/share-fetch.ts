@@ -36,7 +36,13 @@ export const shareFetch = deferredHandler('ShareFetch', (services, request, call
   if (groupId === null) return refuse(ErrorCode.INVALID_REQUEST)
   if (!isMemberId(memberId)) return refuse(ErrorCode.INVALID_REQUEST)
   if (request.isRenewAck && fetchesToo(request)) return refuse(ErrorCode.INVALID_REQUEST)
-  const session = resolve(services, request, groupId, memberId, call.connectionId)
+  const session = resolve(
+    services,
+    request,
+    services.shares.subscriptionOf(groupId, call.clientId),
+    memberId,
+    call.connectionId,
+  )
   if (session === ErrorCode.SHARE_SESSION_LIMIT_REACHED) {
     // The error is delayed, because an immediate retry would fail too.
     services.host.timers.after(Math.max(0, request.maxWaitMs), () => refuse(session))

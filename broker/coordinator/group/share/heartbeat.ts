@@ -26,7 +26,7 @@ import {
   targetEpochRecord,
   targetRecord,
 } from './share-records.ts'
-import { assignSimple } from './simple-assignor.ts'
+import { assignAll, assignSimple } from './simple-assignor.ts'
 import { type StatePartitions, withPartitions } from './state-topics.ts'
 import { extendSession } from './timers.ts'
 
@@ -174,7 +174,9 @@ function targetOf(
   const { assignmentIntervalMs } = membershipConfig(machine.config, 'share', groupId)
   // What was initialised meanwhile is waited for: by members that have nothing.
   if (group.isTargetYoung(machine.now(), assignmentIntervalMs) && !group.hasNewState) return last
-  const targets = assignSimple(assignable(machine, group, update), assignablePartitions(machine, group))
+  const isBroadcast = machine.config.ownValues(groupId).get('milena.broadcast.enable')?.trim().toLowerCase() === 'true'
+  const assign = isBroadcast ? assignAll : assignSimple
+  const targets = assign(assignable(machine, group, update), assignablePartitions(machine, group))
   for (const [memberId, target] of targets) {
     if (!equalAssignments(group.targetOf(memberId), target) || !group.targetAssignment.has(memberId)) {
       records.push(targetRecord(groupId, memberId, target))

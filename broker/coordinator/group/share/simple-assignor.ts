@@ -31,6 +31,15 @@ export function assignSimple(
   return result
 }
 
+/** For broadcast groups: every member gets all partitions of its topics. */
+export function assignAll(
+  members: readonly AssignableMember[],
+  partitions: ReadonlyMap<string, ReadonlySet<number>>,
+): Map<string, Assignment> {
+  const subscribed = ({ topicIds }: AssignableMember) => new Map([...partitions].filter(([id]) => topicIds.has(id)))
+  return new Map(members.map((member) => [member.memberId, subscribed(member)]))
+}
+
 /** Topics with the same users, together. */
 function topicSets(members: readonly AssignableMember[], topicIds: readonly string[]): string[][] {
   const sets = new Map<string, string[]>()

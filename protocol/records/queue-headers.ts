@@ -1,0 +1,13 @@
+// The record headers that queues act on. Values are UTF-8 text.
+
+/** A label. A record may have several. */
+export const LABEL_HEADER = 'dms.tag'
+/** The only queue group that gets the record. A dead letter that is sent back has it. */
+export const ONLY_GROUP_HEADER = 'dms.only.group'
+/** Why a dead letter's last delivery ended: rejected, failed or timeout; unknown after a change of leader. */
+export const CAUSE_HEADER = 'dms.cause'
+
+/** Whether a header describes one passage through the dead letters, and so is not copied to the next. */
+export function isDeadLetterHeader(name: string): boolean {
+  return name === ONLY_GROUP_HEADER || name === CAUSE_HEADER || name.startsWith('__dlq.errors.')
+}
