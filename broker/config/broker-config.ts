@@ -20,7 +20,7 @@ import { isCordoned } from './cordoned-log-dirs.ts'
 import type { ListenerBound } from './listener-configs.ts'
 import { type TopicConfigValues, toLogConfig, topicConfigValues } from './log-configs.ts'
 import type { Properties } from './properties.ts'
-import { MOVE_RATE } from './replication-quotas.ts'
+import type { ReplicationRateName } from './replication-quotas.ts'
 
 /** Topics whose log config may have changed; null: all. */
 export type LogConfigListener = (topics: readonly string[] | null) => void
@@ -113,9 +113,9 @@ export class BrokerConfig {
     return Number.isSafeInteger(own) && own >= 0 ? own : Number.POSITIVE_INFINITY
   }
 
-  /** Bytes of a second; Infinity: as fast as it goes. */
-  get moveRate(): number {
-    const value = Number(this.dynamicValues().get(MOVE_RATE) ?? this.dynamicDefaults().get(MOVE_RATE) ?? Number.NaN)
+  /** Bytes per second; Infinity if there is no limit. */
+  rate(name: ReplicationRateName): number {
+    const value = Number(this.dynamicValues().get(name) ?? this.dynamicDefaults().get(name) ?? Number.NaN)
     return Number.isSafeInteger(value) && value >= 0 ? value : Number.POSITIVE_INFINITY
   }
 
@@ -132,9 +132,14 @@ export class BrokerConfig {
     return toLogConfig(topicConfigValues(this, own), { validatesRecords: this.get('milena.validate.records') })
   }
 
+  /** The values that the topic itself sets, as text. The object stays the same until a change. */
+  topicConfigs(topic: string): ReadonlyMap<string, string> {
+    return this.#configs.of(RESOURCE.topic, topic)
+  }
+
   /** The settings of a topic's logs. The object stays the same until a change. */
   logConfigFor(topic: string): LogConfig {
-    const own = this.#configs.of(RESOURCE.topic, topic)
+    const own = this.topicConfigs(topic)
     if (own.size === 0) {
       this.#defaultLogConfig ??= this.#logConfigOf(own)
       return this.#defaultLogConfig

@@ -7,6 +7,7 @@ import { roleErrors } from './controllers.ts'
 import { CORDONED_LOG_DIRS, cordonFault } from './cordoned-log-dirs.ts'
 import { actsOfListener, baseOfListener } from './listener-configs.ts'
 import { logDirPath } from './log-dir-path.ts'
+import { RACK_AWARE_SELECTOR } from './tables/replication.ts'
 import { type Finding, isProviderKey, unknownKeyFinding } from './unknown-keys.ts'
 import { DIRECTORY_PROPERTIES, pathMistake, valueMistake } from './value-mistakes.ts'
 
@@ -59,9 +60,13 @@ function* keysAndValues(properties: Properties): Iterable<Finding> {
     }
     const fault = valueFault(name, row, value)
     if (fault !== null) yield error(fault)
-    else if (row.doc === undefined && value.trim() !== (row.default ?? '')) withoutEffect.push(name)
+    else if (!hasEffect(name, row, value.trim()) && value.trim() !== (row.default ?? '')) withoutEffect.push(name)
   }
   if (withoutEffect.length > 0) yield warning(`Not supported yet, without effect: ${withoutEffect.join(', ')}`)
+}
+
+function hasEffect(name: string, row: ConfigRow, value: string): boolean {
+  return name === 'replica.selector.class' ? value === RACK_AWARE_SELECTOR : row.doc !== undefined
 }
 
 function valueFault(name: string, row: ConfigRow, value: string): string | null {

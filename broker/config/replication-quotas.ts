@@ -3,15 +3,17 @@
 
 import { type ConfigRow, type ConfigTable, long, UNLIMITED } from './config-row.ts'
 
-const rate = (doc?: string) => long(UNLIMITED, { min: 0, dynamic: 'broker', ...(doc === undefined ? {} : { doc }) })
+const rate = (doc: string) => long(UNLIMITED, { min: 0, dynamic: 'broker', doc })
 
-export const MOVE_RATE = 'replica.alter.log.dirs.io.max.bytes.per.second'
-
-const replicationQuotas: ConfigTable = {
-  'leader.replication.throttled.rate': rate(),
-  'follower.replication.throttled.rate': rate(),
-  [MOVE_RATE]: rate('Bytes of a second that all moves between log directories copy together.'),
+const rates = {
+  'leader.replication.throttled.rate': rate('Bytes per second that the throttled replicas on this broker send.'),
+  'follower.replication.throttled.rate': rate('Bytes per second that the throttled replicas on this broker fetch.'),
+  'replica.alter.log.dirs.io.max.bytes.per.second': rate('Bytes per second of all moves between log directories.'),
 }
+
+export type ReplicationRateName = keyof typeof rates
+
+const replicationQuotas: ConfigTable = rates
 
 export function replicationQuotaRow(name: string): ConfigRow | undefined {
   return Object.hasOwn(replicationQuotas, name) ? replicationQuotas[name] : undefined

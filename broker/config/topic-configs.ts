@@ -53,14 +53,20 @@ export const topicConfigs = {
     min: 0,
     doc: 'Time after which a written record is synced to disk, whatever acks say.',
   }),
-  'follower.replication.throttled.replicas': list('', { check: throttledReplicas }),
+  'follower.replication.throttled.replicas': list('', {
+    check: throttledReplicas,
+    doc: 'Replicas that follower.replication.throttled.rate limits, as PARTITION:BROKER pairs or *.',
+  }),
   'index.interval.bytes': int(4096, {
     server: 'log.index.interval.bytes',
     min: 0,
     doc: 'Bytes of log between two entries of the offset index.',
   }),
   'internal.segment.bytes': int(null, { internal: true }),
-  'leader.replication.throttled.replicas': list('', { check: throttledReplicas }),
+  'leader.replication.throttled.replicas': list('', {
+    check: throttledReplicas,
+    doc: 'Replicas that leader.replication.throttled.rate limits, as PARTITION:BROKER pairs or *.',
+  }),
   'local.retention.bytes': long(-2, { server: 'log.local.retention.bytes', min: -2 }),
   'local.retention.ms': long(-2, { server: 'log.local.retention.ms', min: -2 }),
   'max.compaction.lag.ms': long(UNLIMITED, {

@@ -42,6 +42,8 @@ export interface FetchLimits {
   readonly maxSize: number
   readonly maxWaitMs: number
   readonly readCommitted: boolean
+  /** For a follower that serves consumers: a new high watermark ends the wait, as records do. */
+  readonly awaitsHighWatermark?: boolean
 }
 
 const NONE: FetchTarget[] = []
@@ -85,7 +87,8 @@ export class DelayedFetch extends Deadline {
   /** Bytes taken from #memory, and what that leaves of the limits. */
   #granted = 0
   #maxSize = 0
-  #hasError = false
+  /** A result must not wait for more records: an error, a redirection, or an awaited high watermark. */
+  #isUrgent = false
   /** A stale read was repeated. It is repeated only once, since on a failing disk every read may be stale. */
   #hasReadAgain = false
   /** At least one target's partition exists, so waiting can help. */
@@ -137,7 +140,7 @@ export class DelayedFetch extends Deadline {
     this.#nextOffset = -1
     this.#totalSize = 0
     this.#cutSize = 0
-    this.#hasError = false
+    this.#isUrgent = false
     this.#hasReadAgain = false
     this.#hasYielded = false
     this.#readOn()
@@ -155,7 +158,10 @@ export class DelayedFetch extends Deadline {
       if (this.#changed === NONE) this.#changed = [target]
       else this.#changed.push(target)
     }
-    const isEnough = this.#missingSize <= 0 || (this.#limits.readCommitted && hasSurfaced(target, partition.log))
+    const isEnough =
+      this.#missingSize <= 0 ||
+      (this.#limits.readCommitted && hasSurfaced(target, partition.log)) ||
+      this.#hasNewHighWatermark(target, partition)
     if (this.#isAwake || (!isEnough && this.#accessError(target, partition) === ErrorCode.NONE)) return
     this.#isAwake = true
     wake(this)
@@ -238,12 +244,20 @@ export class DelayedFetch extends Deadline {
     if (partition === null && isUnknownPartition(target.errorCode)) return false
     this.#hasPartition = true
     if (partition === null || !this.#describe(target, partition)) {
-      if (target.errorCode !== ErrorCode.NONE || target.divergingEpoch !== undefined) this.#hasError = true
+      if (target.errorCode !== ErrorCode.NONE || target.divergingEpoch !== undefined) this.#isUrgent = true
       return false
     }
+    const isRedirected = target.preferredReadReplica >= 0
+    if (isRedirected || this.#hasNewHighWatermark(target, partition)) this.#isUrgent = true
+    if (isRedirected || target.isThrottled) return false
     this.#nextOffset = target.fetchOffset
     this.#segments = partition.log.segments
     return true
+  }
+
+  /** Only a session knows what the follower was last told. */
+  #hasNewHighWatermark({ sentHighWatermark }: FetchTarget, { highWatermark }: Partition): boolean {
+    return this.#limits.awaitsHighWatermark === true && sentHighWatermark >= 0 && highWatermark > sentHighWatermark
   }
 
   #nextTarget(): void {
@@ -308,7 +322,7 @@ export class DelayedFetch extends Deadline {
     }
     if (errorCode !== ErrorCode.NONE && target.recordsSize > 0) {
       // The records read so far are returned. The next fetch begins at the error, and reports it.
-      this.#hasError = true
+      this.#isUrgent = true
       this.#nextTarget()
       return
     }
@@ -319,7 +333,7 @@ export class DelayedFetch extends Deadline {
       this.#totalSize -= target.recordsSize
       dropRecords(target)
       target.fail(errorCode === ErrorCode.NONE ? ErrorCode.KAFKA_STORAGE_ERROR : errorCode)
-      this.#hasError = true
+      this.#isUrgent = true
       this.#nextTarget()
     } else if (this.#totalSize < this.#limits.minSize) {
       // Too little, and nothing in the way: it was the end of a segment.
@@ -359,7 +373,7 @@ export class DelayedFetch extends Deadline {
   #onAllRead(): void {
     this.#releaseMemory()
     const minSize = this.#isStarved ? 1 : Math.min(this.#limits.minSize, this.#maxSize)
-    if (this.#totalSize + this.#cutSize >= minSize || this.#hasError || this.#isTimeUp || !this.#hasPartition)
+    if (this.#totalSize + this.#cutSize >= minSize || this.#isUrgent || this.#isTimeUp || !this.#hasPartition)
       this.#finish()
     else this.#wait()
   }
@@ -386,7 +400,8 @@ export class DelayedFetch extends Deadline {
     for (const target of this.#targets) {
       const { partition } = target
       if (partition === null) continue
-      const hasGrown = this.#progressOf(partition) !== target.seenProgress
+      const hasGrown =
+        this.#progressOf(partition) !== target.seenProgress || this.#hasNewHighWatermark(target, partition)
       if (hasGrown || this.#accessError(target, partition) !== ErrorCode.NONE) this.onProgress(target)
     }
   }

@@ -48,13 +48,22 @@ export class FetchService {
       const partition = this.#resolve(target, limits)
       if (follower !== null && partition?.leader) acknowledge(target, partition, partition.leader, follower, nowMs)
     }
-    return new DelayedFetch(
-      targets,
-      limits,
-      replicas.deadlines,
-      follower === null ? consumerMemory : followerMemory,
-      done,
-    )
+    if (follower === null) return new DelayedFetch(targets, limits, replicas.deadlines, consumerMemory, done)
+    const onDone = replicas.leaderThrottle.isActive ? this.#throttle(targets, follower, done) : done
+    return new DelayedFetch(targets, limits, replicas.deadlines, followerMemory, onDone)
+  }
+
+  /** Holds back records from a follower that is catching up. Returns `done`, extended to count what is sent. */
+  #throttle(targets: readonly FetchTarget[], { replicaId }: FollowerIdentity, done: () => void): () => void {
+    const throttle = this.#options.replicas.leaderThrottle
+    for (const target of throttle.delayMs > 0 ? targets : []) {
+      const leader = target.partition?.leader
+      if (leader && throttle.covers(leader)) target.isThrottled = !leader.isr.isAwaited(replicaId)
+    }
+    return () => {
+      for (const { partition, recordsSize } of targets) if (partition !== null) throttle.record(partition, recordsSize)
+      done()
+    }
   }
 
   /** The target's partition, if it may be read. Otherwise the target has an error code or a diverging epoch. */

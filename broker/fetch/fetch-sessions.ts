@@ -276,6 +276,7 @@ function recordSent(target: FetchTarget): boolean {
   const isNews =
     target.recordsSize > 0 ||
     target.divergingEpoch !== undefined ||
+    target.preferredReadReplica >= 0 ||
     target.sentHighWatermark !== target.highWatermark ||
     target.sentLogStartOffset !== target.logStartOffset
   target.sentHighWatermark = target.highWatermark

@@ -49,6 +49,8 @@ export class FetchTarget implements PartitionWatcher {
   partition: Partition | null = null
   /** The partition's epoch when this fetch was checked against it. */
   leaderEpoch = -1
+  /** A replication throttle holds the records back from this fetch. */
+  isThrottled = false
 
   // The response; fields as in FetchResponse.
   errorCode: number = ErrorCode.NONE
@@ -62,6 +64,8 @@ export class FetchTarget implements PartitionWatcher {
   /** Set when lastFetchedEpoch diverges from our history (KIP-595). */
   divergingEpoch: { epoch: number; endOffset: number } | undefined = undefined
   currentLeader: { leaderId: number; leaderEpoch: number } | undefined = undefined
+  /** The follower that the consumer is sent to, instead of getting records (KIP-392); -1 if none. */
+  preferredReadReplica = -1
 
   // What the session last sent to the client. -1: nothing yet, or an error has to be repeated.
   sentHighWatermark = -1
@@ -98,6 +102,8 @@ export class FetchTarget implements PartitionWatcher {
     this.abortedTransactions = null
     this.divergingEpoch = undefined
     this.currentLeader = undefined
+    this.preferredReadReplica = -1
+    this.isThrottled = false
   }
 
   /** A target with the same request fields, for an independent fetch. */
@@ -118,6 +124,7 @@ export class FetchTarget implements PartitionWatcher {
   /** Sets an error. An error response carries no offsets. */
   fail(errorCode: number): void {
     this.errorCode = errorCode
+    this.preferredReadReplica = -1
     this.highWatermark = -1
     this.lastStableOffset = -1
     this.logStartOffset = -1

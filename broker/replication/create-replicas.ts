@@ -34,7 +34,7 @@ export function createReplicaManager(options: ReplicasOptions): ReplicaManager {
     offlinePaths,
     assignReplicas: (assigned) => channel.send('AssignReplicasToDirs', { ...sender(), directories: assigned }),
     isCordoned: (path) => config.isCordoned(path),
-    moveBytesPerSecond: () => config.moveRate,
+    moveBytesPerSecond: () => config.rate('replica.alter.log.dirs.io.max.bytes.per.second'),
     metadataVersion: () => metadata.image.metadataVersion,
   })
   const fetchers = new ReplicaFetchers({ host, config, router, sender })

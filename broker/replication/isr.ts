@@ -132,6 +132,11 @@ export class Isr {
     return offset
   }
 
+  /** Whether the high watermark waits for this follower. */
+  isAwaited(brokerId: number): boolean {
+    return (this.#pending?.maximal ?? this.members).includes(brokerId) || this.#follower(brokerId)?.isJoining === true
+  }
+
   /** False when the broker is no replica, or the fetch is a late one of a process that has been replaced. */
   accepts(brokerId: number, brokerEpoch: bigint): boolean {
     const follower = this.#follower(brokerId)

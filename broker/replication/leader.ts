@@ -29,7 +29,7 @@ export interface OffsetWaiter {
 }
 
 /** The ISR without the means to change it. */
-export type IsrView = Pick<Isr, 'members' | 'replicas' | 'followers' | 'epochStartOffset' | 'accepts'>
+export type IsrView = Pick<Isr, 'members' | 'replicas' | 'followers' | 'epochStartOffset' | 'accepts' | 'isAwaited'>
 
 export class Leader implements LogListener, IsrProposer {
   readonly #replica: Replica

@@ -42,6 +42,8 @@ class LocalReplica implements Replica {
   /** appendedSize after each append that is not visible yet; null while there is none. */
   invisible: OffsetQueue<number> | null = null
   consumers: Watchers | null = null
+  /** The fetches of followers, which wait for writes too. */
+  followers: Watchers | null = null
 
   constructor(topicId: string, log: Log, broker: ReplicaContext) {
     this.topic = log.topic
@@ -71,6 +73,7 @@ class LocalReplica implements Replica {
     }
     if (this.invisible?.isBare) this.invisible = null
     this.consumers?.notify()
+    this.followers?.notify()
   }
 }
 
@@ -87,8 +90,6 @@ export class Partition implements LogListener {
   #leader: Leader | null = null
   #follower: Follower | null = null
   #closeError: number = ErrorCode.NONE
-  /** The fetches of followers, which wait for writes instead of the high watermark. */
-  #followerFetches: Watchers | null = null
 
   constructor(topicId: string, log: Log, broker: ReplicaContext) {
     this.#replica = new LocalReplica(topicId, log, broker)
@@ -235,8 +236,8 @@ export class Partition implements LogListener {
 
   watch(watcher: PartitionWatcher, isFollower = false): void {
     if (isFollower) {
-      this.#followerFetches ??= new Watchers()
-      this.#followerFetches.add(watcher)
+      this.#replica.followers ??= new Watchers()
+      this.#replica.followers.add(watcher)
     } else {
       this.#replica.consumers ??= new Watchers()
       this.#replica.consumers.add(watcher)
@@ -244,12 +245,12 @@ export class Partition implements LogListener {
   }
 
   unwatch(watcher: PartitionWatcher, isFollower = false): void {
-    const watchers = isFollower ? this.#followerFetches : this.#replica.consumers
+    const watchers = isFollower ? this.#replica.followers : this.#replica.consumers
     watchers?.remove(watcher)
   }
 
   onWritten(): void {
-    this.#followerFetches?.notify()
+    this.#replica.followers?.notify()
     this.#role?.onWritten()
   }
 
@@ -259,7 +260,7 @@ export class Partition implements LogListener {
 
   onFailed(): void {
     this.#replica.invisible?.takeAbove(this.log.logEndOffset)
-    this.#followerFetches?.notify()
+    this.#replica.followers?.notify()
     this.#role?.onFailed()
   }
 
@@ -277,6 +278,6 @@ export class Partition implements LogListener {
 
   #notifyAll(): void {
     this.#replica.consumers?.notify()
-    this.#followerFetches?.notify()
+    this.#replica.followers?.notify()
   }
 }

@@ -12,6 +12,7 @@ import type { RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import type { PeerClient } from '../peers/client.ts'
 import { PeerError } from '../peers/peer-error.ts'
+import type { ReplicationThrottle } from '../quotas/replication-throttle.ts'
 import type { Follower } from './follower.ts'
 import { FollowerSession, type Position } from './follower-session.ts'
 
@@ -24,6 +25,8 @@ const FIRST_BACKOFF_MS = 10
 /** Giving up a long poll costs a full fetch, so with many partitions it waits for further changes first. */
 const INTERRUPT_MS_PER_PARTITION = 0.02
 const MAX_INTERRUPT_DELAY_MS = 100
+/** A throttled partition is looked at again after this long at most, because the throttle may have been lifted. */
+const MAX_THROTTLE_DELAY_MS = 500
 const EARLIEST = -2n
 const LATEST = -1n
 
@@ -52,6 +55,7 @@ export interface ReplicaFetcherOptions {
   readonly connect: () => PeerClient | undefined
   readonly sender: () => { readonly brokerId: number; readonly brokerEpoch: bigint }
   readonly settings: () => FetchSettings
+  readonly throttle: ReplicationThrottle
   readonly onFetched: (size: number) => void
 }
 
@@ -205,7 +209,14 @@ export class ReplicaFetcher {
     const now = this.#options.host.clock.monotonic()
     const positions = new Map<string, Position>()
     let nextRetryMs = Number.POSITIVE_INFINITY
+    const { throttle } = this.#options
+    const throttleMs = Math.min(throttle.delayMs, MAX_THROTTLE_DELAY_MS)
     for (const [key, fetched] of this.#partitions) {
+      // A follower in the ISR has all committed records, so its lag is 0.
+      if (throttleMs > 0 && fetched.follower.lag > 0 && throttle.covers(fetched.follower)) {
+        fetched.position = null
+        fetched.retryAtMs = Math.max(fetched.retryAtMs, now + throttleMs)
+      }
       if (fetched.retryAtMs <= now) this.#guarded(fetched, () => this.#updatePosition(fetched))
       if (fetched.position !== null) positions.set(key, fetched.position)
       else nextRetryMs = Math.min(nextRetryMs, fetched.retryAtMs - now)
@@ -249,7 +260,9 @@ export class ReplicaFetcher {
         this.#delay(fetched, result.errorMessage ?? errorName(result.errorCode))
         return
       }
-      this.#options.onFetched(records.length)
+      const { throttle, onFetched } = this.#options
+      if (throttle.isActive) throttle.record(follower, records.length)
+      onFetched(records.length)
     }
     follower.followOffsets(Number(data.highWatermark), Number(data.logStartOffset))
     fetched.backoffMs = 0

@@ -4,6 +4,7 @@
 import type { Host } from '../../host/host.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Router } from '../peers/router.ts'
+import { ReplicationThrottle } from '../quotas/replication-throttle.ts'
 import type { Follower } from './follower.ts'
 import { type FetchSettings, ReplicaFetcher, type ReplicaFetcherOptions } from './replica-fetcher.ts'
 
@@ -20,10 +21,12 @@ export class ReplicaFetchers {
   /** By leader id, then by the fetcher's number. */
   readonly #byLeader = new Map<number, Map<number, ReplicaFetcher>>()
   readonly #numbers = new Map<Follower, number>()
+  readonly #throttle: ReplicationThrottle
   #nextNumber = 0
 
   constructor(options: ReplicaFetchersOptions) {
     this.#options = options
+    this.#throttle = new ReplicationThrottle('follower', options.host.clock, options.config)
   }
 
   followers(): IterableIterator<Follower> {
@@ -69,6 +72,7 @@ export class ReplicaFetchers {
       host,
       leaderId,
       sender,
+      throttle: this.#throttle,
       connect: () => router.newClient(leaderId, `broker-${sender().brokerId}-fetcher-${number}`),
       settings: () => settingsOf(config),
       onFetched: (size) => {

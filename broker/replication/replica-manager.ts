@@ -11,6 +11,7 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import type { LogPlacement } from '../log-dirs/log-placement.ts'
 import type { MetadataDelta } from '../metadata/delta.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/image.ts'
+import { ReplicationThrottle } from '../quotas/replication-throttle.ts'
 import { Deadlines } from './deadlines.ts'
 import type { IsrChanges } from './isr-changes.ts'
 import type { Leader } from './leader.ts'
@@ -39,6 +40,7 @@ export class ReplicaManager {
   readonly placement: LogPlacement
   readonly fetchers: ReplicaFetchers
   readonly isrChanges: IsrChanges
+  readonly leaderThrottle: ReplicationThrottle
   /** Called when a log directory has failed and its partitions are closed, which the controller has to learn. */
   onDirectoryOffline: (() => void) | null = null
   /** The timeouts of the fetch and produce requests that wait on partitions. */
@@ -68,6 +70,7 @@ export class ReplicaManager {
     this.placement = placement
     this.fetchers = fetchers
     this.isrChanges = isrChanges
+    this.leaderThrottle = new ReplicationThrottle('leader', host.clock, options.config)
     this.deadlines = new Deadlines(host)
     this.#context = {
       nodeId,

@@ -38,7 +38,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   'broker/controller': [...base, 'storage', 'broker/quotas', 'broker/telemetry'],
   'broker/log-dirs': [...base, 'storage'],
   'broker/log-dirs/open-log-dirs.ts': [...base, 'storage', 'broker/controller'],
-  'broker/replication': [...partitions, 'broker/log-dirs'],
+  'broker/replication': [...partitions, 'broker/log-dirs', 'broker/quotas'],
   'broker/fetch': partitions,
   'broker/coordinator': partitions,
   'broker/produce': [...partitions, 'broker/coordinator'],

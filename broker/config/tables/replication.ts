@@ -3,6 +3,8 @@
 
 import { className, int, list, long, string } from '../config-row.ts'
 
+export const RACK_AWARE_SELECTOR = 'org.apache.kafka.common.replica.RackAwareReplicaSelector'
+
 export const replicationConfigs = {
   'alter.log.dirs.replication.quota.window.num': int(11, { min: 1 }),
   'alter.log.dirs.replication.quota.window.size.seconds': int(1, { min: 1 }),
@@ -38,11 +40,13 @@ export const replicationConfigs = {
   'replica.fetch.wait.max.ms': int(500, { doc: 'How long a fetch of a follower waits for records.' }),
   'replica.high.watermark.checkpoint.interval.ms': long(5000, { doc: 'How often the high watermarks are written.' }),
   'replica.lag.time.max.ms': long(30_000, { doc: 'A follower that has not caught up for this long leaves the ISR.' }),
-  'replica.selector.class': string(null),
+  'replica.selector.class': string(null, {
+    doc: `${RACK_AWARE_SELECTOR} sends consumers to their client.rack.`,
+  }),
   'replica.socket.receive.buffer.bytes': int(65_536),
   'replica.socket.timeout.ms': int(30_000, { doc: 'How long a follower waits for a response beyond the wait time.' }),
-  'replication.quota.window.num': int(11, { min: 1 }),
-  'replication.quota.window.size.seconds': int(1, { min: 1 }),
+  'replication.quota.window.num': int(11, { min: 1, doc: 'Number of windows over which replication is throttled.' }),
+  'replication.quota.window.size.seconds': int(1, { min: 1, doc: 'Length of one quota window.' }),
   'telemetry.max.bytes': int(1_048_576, {
     min: 1,
     doc: 'Largest metrics push from a client, compressed or decompressed.',

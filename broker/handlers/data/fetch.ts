@@ -1,5 +1,5 @@
-// Fetch (1), v4–18. KIP-74 (size limits), KIP-98 (read committed), KIP-227 (sessions), KIP-320 (leader epochs), KIP-516
-// (topic ids, v13), KIP-951 (current leader, v16).
+// Fetch (1), v4–18. KIP-74 (size limits), KIP-98 (read committed), KIP-227 (sessions), KIP-320 (leader epochs), KIP-392
+// (nearest replica, v11), KIP-516 (topic ids, v13), KIP-951 (current leader, v16).
 //
 // This handler resolves the request's session; fetch/fetch-service.ts reads and waits. The targets that it fills are
 // the partitions of the response, and carry the log's own slices. Records are never null, which librdkafka cannot
@@ -7,10 +7,12 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { FetchRequest } from '../../../protocol/messages/data/fetch.ts'
+import { RACK_AWARE_SELECTOR } from '../../config/tables/replication.ts'
 import { dropRecords, type FetchLimits, type FetchReader } from '../../fetch/delayed-fetch.ts'
 import type { FollowerIdentity } from '../../fetch/fetch-service.ts'
 import type { FetchContext } from '../../fetch/fetch-sessions.ts'
 import type { FetchTarget } from '../../fetch/fetch-target.ts'
+import { chooseNearestReplicas } from '../../fetch/nearest-replica.ts'
 import type { Services } from '../../services.ts'
 import { type Call, deferredHandler, NOT_THROTTLED } from '../handler.ts'
 import { currentLeader, leaderEndpoints } from './current-leader.ts'
@@ -37,12 +39,14 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
   const quota = follower === null ? quotas.fetch : null
   const quotaSize = quota === null ? Number.POSITIVE_INFINITY : quota.maxAtOnce(call.quotaClient)
   const maxSize = Math.min(Math.max(0, request.maxBytes), services.config.get('fetch.max.bytes'), quotaSize)
+  const selectsByRack = services.config.get('replica.selector.class') === RACK_AWARE_SELECTOR
   const limits: FetchLimits = {
     reader: follower === null ? consumerKind(request) : 'follower',
     minSize: Math.min(request.minBytes, follower === null ? maxSize : 1),
     maxSize,
     maxWaitMs: request.maxWaitMs,
     readCommitted: follower === null && request.isolationLevel === READ_COMMITTED,
+    awaitsHighWatermark: follower !== null && selectsByRack,
   }
   const delayed = services.fetches.prepare(targets, limits, follower, () => {
     if (quotas.isActive && follower === null && respondIfThrottled(services, context, call)) return
@@ -68,6 +72,10 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
     })
     context.end()
   })
+  const rack = request.rackId
+  if (selectsByRack && follower === null && rack !== '' && rack !== services.config.get('broker.rack')) {
+    chooseNearestReplicas(targets, { rack, listener: call.listener }, services.metadata.image.brokers)
+  }
   call.onDisconnect(() => {
     delayed.cancel()
     context.end()
