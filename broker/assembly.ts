@@ -45,6 +45,8 @@ import { ClientTelemetry } from './telemetry/client-telemetry.ts'
 /** For the reads of all followers together: six fetches of the default replica.fetch.response.max.bytes. */
 const FOLLOWER_FETCH_MEMORY = 64 * 1024 * 1024
 
+const OTHER_BROKERS_GRACE_MS = 10_000
+
 /** Stops one part of the broker. */
 export type ShutdownHook = () => void | Promise<void>
 
@@ -85,6 +87,7 @@ export async function assemble(
   const data = createReplicas(base, storage, control)
   await control.loadMetadata()
   ports.controller?.serve(new Dispatch(controlServices, controllerHandlers))
+  if (isControllerOnly(base)) return asController(base, storage, ports, control)
   await register(storage, control, data)
   await startReplicas(storage, control, data)
   const cleaner = startCleaner(base, storage)
@@ -93,7 +96,7 @@ export async function assemble(
   await control.unfence()
   const servers = ports.controller === null ? [ports.clients] : [ports.clients, ports.controller]
   const settingProblems = () => unusableSettings(base.config, control.metadata.image)
-  for (const problem of settingProblems()) host.logger.warn(problem)
+  logSettingProblems(base, settingProblems, home.isLocal && ports.controller === null)
   serveHttp(base, http, { ...services, servers, environment: storage.environment, cleaner, settingProblems })
   const logDirs = storage.directories.map(({ path }) => path)
   return {
@@ -296,6 +299,16 @@ function createReplicas(
   return { replicas, router, coordinators, createTopics }
 }
 
+/** Only the library's Cluster gives a node this role: Broker.start refuses it. */
+const isControllerOnly = ({ properties }: Base): boolean => properties['process.roles'] === 'controller'
+
+/** The node never registers, so it is no broker to anybody. Its only listener is the controller's. */
+async function asController({ nodeId }: Base, { clusterId }: Storage, ports: Ports, { failure }: Control) {
+  await ports.clients.close()
+  const listeners = [{ address: ports.controllerListener!, advertised: null }]
+  return { clusterId, nodeId, listeners, httpListeners: [], logDirs: [], failure }
+}
+
 /** Registers with the controller. At a stop, the controlled shutdown runs while the replicas still work. */
 async function register(storage: Storage, control: Control, { replicas }: Data) {
   const { lifecycle } = control
@@ -358,6 +371,18 @@ function createServices(base: Base, controlServices: ControlServices, data: Data
 function serve({ shutdownHooks }: Base, { clients }: Ports, services: Services): void {
   clients.serve(new Dispatch(services, handlers))
   shutdownHooks.push(() => clients.close())
+}
+
+/** Brokers that start together do not warn of each other's absence. */
+function logSettingProblems({ host, shutdownHooks }: Base, problems: () => string[], isSingleNode: boolean): void {
+  const log = () => {
+    for (const problem of problems()) host.logger.warn(problem)
+  }
+  if (isSingleNode) log()
+  else {
+    const timer = host.timers.after(OTHER_BROKERS_GRACE_MS, log)
+    shutdownHooks.push(() => timer.cancel())
+  }
 }
 
 /** /readyz reports ready from here on, and stops doing so before any other part shuts down. */

@@ -44,7 +44,7 @@ export class Broker implements AsyncDisposable {
       const facts = await assemble(host, properties, shutdownHooks, options.signal)
       return new Broker(isInMemory ? { ...facts, logDirs: [] } : facts, host, shutdownHooks)
     } catch (error) {
-      await end(host, shutdownHooks)
+      await shutDown(host, shutdownHooks)
       throw error instanceof ListenerError || error instanceof RegistrationError
         ? new ConfigError(error.message)
         : error
@@ -72,7 +72,7 @@ export class Broker implements AsyncDisposable {
 
   /** Shuts down cleanly, so that the next start needs no recovery. Idempotent. */
   stop(): Promise<void> {
-    this.#stopping ??= end(this.#host, this.#shutdownHooks)
+    this.#stopping ??= shutDown(this.#host, this.#shutdownHooks)
     return this.#stopping
   }
 
@@ -88,7 +88,7 @@ export function hostAndPort({ host, port }: Address): string {
 }
 
 /** Runs every shutdown hook, even if one throws, and then throws the first error. */
-async function end(host: Host, shutdownHooks: ShutdownHook[]): Promise<void> {
+export async function shutDown(host: Host, shutdownHooks: ShutdownHook[]): Promise<void> {
   const faults: unknown[] = []
   // The listeners close first, and timers alone do not keep the process alive.
   const held = host.hold?.()

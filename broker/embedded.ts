@@ -13,6 +13,9 @@ const PROPERTIES: Properties = {
   'offsets.topic.num.partitions': '4',
 }
 
+/** An fsync costs nothing in memory, so the journal would gain nothing. */
+export const IN_MEMORY_PROPERTIES: Properties = { ...PROPERTIES, 'milena.journal.size': '0' }
+
 /** A caller that brings its own host gets none of these defaults. */
 export function embedded({ host, properties }: CheckedOptions): {
   host: Host
@@ -23,8 +26,7 @@ export function embedded({ host, properties }: CheckedOptions): {
   const real = realHost({ logLevel: 'warn' })
   const isOnDisk = properties['log.dirs'] !== undefined || properties['log.dir'] !== undefined
   if (isOnDisk) return { host: real, properties: { ...PROPERTIES, ...properties }, isInMemory: false }
-  // An fsync costs nothing in memory, so the journal would gain nothing.
-  const inMemory = { ...PROPERTIES, 'milena.journal.size': '0', ...properties }
+  const inMemory = { ...IN_MEMORY_PROPERTIES, ...properties }
   return {
     host: { ...real, disk: memoryDisk(real.timers), configDisk: real.disk },
     properties: inMemory,

@@ -4,6 +4,7 @@
 //   const broker = await Broker.start({ properties: { 'log.dirs': './x' } }) on disk; any Kafka broker property
 //   broker.bootstrap                                                         '127.0.0.1:43211'
 //   await broker.stop()                                                      or declare it with `await using`
+//   const cluster = await Cluster.start({ nodes: 3 })                        several brokers, in memory
 
 import { DiskError } from '../host/disk.ts'
 import { NetworkError } from '../host/network.ts'
@@ -14,6 +15,7 @@ export type { DiskErrorReason } from '../host/disk.ts'
 export type { Address } from '../host/network.ts'
 export type { OpenListener as BrokerListener } from './assembly.ts'
 export { Broker } from './broker.ts'
+export { Cluster, type ClusterOptions } from './cluster.ts'
 export type { ListenerAddress as Listener } from './network/listeners.ts'
 export type { BrokerOptions, PropertyValue } from './options.ts'
 export { ConfigError, DiskError, NetworkError, StorageFault }

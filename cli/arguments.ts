@@ -1,6 +1,7 @@
 // Parses the command line. A mistake is reported in one line that says how to correct it.
 
 import { parseArgs } from 'node:util'
+import { isNodeCount, MAX_NODE_COUNT } from '../broker/config/local-cluster.ts'
 
 /** A mistake that the operator can correct. It ends the command with exit code 2. */
 export class UsageError extends Error {
@@ -17,12 +18,28 @@ export interface ServeCommand {
   readonly outdated: readonly string[]
 }
 
-export type Command = ServeCommand | { readonly name: 'help' } | { readonly name: 'version' }
+/** Where `milena cluster` keeps the metadata: in an etcd that it starts, or with a controller in node 1. */
+export type MetadataKind = 'etcd' | 'controller'
+
+export const isMetadataKind = (text: unknown): text is MetadataKind => text === 'etcd' || text === 'controller'
+
+export interface ClusterCommand {
+  readonly name: 'cluster'
+  readonly directory: string
+  /** null: as the directory has it, or else the default. */
+  readonly nodeCount: number | null
+  readonly metadata: MetadataKind | null
+  /** What all nodes share. */
+  readonly serve: ServeCommand
+}
+
+export type Command = ServeCommand | ClusterCommand | { readonly name: 'help' } | { readonly name: 'version' }
 
 export const helpText = `Milena is a message broker compatible with Apache Kafka's protocol and data format.
 
 Usage:
   milena serve [options] [FILE] [key=value ...]
+  milena cluster [options] [FILE] [key=value ...]
   milena --help
   milena --version
 
@@ -31,6 +48,11 @@ Options:
   --data DIR             Data directory. Default: ./data
   --config FILE          A Kafka server.properties file. Same as FILE.
   --override key=value   Sets a Kafka broker property. Same as key=value.
+
+milena cluster runs several brokers on this machine, on consecutive ports from that of --listen:
+  --nodes N              Number of brokers. Default: 3, or as many as the directory has
+  --data DIR             Holds a directory for each broker. Default: ./cluster-data
+  --metadata KIND        etcd, or controller (one, in node 1). Default: etcd if it is installed
 
 Environment:
   KAFKA_*, KAFKA_CFG_*   Broker properties, as in Kafka's container images:
@@ -54,11 +76,41 @@ export function parseArguments(words: readonly string[]): Command {
   if (values.version === true) return { name: 'version' }
   if (values.help === true || positionals[0] === 'help' || words.length === 0) return { name: 'help' }
   const [command, ...rest] = positionals
+  if (values.data?.trim() === '') throw new UsageError('--data: write a directory, for example --data ./data')
+  if (command === 'cluster') return parseCluster(values, rest)
   if (command !== 'serve') {
     const what = command === undefined ? 'no command given' : `unknown command '${command}'`
     throw new UsageError(`${what}; run milena serve to start a broker, or see milena --help`)
   }
-  const isProperty = (word: string): boolean => word.includes('=')
+  const misplaced = (['nodes', 'metadata'] as const).find((name) => values[name] !== undefined)
+  if (misplaced !== undefined) throw new UsageError(`--${misplaced} belongs to milena cluster; see milena --help`)
+  return parseServe(values, rest)
+}
+
+type Values = ReturnType<typeof parseWords>['values']
+
+const isProperty = (word: string): boolean => word.includes('=')
+
+function parseCluster({ nodes, metadata, data, ...values }: Values, rest: readonly string[]): ClusterCommand {
+  // Plain words are kept free for subcommands, so a file's name needs a dot or a slash here.
+  const word = rest.find((one) => !isProperty(one) && !/[./\\]/.test(one))
+  if (word !== undefined) throw new UsageError(`unknown command 'cluster ${word}'; see milena --help`)
+  if (nodes !== undefined && !(/^\d+$/.test(nodes) && isNodeCount(Number(nodes)))) {
+    throw new UsageError(`--nodes ${nodes}: write a number from 1 to ${MAX_NODE_COUNT}`)
+  }
+  if (metadata !== undefined && !isMetadataKind(metadata)) {
+    throw new UsageError(`--metadata ${metadata}: write etcd or controller`)
+  }
+  return {
+    name: 'cluster',
+    directory: data ?? './cluster-data',
+    nodeCount: nodes === undefined ? null : Number(nodes),
+    metadata: metadata ?? null,
+    serve: parseServe(values, rest),
+  }
+}
+
+function parseServe(values: Values, rest: readonly string[]): ServeCommand {
   const files = [...(values.config ?? []), ...rest.filter((word) => !isProperty(word))]
   if (files.length > 1) throw new UsageError(`${files.join(' and ')}: only one properties file can be read; name one`)
   const pairs = [...rest.filter(isProperty), ...(values.override ?? [])]
@@ -69,7 +121,6 @@ export function parseArguments(words: readonly string[]): Command {
     // The old advertised address would send clients elsewhere, perhaps to a Kafka.
     outdated.push('advertised.listeners')
   }
-  if (values.data?.trim() === '') throw new UsageError('--data: write a directory, for example --data ./data')
   if (values.data !== undefined) {
     properties['log.dirs'] = values.data
     // The old metadata log describes topics whose data is in other directories.
@@ -85,6 +136,8 @@ function parseWords(words: readonly string[]) {
     options: {
       listen: { type: 'string' },
       data: { type: 'string' },
+      nodes: { type: 'string' },
+      metadata: { type: 'string' },
       config: { type: 'string', multiple: true },
       override: { type: 'string', multiple: true },
       help: { type: 'boolean', short: 'h' },

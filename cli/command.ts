@@ -17,6 +17,7 @@ export async function run(words: readonly string[], { whenLoaded, whenUp }: Phas
     const command = parseArguments(words)
     if (command.name === 'help') process.stdout.write(helpText)
     if (command.name === 'version') process.stdout.write(`${version()}\n`)
+    if (command.name === 'cluster') return await (await import('./cluster.ts')).cluster(command)
     if (command.name !== 'serve') return 0
     const { serve } = await import('./serve.ts')
     whenLoaded()

@@ -78,3 +78,22 @@ t.test('the first signal stops, its echo is not heard, a later one quits', async
   source.emit('SIGHUP')
   t.same(heard, ['stop', 143, 129])
 })
+
+t.test('cluster takes its own options, and those of serve for every node', async (t) => {
+  t.strictSame(parseArguments(['cluster', '--nodes', '5', '--data', 'd', '--listen', '9000', 'a=1', 'x.properties']), {
+    name: 'cluster',
+    directory: 'd',
+    nodeCount: 5,
+    metadata: null,
+    serve: serve('--listen', '9000', 'a=1', 'x.properties'),
+  })
+  for (const [words, message] of [
+    [['cluster', '--nodes', '0'], /from 1 to 32/],
+    [['cluster', '--nodes', '1e1'], /from 1 to 32/],
+    [['cluster', '--metadata', 'zookeeper'], /etcd or controller/],
+    [['cluster', '3'], /unknown command 'cluster 3'/],
+    [['serve', '--nodes', '3'], /belongs to milena cluster/],
+  ] as const) {
+    t.throws(() => parseArguments(words), { name: 'UsageError', message })
+  }
+})

@@ -30,12 +30,14 @@ const options = { filename: path, parsingContext: context }
 const module_ = { exports: {} }
 vm.compileFunction(readFileSync(path, 'utf8'), parameters, options)(module_.exports, require, module_, path, '')
 
-const { Broker } = module_.exports
+const { Broker, Cluster } = module_.exports
 const properties = { 'log.dirs': __dirname + '/data' }
 Broker.start({ properties })
   .then((broker) => broker.stop())
   .then(() => Broker.start({ properties }))
   .then((broker) => broker.stop())
+  .then(() => Cluster.start())
+  .then((cluster) => cluster.crashNode(1).then(() => cluster.restartNode(1)).then(() => cluster.stop()))
   .then(() => console.log('started twice'))
 `
 

@@ -1,0 +1,68 @@
+// The directory of `milena cluster`. It remembers where the metadata is kept, because the nodes' data is useless with
+// any other metadata.
+//
+//   cluster.properties    metadata=etcd or metadata=controller
+//   etcd/                 etcd's data
+//   node1/, node2/, …     each node's log directory
+
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import type { Disk, DiskLock } from '../host/disk.ts'
+import { replaceFile } from '../storage/checkpoint.ts'
+import { isMetadataKind, type MetadataKind, UsageError } from './arguments.ts'
+
+const FILE = 'cluster.properties'
+
+export class ClusterDirectory {
+  readonly path: string
+  readonly #disk: Disk
+  readonly #lock: DiskLock
+
+  /** Creates and locks the directory. Throws UsageError or DiskError. */
+  constructor(disk: Disk, path: string) {
+    this.path = resolve(path)
+    this.#disk = disk
+    if (this.path.includes(',')) throw new UsageError(`--data ${this.path}: write one directory, without a comma`)
+    if (existsSync(join(this.path, 'meta.properties'))) {
+      const advice = 'start it with milena serve, or choose another directory with --data DIR'
+      throw new UsageError(`${this.path} holds the data of a single node: ${advice}`)
+    }
+    disk.makeDirectory(this.path)
+    this.#lock = disk.lock(join(this.path, '.lock'))
+  }
+
+  get etcdPath(): string {
+    return join(this.path, 'etcd')
+  }
+
+  nodePath(nodeId: number): string {
+    return join(this.path, `node${nodeId}`)
+  }
+
+  /** The highest id of a node that has data here; 0 in a new cluster. */
+  get nodeCount(): number {
+    const ids = readdirSync(this.path).map((name) => Number(/^node([1-9]\d*)$/.exec(name)?.[1] ?? 0))
+    return Math.max(0, ...ids.filter((id) => existsSync(join(this.nodePath(id), 'meta.properties'))))
+  }
+
+  /** Where the metadata is kept; null in a new cluster. Throws UsageError if that is not known, or it is gone. */
+  readMetadataKind(): MetadataKind | null {
+    if (this.nodeCount === 0) return null
+    const file = join(this.path, FILE)
+    const kind = existsSync(file) ? /^metadata=(\w+)\s*$/m.exec(readFileSync(file, 'utf8'))?.[1] : undefined
+    if (!isMetadataKind(kind)) {
+      throw new UsageError(`${file} is missing or damaged: it needs the line metadata=etcd or metadata=controller`)
+    }
+    const needed = kind === 'etcd' ? join(this.etcdPath, 'member') : join(this.nodePath(1), 'meta.properties')
+    if (existsSync(needed)) return kind
+    throw new UsageError(`${needed} is missing, and with it the cluster's metadata: restore it from a backup`)
+  }
+
+  writeMetadataKind(kind: MetadataKind): void {
+    replaceFile(this.#disk, this.path, FILE, `metadata=${kind}\n`)
+  }
+
+  release(): void {
+    this.#lock.release()
+  }
+}

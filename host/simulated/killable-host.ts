@@ -1,0 +1,157 @@
+// A process inside this process: it has the real clock and network, a disk in memory, and can be killed. After the kill
+// none of its callbacks runs, and its ports and connections are closed, as the operating system would close them.
+
+import type { Host, Timer } from '../host.ts'
+import type { Connection, Network } from '../network.ts'
+import type { SimulatedDisk } from './disk.ts'
+
+export interface KillableHost {
+  readonly host: Host
+  /** Resolves when the ports are free. What was written stays on the disk, synced or not. */
+  kill(): Promise<void>
+}
+
+/** What the process holds outside itself, each as the function that releases it. */
+type Release = () => void | Promise<void>
+
+class Resources {
+  isAlive = true
+  readonly #releases = new Set<Release>()
+
+  /** Returns the function that forgets the resource again. */
+  add(release: Release): () => void {
+    this.#releases.add(release)
+    return () => void this.#releases.delete(release)
+  }
+
+  /** Never settles once the process is dead. A result that arrives then goes to `discard`. */
+  settle<Result>(work: Promise<Result>, discard?: (result: Result) => void): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      work.then(
+        (result) => (this.isAlive ? resolve(result) : discard?.(result)),
+        (error: unknown) => this.isAlive && reject(error),
+      )
+    })
+  }
+
+  async releaseAll(): Promise<void> {
+    this.isAlive = false
+    await Promise.all([...this.#releases].map((release) => release()))
+  }
+}
+
+export function killableHost(real: Host, disk: SimulatedDisk): KillableHost {
+  const resources = new Resources()
+  const whileAlive = (run: () => void) => () => {
+    if (resources.isAlive) run()
+  }
+  const timer = (create: (forget: () => void) => Timer): Timer => {
+    const forget = resources.add(() => created.cancel())
+    const created = create(forget)
+    return {
+      cancel: () => {
+        forget()
+        created.cancel()
+      },
+    }
+  }
+  const endOfTurn = (run: () => void) => real.timers.endOfTurn(whileAlive(run))
+  // The subscription to a shortage of descriptors would outlive the kill, and files in memory take none.
+  const { descriptors: _, hold, ...shared } = real
+  const host: Host = {
+    ...shared,
+    timers: {
+      endOfTurn,
+      after: (delayMs, run) =>
+        timer((forget) =>
+          real.timers.after(delayMs, () => {
+            forget()
+            whileAlive(run)()
+          }),
+        ),
+    },
+    disk: disk.session((_delayMs, run) => endOfTurn(run)),
+    configDisk: real.disk,
+    network: killableNetwork(real.network, resources),
+    http: { listen: (...args) => listening(real.http.listen(...args), resources) },
+    offload: (inPool, inline) => resources.settle(real.offload(inPool, inline)),
+    ...(hold && { hold: () => timer(hold) }),
+  }
+  const kill = async (): Promise<void> => {
+    const held = hold?.()
+    // At the start of a timer's callback no promise continuation of the process is pending.
+    await new Promise<void>((resolve) => real.timers.after(0, resolve))
+    await resources.releaseAll()
+    disk.kill()
+    held?.cancel()
+  }
+  return { host, kill }
+}
+
+function killableNetwork(real: Network, resources: Resources): Network {
+  return {
+    listen: (address, onConnection, tls) =>
+      listening(
+        real.listen(
+          address,
+          (connection) => {
+            if (resources.isAlive) onConnection(killableConnection(connection, resources))
+            else connection.destroy()
+          },
+          tls,
+        ),
+        resources,
+      ),
+    connect: (address, tls) =>
+      resources.settle(
+        real.connect(address, tls).then((connection) => killableConnection(connection, resources)),
+        (connection) => connection.destroy(),
+      ),
+    checkTls: (options) => resources.settle(real.checkTls(options)),
+    addressesOf: (name) => resources.settle(real.addressesOf(name)),
+    ownName: () => resources.settle(real.ownName()),
+  }
+}
+
+async function listening<Address>(
+  opening: Promise<{ address: Address; close(): Promise<void> }>,
+  resources: Resources,
+) {
+  const listener = await resources.settle(opening, (late) => void late.close())
+  const forget = resources.add(() => listener.close())
+  const close = () => {
+    forget()
+    return resources.settle(listener.close())
+  }
+  return { address: listener.address, close }
+}
+
+function killableConnection(real: Connection, resources: Resources): Connection {
+  const forget = resources.add(() => real.destroy())
+  return {
+    remote: real.remote,
+    local: real.local,
+    get peerCertificate() {
+      return real.peerCertificate ?? null
+    },
+    set onHandshake(run: (() => void) | null) {
+      real.onHandshake = () => resources.isAlive && run?.()
+    },
+    start: (events) =>
+      real.start({
+        onBytes: (bytes) => resources.isAlive && events.onBytes(bytes),
+        receiveInto: () => (resources.isAlive ? (events.receiveInto?.() ?? null) : null),
+        onDrain: () => resources.isAlive && events.onDrain(),
+        onClose: (error) => {
+          forget()
+          if (resources.isAlive) events.onClose(error)
+        },
+      }),
+    write: (chunks) => real.write(chunks),
+    unsentSize: () => real.unsentSize(),
+    pause: () => real.pause(),
+    resume: () => real.resume(),
+    end: () => real.end(),
+    destroy: () => real.destroy(),
+  }
+}

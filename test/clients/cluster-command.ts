@@ -1,0 +1,132 @@
+// `milena cluster` as an operator runs it, with etcd and with one controller. Needs etcd on the PATH.
+//
+//   node --conditions=milena-source test/clients/cluster-command.ts
+
+import assert from 'node:assert/strict'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Kafka, logLevel } from 'kafkajs'
+import { checkPorts } from '../../cli/cluster-nodes.ts'
+import { milenaCommand } from './built.ts'
+import { Child, expect, Report, until } from './harness.ts'
+
+const root = mkdtempSync(join(tmpdir(), 'milena-command-'))
+const milena = milenaCommand(join(import.meta.dirname, '..', '..'))
+const report = new Report('cluster-command')
+const port = await consecutivePorts(4)
+const listen = ['--listen', `127.0.0.1:${port}`]
+
+/** Below the ephemeral range, where no outgoing connection takes a port between two starts. */
+async function consecutivePorts(count: number): Promise<number> {
+  for (let first = 24_000 + (process.pid % 500) * 10; first < 32_000; first += count) {
+    const nodes = Array.from({ length: count }, (_, index) => ({ listeners: `A://127.0.0.1:${first + index}` }))
+    const [{ status }] = await Promise.allSettled([checkPorts(nodes)])
+    if (status === 'fulfilled') return first
+  }
+  throw new Error('no free ports')
+}
+
+function spawn(hasEtcd: boolean, words: readonly string[]): Child {
+  const path = hasEtcd ? [] : [`PATH=${root}`]
+  return new Child('env', [...path, process.execPath, ...milena, 'cluster', ...words], { cwd: root })
+}
+
+async function start(hasEtcd: boolean, ...words: string[]) {
+  const child = spawn(hasEtcd, [...listen, ...words])
+  const output = () => child.lines.join('\n')
+  await until('the ready line', () => /^milena .* ready in /m.test(output()) || !child.running)
+  assert.ok(child.running, output())
+  const pids = [...output().matchAll(/\(pid (\d+)\)/g)].map(([, pid]) => Number(pid))
+  const stop = async () => {
+    child.kill('SIGINT')
+    assert.equal(await child.exited(), 0, output())
+    expect(output(), /^milena has stopped$/m)
+    assert.deepEqual(pids.filter(isAlive), [])
+  }
+  return { child, output, pids, stop }
+}
+
+async function refused(hasEtcd: boolean, words: readonly string[], message: RegExp): Promise<void> {
+  const child = spawn(hasEtcd, words)
+  assert.equal(await child.exited(), 2, child.lines.join('\n'))
+  expect(child.lines.join('\n'), message)
+}
+
+/** A zombie has ended; a container's first process may never collect it. */
+function isAlive(pid: number): boolean {
+  try {
+    return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'))
+  } catch {
+    return false
+  }
+}
+
+/** The replica count of each partition of a topic, which is created with the cluster's defaults if it is new. */
+async function replicaCounts(topic: string): Promise<number[]> {
+  const admin = new Kafka({ brokers: [`127.0.0.1:${port + 2}`], logLevel: logLevel.NOTHING }).admin()
+  await admin.connect()
+  try {
+    await admin.createTopics({ topics: [{ topic }], waitForLeaders: false })
+    const { topics } = await admin.fetchTopicMetadata({ topics: [topic] })
+    return topics[0]!.partitions.map(({ replicas }) => replicas.length)
+  } finally {
+    await admin.disconnect()
+  }
+}
+
+await report.check('without etcd it runs one controller, says so, and passes properties on', async () => {
+  const cluster = await start(false, '--data', 'plain', 'num.partitions=2')
+  const addresses = [0, 1, 2].map((index) => `127.0.0.1:${port + index}`).join(',')
+  expect(cluster.output(), /^metadata: one controller.*etcd is not installed/m, new RegExp(` serves ${addresses} `))
+  assert.deepEqual(await replicaCounts('kept'), [3, 3])
+  await refused(false, ['--listen', '0', '--data', 'plain'], /locked by another process/)
+  await cluster.stop()
+})
+
+await report.check('a directory keeps its choice and its topics, and takes a further node', async () => {
+  const cluster = await start(true, '--data', 'plain', '--nodes', '4')
+  expect(cluster.output(), /^metadata: one controller.*as this directory was created/m, /\(4 nodes\)/)
+  assert.deepEqual(await replicaCounts('kept'), [3, 3])
+  await cluster.stop()
+})
+
+await report.check('with etcd it outlives a node, and kill -9 leaves no process behind', async () => {
+  const cluster = await start(true, '--data', 'replicated', 'num.partitions=2')
+  expect(cluster.output(), /^metadata: etcd \d/m)
+  assert.equal(cluster.pids.length, 4)
+  assert.deepEqual(await replicaCounts('kept'), [3, 3])
+  process.kill(Number(/^node 1: .*\(pid (\d+)\)/m.exec(cluster.output())![1]), 'SIGKILL')
+  await until('the report', () => /node 1 has ended \(SIGKILL\)/.test(cluster.output()))
+  assert.ok(cluster.child.running)
+  cluster.child.kill('SIGKILL')
+  await until('every process has ended', () => !cluster.pids.some(isAlive))
+})
+
+await report.check('it starts again on etcd with its topics', async () => {
+  const cluster = await start(true, '--data', 'replicated')
+  assert.deepEqual(await replicaCounts('kept'), [3, 3])
+  await cluster.stop()
+})
+
+await report.check('mistakes get one line and exit code 2', async () => {
+  mkdirSync(join(root, 'single'))
+  writeFileSync(join(root, 'single', 'meta.properties'), '')
+  await refused(true, [...listen, '--data', 'single'], /holds the data of a single node/)
+  await refused(true, [...listen, '--data', 'plain', '--nodes', '3'], /holds a cluster of 4 nodes/)
+  await refused(true, [...listen, '--data', 'plain', '--metadata', 'etcd'], /created with --metadata controller/)
+  await refused(false, [...listen, '--data', 'replicated'], /keeps its metadata in etcd, but etcd is not installed/)
+  rmSync(join(root, 'replicated', 'etcd'), { recursive: true })
+  await refused(true, [...listen, '--data', 'replicated'], /is missing, and with it the cluster's metadata/)
+  await refused(true, [...listen, 'node.id=7'], /sets node\.id for each node/)
+  await refused(true, [...listen, 'num.partitons=3'], /did you mean num\.partitions/)
+  await refused(true, ['--listen', '65535'], /node 2 would need port 65536/)
+  await refused(true, [`listeners=A://127.0.0.1:${port},B://127.0.0.1:${port + 1}`], /would both use port/)
+  const other = createServer().listen(port + 1, '127.0.0.1')
+  await refused(true, listen, /node 2 cannot listen: .*EADDRINUSE/).finally(() => other.close())
+})
+
+rmSync(root, { recursive: true, force: true })
+process.stdout.write(`cluster-command: ${report.passed} passed, ${report.failed} failed\n`)
+process.exit(report.failed === 0 ? 0 : 1)
