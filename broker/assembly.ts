@@ -31,6 +31,7 @@ import type { MetricSources } from './metrics/sources.ts'
 import { readListeners } from './network/listener-setup.ts'
 import { checkHosts, type ListenerAddress, type ListenerPlan, type PlannedListener } from './network/listeners.ts'
 import { MemoryBudget } from './network/memory-budget.ts'
+import { SECURITY_PROTOCOLS } from './network/security-protocol.ts'
 import { Server } from './network/server.ts'
 import { requestMemory, serverLimits } from './network/server-limits.ts'
 import type { PeerSecurity } from './peers/peer-security.ts'
@@ -38,6 +39,7 @@ import { Router } from './peers/router.ts'
 import { ValidationQueue } from './produce/validation-queue.ts'
 import { Quotas } from './quotas/quotas.ts'
 import { createReplicaManager } from './replication/create-replicas.ts'
+import { Logins } from './security/logins.ts'
 import type { ControlServices, Services } from './services.ts'
 import { createSharePartitions } from './share/share-services.ts'
 import { ClientTelemetry } from './telemetry/client-telemetry.ts'
@@ -75,7 +77,7 @@ export async function assemble(
   shutdownHooks: ShutdownHook[],
   signal?: AbortSignal,
 ): Promise<BrokerFacts> {
-  const base = createBase(host, properties, shutdownHooks, signal)
+  const base = await withSasl(createBase(host, properties, shutdownHooks, signal))
   const { http, httpListeners } = await openHttp(base)
   const plan = base.listeners
   await checkHosts(host.network, plan)
@@ -109,7 +111,7 @@ export async function assemble(
   }
 }
 
-type Base = ReturnType<typeof createBase>
+type Base = Awaited<ReturnType<typeof withSasl>>
 type Storage = ReturnType<typeof openStorage>
 type Ports = Awaited<ReturnType<typeof takePorts>>
 type Control = ControlPlane
@@ -145,6 +147,19 @@ function createBase(
     listeners,
     peerSecurity: (_listener: string): PeerSecurity => ({}),
   }
+}
+
+/** Before anything is written, like the listeners. SASL is loaded only if one of them uses it. */
+async function withSasl(base: ReturnType<typeof createBase>) {
+  const { config, listeners, shutdownHooks } = base
+  const host = base.hostOf('network')
+  const logins = new Logins(host)
+  shutdownHooks.push(() => logins.close())
+  const isUsed = [...listeners.protocols.values()].some((protocol) => SECURITY_PROTOCOLS[protocol].usesSasl)
+  const loaded = isUsed ? await import('./security/sasl/sasl.ts') : null
+  const sasl = loaded && (await loaded.Sasl.open({ host, config, listeners, logins, shutdownHooks }))
+  const peerSecurity = (name: string): PeerSecurity => ({ ...base.peerSecurity(name), sasl: sasl?.clientFor(name) })
+  return { ...base, sasl, logins, peerSecurity }
 }
 
 /** Opened first and closed last: /readyz reports the whole of start-up and shutdown. */
@@ -189,7 +204,7 @@ function openStorage(
 }
 
 /** The controller and the registration need the bound addresses. Nothing is read before `serve`. */
-async function takePorts({ host, config, hostOf, budgets, shutdownHooks }: Base, plan: ListenerPlan) {
+async function takePorts({ host, config, hostOf, budgets, shutdownHooks, sasl }: Base, plan: ListenerPlan) {
   const quotas = new Quotas(host.clock, config)
   const { network, clock, timers, slabs, logger } = hostOf('network')
   const limits = serverLimits(config, { clock, network, logger })
@@ -211,7 +226,8 @@ async function takePorts({ host, config, hostOf, budgets, shutdownHooks }: Base,
     return server
   }
   const open = async (server: Server, { listen, advertise, protocol }: PlannedListener): Promise<OpenListener> => {
-    const { port } = await server.listen(listen.name, listen, { protocol })
+    const maxLoginFrameSize = sasl?.maxLoginFrameSize(listen.name)
+    const { port } = await server.listen(listen.name, listen, { protocol, maxLoginFrameSize })
     const address = { ...listen, port }
     if (advertise === null) return { address, advertised: null }
     // Port 0 has become whichever was free.
@@ -237,10 +253,11 @@ async function openControlPlane(base: Base, home: MetadataHome, storage: Storage
 
 /** What the controller's listener needs, and the settings that follow the image. */
 function createControlServices(base: Base, storage: Storage, ports: Ports, control: Control): ControlServices {
-  const { config, nodeId, loggers, hostOf } = base
+  const { config, nodeId, loggers, hostOf, sasl, logins } = base
   const { environment, clusterId } = storage
   const { quotas, controllerListener } = ports
   const { metadata, lifecycle } = control
+  if (sasl !== null) sasl.image = () => metadata.image
   const telemetry = new ClientTelemetry(hostOf('handlers'), {
     maxSize: () => config.get('telemetry.max.bytes'),
     areMetricsServed: (config.get('milena.http.listeners') ?? []).length > 0,
@@ -265,6 +282,8 @@ function createControlServices(base: Base, storage: Storage, ports: Ports, contr
     controller: control.channel,
     activeController: control.activeController,
     metadata,
+    sasl,
+    logins,
     quotas,
     telemetry,
     requestMetrics: new RequestMetrics(),

@@ -1,8 +1,8 @@
 // The request path, from a frame to its handler. The response path is in served-call.ts.
 //
-//   frame ──► API, version ──► header, request ──► ServedCall ──► handler ──► responds now, or later
-//                  │                  │                              │
-//              not served         malformed                        fails           each closes the connection
+//   frame ──► SASL state ──► API, version ──► header, request ──► ServedCall ──► handler ──► responds now, or later
+//                 │               │                  │                              │
+//           not logged in     not served         malformed                        fails    each closes the connection
 //
 // As in Apache Kafka, a request that cannot get a response in its own format closes its connection: an unknown API, an
 // unsupported version, or bytes that do not decode. The exception is ApiVersions (KIP-511): an unsupported version gets
@@ -81,6 +81,8 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
   }
 
   #dispatch(frame: Uint8Array, peer: Peer, slot: ResponseSlot): void {
+    const session = this.#session(peer)
+    if (session.authenticator !== null && !session.authenticator.admits(frame, slot)) return
     if (frame.length < 8) throw new MalformedRequest(`a frame of ${frame.length} bytes holds no request header`)
     const apiKey = (frame[0]! << 8) | frame[1]!
     const apiVersion = ((frame[2]! << 24) >> 16) | frame[3]!
@@ -99,7 +101,6 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     reader.reset(frame)
     const header = RequestHeader.decode(reader, api.requestHeaderVersion(apiVersion))
     const request = api.request.decode(reader, apiVersion)
-    const session = this.#session(peer)
     session.onDisconnect = null
     if (api.name === 'ApiVersions') noteSoftware(session, request)
     const call = new ServedCall(this.#services, this.#writer, route, header, peer, session, slot, frame.length)
@@ -141,13 +142,16 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     let session = this.#sessions.get(peer.connectionId)
     if (session === undefined) {
       session = {
-        principal: ANONYMOUS,
+        principal: peer.certificatePrincipal ?? ANONYMOUS,
+        isTokenAuthenticated: false,
+        authenticator: null,
         clientSoftwareName: '',
         clientSoftwareVersion: '',
         onDisconnect: null,
         inFlight: 0,
         isClosed: false,
       }
+      session.authenticator = this.#services.sasl?.authenticator(peer, session) ?? null
       this.#sessions.set(peer.connectionId, session)
     }
     return session

@@ -20,6 +20,7 @@ import type { ApiMetrics } from './metrics/request-metrics.ts'
 import type { Peer, ResponseSlot } from './network/dispatcher.ts'
 import { LARGE_REQUEST_SIZE } from './network/large-requests.ts'
 import { type QuotaClient, quotaClient } from './quotas/client-quota.ts'
+import type { Authenticator } from './security/sasl/authenticator.ts'
 import type { ControlServices } from './services.ts'
 
 const SIZE_LENGTH = 4
@@ -34,7 +35,11 @@ export interface CountedApi {
 
 /** What is known about a connection besides its addresses. ApiVersions supplies the client software. */
 export interface Session {
-  readonly principal: string
+  /** Both are set by a SASL login. */
+  principal: string
+  isTokenAuthenticated: boolean
+  /** null on a listener without SASL. */
+  authenticator: Authenticator | null
   clientSoftwareName: string
   clientSoftwareVersion: string
   /** Set by the last request, the only one that can be parked, since later ones start after its response. */
@@ -111,6 +116,10 @@ export class ServedCall implements RequestContext {
 
   get principal(): string {
     return this.#session.principal
+  }
+
+  get isTokenAuthenticated(): boolean {
+    return this.#session.isTokenAuthenticated
   }
 
   get listener(): string {

@@ -24,6 +24,8 @@ import type { Router } from './peers/router.ts'
 import type { ValidationQueue } from './produce/validation-queue.ts'
 import type { Quotas } from './quotas/quotas.ts'
 import type { ReplicaManager } from './replication/replica-manager.ts'
+import type { Logins } from './security/logins.ts'
+import type { Sasl } from './security/sasl/sasl.ts'
 import type { SharePartitions } from './share/share-partitions.ts'
 import type { ClientTelemetry } from './telemetry/client-telemetry.ts'
 
@@ -68,6 +70,9 @@ export interface Services {
   /** The in-flight records of share groups, for the partitions that this broker leads. */
   readonly shares: SharePartitions
   readonly coordinators: CoordinatorFinder
+  /** null if no listener uses SASL. */
+  readonly sasl: Sasl | null
+  readonly logins: Logins
   readonly quotas: Quotas
   readonly telemetry: ClientTelemetry
   readonly requestMetrics: RequestMetrics
@@ -89,6 +94,8 @@ export type ControlServices = Pick<
   | 'controller'
   | 'activeController'
   | 'metadata'
+  | 'sasl'
+  | 'logins'
   | 'quotas'
   | 'telemetry'
   | 'requestMetrics'

@@ -3,6 +3,7 @@
 //   KAFKA_NUM_PARTITIONS       num.partitions      Apache's and Confluent's images
 //   KAFKA_CFG_NUM_PARTITIONS   num.partitions      Bitnami's image; wins over the form without CFG_
 //   CLUSTER_ID                 milena.cluster.id
+//   KAFKA_OPTS                 milena.sasl.jaas.file, from -Djava.security.auth.login.config=FILE
 //
 // Many other variables begin with KAFKA_ (KAFKA_HEAP_OPTS, or KAFKA_PORT from Kubernetes), so only the names of broker
 // properties are read. Source: KafkaDockerWrapper.
@@ -41,7 +42,15 @@ export function readEnvironment(environment: Environment): { variables: Variable
   }
   const clusterId = environment['CLUSTER_ID']
   if (clusterId) variables.push({ variable: 'CLUSTER_ID', property: 'milena.cluster.id', value: clusterId })
+  const jaasFile = jaasFileOf(environment['KAFKA_OPTS'] ?? '')
+  if (jaasFile) variables.push({ variable: 'KAFKA_OPTS', property: 'milena.sasl.jaas.file', value: jaasFile })
   return { variables, warnings }
+}
+
+/** As in Java, the last option counts, and its value may begin with a second `=` or with `file:`. */
+function jaasFileOf(javaOptions: string): string | undefined {
+  const options = javaOptions.matchAll(/(?:^|\s)-Djava\.security\.auth\.login\.config==?(?:file:(?:\/\/)?)?(\S+)/g)
+  return [...options].at(-1)?.[1]
 }
 
 function propertyOf(variable: string): string {

@@ -1,10 +1,29 @@
-// HTTP servers. The host parses requests and frames responses; the broker sees one call per request.
+// HTTP servers and outgoing requests. The host parses and frames messages; the broker sees one call per request.
 
 import type { Address } from './network.ts'
 
 export interface Http {
   /** Port 0 binds a free port, which the listener's address reports. Rejects with NetworkError. */
   listen(address: Address, service: HttpService): Promise<HttpListener>
+  /** Follows no redirect. Rejects with NetworkError. */
+  send(request: OutgoingRequest): Promise<HttpReply>
+}
+
+export interface OutgoingRequest {
+  /** http or https. */
+  readonly url: string
+  readonly method: 'GET' | 'POST'
+  readonly headers: Readonly<Record<string, string>>
+  readonly body?: string | undefined
+  /** For the whole request, until the last byte of the response. */
+  readonly timeoutMs: number
+  /** Bytes of the response's body. */
+  readonly maxSize: number
+}
+
+export interface HttpReply {
+  readonly status: number
+  readonly body: Uint8Array
 }
 
 export interface HttpListener {

@@ -8,6 +8,7 @@ import { milenaConfigs } from './tables/milena.ts'
 import { networkConfigs } from './tables/network.ts'
 import { remoteStorageConfigs } from './tables/remote-storage.ts'
 import { replicationConfigs } from './tables/replication.ts'
+import { saslConfigs } from './tables/sasl.ts'
 import { securityConfigs } from './tables/security.ts'
 
 export const brokerConfigs = {
@@ -17,6 +18,7 @@ export const brokerConfigs = {
   ...coordinatorConfigs,
   ...replicationConfigs,
   ...securityConfigs,
+  ...saslConfigs,
   ...remoteStorageConfigs,
   ...milenaConfigs,
 }

@@ -174,7 +174,7 @@ export function configFault(name: string, row: ConfigRow, text: string): string 
   const fault = boundsFault(row, value) ?? valuesFault(row, value, text) ?? row.check?.(text.trim()) ?? null
   if (fault === null) return null
   const [shown, reason] = Array.isArray(fault) ? fault : [text.trim(), fault]
-  return `Invalid value ${shown} for configuration ${name}: ${reason}`
+  return `Invalid value ${row.type === 'PASSWORD' ? '[hidden]' : shown} for configuration ${name}: ${reason}`
 }
 
 function notOfType(type: ConfigType): string {

@@ -16,6 +16,13 @@ export function actsOfListener(name: string): boolean {
   return LISTENER_BOUNDS.some((bound) => bound === base)
 }
 
+/** The row of a SASL setting that acts behind a listener's prefix, or behind that and a mechanism's. */
+export function saslRowOfListener(name: string): ConfigRow | undefined {
+  const key = baseOfListener(name)?.replace(/^(plain|scram-sha-256|scram-sha-512|oauthbearer)\./, '') ?? ''
+  const row = key.startsWith('sasl.') || key === 'connections.max.reauth.ms' ? brokerConfigRow(key) : undefined
+  return row?.doc === undefined ? undefined : row
+}
+
 /** Properties that can be set for one listener or for the whole broker. */
 export function isListenerBound(name: string): boolean {
   const base = baseOfListener(name) ?? name

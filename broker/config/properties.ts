@@ -5,7 +5,7 @@ import { type ConfigRow, configFault, splitList } from './config-row.ts'
 import { perIpFault } from './connections-per-ip.ts'
 import { roleErrors } from './controllers.ts'
 import { CORDONED_LOG_DIRS, cordonFault } from './cordoned-log-dirs.ts'
-import { actsOfListener, baseOfListener } from './listener-configs.ts'
+import { actsOfListener, baseOfListener, saslRowOfListener } from './listener-configs.ts'
 import { logDirPath } from './log-dir-path.ts'
 import { RACK_AWARE_SELECTOR } from './tables/replication.ts'
 import { type Finding, isProviderKey, unknownKeyFinding } from './unknown-keys.ts'
@@ -52,7 +52,7 @@ function* keysAndValues(properties: Properties): Iterable<Finding> {
   for (const [name, value] of Object.entries(properties)) {
     if (isProviderKey(name)) continue
     const base = baseOfListener(name)
-    const row = brokerConfigRow(base !== null && actsOfListener(name) ? base : name)
+    const row = saslRowOfListener(name) ?? brokerConfigRow(base !== null && actsOfListener(name) ? base : name)
     if (row === undefined) {
       if (base === null) yield unknownKeyFinding(name, properties)
       else withoutEffect.push(name)
@@ -74,6 +74,8 @@ function valueFault(name: string, row: ConfigRow, value: string): string | null 
     return `${AUTHORIZER} is set, but Milena has no authorizer and would allow every request: remove it to accept that`
   }
   const fault = configFault(name, row, value)
+  // A secret may have any character, and must not be quoted.
+  if (row.type === 'PASSWORD') return fault
   if (DIRECTORY_PROPERTIES.includes(name) || (fault === null && row.doc === undefined)) return fault
   const mistake = valueMistake(value)
   return mistake === null ? fault : `Invalid value ${value.trim()} for configuration ${name}: ${mistake}`

@@ -4,7 +4,12 @@
 import { isControl, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { readBatch } from '../../protocol/records/record.ts'
-import { FEATURES, METADATA_VERSION, PRODUCTION_METADATA_VERSION } from '../metadata/features.ts'
+import {
+  FEATURES,
+  METADATA_VERSION,
+  PRODUCTION_METADATA_VERSION,
+  SCRAM_METADATA_VERSION,
+} from '../metadata/features.ts'
 import { RESOURCE } from '../metadata/image.ts'
 import { decodeRecord, type MetadataRecord, newRecord } from '../metadata/records.ts'
 
@@ -25,18 +30,24 @@ export function featureRecords(): MetadataRecord[] {
 
 /**
  * The first controller's records, built from the storage tool's snapshot (null if there is none). They form a metadata
- * transaction, so that a cluster never runs with half of its features.
+ * transaction, so that a cluster never runs with half of its features. `users` are SCRAM credentials to add.
  */
-export function bootstrapRecords(formatted: Uint8Array | null, minInsyncReplicas: string): MetadataRecord[] {
+export function bootstrapRecords(
+  formatted: Uint8Array | null,
+  minInsyncReplicas: string,
+  users: readonly MetadataRecord[] = [],
+): MetadataRecord[] {
   const given = formatted === null ? [] : snapshotRecords(formatted)
   const features = given.length > 0 ? given : featureRecords()
   const version = metadataVersionOf(features) ?? PRODUCTION_METADATA_VERSION
+  if (version < SCRAM_METADATA_VERSION) return features
   // The records are appended as one batch, which is atomic too.
-  if (version < TRANSACTIONS_METADATA_VERSION) return features
+  if (version < TRANSACTIONS_METADATA_VERSION) return [...features, ...users]
   const minIsr = { resourceType: RESOURCE.broker, resourceName: '', name: MIN_ISR, value: minInsyncReplicas }
   return [
     newRecord('BeginTransactionRecord', version, { name: 'Bootstrap records' }),
     ...features,
+    ...users,
     // Eligible leader replicas need one value for the whole cluster.
     ...(features.some(enablesElr) ? [newRecord('ConfigRecord', version, minIsr)] : []),
     newRecord('EndTransactionRecord', version, {}),

@@ -31,7 +31,7 @@ import { allocateProducerIds } from './producer-ids.ts'
 import type { Quorum } from './quorum.ts'
 import { addRaftVoter, describeQuorum, removeRaftVoter, unregisterController } from './quorum-requests.ts'
 import { alterReassignments, listReassignments } from './reassignments.ts'
-import { alterScramCredentials } from './scram.ts'
+import { alterScramCredentials, bootstrapUserRecords } from './scram.ts'
 import { Sessions } from './sessions.ts'
 import { type LoadedSizes, Snapshotter } from './snapshotter.ts'
 import { createPartitions, createTopics, deleteTopics } from './topics.ts'
@@ -318,7 +318,8 @@ export class Controller {
     if (isInTransaction) this.#append([newRecord('AbortTransactionRecord', metadataVersion, {})], false)
     if (metadataVersion === 0) {
       const minIsr = this.#config.staticValues.get(MIN_ISR) ?? '1'
-      this.#append(bootstrapRecords(quorum.bootstrapSnapshot, minIsr), false)
+      const users = bootstrapUserRecords(this.#config, this.#host.random)
+      this.#append(bootstrapRecords(quorum.bootstrapSnapshot, minIsr, users), false)
     }
     this.#config.apply(this.image.configs, null)
     // Unfenced brokers get a full session. This node's broker gets none, because it has restarted with the controller.

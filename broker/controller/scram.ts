@@ -1,24 +1,31 @@
 // SCRAM credentials of users (KIP-554). The metadata log stores derived keys, never the password. Source:
 // ScramControlManager.
 
-import { createHash, createHmac } from 'node:crypto'
+import type { Random } from '../../host/host.ts'
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import { parseBootstrapUsers, SCRAM_BOOTSTRAP_USERS } from '../config/scram-bootstrap.ts'
 import { checkCount } from '../metadata/controller-channel.ts'
 import { SCRAM_METADATA_VERSION } from '../metadata/features.ts'
 import { scramKey } from '../metadata/kept.ts'
-import type { MetadataRecord } from '../metadata/records.ts'
+import { type MetadataRecord, newRecord } from '../metadata/records.ts'
+import {
+  keysOf,
+  MAX_ITERATIONS,
+  MIN_ITERATIONS,
+  SALT_SIZE,
+  SCRAM_HASHES,
+  saltPasswordSync,
+} from '../security/scram-keys.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
 
 type Request = RequestOf<'AlterUserScramCredentials'>
 type Response = ResponseInputOf<'AlterUserScramCredentials'>
 type Upsertion = Request['upsertions'][number]
 
-/** Digest of each mechanism, by its number. */
-const DIGESTS: Readonly<Record<number, string>> = { 1: 'sha256', 2: 'sha512' }
-const MIN_ITERATIONS = 4096
-const MAX_ITERATIONS = 16_384
+const hashOf = (mechanism: number) => SCRAM_HASHES.find(({ id }) => id === mechanism)
 
 const UNSUPPORTED = apiError(ErrorCode.UNSUPPORTED_VERSION, 'The current metadata version does not support SCRAM')
 const TWICE = apiError(ErrorCode.DUPLICATE_RESOURCE, 'A user credential cannot be altered twice in the same request')
@@ -50,8 +57,9 @@ export function alterScramCredentials(state: ControllerState, request: Request):
     decide(name, () => deletionError(state, name, mechanism), record)
   }
   for (const upsertion of upsertions) {
-    const { name, mechanism, salt, iterations } = upsertion
-    const record = () => make('UserScramCredentialRecord', { name, mechanism, salt, iterations, ...keysOf(upsertion) })
+    const { name, mechanism, salt, iterations, saltedPassword } = upsertion
+    const keys = () => keysOf(hashOf(mechanism)!, saltedPassword)
+    const record = () => make('UserScramCredentialRecord', { name, mechanism, salt, iterations, ...keys() })
     decide(name, () => upsertionError(upsertion), record)
   }
   const response = { throttleTimeMs: 0, results: Array.from(results, ([user, one]) => ({ user, ...one })) }
@@ -60,7 +68,7 @@ export function alterScramCredentials(state: ControllerState, request: Request):
 
 function nameError(name: string, mechanism: number): ApiError | null {
   if (name === '') return apiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, 'Username must not be empty')
-  if (DIGESTS[mechanism] === undefined) {
+  if (hashOf(mechanism) === undefined) {
     return apiError(ErrorCode.UNSUPPORTED_SASL_MECHANISM, 'Unknown SCRAM mechanism')
   }
   return null
@@ -80,9 +88,15 @@ function upsertionError({ name, mechanism, iterations }: Upsertion): ApiError | 
   return null
 }
 
-/** RFC 5802: the stored key is the hash of the client key, and both keys are made of the salted password. */
-function keysOf({ mechanism, saltedPassword }: Upsertion) {
-  const digest = DIGESTS[mechanism] ?? ''
-  const keyed = (text: string) => createHmac(digest, saltedPassword).update(text).digest()
-  return { storedKey: createHash(digest).update(keyed('Client Key')).digest(), serverKey: keyed('Server Key') }
+/** The users of milena.scram.bootstrap.users, for the first records of a cluster. */
+export function bootstrapUserRecords(config: BrokerConfig, random: Random): MetadataRecord[] {
+  const users = parseBootstrapUsers(config.get(SCRAM_BOOTSTRAP_USERS) ?? '')
+  if (typeof users === 'string') throw new Error(`assertion: ${SCRAM_BOOTSTRAP_USERS} has passed the checks: ${users}`)
+  return users.map(({ mechanism, name, secret, iterations = MIN_ITERATIONS, salt: givenSalt }) => {
+    const hash = SCRAM_HASHES.find((one) => one.name === mechanism)!
+    const salting = { salt: givenSalt ?? random.fill(new Uint8Array(SALT_SIZE)), iterations }
+    const keys = keysOf(hash, typeof secret === 'string' ? saltPasswordSync(hash, secret, salting) : secret)
+    const credential = { name, mechanism: hash.id, ...salting, ...keys }
+    return newRecord('UserScramCredentialRecord', SCRAM_METADATA_VERSION, credential)
+  })
 }

@@ -19,6 +19,8 @@ export interface RequestContext {
   readonly clientPort: number
   /** `User:ANONYMOUS` while no authentication is configured. */
   readonly principal: string
+  /** The client has logged in with a delegation token of that principal. */
+  readonly isTokenAuthenticated: boolean
   /** Name of the listener that the request came in by, e.g. PLAINTEXT. */
   readonly listener: string
   /** Identifies the connection while it is open; never reused in one process. */

@@ -43,6 +43,7 @@ import { describeProducers } from './replicas/describe-producers.ts'
 import { electLeaders } from './replicas/elect-leaders.ts'
 import { alterPartitionReassignments, listPartitionReassignments } from './replicas/partition-reassignments.ts'
 import { createAcls, deleteAcls, describeAcls } from './security/acls.ts'
+import { saslAuthenticate, saslHandshake } from './security/sasl.ts'
 import { alterUserScramCredentials, describeUserScramCredentials } from './security/scram-credentials.ts'
 import { alterShareGroupOffsets } from './share/alter-share-group-offsets.ts'
 import { deleteShareGroupOffsets } from './share/delete-share-group-offsets.ts'
@@ -144,6 +145,8 @@ export const handlers: readonly HandlerRow[] = [
   getTelemetrySubscriptions,
   pushTelemetry,
   // security
+  saslHandshake,
+  saslAuthenticate,
   describeAcls,
   createAcls,
   deleteAcls,
@@ -200,6 +203,8 @@ const brokerToControllerHandlers: readonly HandlerRow<ControlServices>[] = [
 /** The controller's listener. */
 export const controllerHandlers: readonly HandlerRow<ControlServices>[] = [
   apiVersions,
+  saslHandshake,
+  saslAuthenticate,
   describeCluster,
   ...controllerAdminHandlers,
   ...brokerToControllerHandlers.map((row) => ({ ...row, isExemptFromQuotas: true }) as const),

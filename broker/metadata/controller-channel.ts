@@ -42,6 +42,7 @@ export interface ForwardedClient {
   readonly clientId: string | null
   readonly clientHost: string
   readonly principal: string
+  readonly isTokenAuthenticated?: boolean
 }
 
 export interface ControllerSendOptions {

@@ -19,7 +19,7 @@ import {
   type TopicImage,
   TopicsImage,
 } from './image.ts'
-import { controllerKey, quotaKey, scramKey } from './kept.ts'
+import { controllerKey, quotaKey, scramKey, tokenKey } from './kept.ts'
 import type { MapEdit } from './persistent-map.ts'
 import type { KnownRecord, MetadataRecord, UnknownRecord } from './records.ts'
 
@@ -371,9 +371,9 @@ function identityOf(record: KnownRecord): { kept: string | null; remove: boolean
     case 'RemoveUserScramCredentialRecord':
       return { kept: scramKey(record.value.mechanism, record.value.name), remove: true }
     case 'DelegationTokenRecord':
-      return { kept: `token/${record.value.tokenId}`, remove: false }
+      return { kept: tokenKey(record.value.tokenId), remove: false }
     case 'RemoveDelegationTokenRecord':
-      return { kept: `token/${record.value.tokenId}`, remove: true }
+      return { kept: tokenKey(record.value.tokenId), remove: true }
     default:
       return { kept: null, remove: false }
   }

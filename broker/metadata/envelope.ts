@@ -26,7 +26,7 @@ export function encodeEnvelope(api: Api, request: unknown, client: ForwardedClie
   api.request.encodeTo(writer, request as never, apiVersion)
   return {
     requestData: writer.toBytes(),
-    requestPrincipal: encodePrincipal(client.principal),
+    requestPrincipal: encodePrincipal(client),
     clientHostAddress: encodeAddress(client.clientHost),
   }
 }
@@ -56,23 +56,27 @@ export function decodeEnvelopedResponse(api: Api, version: number, responseData:
   return api.response.decode(reader, version)
 }
 
-function encodePrincipal(principal: string): Uint8Array {
+function encodePrincipal({ principal, isTokenAuthenticated = false }: ForwardedClient): Uint8Array {
   const colon = principal.indexOf(':')
-  const value = { type: principal.slice(0, colon), name: principal.slice(colon + 1), tokenAuthenticated: false }
+  const value = {
+    type: principal.slice(0, colon),
+    name: principal.slice(colon + 1),
+    tokenAuthenticated: isTokenAuthenticated,
+  }
   const writer = new Writer()
   writer.int16(PRINCIPAL_VERSION)
   DefaultPrincipal.encodeTo(writer, value, PRINCIPAL_VERSION)
   return writer.toBytes()
 }
 
-/** As `Type:name`; null if the bytes are no principal. */
-export function decodePrincipal(bytes: Uint8Array | null): string | null {
+/** The principal has the form `Type:name`. null if the bytes are no principal. */
+export function decodePrincipal(bytes: Uint8Array | null): { principal: string; isTokenAuthenticated: boolean } | null {
   if (bytes === null) return null
   try {
     const reader = new Reader(bytes)
     if (reader.int16() !== PRINCIPAL_VERSION) return null
-    const { type, name } = DefaultPrincipal.decode(reader, PRINCIPAL_VERSION)
-    return `${type}:${name}`
+    const { type, name, tokenAuthenticated } = DefaultPrincipal.decode(reader, PRINCIPAL_VERSION)
+    return { principal: `${type}:${name}`, isTokenAuthenticated: tokenAuthenticated }
   } catch (error) {
     if (error instanceof MalformedRequest) return null
     throw error

@@ -23,6 +23,10 @@ export function scramKey(mechanism: number, name: string): string {
   return `scram/${mechanism}/${name}`
 }
 
+export function tokenKey(tokenId: string): string {
+  return `token/${tokenId}`
+}
+
 export function controllerKey(controllerId: number): string {
   return `controller/${controllerId}`
 }
@@ -53,6 +57,10 @@ export function quotasOf(image: MetadataImage): Quotas[] {
 
 export function credentialsOf(image: MetadataImage): Of<'UserScramCredentialRecord'>['value'][] {
   return Array.from(recordsOf(image, 'UserScramCredentialRecord'), ({ value }) => value)
+}
+
+export function tokensOf(image: MetadataImage): Of<'DelegationTokenRecord'>['value'][] {
+  return Array.from(recordsOf(image, 'DelegationTokenRecord'), ({ value }) => value)
 }
 
 function* recordsOf<Type extends KnownRecord['type']>(image: MetadataImage, type: Type): IterableIterator<Of<Type>> {

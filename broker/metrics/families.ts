@@ -4,6 +4,7 @@ import type { EndOffsetOf } from '../replication/end-offsets.ts'
 import { type Family, family, single } from './exposition.ts'
 import { groupFamilies } from './group-families.ts'
 import { logFamilies } from './log-families.ts'
+import { loginFamilies } from './login-families.ts'
 import { replicationFamilies } from './replication-families.ts'
 import { requestFamilies } from './request-families.ts'
 import type { MetricSources } from './sources.ts'
@@ -24,6 +25,7 @@ export function brokerFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf)
     ),
     ...processFamilies(sources),
     ...requestFamilies(sources),
+    ...loginFamilies(sources),
     ...logFamilies(sources),
     ...replicationFamilies(sources),
     ...groupFamilies(sources, endOffsetOf),

@@ -12,6 +12,7 @@ import type { MemoryBudget } from '../network/memory-budget.ts'
 import type { Server } from '../network/server.ts'
 import type { Router } from '../peers/router.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
+import type { Logins } from '../security/logins.ts'
 import type { ClientTelemetry } from '../telemetry/client-telemetry.ts'
 import type { RequestMetrics } from './request-metrics.ts'
 
@@ -20,6 +21,7 @@ export interface MetricSources {
   readonly clusterId: string
   readonly nodeId: number
   readonly requestMetrics: RequestMetrics
+  readonly logins: Logins
   readonly servers: readonly Server[]
   /** Memory of what is on its way in and out. */
   readonly budgets: ReadonlyMap<string, MemoryBudget>

@@ -20,6 +20,7 @@ import type { Dispatcher, Peer } from './dispatcher.ts'
 import { FrameAssembler, type FrameSink } from './frame-assembler.ts'
 import { LARGE_REQUEST_SIZE, type LargeRequests } from './large-requests.ts'
 import type { MemoryBudget } from './memory-budget.ts'
+import type { PendingLogins } from './pending-logins.ts'
 import { RequestQueue } from './request-queue.ts'
 import { type FlushQueue, Slot, type SlotOwner } from './slot.ts'
 import { UnsentResponses } from './unsent-responses.ts'
@@ -45,10 +46,17 @@ export interface ConnectionOptions {
   readonly onClose: (connection: ClientConnection, reason: string | null, error: NetworkError | null) => void
 }
 
+/** The bounds on a connection of a SASL listener while it has not logged in. */
+export interface LoginBounds {
+  readonly pending: PendingLogins
+  readonly maxFrameSize: number
+}
+
 export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner {
   readonly peer: Peer
   readonly #connection: Connection
   readonly #options: ConnectionOptions
+  readonly #login: LoginBounds | null
   readonly #assembler: FrameAssembler
   readonly #queue = new RequestQueue()
   readonly #unsent: UnsentResponses
@@ -75,7 +83,8 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
   /** When bytes were last received or sent, in monotonic milliseconds. */
   lastActive: number
 
-  constructor(connection: Connection, peer: Peer, options: ConnectionOptions) {
+  constructor(connection: Connection, peer: Peer, options: ConnectionOptions, login: LoginBounds | null = null) {
+    this.#login = login
     this.#connection = connection
     this.peer = peer
     this.#options = options
@@ -86,6 +95,17 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
 
   start(): void {
     this.#connection.start(this)
+    this.setAuthenticated(false)
+  }
+
+  /** Called by Slot. */
+  setAuthenticated(isAuthenticated: boolean): void {
+    const login = this.#login
+    if (login === null || this.#closed) return
+    const { maxFrameSize } = this.#options
+    this.#assembler.limit = isAuthenticated ? maxFrameSize : Math.min(maxFrameSize, login.maxFrameSize)
+    if (isAuthenticated) login.pending.delete(this)
+    else login.pending.add(this)
   }
 
   /**
@@ -154,12 +174,13 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
     const problem = this.#assembler.push(bytes, this)
     this.#isCollecting = false
     if (problem !== null) {
-      this.close(
-        `a frame of ${problem.size} bytes was announced, the limit is ${problem.limit} (socket.request.max.bytes)`,
-      )
+      const isLogin = problem.limit === this.#login?.maxFrameSize
+      const property = isLogin ? 'sasl.server.max.receive.size' : 'socket.request.max.bytes'
+      this.close(`a frame of ${problem.size} bytes was announced, the limit is ${problem.limit} (${property})`)
       return
     }
     this.#chargePartial()
+    this.#login?.pending.hold(this, this.#queue.waitingSize + this.#assembler.partialSize)
     this.#flush()
     this.#adjustReading()
   }
@@ -283,6 +304,7 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
       if (!Array.isArray(response)) {
         this.#mustClose = true
         this.#closeReason = response.close
+        if (response.response !== undefined) collected = [...(collected ?? []), ...response.response]
       } else if (collected === null) collected = response
       else for (let index = 0; index < response.length; index++) collected.push(response[index]!)
     }
@@ -387,6 +409,7 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
     this.#queue.clear(requests)
     requests.forget(this)
     largeRequests.forget(this)
+    this.#login?.pending.delete(this)
     dispatcher.forget(this.peer)
   }
 }

@@ -12,6 +12,8 @@ export type Reply = Chunk[] | null | CloseReply
 export interface CloseReply {
   /** The reason to log; null when closing is how the protocol reports the outcome and nothing needs logging. */
   readonly close: string | null
+  /** Sent before the connection is closed. */
+  readonly response?: Chunk[]
 }
 
 /** Receives the response to one request. */
@@ -20,6 +22,8 @@ export interface ResponseSlot {
   reply(response: Reply): void
   /** The connection starts no other request for this long. Responses are still sent. */
   mute(ms: number): void
+  /** On a SASL listener: lifts the bounds on a connection that has not logged in, or imposes them again. */
+  setAuthenticated(isAuthenticated: boolean): void
 }
 
 export interface Peer {

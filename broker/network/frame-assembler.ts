@@ -34,7 +34,8 @@ export interface FrameSink {
 }
 
 export class FrameAssembler {
-  readonly #limit: number
+  /** The largest frame accepted, in bytes. A change applies from the next frame on. */
+  limit: number
   readonly #slabs: SlabPool
   /** The frame's size and API key, of which `#headLength` bytes have been received. */
   #size = 0
@@ -44,9 +45,8 @@ export class FrameAssembler {
   #frame: Uint8Array | null = null
   #length = 0
 
-  /** `limit`: the largest frame accepted, in bytes (socket.request.max.bytes). */
   constructor(limit: number, slabs: SlabPool) {
-    this.#limit = limit
+    this.limit = limit
     this.#slabs = slabs
   }
 
@@ -79,7 +79,7 @@ export class FrameAssembler {
         position = this.#takeSize(bytes, position)
         if (this.#headLength < SIZE_LENGTH) return null
         const size = this.#size
-        if (size < 0 || size > this.#limit) return { size, limit: this.#limit }
+        if (size < 0 || size > this.limit) return { size, limit: this.limit }
         position = this.#takeApiKey(bytes, position)
         if (this.#headLength < SIZE_LENGTH + Math.min(size, API_KEY_LENGTH)) return null
         this.#begin(bytes.length - position)

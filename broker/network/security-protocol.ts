@@ -15,6 +15,5 @@ export const isSecurityProtocol = (text: string): text is SecurityProtocol => Ob
 
 /** A listener with another protocol stops the start. */
 export function isSupported(protocol: SecurityProtocol): boolean {
-  const { usesTls, usesSasl } = SECURITY_PROTOCOLS[protocol]
-  return !usesTls && !usesSasl
+  return !SECURITY_PROTOCOLS[protocol].usesTls
 }

@@ -9,6 +9,7 @@ import { ClientConnection, type ConnectionOptions } from './connection.ts'
 import type { Dispatcher, Peer } from './dispatcher.ts'
 import { LargeRequests } from './large-requests.ts'
 import type { MemoryBudget } from './memory-budget.ts'
+import { PendingLogins } from './pending-logins.ts'
 import type { SecurityProtocol } from './security-protocol.ts'
 import { FlushQueue } from './slot.ts'
 
@@ -64,6 +65,8 @@ export interface ServerOptions {
 
 export interface ListenerSecurity {
   readonly protocol: SecurityProtocol
+  /** On a SASL listener: the largest frame before the login, in bytes. */
+  readonly maxLoginFrameSize?: number | undefined
 }
 
 const PLAINTEXT: ListenerSecurity = { protocol: 'PLAINTEXT' }
@@ -89,6 +92,7 @@ export class Server {
   /** For connections that the broker refuses or closes. */
   readonly #log: RateLimitedLog
   readonly #connections = new Set<ClientConnection>()
+  readonly #pendingLogins: PendingLogins
   readonly #countByHost = new Map<string, number>()
   readonly #countByListener = new Map<string, number>()
   readonly #listening: Listener[] = []
@@ -105,6 +109,7 @@ export class Server {
   constructor(options: ServerOptions) {
     this.#options = options
     this.#log = new RateLimitedLog(options.logger, options.timers)
+    this.#pendingLogins = new PendingLogins(() => options.clock.monotonic())
   }
 
   /**
@@ -245,7 +250,9 @@ export class Server {
       securityProtocol: security.protocol,
       certificatePrincipal: null,
     }
-    const client = new ClientConnection(connection, peer, connectionOptions)
+    const { maxLoginFrameSize: maxFrameSize } = security
+    const login = maxFrameSize === undefined ? null : { pending: this.#pendingLogins, maxFrameSize }
+    const client = new ClientConnection(connection, peer, connectionOptions, login)
     this.#connections.add(client)
     client.start()
   }
@@ -297,6 +304,7 @@ export class Server {
         connection.close('its requests are blocked, and their memory is needed')
       else if (maxIdleMs >= 0 && quietMs >= maxIdleMs && connection.isIdle) connection.close(IDLE)
     }
+    this.#pendingLogins.closeOverdue()
     this.#closeExcess()
     requests.breakDeadlock()
     this.#scheduleSweep()

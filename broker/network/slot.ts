@@ -10,6 +10,7 @@ export interface SlotOwner {
   readonly peer: Peer
   onResponse(slot: Slot): void
   mute(ms: number): void
+  setAuthenticated(isAuthenticated: boolean): void
   flushPending(): void
 }
 
@@ -60,6 +61,10 @@ export class Slot implements ResponseSlot {
     this.#connection.mute(ms)
   }
 
+  setAuthenticated(isAuthenticated: boolean): void {
+    this.#connection.setAuthenticated(isAuthenticated)
+  }
+
   takeResponse(): Reply {
     const response = this.#response
     this.#response = null
@@ -69,7 +74,8 @@ export class Slot implements ResponseSlot {
   /** Releases a response that will not be sent. */
   dropResponse(): void {
     const response = this.takeResponse()
-    if (Array.isArray(response)) dropChunks(response)
+    const chunks = Array.isArray(response) ? response : response?.response
+    if (chunks !== undefined) dropChunks(chunks)
   }
 }
 

@@ -12,6 +12,7 @@ import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { PeerConnection, type Received } from './connection.ts'
 import { PeerError } from './peer-error.ts'
 import type { PeerSecurity } from './peer-security.ts'
+import { logIn, type SaslClient, SaslClientError } from './sasl-login.ts'
 
 /** Kafka's default request.timeout.ms. */
 const DEFAULT_TIMEOUT_MS = 30_000
@@ -20,6 +21,8 @@ const MAX_QUEUED_PER_API = 100_000
 const FIRST_BACKOFF_MS = 10
 /** Short, because a restarted node is back within a fraction of a second. */
 const MAX_BACKOFF_MS = 200
+/** After this part of a SASL session's lifetime, a new connection takes the place of its own. */
+const SESSION_USE = 0.8
 /** Every Kafka since 2.4 serves this version of ApiVersions. */
 const API_VERSIONS_VERSION = 3
 const SOFTWARE = { clientSoftwareName: 'milena', clientSoftwareVersion: '1' }
@@ -154,13 +157,21 @@ export class PeerClient {
     options: SendOptions,
     slabs: SlabPool | null,
   ): Promise<Received<Name>> {
-    const connection = this.#idle.pop() ?? (await this.#connect(attempt))
+    const connection = this.#takeIdle() ?? (await this.#connect(attempt))
     attempt.connection = connection
     try {
       return await connection.request(name, this.#version(connection, apis[name], options), request, slabs)
     } finally {
       attempt.connection = null
       if (connection.isOpen) this.#idle.push(connection)
+    }
+  }
+
+  #takeIdle(): PeerConnection | undefined {
+    for (;;) {
+      const connection = this.#idle.pop()
+      if (connection === undefined || this.#host.clock.monotonic() < connection.retiresAtMs) return connection
+      connection.close(this.#error('closed', 'the SASL session is about to expire'))
     }
   }
 
@@ -176,7 +187,23 @@ export class PeerClient {
     }
     for (const range of response.apiKeys) connection.versions.set(range.apiKey, range)
     this.#versions = connection.versions
+    if (this.#security.sasl !== undefined) await this.#logIn(connection, this.#security.sasl)
     return connection
+  }
+
+  async #logIn(connection: PeerConnection, sasl: SaslClient): Promise<void> {
+    const { clock } = this.#host
+    const startMs = clock.monotonic()
+    try {
+      connection.retiresAtMs = startMs + SESSION_USE * (await logIn(connection, sasl))
+    } catch (error) {
+      if (!(error instanceof SaslClientError)) throw error
+      const cause = `the SASL login failed: ${error.message}`
+      this.#backoff = { untilMs: clock.monotonic() + MAX_BACKOFF_MS, delayMs: MAX_BACKOFF_MS, cause }
+      const failure = this.#error('unreachable', cause)
+      connection.close(failure)
+      throw failure
+    }
   }
 
   async #openSocket(): Promise<Connection> {

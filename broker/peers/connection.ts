@@ -32,6 +32,8 @@ interface InFlight {
 export class PeerConnection implements ConnectionEvents {
   /** The version ranges that the peer advertised on this connection, by API key. */
   readonly versions = new Map<number, { readonly minVersion: number; readonly maxVersion: number }>()
+  /** From this monotonic time on the connection takes no request, because its SASL session is about to expire. */
+  retiresAtMs = Number.POSITIVE_INFINITY
   readonly #socket: Connection
   readonly #clientId: string
   readonly #onClosed: (connection: PeerConnection) => void

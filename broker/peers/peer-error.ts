@@ -2,8 +2,9 @@
 
 /**
  * `refused`: nothing listens at the address, so the process is gone. `unreachable`: connecting failed in another way,
- * or failed a moment ago. `unsupported`: the two nodes share no version of the API. `overloaded`: too many requests
- * are queued. With these four the request was not sent. After `timeout` and `closed` it may have taken effect.
+ * or failed a moment ago, or the login failed. `unsupported`: the two nodes share no version of the API. `overloaded`:
+ * too many requests are queued. With these four the request was not sent. After `timeout` and `closed` it may have
+ * taken effect.
  */
 export type PeerErrorReason = 'refused' | 'unreachable' | 'unsupported' | 'overloaded' | 'timeout' | 'closed'
 

@@ -14,6 +14,7 @@ import {
 } from '../http.ts'
 import { type Address, NetworkError } from '../network.ts'
 import { descriptors } from './descriptors.ts'
+import { sendHttp } from './http-client.ts'
 import { hostToBind } from './network.ts'
 import { realTimers } from './time.ts'
 
@@ -23,6 +24,7 @@ export const realHttp: Http = {
     await listener.open()
     return listener
   },
+  send: sendHttp,
 }
 
 interface OpenConnection {

@@ -26,6 +26,10 @@ export class SimulatedHttp implements Http {
     }
   }
 
+  send(): Promise<never> {
+    return Promise.reject(new NetworkError('ENETUNREACH', 'a simulated machine reaches no outside HTTP server'))
+  }
+
   /** The client's side. A client that reads slowly passes a `finished` that resolves late. */
   async request(port: number, method: string, target: string, finished = Promise.resolve()): Promise<HttpResponse> {
     const service = this.#services.get(port)

@@ -73,7 +73,10 @@ export function killableHost(real: Host, disk: SimulatedDisk): KillableHost {
     disk: disk.session((_delayMs, run) => endOfTurn(run)),
     configDisk: real.disk,
     network: killableNetwork(real.network, resources),
-    http: { listen: (...args) => listening(real.http.listen(...args), resources) },
+    http: {
+      listen: (...args) => listening(real.http.listen(...args), resources),
+      send: (request) => resources.settle(real.http.send(request)),
+    },
     offload: (inPool, inline) => resources.settle(real.offload(inPool, inline)),
     ...(hold && { hold: () => timer(hold) }),
   }

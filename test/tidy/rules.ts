@@ -7,6 +7,8 @@ import { codeOf, importsOf, linesWith, type SourceFile } from './source-files.ts
 export type Rule = (file: SourceFile) => string[]
 
 const base = ['host', 'protocol', 'broker/metadata', 'broker/config']
+/** What the controller, the handlers and SASL share of SCRAM and delegation tokens. */
+const credentials = ['broker/security/scram-keys.ts', 'broker/security/delegation-tokens.ts']
 const partitions = [...base, 'storage', 'broker/peers', 'broker/replication']
 const dataPlane = [...partitions, 'broker/coordinator', 'broker/fetch', 'broker/produce']
 const served = [
@@ -16,6 +18,9 @@ const served = [
   'broker/quotas',
   'broker/telemetry',
   'broker/controller',
+  ...credentials,
+  'broker/security/logins.ts',
+  'broker/security/sasl',
 ]
 const requestPath = ['host', 'protocol', 'broker/handlers', 'broker/network', 'broker/services.ts']
 
@@ -35,7 +40,18 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   'broker/config': ['host', 'protocol', 'storage', 'broker/metadata'],
   'broker/quotas': base,
   'broker/telemetry': base,
-  'broker/controller': [...base, 'storage', 'broker/quotas', 'broker/telemetry'],
+  'broker/security/scram-keys.ts': ['host'],
+  'broker/security/delegation-tokens.ts': base,
+  'broker/security/logins.ts': ['host', 'broker/network'],
+  'broker/security/sasl': [
+    ...base,
+    ...credentials,
+    'broker/network',
+    'broker/network/listener-setup.ts',
+    'broker/peers',
+    'broker/security/logins.ts',
+  ],
+  'broker/controller': [...base, ...credentials, 'storage', 'broker/quotas', 'broker/telemetry'],
   'broker/log-dirs': [...base, 'storage'],
   'broker/log-dirs/open-log-dirs.ts': [...base, 'storage', 'broker/controller'],
   'broker/replication': [...partitions, 'broker/log-dirs', 'broker/quotas'],
@@ -43,11 +59,17 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   'broker/coordinator': partitions,
   'broker/produce': [...partitions, 'broker/coordinator'],
   'broker/share': dataPlane,
-  'broker/metrics': [...partitions, 'broker/network', 'broker/telemetry', 'broker/coordinator'],
+  'broker/metrics': [
+    ...partitions,
+    'broker/network',
+    'broker/telemetry',
+    'broker/coordinator',
+    'broker/security/logins.ts',
+  ],
   'broker/http': ['host', 'broker/network', 'broker/metrics'],
   'broker/services.ts': [...served, 'broker/metrics'],
   'broker/handlers': [...served, 'broker/services.ts'],
-  'broker/served-call.ts': [...requestPath, 'broker/metrics', 'broker/quotas'],
+  'broker/served-call.ts': [...requestPath, 'broker/metrics', 'broker/quotas', 'broker/security/sasl'],
   'broker/dispatch.ts': [...requestPath, 'broker/served-call.ts'],
   broker: [
     ...served,
@@ -138,13 +160,15 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   '@node-rs/crc32': ['protocol/records'],
   'crc-32/crc32c.js': ['protocol/records'],
   esbuild: ['cli/build.mjs', 'bench/load/preload.ts'],
+  jose: ['broker/security/sasl', 'test'],
   'lz4-napi': ['protocol/records'],
   re2js: ['broker/coordinator/group/consumer', 'broker/telemetry'],
   snappy: ['protocol/records'],
   'node:zlib': ['protocol/records'],
-  'node:crypto': ['broker/controller', 'host'],
+  'node:crypto': ['broker/controller', 'broker/security', 'host'],
   'node:module': ['broker/telemetry', 'protocol/native-package.ts', 'protocol/records'],
   'node:path': ['storage', 'broker'],
+  'node:url': ['broker/security/sasl'],
   kafkajs: ['test', 'bench'],
   '@platformatic/kafka': ['test', 'bench'],
   milena: ['test', 'bench'],

@@ -20,8 +20,8 @@ type Row = HandlerRow<ControlServices>
 export function envelope(rows: readonly Row[]): Row {
   return controlHandler('Envelope', async (services, request, outer) => {
     if (services.activeController()?.isStopped !== false) return { errorCode: ErrorCode.NOT_CONTROLLER }
-    const principal = decodePrincipal(request.requestPrincipal)
-    if (principal === null) return { errorCode: ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE }
+    const identity = decodePrincipal(request.requestPrincipal)
+    if (identity === null) return { errorCode: ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE }
     const opened = open(request, rows)
     if (typeof opened === 'number') return { errorCode: opened }
     const { api, header, row, body, clientHost } = opened
@@ -33,11 +33,11 @@ export function envelope(rows: readonly Row[]): Row {
       clientSoftwareVersion: '',
       clientHost,
       clientPort: 0,
-      principal,
+      ...identity,
       listener: outer.listener,
       connectionId: outer.connectionId,
       requestSize: request.requestData.length,
-      quotaClient: quotaClient(principal, header.clientId),
+      quotaClient: quotaClient(identity.principal, header.clientId),
       onDisconnect: (run) => outer.onDisconnect(run),
     }
     // The row's type ties its request to its name; behind the table that tie is `never`.

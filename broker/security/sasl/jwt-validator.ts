@@ -1,0 +1,77 @@
+// Validates the signed JSON Web Tokens of OAUTHBEARER against the provider's key set (KIP-768). A token needs `exp`,
+// `iat`, a subject, and the expected issuer and audience. Source: BrokerJwtValidator.
+
+import { errors, type JWTVerifyOptions, jwtVerify } from 'jose'
+import type { Host } from '../../../host/host.ts'
+import { Endpoint } from './endpoint.ts'
+import { KeySet } from './key-set.ts'
+import type { Identity } from './mechanism.ts'
+import type { SaslSettings } from './settings.ts'
+
+/** Only signatures by a private key: never `none`, and no HMAC, whose key a forger could take from the key set. */
+const ALGORITHMS = ['RS', 'PS', 'ES'].flatMap((kind) => [256, 384, 512].map((bits) => kind + bits))
+ALGORITHMS.push('EdDSA', 'Ed25519')
+
+export class JwtValidator {
+  readonly #host: Host
+  readonly #keys: KeySet
+  readonly #options: JWTVerifyOptions
+  readonly #subjectClaim: string
+
+  /** A provider that is down does not stop the start, but a wrong file does. Rejects with ListenerError. */
+  static async open(host: Host, settings: SaslSettings): Promise<JwtValidator> {
+    const endpoint = new Endpoint(host, settings, 'sasl.oauthbearer.jwks.endpoint.url')
+    const keys = new KeySet(host, endpoint, settings.get('sasl.oauthbearer.jwks.endpoint.refresh.ms'))
+    const validator = new JwtValidator(host, settings, keys)
+    await keys.refresh()
+    if (!endpoint.isFile || keys.problem === null) return validator
+    keys.close()
+    throw settings.error(`${settings.keyOf('sasl.oauthbearer.jwks.endpoint.url')}: ${keys.problem}`)
+  }
+
+  private constructor(host: Host, settings: SaslSettings, keys: KeySet) {
+    const audience = settings.get('sasl.oauthbearer.expected.audience').filter((one) => one !== '')
+    const issuer = settings.get('sasl.oauthbearer.expected.issuer')
+    requireExpected(settings, 'audience', audience.length > 0)
+    requireExpected(settings, 'issuer', Boolean(issuer))
+    this.#host = host
+    this.#keys = keys
+    this.#subjectClaim = settings.get('sasl.oauthbearer.sub.claim.name') || 'sub'
+    this.#options = {
+      algorithms: ALGORITHMS,
+      requiredClaims: ['exp', 'iat'],
+      clockTolerance: Math.max(0, settings.get('sasl.oauthbearer.clock.skew.seconds')),
+      ...(audience.length > 0 ? { audience } : {}),
+      ...(issuer ? { issuer } : {}),
+    }
+  }
+
+  /** Resolves to the reason if the token is not valid. The reason quotes nothing of the token. */
+  async validate(token: string): Promise<Identity | string> {
+    const options = { ...this.#options, currentDate: new Date(this.#host.clock.now()) }
+    try {
+      const { payload } = await jwtVerify(token, this.#keys.keyFor, options)
+      const subject = payload[this.#subjectClaim]
+      if (typeof subject !== 'string' || subject.trim() === '') return `the token has no ${this.#subjectClaim} claim`
+      return { principal: `User:${subject.trim()}`, expiresAtMs: payload.exp! * 1000 }
+    } catch (error) {
+      if (error instanceof errors.JWKSNoMatchingKey) return this.#keys.problem ?? 'the token names an unknown key'
+      if (error instanceof errors.JWTClaimValidationFailed)
+        return `the token's ${error.claim} claim is wrong or missing`
+      if (error instanceof errors.JOSEError) return `invalid token: ${error.code}`
+      // jose and WebCrypto report a key that is too short or malformed in these ways.
+      if (error instanceof TypeError || error instanceof DOMException) return `unusable signing key: ${error.message}`
+      throw error
+    }
+  }
+
+  close(): void {
+    this.#keys.close()
+  }
+}
+
+function requireExpected(settings: SaslSettings, claim: 'audience' | 'issuer', isSet: boolean): void {
+  const waiver = `sasl.oauthbearer.allow.unverified.${claim}` as const
+  if (isSet || settings.get(waiver)) return
+  throw settings.error(`OAUTHBEARER needs sasl.oauthbearer.expected.${claim}; or set ${waiver}=true to accept any`)
+}

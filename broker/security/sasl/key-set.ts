@@ -1,0 +1,85 @@
+// The signing keys of an identity provider (a JWKS, RFC 7517). They are read again at an interval, and when a token
+// names a key that is not among them. While the provider is unreachable, the last keys stay in use.
+
+import { createLocalJWKSet, errors, type JWTVerifyGetKey } from 'jose'
+import type { Host, Timer } from '../../../host/host.ts'
+import { type Endpoint, EndpointError, jsonObject } from './endpoint.ts'
+
+/** Anybody can present a token with an unknown key id, and must not make the broker flood the provider. */
+const MIN_REFRESH_INTERVAL_MS = 1000
+/** A file is cheap to read, so a key that is removed from it stops working soon. */
+const FILE_REFRESH_MS = 5000
+const RETRY_MS = 10_000
+
+export class KeySet {
+  readonly #host: Host
+  readonly #endpoint: Endpoint
+  readonly #refreshMs: number
+  #keys: JWTVerifyGetKey = createLocalJWKSet({ keys: [] })
+  /** Why the last refresh failed; null if it succeeded. */
+  #problem: string | null = null
+  #refreshing: Promise<void> | null = null
+  /** Monotonic. */
+  #refreshedAtMs = Number.NEGATIVE_INFINITY
+  #timer: Timer | null = null
+  #isClosed = false
+
+  constructor(host: Host, endpoint: Endpoint, refreshMs: number) {
+    this.#host = host
+    this.#endpoint = endpoint
+    const wantedMs = endpoint.isFile ? Math.min(refreshMs, FILE_REFRESH_MS) : refreshMs
+    this.#refreshMs = Math.max(MIN_REFRESH_INTERVAL_MS, wantedMs)
+  }
+
+  get problem(): string | null {
+    return this.#problem
+  }
+
+  /** Rejects with one of jose's errors if there is no key for the token. */
+  readonly keyFor: JWTVerifyGetKey = async (header, token) => {
+    try {
+      return await this.#keys(header, token)
+    } catch (error) {
+      const isDue = this.#host.clock.monotonic() - this.#refreshedAtMs >= MIN_REFRESH_INTERVAL_MS
+      if (!(error instanceof errors.JWKSNoMatchingKey) || !isDue) throw error
+      await this.refresh()
+      return this.#keys(header, token)
+    }
+  }
+
+  /** Resolves also if the keys cannot be read, which `problem` then tells. */
+  refresh(): Promise<void> {
+    this.#refreshing ??= this.#read().finally(() => {
+      this.#refreshing = null
+      this.#refreshedAtMs = this.#host.clock.monotonic()
+      this.#timer?.cancel()
+      if (this.#isClosed) return
+      const delayMs = this.#problem === null ? this.#refreshMs : Math.min(this.#refreshMs, RETRY_MS)
+      this.#timer = this.#host.timers.after(delayMs, () => void this.refresh())
+    })
+    return this.#refreshing
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#timer?.cancel()
+  }
+
+  async #read(): Promise<void> {
+    const { logger } = this.#host
+    try {
+      const { keys } = jsonObject(await this.#endpoint.read())
+      if (!Array.isArray(keys) || !keys.every(isObject)) throw this.#endpoint.error('not a JSON Web Key Set')
+      this.#keys = createLocalJWKSet({ keys })
+      if (this.#problem !== null) logger.info('the keys of the identity provider are read again')
+      this.#problem = null
+    } catch (error) {
+      if (!(error instanceof EndpointError || error instanceof errors.JWKSInvalid)) throw error
+      if (this.#problem === null)
+        logger.warn('the keys of the identity provider cannot be read', { error: error.message })
+      this.#problem = error.message
+    }
+  }
+}
+
+const isObject = (value: unknown): boolean => typeof value === 'object' && value !== null && !Array.isArray(value)

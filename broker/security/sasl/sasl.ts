@@ -1,0 +1,138 @@
+// The SASL of one node: the mechanisms of its listeners, and its own logins at other nodes. The assembly loads this
+// folder only if a listener uses SASL.
+
+import type { Host } from '../../../host/host.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { MetadataImage } from '../../metadata/image.ts'
+import type { Peer } from '../../network/dispatcher.ts'
+import type { ListenerSetup } from '../../network/listener-setup.ts'
+import { ListenerError } from '../../network/listeners.ts'
+import { SECURITY_PROTOCOLS } from '../../network/security-protocol.ts'
+import { type SaslClient, SaslClientError } from '../../peers/sasl-login.ts'
+import { tokenSecretOf } from '../delegation-tokens.ts'
+import type { Logins } from '../logins.ts'
+import { SCRAM_HASHES } from '../scram-keys.ts'
+import { type Authenticated, Authenticator, type SaslListener } from './authenticator.ts'
+import { configuredClient } from './client.ts'
+import type { ServerExchange, ServerMechanism } from './mechanism.ts'
+import { oauthBearerServer } from './oauthbearer-server.ts'
+import { plainServer, plainUsers } from './plain.ts'
+import { scramAccounts } from './scram-accounts.ts'
+import { newNonce } from './scram-messages.ts'
+import { type FindAccount, scramServer } from './scram-server.ts'
+import { SaslSettings } from './settings.ts'
+
+export interface SaslOptions {
+  readonly host: Host
+  readonly config: BrokerConfig
+  readonly listeners: ListenerSetup
+  readonly logins: Logins
+  readonly shutdownHooks: (() => void | Promise<void>)[]
+}
+
+export class Sasl {
+  /** Where SCRAM users and delegation tokens are looked up. The assembly sets it once there is a control plane. */
+  image: () => MetadataImage = () => MetadataImage.empty
+  readonly #options: SaslOptions
+  readonly #findAccount: FindAccount
+  /** Both by listener name. */
+  readonly #servers = new Map<string, SaslListener & { readonly maxFrameSize: number }>()
+  readonly #clients = new Map<string, SaslClient>()
+
+  /** Rejects with ListenerError for a setting that cannot work. */
+  static async open(options: SaslOptions): Promise<Sasl> {
+    const sasl = new Sasl(options)
+    const { clients, controller, interBroker, toControllers } = options.listeners
+    for (const { listen } of controller === null ? clients : [...clients, controller])
+      await sasl.#addServer(listen.name)
+    sasl.#addClient(interBroker, 'sasl.mechanism.inter.broker.protocol')
+    if (toControllers !== null) sasl.#addClient(toControllers, 'sasl.mechanism.controller.protocol')
+    return sasl
+  }
+
+  private constructor(options: SaslOptions) {
+    this.#options = options
+    this.#findAccount = scramAccounts(options.host, () => this.image(), tokenSecretOf(options.config))
+  }
+
+  /** For a new connection; null if its listener does not use SASL. */
+  authenticator(peer: Peer, session: Authenticated): Authenticator | null {
+    if (!SECURITY_PROTOCOLS[peer.securityProtocol].usesSasl) return null
+    const listener = this.#servers.get(peer.listener)
+    if (listener === undefined) throw new Error(`assertion: listener ${peer.listener} has no SASL settings`)
+    return new Authenticator(listener, peer, session)
+  }
+
+  /** The largest frame before authentication, in bytes; undefined if the listener does not use SASL. */
+  maxLoginFrameSize(listener: string): number | undefined {
+    return this.#servers.get(listener)?.maxFrameSize
+  }
+
+  /** How this node logs in at that listener of other nodes; undefined if it does not use SASL. */
+  clientFor(listener: string): SaslClient | undefined {
+    return this.#clients.get(listener)
+  }
+
+  /** null if the listener does not use SASL. */
+  #settingsOf(listener: string): SaslSettings | null {
+    const { config, listeners } = this.#options
+    const protocol = listeners.protocols.get(listener)
+    return protocol && SECURITY_PROTOCOLS[protocol].usesSasl ? new SaslSettings(config.staticValues, listener) : null
+  }
+
+  async #addServer(listener: string): Promise<void> {
+    const { host, config, logins } = this.#options
+    const settings = this.#settingsOf(listener)
+    if (settings === null) return
+    const mechanisms: ServerMechanism[] = []
+    for (const name of settings.get('sasl.enabled.mechanisms')) {
+      const own = settings.of(name, 'sasl.enabled.mechanisms')
+      mechanisms.push({ name, maxSessionMs: own.get('connections.max.reauth.ms'), begin: await this.#serverOf(own) })
+    }
+    if (mechanisms.length === 0) throw settings.error(`${settings.keyOf('sasl.enabled.mechanisms')} is empty`)
+    const failureDelayMs = config.get('connection.failed.authentication.delay.ms')
+    const maxFrameSize = settings.get('sasl.server.max.receive.size')
+    logins.countsOf(listener)
+    this.#servers.set(listener, { host, logins, mechanisms, failureDelayMs, maxFrameSize })
+  }
+
+  async #serverOf(settings: SaslSettings): Promise<() => ServerExchange> {
+    const { host, shutdownHooks } = this.#options
+    // Read for every mechanism, so that a login module that is not supported is always refused.
+    const entries = settings.jaasEntries(host)
+    const hash = SCRAM_HASHES.find(({ name }) => name === settings.mechanism)
+    if (hash !== undefined) return () => scramServer(hash, this.#findAccount, newNonce(host))
+    if (settings.mechanism === 'PLAIN') {
+      const key = settings.fullKeyOf('sasl.jaas.config')
+      if (entries.length === 0) throw settings.error(`PLAIN needs a PlainLoginModule in ${key} or in a JAAS file`)
+      const exchange = plainServer(plainUsers(entries))
+      return () => exchange
+    }
+    const { JwtValidator } = await import('./jwt-validator.ts')
+    const validator = await JwtValidator.open(host, settings)
+    shutdownHooks.push(() => validator.close())
+    const exchange = oauthBearerServer((token) => validator.validate(token))
+    return () => exchange
+  }
+
+  #addClient(listener: string, key: `sasl.mechanism.${'inter.broker' | 'controller'}.protocol`): void {
+    const { host, config, listeners } = this.#options
+    const settings = this.#settingsOf(listener)
+    if (settings === null) return
+    // A node that is its own controller may never meet another. It reports missing credentials when it does.
+    const isNeeded = listeners.toControllers !== null
+    const isChosen = config.staticValues.has(settings.keyOf(key))
+    const mechanism = settings.get(key)
+    if (isChosen) settings.of(mechanism, key)
+    try {
+      this.#clients.set(listener, configuredClient(host, settings.of(mechanism, key)))
+    } catch (error) {
+      if (isNeeded || !(error instanceof ListenerError)) throw error
+      if (isChosen) host.logger.warn('this node cannot log in to other brokers', { reason: error.message })
+      const begin = (): never => {
+        throw new SaslClientError(error.message)
+      }
+      this.#clients.set(listener, { mechanism, begin })
+    }
+  }
+}

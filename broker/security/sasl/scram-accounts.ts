@@ -1,0 +1,42 @@
+// Who may log in by SCRAM: the users and the delegation tokens of the metadata image.
+
+import type { Host } from '../../../host/host.ts'
+import type { DelegationTokenRecord } from '../../../protocol/messages/metadata-log/security.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import { scramKey, tokenKey } from '../../metadata/kept.ts'
+import { hasExpired, tokenHmac } from '../delegation-tokens.ts'
+import { keysOf, MIN_ITERATIONS, type ScramCredential, type ScramHash, saltPassword } from '../scram-keys.ts'
+import { base64 } from './scram-messages.ts'
+import type { FindAccount } from './scram-server.ts'
+
+/** `tokenSecret`: null if delegation tokens are off. */
+export function scramAccounts(host: Host, image: () => MetadataImage, tokenSecret: string | null): FindAccount {
+  /** By mechanism id. A token's password is hashed at its first login, and the result goes with its record. */
+  const derived = new WeakMap<DelegationTokenRecord, Promise<ScramCredential>[]>()
+
+  async function derive(hash: ScramHash, secret: string, tokenId: string): Promise<ScramCredential> {
+    // The id is random, so it serves as the salt, which then survives a renewal in the middle of a login.
+    const salting = { salt: Buffer.from(tokenId), iterations: MIN_ITERATIONS }
+    const saltedPassword = await saltPassword(host, hash, base64(tokenHmac(secret, tokenId)), salting)
+    return { ...salting, ...keysOf(hash, saltedPassword) }
+  }
+
+  return async (hash, name, isToken) => {
+    const record = image().kept.get(isToken ? tokenKey(name) : scramKey(hash.id, name))
+    if (record?.type === 'UserScramCredentialRecord') {
+      return { credential: record.value, identity: { principal: `User:${name}` } }
+    }
+    if (record?.type !== 'DelegationTokenRecord' || tokenSecret === null) return null
+    const token = record.value
+    if (hasExpired(token, host.clock.now())) return null
+    const credentials = derived.get(token) ?? []
+    derived.set(token, credentials)
+    const credential = credentials[hash.id] ?? derive(hash, tokenSecret, name)
+    credentials[hash.id] = credential
+    const expiresAtMs = Number(token.expirationTimestamp)
+    return {
+      credential: await credential,
+      identity: { principal: token.owner, isTokenAuthenticated: true, expiresAtMs },
+    }
+  }
+}
