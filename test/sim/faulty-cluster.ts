@@ -26,8 +26,9 @@ interface LogEntry {
 }
 
 const NO_SPACE = /no space left/
-/** All that a broker learns of a full disk under the dead letter topic. */
-const DEAD_LETTER_REFUSED = /dead letters cannot be written; retrying .*KAFKA_STORAGE_ERROR/
+/** The dead letter topic has been unavailable for a while, which faults can cause. */
+const DEAD_LETTER_REFUSED =
+  /dead letters cannot be written; retrying .*(KAFKA_STORAGE_ERROR|NOT_LEADER_OR_FOLLOWER|NOT_ENOUGH_REPLICAS|REQUEST_TIMED_OUT)/
 
 export class FaultyCluster extends SimulatedCluster {
   readonly #states = new Map<number, 'starting' | 'running' | 'stopping' | 'down'>()
@@ -148,7 +149,7 @@ export class FaultyCluster extends SimulatedCluster {
     return this.#log.map(lineOf)
   }
 
-  /** Except for a full disk, no injected fault is a reason for an error or for the loss of committed records. */
+  /** An error that the injected faults do not explain fails the run, and so does a loss of committed records. */
   #onLogged(id: number, event: LogEvent): void {
     const entry = { source: `node${id}`, event: { ...event, timeMs: this.simulation.nowMs } }
     this.#log.push(entry)

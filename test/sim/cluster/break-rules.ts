@@ -1,0 +1,70 @@
+// Breaks one safety rule at a time (mutations.ts), and runs the cluster campaign until a seed fails. That seed must
+// pass with the rule intact. A module hook changes the source as it loads, so no file is written.
+//
+//   node --conditions=milena-source test/sim/cluster/break-rules.ts [--seeds 1000] [words of a rule …]
+
+import { registerHooks } from 'node:module'
+import { parseArgs } from 'node:util'
+import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
+import { MUTATIONS, type Mutation, mutate } from './mutations.ts'
+
+interface Search {
+  readonly mutation: Mutation
+  readonly isBroken: boolean
+  readonly firstSeed: number
+  readonly lastSeed: number
+}
+
+type Failure = { readonly seed: number; readonly message: string } | null
+
+async function firstFailure({ mutation, isBroken, firstSeed, lastSeed }: Search): Promise<Failure> {
+  const mutatedUrl = new URL(`../../../${mutation.file}`, import.meta.url).href
+  registerHooks({
+    load(url, context, nextLoad) {
+      const loaded = nextLoad(url, context)
+      if (!isBroken || url !== mutatedUrl) return loaded
+      return { ...loaded, source: mutate(Buffer.from(loaded.source as Uint8Array).toString(), mutation) }
+    },
+  })
+  const { FAULTS, runCampaign, WORKLOADS } = await import('./campaign.ts')
+  const workloads = Object.fromEntries(mutation.workloads.map((name) => [name, WORKLOADS[name]!]))
+  const faults = Object.fromEntries(mutation.faults.map((name) => [name, FAULTS[name]!]))
+  for (let seed = firstSeed; seed <= lastSeed; seed++) {
+    try {
+      await runCampaign(seed, { workloads, faults })
+    } catch (error) {
+      return { seed, message: String(error).split('\n')[0]! }
+    }
+  }
+  return null
+}
+
+/** Each search needs its own copy of all modules. */
+function inWorker(search: Search): Promise<Failure> {
+  return new Promise((resolve, reject) => {
+    new Worker(new URL(import.meta.url), { workerData: search }).once('message', resolve).once('error', reject)
+  })
+}
+
+async function verdictOn(mutation: Mutation, lastSeed: number): Promise<{ isCaught: boolean; text: string }> {
+  const failure = await inWorker({ mutation, isBroken: true, firstSeed: 1, lastSeed })
+  if (failure === null) return { isCaught: false, text: `NOT CAUGHT by ${lastSeed} seeds` }
+  const { seed, message } = failure
+  const intact = await inWorker({ mutation, isBroken: false, firstSeed: seed, lastSeed: seed })
+  if (intact !== null) return { isCaught: false, text: `seed ${seed} FAILS WITH THE RULE INTACT: ${intact.message}` }
+  return { isCaught: true, text: `caught by seed ${seed}: ${message}` }
+}
+
+if (isMainThread) {
+  const options = { seeds: { type: 'string', default: '1000' } } as const
+  const { values, positionals } = parseArgs({ options, allowPositionals: true })
+  const counts = { passed: 0, failed: 0 }
+  for (const [rule, mutation] of Object.entries(MUTATIONS)) {
+    if (positionals.length > 0 && !positionals.some((words) => rule.includes(words))) continue
+    const { isCaught, text } = await verdictOn(mutation, Number(values.seeds))
+    counts[isCaught ? 'passed' : 'failed']++
+    process.stdout.write(`${rule}\n  ${text}\n`)
+  }
+  process.stdout.write(`broken-rules: ${counts.passed} passed, ${counts.failed} failed\n`)
+  process.exitCode = counts.failed > 0 || counts.passed === 0 ? 1 : 0
+} else parentPort!.postMessage(await firstFailure(workerData))

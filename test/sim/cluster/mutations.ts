@@ -1,0 +1,105 @@
+// Safety rules, each with a change to the source that breaks it. break-rules.ts shows that the campaign notices.
+
+export interface Mutation {
+  /** From the root of the repository. */
+  readonly file: string
+  /** Occurs exactly once in the file. */
+  readonly original: string
+  readonly broken: string
+  /** The rows of the campaign's tables that can expose the break. Leaving out the others only saves time. */
+  readonly workloads: readonly string[]
+  readonly faults: readonly string[]
+}
+
+export const MUTATIONS: Readonly<Record<string, Mutation>> = {
+  'a leader acknowledges only what it has fsynced': {
+    file: 'broker/replication/leader.ts',
+    original: 'requiredAcks === ACKS_ALL && log.config.flushOnAcksAll) log.requestSync()',
+    broken: 'requiredAcks === ACKS_ALL) log.config = { ...log.config, flushOnAcksAll: false }',
+    workloads: ['records'],
+    faults: ['blackout'],
+  },
+  'a follower acknowledges only what it has fsynced': {
+    file: 'broker/replication/follower.ts',
+    original: 'log.config.flushOnAcksAll ? log.durableEndOffset : log.writtenEndOffset',
+    broken: 'log.writtenEndOffset',
+    workloads: ['records'],
+    faults: ['blackout', 'wipe'],
+  },
+  'the high watermark stands still below min.insync.replicas': {
+    file: 'broker/replication/isr.ts',
+    original: 'if (this.isBelowMinimum(minInsyncReplicas)) return UNKNOWN_OFFSET',
+    broken: '',
+    workloads: ['records'],
+    faults: ['outage', 'partition'],
+  },
+  'a follower is waited for until the controller has accepted its removal': {
+    file: 'broker/replication/isr.ts',
+    original: 'isr.length > this.members.length ? isr : this.members',
+    broken: 'isr',
+    workloads: ['records'],
+    faults: ['partition'],
+  },
+  'a follower joins the ISR only with all committed records': {
+    file: 'broker/replication/isr.ts',
+    original: 'fetchOffset < highWatermark || fetchOffset < this.#epochStartOffset || ',
+    broken: '',
+    workloads: ['records'],
+    faults: ['outage'],
+  },
+  'a follower truncates where its leader epochs diverge': {
+    file: 'broker/fetch/fetch-service.ts',
+    original: 'epoch < target.lastFetchedEpoch || endOffset < target.fetchOffset',
+    broken: 'target.fetchOffset > log.logEndOffset',
+    workloads: ['offsets'],
+    faults: ['outage', 'partition'],
+  },
+  'the response to a duplicate waits for the high watermark': {
+    file: 'broker/produce/produce.ts',
+    original: 'this.awaitAppend(partition, result.lastOffset + 1,',
+    broken: 'this.awaitAppend(partition, result.duplicate ? 0 : result.lastOffset + 1,',
+    workloads: ['records'],
+    faults: ['partition', 'resets', 'outage'],
+  },
+  'only a replica with all committed records is elected': {
+    file: 'broker/controller/partition-change.ts',
+    original: "!(allowsUnclean || change.election === 'unclean')",
+    broken: 'false',
+    workloads: ['records'],
+    faults: ['outage', 'partition'],
+  },
+  'a replica with an empty disk is not elected': {
+    file: 'broker/controller/brokers.ts',
+    original: "if (mayBeEmpty && partition.replicas.length > 1) return 'everything'",
+    broken: '',
+    workloads: ['records'],
+    faults: ['blackout', 'wipe'],
+  },
+  'a coordinator responds only when its records are committed': {
+    file: 'broker/coordinator/runtime/replica-partition.ts',
+    original: 'this.#partition.whenCommitted(',
+    broken: 'this.#partition.whenWritten(',
+    workloads: ['offsets'],
+    faults: ['outage', 'partition'],
+  },
+  'a transaction completes only when its markers are committed': {
+    file: 'broker/coordinator/transaction/marker-writer.ts',
+    original: 'partition.whenCommitted(',
+    broken: 'partition.whenWritten(',
+    workloads: ['transactions'],
+    faults: ['outage', 'partition'],
+  },
+  'a share acknowledgement is confirmed only when its state is committed': {
+    file: 'broker/share/share-partition.ts',
+    original: 'done(clientError(errorCode), errorCode === ErrorCode.NONE ? null : errorMessage)',
+    broken: 'done(ErrorCode.NONE, null)',
+    workloads: ['share'],
+    faults: ['outage', 'partition'],
+  },
+}
+
+export function mutate(source: string, { file, original, broken }: Mutation): string {
+  const parts = source.split(original)
+  if (parts.length !== 2) throw new Error(`${file} has ${parts.length - 1} occurrences of: ${original}`)
+  return parts.join(broken)
+}
