@@ -108,11 +108,11 @@ export class LogPlacement {
     this.#unopened.delete(keyOf(topicId, index))
   }
 
-  deleteLog(replica: MovableReplica): void {
+  deleteLog(replica: MovableReplica, cause: 'reassigned' | 'topic deleted'): void {
     this.moves.cancel(replica)
     for (const directory of this.directories) {
       const log = directory.log(replica.topic, replica.index)
-      if (log !== null && log === replica.log) directory.deleteLog(log)
+      if (log !== null && log === replica.log) directory.deleteLog(log, cause === 'reassigned')
     }
   }
 

@@ -217,7 +217,7 @@ export class ReplicaManager {
       if (partition === undefined) return
       host.logger.info('replica reassigned to another broker; its log is deleted', { topic: topic.name, index })
       this.#close(partition, ErrorCode.NOT_LEADER_OR_FOLLOWER)
-      this.placement.deleteLog(partition)
+      this.placement.deleteLog(partition, 'reassigned')
       return
     }
     partition ??= yield* this.#open(topic, index)
@@ -307,7 +307,7 @@ export class ReplicaManager {
     for (const partition of partitions) {
       if (partition === undefined) continue
       this.#close(partition, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-      this.placement.deleteLog(partition)
+      this.placement.deleteLog(partition, 'topic deleted')
     }
   }
 

@@ -161,10 +161,16 @@ export class LogDirectory {
 
   /**
    * Deletes a log; its files are removed after file.delete.delay.ms. A directory that cannot be renamed stays as an
-   * unopened one: the next start, or a new log of this name, marks it stray.
+   * unopened one: the next start, or a new log of this name, marks it stray. `mayReturn`: the partition still exists,
+   * and may be assigned here again. That costs an fsync if the log has used the journal.
    */
-  deleteLog(log: Log): void {
-    this.#directories.delete(log)
+  deleteLog(log: Log, mayReturn = false): void {
+    this.#directories.delete(log, mayReturn)
+  }
+
+  /** For a deleted log that had to stay complete until its deletion was durable, and whose partition may return. */
+  cancelJournalEntries(log: Log): void {
+    this.#directories.cancelJournalEntries(log)
   }
 
   /** Makes deletions durable. If that fails, the directory goes offline with the logs that remain in it. */

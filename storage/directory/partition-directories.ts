@@ -60,11 +60,13 @@ export class PartitionDirectories {
     }
   }
 
-  delete(log: Log): void {
+  delete(log: Log, mayReturn: boolean): void {
     const state = this.#state
     const name = partitionDirectoryName(log.topic, log.partition)
     if (state.partitions.get(name) !== log) throw new Error(`assertion: ${name} is not open in ${state.path}`)
     log.abandon()
+    // Before the rename: recovery would take journal entries without a directory for the whole of a new log.
+    if (mayReturn) this.cancelJournalEntries(log)
     if (!log.hasDirectory) {
       state.forget(log.topic, log.partition)
       return
@@ -74,6 +76,11 @@ export class PartitionDirectories {
       const path = this.#rename(log.topic, log.partition, 'delete')
       this.#removeLater(path, log.config.fileDeleteDelayMs)
     })
+  }
+
+  cancelJournalEntries({ topicId, partition }: Log): void {
+    const state = this.#state
+    if (topicId !== null) state.attempt('journal truncation', () => state.journal.cancelFormerLog(topicId, partition))
   }
 
   markStray(topic: string, partition: number): void {

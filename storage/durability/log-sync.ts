@@ -87,6 +87,7 @@ export class LogSync implements Syncable, JournaledLog {
   #isJournaling = false
   /** The end offset of the log's latest journal entry. */
   #journaledEndOffset = 0
+  #hasJournaled = false
   /** A background fsync is due: the log must stop depending on the journal, or an fsync has to be retried. */
   #isOwnFileDue = false
   /** Bytes written since the last fsync of the log's own files started. */
@@ -214,6 +215,7 @@ export class LogSync implements Syncable, JournaledLog {
     switch (choice) {
       case 'journal':
         this.#isJournaling = true
+        this.#hasJournaled = true
         this.#journal?.add(this, entrySize)
         this.queue()
         break
@@ -478,7 +480,7 @@ export class LogSync implements Syncable, JournaledLog {
     this.#isStopped = true
     this.#isAbandoned = true
     this.#run?.dropEpochs()
-    this.#journal?.forget(this, this.#log.topicId, this.#log.partition)
+    if (this.#hasJournaled) this.#journal?.forget(this, this.#log.topicId, this.#log.partition)
   }
 
   /** A close has fsynced everything. */

@@ -25,7 +25,7 @@ interface LogEntry {
   readonly event: LogEvent
 }
 
-const NO_SPACE = /no space left/
+const NO_SPACE = /no space left|the disk is full/
 /** The dead letter topic has been unavailable for a while, which faults can cause. */
 const DEAD_LETTER_REFUSED =
   /dead letters cannot be written; retrying .*(KAFKA_STORAGE_ERROR|NOT_LEADER_OR_FOLLOWER|NOT_ENOUGH_REPLICAS|REQUEST_TIMED_OUT)/
@@ -155,7 +155,7 @@ export class FaultyCluster extends SimulatedCluster {
     this.#log.push(entry)
     if (event.level !== 'error' && !event.message.startsWith('log truncated below its high watermark')) return
     const line = lineOf(entry)
-    if (NO_SPACE.test(line) || DEAD_LETTER_REFUSED.test(line) || isAboutDeletedReplica(line, this.log())) return
+    if (NO_SPACE.test(line) || DEAD_LETTER_REFUSED.test(line)) return
     this.#fail(new assert.AssertionError({ message: `a broker logs: ${line}` }))
   }
 
@@ -211,15 +211,4 @@ function removeContents(disk: Disk, directory: string): void {
       disk.removeDirectory(path)
     } else disk.remove(path)
   }
-}
-
-/**
- * A node that crashes after a replica was reassigned away, and gets it back before it restarts, replays the deleted
- * log's journal entries and reports a gap in them. The replica is outside the ISR then, and fetches the rest.
- */
-function isAboutDeletedReplica(line: string, lines: readonly string[]): boolean {
-  const [, node, topic, index] =
-    /^(\S+) .* not all of the journal fits the log log=\/data\/(\S+)-(\d+) /.exec(line) ?? []
-  const deletion = `its log is deleted topic=${topic} index=${index} `
-  return node !== undefined && lines.some((other) => other.startsWith(`${node} `) && other.includes(deletion))
 }

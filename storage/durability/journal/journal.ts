@@ -167,8 +167,8 @@ export class Journal implements PreallocationOwner {
   }
 
   /**
-   * Call it before a log is opened. A partition that was reassigned or moved away may come back, and the entries of its
-   * former log must not be replayed into the new one. Throws DiskError.
+   * A partition that was reassigned or moved away may come back, and the entries of its former log must not be replayed
+   * then. Call it when the log is deleted, and again before a log is opened in case that failed. Throws DiskError.
    */
   cancelFormerLog(topicId: string, partition: number): void {
     const key = `${topicId}-${partition}`

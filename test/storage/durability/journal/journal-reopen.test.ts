@@ -1,11 +1,11 @@
 // A replica that is reassigned away and back has the same topic id and partition as the log that was deleted.
 
-import t from 'tap'
+import t, { type Test } from 'tap'
 import { simulate } from '../../../../host/simulated/simulation.ts'
 import type { Log } from '../../../../storage/log/log.ts'
 import { append, losePower, open, valuesOf } from './journaled-logs.ts'
 
-t.test('the entries of a deleted log are not replayed into a later log of the same partition', async (t) => {
+async function withJournaledLog(t: Test) {
   const simulation = simulate(1)
   const node = simulation.node('a')
   const { directory, log } = open(node)
@@ -20,8 +20,21 @@ t.test('the entries of a deleted log are not replayed into a later log of the sa
   const { journalRecordCount } = directory
   await appendAll(log(0), 'old 0', 'old 1')
   t.ok(directory.journalRecordCount > journalRecordCount, 'the journal has the old records')
+  return { simulation, node, directory, log, appendAll }
+}
+
+t.test('the entries of a deleted log are not replayed into a later log of the same partition', async (t) => {
+  const { node, directory, log, appendAll } = await withJournaledLog(t)
   directory.deleteLog(log(0))
   await appendAll(log(0), 'new 0', 'new 1', 'new 2')
   losePower(node)
   t.strictSame(valuesOf(open(node).log(0)), ['new 0', 'new 1', 'new 2'])
+})
+
+t.test('a replica that returns after a crash is not recreated from the entries of its deleted log', async (t) => {
+  const { simulation, node, directory, log } = await withJournaledLog(t)
+  directory.deleteLog(log(0), true)
+  await simulation.run(100)
+  losePower(node)
+  t.strictSame(valuesOf(open(node).log(0)), [])
 })
