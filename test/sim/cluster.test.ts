@@ -1,8 +1,10 @@
 // One run of the cluster campaign for each workload. More of them: test/sim/crash.ts.
 
+import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { seed } from '../host/implementations.ts'
-import { runCampaign, WORKLOADS } from './cluster/campaign.ts'
+import { FAULTS, runCampaign, WORKLOADS } from './cluster/campaign.ts'
+import { MUTATIONS, mutate } from './cluster/mutations.ts'
 
 t.setTimeout(180_000)
 
@@ -23,3 +25,11 @@ for (const [index, [name, count]] of Object.entries(EVIDENCE).entries()) {
     },
   )
 }
+
+await t.test('every mutation of break-rules.ts still applies, and names rows of the campaign', async (t) => {
+  for (const [rule, mutation] of Object.entries(MUTATIONS)) {
+    const source = readFileSync(new URL(`../../${mutation.file}`, import.meta.url), 'utf8')
+    t.not(mutate(source, mutation), source, rule)
+    t.ok(mutation.workloads.every((name) => name in WORKLOADS) && mutation.faults.every((name) => name in FAULTS))
+  }
+})

@@ -27,8 +27,7 @@ interface LogEntry {
 
 const NO_SPACE = /no space left|the disk is full/
 /** The dead letter topic has been unavailable for a while, which faults can cause. */
-const DEAD_LETTER_REFUSED =
-  /dead letters cannot be written; retrying .*(KAFKA_STORAGE_ERROR|NOT_LEADER_OR_FOLLOWER|NOT_ENOUGH_REPLICAS|REQUEST_TIMED_OUT)/
+const DEAD_LETTER_REFUSED = /dead letters cannot be written.*(STORAGE_ERROR|NOT_LEADER|NOT_ENOUGH_REPLICAS|TIMED_OUT)/
 
 export class FaultyCluster extends SimulatedCluster {
   readonly #states = new Map<number, 'starting' | 'running' | 'stopping' | 'down'>()

@@ -91,8 +91,9 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'a share acknowledgement is confirmed only when its state is committed': {
     file: 'broker/share/share-partition.ts',
-    original: 'done(clientError(errorCode), errorCode === ErrorCode.NONE ? null : errorMessage)',
-    broken: 'done(ErrorCode.NONE, null)',
+    original: 'if (fault !== null) done(fault.errorCode, fault.errorMessage)',
+    broken:
+      'if (fault === null) { done(ErrorCode.NONE, null); done = () => {} }; if (fault) done(fault.errorCode, null)',
     workloads: ['share'],
     faults: ['outage', 'partition'],
   },
