@@ -138,7 +138,7 @@ for (const how of ['commits', 'aborts'] as const) {
   })
 }
 
-t.test('trap 26: nor does a delayed batch, or a delayed partition, become part of it', async (t) => {
+t.test('trap 26: nor does a delayed batch, or a delayed partition, become part of it (KIP-890)', async (t) => {
   const { world, client } = await ready(t)
   const first = await init(world, client, 'now')
   await produce(client, 12, first, 0, 'one')

@@ -13,7 +13,7 @@ t.test('every accepted proposal raises the partition epoch, and none the leader 
   t.strictSame(model.propose([], { newIsr: [1, 2, 3] }).isr, [1, 2, 3], 'version 2')
 })
 
-t.test('a stale or malformed proposal changes nothing', async (t) => {
+t.test('a stale or malformed proposal changes nothing, nor one ahead of the controller (KAFKA-14154)', async (t) => {
   const model = new ControllerModel()
   model.fence(1)
   const before = model.partition

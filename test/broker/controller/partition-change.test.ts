@@ -41,18 +41,21 @@ t.test('a change of min.insync.replicas clears the ELR, unless the partition has
   t.strictSame(model.roles, [-1, [], [1], [1]])
 })
 
-t.test('a new incarnation leaves leadership and the ISR at once, and the ELR after a crash', async (t) => {
-  const model = new ControllerModel()
-  model.register(1)
-  t.strictSame(model.roles, [2, [2, 3], [], []])
-  t.equal(model.epochOf(1), BigInt(model.image.offset), 'the broker epoch is the offset of the registration')
-  model.register(2, 'clean stop')
-  t.strictSame(model.roles, [3, [3], [2], []])
-  model.restart(3)
-  t.strictSame(model.roles, [-1, [], [2], [3]], 'the crashed leader waits for the replica that stopped cleanly')
-  model.heartbeat(2)
-  t.strictSame(model.roles, [2, [2], [], [3]])
-})
+t.test(
+  'a new incarnation leaves leadership and the ISR at once, and the ELR after a crash (KAFKA-18106)',
+  async (t) => {
+    const model = new ControllerModel()
+    model.register(1)
+    t.strictSame(model.roles, [2, [2, 3], [], []])
+    t.equal(model.epochOf(1), BigInt(model.image.offset), 'the broker epoch is the offset of the registration')
+    model.register(2, 'clean stop')
+    t.strictSame(model.roles, [3, [3], [2], []])
+    model.restart(3)
+    t.strictSame(model.roles, [-1, [], [2], [3]], 'the crashed leader waits for the replica that stopped cleanly')
+    model.heartbeat(2)
+    t.strictSame(model.roles, [2, [2], [], [3]])
+  },
+)
 
 t.test('when all have crashed the last known leader is elected', async (t) => {
   const model = new ControllerModel()

@@ -36,7 +36,7 @@ async function valuesAfterRejoining(cluster: FaultyCluster): Promise<string[]> {
   return read.map(({ value }) => Buffer.from(value ?? []).toString())
 }
 
-await t.test('a former leader truncates the records that its successor lacks', async (t) => {
+await t.test('KIP-101: a former leader truncates the records that its successor lacks', async (t) => {
   t.strictSame(await valuesAfterRejoining(await diverged()), ['committed', 'new', 'newer'])
 })
 

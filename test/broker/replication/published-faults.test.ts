@@ -1,6 +1,7 @@
 // Replication faults that Kafka and other brokers have published. test/known-traps.md lists those tested elsewhere.
 
 import t from 'tap'
+import { Isr } from '../../../broker/replication/isr.ts'
 import { Partition } from '../../../broker/replication/partition.ts'
 import type { IsrProposer } from '../../../broker/replication/role.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
@@ -115,6 +116,29 @@ await t.test('KAFKA-13091: a write that waits for a lagging follower completes w
   t.strictSame(results, [])
   proposers[0]!.onProposalAccepted(proposers[0]!.proposal!, [SELF], 1)
   t.strictSame(results, [ErrorCode.NONE])
+})
+
+const assignment = (epoch: number) => ({
+  leaderEpoch: epoch,
+  partitionEpoch: epoch,
+  replicas: [SELF, OTHER],
+  isr: [SELF],
+})
+const caughtUp = (brokerEpoch: bigint) => ({ brokerId: OTHER, brokerEpoch, fetchOffset: 5, logStartOffset: 0 })
+
+await t.test("Vanlightly's TLA+ model: a replica removed and added in one delta starts without progress", async (t) => {
+  const isr = new Isr(SELF, assignment(0), 5, 0)
+  isr.onFetch(caughtUp(7n), 5, 5, 0, () => 7n)
+  isr.update(assignment(1), 5, 0)
+  t.strictSame([isr.proposal, isr.followers[0]?.endOffset], [null, -1])
+})
+
+await t.test('KAFKA-15221: a proposal names the broker epoch of the fetch that caught up', async (t) => {
+  const isr = new Isr(SELF, assignment(0), 5, 0)
+  isr.onFetch(caughtUp(7n), 5, 5, 0, () => 7n)
+  isr.onFetch({ ...caughtUp(8n), fetchOffset: 0 }, 5, 5, 0, () => 8n)
+  t.strictSame(isr.proposal?.members.at(-1), { brokerId: OTHER, brokerEpoch: 7n })
+  t.notOk(isr.accepts(OTHER, 7n), 'a late fetch of the replaced process is refused')
 })
 
 const idempotentBatch = () => batchOf(['old'], { producerId: 7n, producerEpoch: 0, baseSequence: 0 })

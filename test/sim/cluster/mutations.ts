@@ -69,9 +69,9 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     faults: ['outage', 'partition'],
   },
   'a replica with an empty disk is not elected': {
-    file: 'broker/controller/brokers.ts',
-    original: "if (mayBeEmpty && partition.replicas.length > 1) return 'everything'",
-    broken: '',
+    file: 'broker/controller/directories.ts',
+    original: 'isEmptied || hasFailed ?',
+    broken: 'hasFailed ?',
     workloads: ['records'],
     faults: ['blackout', 'wipe'],
   },

@@ -252,7 +252,7 @@ t.test('retention by time and by size, from timers', async (t) => {
   )
 })
 
-t.test('nothing above the high watermark expires', async (t) => {
+t.test('nothing above the high watermark expires (KAFKA-5634)', async (t) => {
   const simulation = simulate(10)
   const node = simulation.node('a')
   const directory = open(node)

@@ -129,7 +129,7 @@ t.test('the last stable offset waits for markers, and for them to be below the h
   t.equal(producers.end('abort', 2n).aborted, null, 'a marker without a transaction is tolerated')
 })
 
-t.test('markers of a fenced producer or coordinator are refused', async (t) => {
+t.test('markers of a fenced producer or coordinator are refused (KIP-890)', async (t) => {
   const producers = new Producers()
   producers.send({ epoch: 3, sequence: 0, transactional: true })
   t.equal(producers.end('commit', 5n, 2).errorCode, ErrorCode.INVALID_PRODUCER_EPOCH)
