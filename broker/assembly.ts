@@ -8,6 +8,7 @@ import type { Host } from '../host/host.ts'
 import type { Address } from '../host/network.ts'
 import { LogCleaner } from '../storage/cleaner/log-cleaner.ts'
 import { createStorageEnvironment } from '../storage/environment.ts'
+import { NO_AUDIT } from './audit/audit.ts'
 import { BrokerConfig } from './config/broker-config.ts'
 import { cleanerSettings } from './config/cleaner-settings.ts'
 import { isBrokerOnly } from './config/controllers.ts'
@@ -39,6 +40,7 @@ import { Router } from './peers/router.ts'
 import { ValidationQueue } from './produce/validation-queue.ts'
 import { Quotas } from './quotas/quotas.ts'
 import { createReplicaManager } from './replication/create-replicas.ts'
+import { Authorizer } from './security/acl/authorizer.ts'
 import { Logins } from './security/logins.ts'
 import type { ControlServices, Services } from './services.ts'
 import { createSharePartitions } from './share/share-services.ts'
@@ -284,6 +286,8 @@ function createControlServices(base: Base, storage: Storage, ports: Ports, contr
     metadata,
     sasl,
     logins,
+    authorizer: new Authorizer(config, metadata),
+    audit: NO_AUDIT,
     quotas,
     telemetry,
     requestMetrics: new RequestMetrics(),

@@ -4,6 +4,7 @@ import type { Host } from '../host/host.ts'
 import type { Loggers, NamedLogger } from '../host/logging/loggers.ts'
 import type { ApiName } from '../protocol/apis.ts'
 import type { UnwrittenMemory } from '../storage/durability/commit/write-coalescer.ts'
+import type { Audit } from './audit/audit.ts'
 import type { BrokerConfig } from './config/broker-config.ts'
 import type { Controller } from './controller/controller.ts'
 import type { GroupCoordinator } from './coordinator/group/group-coordinator.ts'
@@ -24,6 +25,7 @@ import type { Router } from './peers/router.ts'
 import type { ValidationQueue } from './produce/validation-queue.ts'
 import type { Quotas } from './quotas/quotas.ts'
 import type { ReplicaManager } from './replication/replica-manager.ts'
+import type { Authorizer } from './security/acl/authorizer.ts'
 import type { Logins } from './security/logins.ts'
 import type { Sasl } from './security/sasl/sasl.ts'
 import type { SharePartitions } from './share/share-partitions.ts'
@@ -73,6 +75,8 @@ export interface Services {
   /** null if no listener uses SASL. */
   readonly sasl: Sasl | null
   readonly logins: Logins
+  readonly authorizer: Authorizer
+  readonly audit: Audit
   readonly quotas: Quotas
   readonly telemetry: ClientTelemetry
   readonly requestMetrics: RequestMetrics
@@ -96,6 +100,8 @@ export type ControlServices = Pick<
   | 'metadata'
   | 'sasl'
   | 'logins'
+  | 'authorizer'
+  | 'audit'
   | 'quotas'
   | 'telemetry'
   | 'requestMetrics'

@@ -11,7 +11,6 @@ import { RACK_AWARE_SELECTOR } from './tables/replication.ts'
 import { type Finding, isProviderKey, unknownKeyFinding } from './unknown-keys.ts'
 import { DIRECTORY_PROPERTIES, pathMistake, valueMistake } from './value-mistakes.ts'
 
-const AUTHORIZER = 'authorizer.class.name'
 /** A file of another format has an error on every line; the first ones show the cause. */
 const MAX_ERRORS = 20
 
@@ -70,9 +69,6 @@ function hasEffect(name: string, row: ConfigRow, value: string): boolean {
 }
 
 function valueFault(name: string, row: ConfigRow, value: string): string | null {
-  if (name === AUTHORIZER && value.trim() !== '') {
-    return `${AUTHORIZER} is set, but Milena has no authorizer and would allow every request: remove it to accept that`
-  }
   const fault = configFault(name, row, value)
   // A secret may have any character, and must not be quoted.
   if (row.type === 'PASSWORD') return fault

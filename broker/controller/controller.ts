@@ -16,6 +16,7 @@ import { MetadataImage } from '../metadata/image.ts'
 import { type MetadataRecord, newRecord } from '../metadata/records.ts'
 import { MetadataReplay } from '../metadata/replay.ts'
 import { UNLIMITED } from '../quotas/mutation-quota.ts'
+import { createAcls, deleteAcls } from './acls.ts'
 import { alterPartition } from './alter-partition.ts'
 import { bootstrapRecords, MIN_ISR } from './bootstrap.ts'
 import { brokerHeartbeat, fenceStale, registerBroker, unregisterBroker } from './brokers.ts'
@@ -67,6 +68,8 @@ const deciders: { readonly [Name in ControllerApi]: Decide<Name> } = {
   UnregisterController: unregisterController,
   UnregisterBroker: unregisterBroker,
   AlterClientQuotas: alterClientQuotas,
+  CreateAcls: createAcls,
+  DeleteAcls: deleteAcls,
   AlterUserScramCredentials: alterScramCredentials,
 }
 

@@ -21,7 +21,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { STALE_READ } from '../../storage/log/log-reader.ts'
 import { Deadline, type Deadlines } from '../replication/deadlines.ts'
 import type { Partition, ReadableLog } from '../replication/partition.ts'
-import { type FetchTarget, isUnknownPartition, NO_RECORDS } from './fetch-target.ts'
+import { type FetchTarget, isUnknownOrDenied, NO_RECORDS } from './fetch-target.ts'
 
 /** Bounds what all fetches read at one time (network/memory-budget.ts). */
 export interface FetchMemory {
@@ -241,7 +241,7 @@ export class DelayedFetch extends Deadline {
     target.recordsSize = 0
     target.abortedTransactions = null
     const { partition } = target
-    if (partition === null && isUnknownPartition(target.errorCode)) return false
+    if (partition === null && isUnknownOrDenied(target.errorCode)) return false
     this.#hasPartition = true
     if (partition === null || !this.#describe(target, partition)) {
       if (target.errorCode !== ErrorCode.NONE || target.divergingEpoch !== undefined) this.#isUrgent = true

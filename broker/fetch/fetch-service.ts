@@ -40,11 +40,16 @@ export class FetchService {
     limits: FetchLimits,
     follower: FollowerIdentity | null,
     done: () => void,
+    mayRead: ((target: FetchTarget) => boolean) | null = null,
   ): DelayedFetch {
     const { clock, replicas, consumerMemory, followerMemory } = this.#options
     const nowMs = follower === null ? 0 : clock.monotonic()
     for (let index = 0; index < targets.length; index++) {
       const target = targets[index]!
+      if (mayRead !== null && !mayRead(target)) {
+        target.deny()
+        continue
+      }
       const partition = this.#resolve(target, limits)
       if (follower !== null && partition?.leader) acknowledge(target, partition, partition.leader, follower, nowMs)
     }

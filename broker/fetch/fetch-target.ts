@@ -24,9 +24,13 @@ export interface AskedPartition {
 
 export const NO_RECORDS: readonly Chunk[] = []
 
-/** The topic or partition does not exist. The response reports that, but it does not end the wait for the others. */
-export function isUnknownPartition(errorCode: number): boolean {
-  return errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION || errorCode === ErrorCode.UNKNOWN_TOPIC_ID
+/** The response reports such a partition, but that does not end the wait for the others. */
+export function isUnknownOrDenied(errorCode: number): boolean {
+  return (
+    errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION ||
+    errorCode === ErrorCode.UNKNOWN_TOPIC_ID ||
+    errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED
+  )
 }
 
 /** The waiting fetch to notify (delayed-fetch.ts). */
@@ -128,6 +132,13 @@ export class FetchTarget implements PartitionWatcher {
     this.highWatermark = -1
     this.lastStableOffset = -1
     this.logStartOffset = -1
+  }
+
+  /** The reader may not read this partition. A later fetch of the session looks it up again. */
+  deny(): void {
+    this.partition = null
+    this.resetResponse()
+    this.errorCode = ErrorCode.TOPIC_AUTHORIZATION_FAILED
   }
 
   onProgress(): void {

@@ -38,7 +38,7 @@ export const NOT_THROTTLED = 0
 
 /** A response without its throttle time, which served-call.ts fills in for all. */
 export type Unthrottled<Response> = Omit<Response, 'throttleTimeMs'> & { readonly throttleTimeMs?: number }
-export type HandlerResponse<Name extends ApiName> = Unthrottled<ResponseInputOf<Name>>
+export type HandlerResponse<Name extends ApiName> = Unthrottled<ResponseInputOf<Name>> | ResponseInputOf<Name>
 
 /** A handler that returns its response or a promise of it. */
 export type Handle<Name extends ApiName, Parts = Services> = (
@@ -70,8 +70,18 @@ export type HandleDeferred<Name extends ApiName> = (
   call: Call<Name>,
 ) => void
 
+/** How an API is served. Only table.ts makes a row of it, by adding its authorization. */
+export interface Handler<Name extends ApiName, Parts = Services> {
+  readonly name: Name
+  readonly isExemptFromQuotas?: true
+  readonly handle?: Handle<Name, Parts>
+  readonly handleDeferred?: (services: Parts, request: RequestOf<Name>, call: Call<Name>) => void
+}
+
 export interface HandlerRow<Parts = Services> {
   readonly name: ApiName
+  /** Who checks the caller's permissions; see authorization/row.ts. */
+  readonly authorization: 'guard' | 'in handler' | 'anyone'
   /** Versions served, when fewer than the protocol has. */
   readonly maxVersion?: number
   /** For requests between nodes: a broker whose heartbeats were throttled would be fenced. */
@@ -80,7 +90,7 @@ export interface HandlerRow<Parts = Services> {
   readonly handleDeferred?: (services: Parts, request: never, call: never) => void
 }
 
-export function handler<Name extends ApiName>(name: Name, handle: Handle<Name>): HandlerRow {
+export function handler<Name extends ApiName>(name: Name, handle: Handle<Name>): Handler<Name> {
   return { name, handle }
 }
 
@@ -88,11 +98,11 @@ export function handler<Name extends ApiName>(name: Name, handle: Handle<Name>):
 export function controlHandler<Name extends ApiName>(
   name: Name,
   handle: Handle<Name, ControlServices>,
-): HandlerRow<ControlServices> {
+): Handler<Name, ControlServices> {
   return { name, handle }
 }
 
-export function deferredHandler<Name extends ApiName>(name: Name, handleDeferred: HandleDeferred<Name>): HandlerRow {
+export function deferredHandler<Name extends ApiName>(name: Name, handleDeferred: HandleDeferred<Name>): Handler<Name> {
   return { name, handleDeferred }
 }
 

@@ -1,7 +1,20 @@
 // Every API that this broker serves, by family. ApiVersions, the dispatch and the documentation are derived from it: an
-// API without a row is not advertised, and a request for it closes its connection.
+// API without a row is not advertised, and a request for it closes its connection. Every row states who may use its
+// API.
 
 import type { ControlServices } from '../services.ts'
+import * as clusterGuards from './authorization/cluster.ts'
+import * as configGuards from './authorization/configs.ts'
+import * as groupAdminGuards from './authorization/group-admin.ts'
+import * as groupGuards from './authorization/groups.ts'
+import { onCluster } from './authorization/guard.ts'
+import * as interBrokerGuards from './authorization/inter-broker.ts'
+import * as offsetGuards from './authorization/offsets.ts'
+import * as partitionGuards from './authorization/partitions.ts'
+import { authorized, needsOnCluster } from './authorization/row.ts'
+import * as shareGuards from './authorization/share-offsets.ts'
+import * as topicGuards from './authorization/topics.ts'
+import * as transactionGuards from './authorization/transactions.ts'
 import { apiVersions } from './cluster/api-versions.ts'
 import { describeCluster } from './cluster/describe-cluster.ts'
 import { addRaftVoter, describeQuorum, removeRaftVoter, unregisterController } from './cluster/quorum.ts'
@@ -42,7 +55,7 @@ import { describeLogDirs } from './replicas/describe-log-dirs.ts'
 import { describeProducers } from './replicas/describe-producers.ts'
 import { electLeaders } from './replicas/elect-leaders.ts'
 import { alterPartitionReassignments, listPartitionReassignments } from './replicas/partition-reassignments.ts'
-import { createAcls, deleteAcls, describeAcls } from './security/acls.ts'
+import { createAcls, createAclsError, deleteAcls, deleteAclsError, describeAcls } from './security/acls.ts'
 import { saslAuthenticate, saslHandshake } from './security/sasl.ts'
 import { alterUserScramCredentials, describeUserScramCredentials } from './security/scram-credentials.ts'
 import { alterShareGroupOffsets } from './share/alter-share-group-offsets.ts'
@@ -74,138 +87,118 @@ import { listTransactions } from './transactions/list-transactions.ts'
 import { txnOffsetCommit } from './transactions/txn-offset-commit.ts'
 import { writeTxnMarkers } from './transactions/write-txn-markers.ts'
 
-export const handlers: readonly HandlerRow[] = [
-  // cluster
-  apiVersions,
-  describeCluster,
-  updateFeatures,
-  describeQuorum,
-  addRaftVoter,
-  removeRaftVoter,
-  unregisterController,
-  unregisterBroker,
-  // data
-  produce,
-  fetch,
-  listOffsets,
-  offsetForLeaderEpoch,
-  deleteRecords,
-  // groups
-  findCoordinator,
-  joinGroup,
-  syncGroup,
-  heartbeat,
-  leaveGroup,
-  offsetCommit,
-  offsetFetch,
-  offsetDelete,
-  listGroups,
-  describeGroups,
-  deleteGroups,
-  consumerGroupHeartbeat,
-  consumerGroupDescribe,
-  streamsGroupHeartbeat,
-  streamsGroupDescribe,
-  streamsGroupTopologyDescriptionUpdate,
-  // share groups
-  shareGroupHeartbeat,
-  shareGroupDescribe,
-  shareFetch,
-  shareAcknowledge,
-  initializeShareGroupState,
-  readShareGroupState,
-  writeShareGroupState,
-  deleteShareGroupState,
-  readShareGroupStateSummary,
-  describeShareGroupOffsets,
-  alterShareGroupOffsets,
-  deleteShareGroupOffsets,
-  // topics
-  metadata,
-  createTopics,
-  deleteTopics,
-  createPartitions,
-  describeTopicPartitions,
-  // configs
-  describeConfigs,
-  alterConfigs,
-  incrementalAlterConfigs,
-  listConfigResources,
-  // replicas
-  describeLogDirs,
-  alterReplicaLogDirs,
-  describeProducers,
-  electLeaders,
-  alterPartitionReassignments,
-  listPartitionReassignments,
-  // quotas
-  describeClientQuotas,
-  alterClientQuotas,
-  // telemetry
-  getTelemetrySubscriptions,
-  pushTelemetry,
-  // security
-  saslHandshake,
-  saslAuthenticate,
-  describeAcls,
-  createAcls,
-  deleteAcls,
-  describeUserScramCredentials,
-  alterUserScramCredentials,
-  // transactions
-  initProducerId,
-  addPartitionsToTxn,
-  addOffsetsToTxn,
-  endTxn,
-  writeTxnMarkers,
-  txnOffsetCommit,
-  describeTransactions,
-  listTransactions,
+/** Admin requests that brokers serve, and the controller too: directly (KIP-919) and in an Envelope. */
+const controllerAdminHandlers: readonly HandlerRow<ControlServices>[] = [
+  needsOnCluster('describe', describeQuorum),
+  needsOnCluster('alter', addRaftVoter),
+  needsOnCluster('alter', removeRaftVoter),
+  needsOnCluster('alter', unregisterController),
+  needsOnCluster('alter', unregisterBroker),
+  needsOnCluster('alter', updateFeatures),
+  needsOnCluster('alter', electLeaders),
+  needsOnCluster('alter', alterPartitionReassignments),
+  needsOnCluster('describe', listPartitionReassignments),
+  needsOnCluster('alterConfigs', alterClientQuotas),
+  authorized(createTopics, topicGuards.createTopics),
+  authorized(deleteTopics, topicGuards.deleteTopics),
+  authorized(createPartitions, topicGuards.createPartitions),
+  authorized(describeConfigs, configGuards.describeConfigs),
+  authorized(alterConfigs, configGuards.alterConfigs),
+  authorized(incrementalAlterConfigs, configGuards.incrementalAlterConfigs),
+  authorized(describeAcls, clusterGuards.describeAcls),
+  authorized(createAcls, onCluster('alter', createAclsError)),
+  authorized(deleteAcls, onCluster('alter', deleteAclsError)),
+  authorized(describeUserScramCredentials, clusterGuards.describeUserScramCredentials),
+  needsOnCluster('alter', alterUserScramCredentials),
 ]
 
-/** Admin requests that the controller serves: from tools that ask it directly (KIP-919), and in an Envelope. */
-const controllerAdminHandlers: readonly HandlerRow<ControlServices>[] = [
-  describeQuorum,
-  addRaftVoter,
-  removeRaftVoter,
-  unregisterController,
-  unregisterBroker,
-  updateFeatures,
-  electLeaders,
-  alterPartitionReassignments,
-  listPartitionReassignments,
-  alterClientQuotas,
-  createTopics,
-  deleteTopics,
-  createPartitions,
-  describeConfigs,
-  alterConfigs,
-  incrementalAlterConfigs,
-  describeAcls,
-  createAcls,
-  deleteAcls,
-  describeUserScramCredentials,
-  alterUserScramCredentials,
+export const handlers: readonly HandlerRow[] = [
+  ...controllerAdminHandlers,
+  // cluster
+  authorized(apiVersions, 'anyone'),
+  authorized(describeCluster, 'anyone'),
+  // data
+  authorized(produce, 'in handler'),
+  authorized(fetch, 'in handler'),
+  authorized(listOffsets, partitionGuards.listOffsets),
+  authorized(offsetForLeaderEpoch, partitionGuards.offsetForLeaderEpoch),
+  authorized(deleteRecords, partitionGuards.deleteRecords),
+  // groups
+  authorized(findCoordinator, groupGuards.findCoordinator),
+  authorized(joinGroup, groupGuards.joinGroup),
+  authorized(syncGroup, groupGuards.syncGroup),
+  authorized(heartbeat, groupGuards.heartbeat),
+  authorized(leaveGroup, groupGuards.leaveGroup),
+  authorized(offsetCommit, offsetGuards.offsetCommit),
+  authorized(offsetFetch, offsetGuards.offsetFetch),
+  authorized(offsetDelete, offsetGuards.offsetDelete),
+  authorized(listGroups, groupAdminGuards.listGroups),
+  authorized(describeGroups, groupAdminGuards.describeGroups),
+  authorized(deleteGroups, groupAdminGuards.deleteGroups),
+  authorized(consumerGroupHeartbeat, groupGuards.consumerGroupHeartbeat),
+  authorized(consumerGroupDescribe, groupAdminGuards.consumerGroupDescribe),
+  authorized(streamsGroupHeartbeat, groupGuards.streamsGroupHeartbeat),
+  authorized(streamsGroupDescribe, groupAdminGuards.streamsGroupDescribe),
+  authorized(streamsGroupTopologyDescriptionUpdate, groupGuards.streamsTopologyUpdate),
+  // share groups
+  authorized(shareGroupHeartbeat, groupGuards.shareGroupHeartbeat),
+  authorized(shareGroupDescribe, groupAdminGuards.shareGroupDescribe),
+  authorized(shareFetch, 'in handler'),
+  authorized(shareAcknowledge, 'in handler'),
+  authorized(initializeShareGroupState, interBrokerGuards.initializeShareGroupState),
+  authorized(readShareGroupState, interBrokerGuards.readShareGroupState),
+  authorized(writeShareGroupState, interBrokerGuards.writeShareGroupState),
+  authorized(deleteShareGroupState, interBrokerGuards.deleteShareGroupState),
+  authorized(readShareGroupStateSummary, interBrokerGuards.readShareGroupStateSummary),
+  authorized(describeShareGroupOffsets, shareGuards.describeShareGroupOffsets),
+  authorized(alterShareGroupOffsets, shareGuards.alterShareGroupOffsets),
+  authorized(deleteShareGroupOffsets, shareGuards.deleteShareGroupOffsets),
+  // topics
+  authorized(metadata, 'in handler'),
+  authorized(describeTopicPartitions, 'in handler'),
+  // configs
+  authorized(listConfigResources, clusterGuards.listConfigResources),
+  // replicas
+  authorized(describeLogDirs, clusterGuards.describeLogDirs),
+  authorized(alterReplicaLogDirs, clusterGuards.alterReplicaLogDirs),
+  authorized(describeProducers, partitionGuards.describeProducers),
+  // quotas
+  authorized(describeClientQuotas, clusterGuards.describeClientQuotas),
+  // telemetry
+  authorized(getTelemetrySubscriptions, 'anyone'),
+  authorized(pushTelemetry, 'anyone'),
+  // security
+  authorized(saslHandshake, 'anyone'),
+  authorized(saslAuthenticate, 'anyone'),
+  // transactions
+  authorized(initProducerId, transactionGuards.initProducerId),
+  authorized(addPartitionsToTxn, transactionGuards.addPartitionsToTxn),
+  authorized(addOffsetsToTxn, transactionGuards.addOffsetsToTxn),
+  authorized(endTxn, transactionGuards.endTxn),
+  authorized(writeTxnMarkers, transactionGuards.writeTxnMarkers),
+  authorized(txnOffsetCommit, offsetGuards.txnOffsetCommit),
+  authorized(describeTransactions, transactionGuards.describeTransactions),
+  authorized(listTransactions, transactionGuards.listTransactions),
 ]
 
 /** What other brokers need of the controller. */
 const brokerToControllerHandlers: readonly HandlerRow<ControlServices>[] = [
-  ofBrokers.fetchMetadataLog,
-  ofBrokers.fetchSnapshot,
-  ofBrokers.brokerRegistration,
-  ofBrokers.brokerHeartbeat,
-  ofBrokers.allocateProducerIds,
-  ofBrokers.assignReplicasToDirs,
-  ofBrokers.alterPartition,
-  envelope(controllerAdminHandlers),
+  authorized(ofBrokers.fetchMetadataLog, interBrokerGuards.fetchMetadataLog),
+  authorized(ofBrokers.fetchSnapshot, interBrokerGuards.fetchSnapshot),
+  authorized(ofBrokers.brokerRegistration, interBrokerGuards.brokerRegistration),
+  authorized(ofBrokers.brokerHeartbeat, interBrokerGuards.brokerHeartbeat),
+  authorized(ofBrokers.allocateProducerIds, interBrokerGuards.allocateProducerIds),
+  authorized(ofBrokers.assignReplicasToDirs, interBrokerGuards.assignReplicasToDirs),
+  authorized(ofBrokers.alterPartition, interBrokerGuards.alterPartition),
+  authorized(envelope(controllerAdminHandlers), interBrokerGuards.envelope),
 ]
 
 /** The controller's listener. */
 export const controllerHandlers: readonly HandlerRow<ControlServices>[] = [
-  apiVersions,
-  saslHandshake,
-  saslAuthenticate,
-  describeCluster,
+  authorized(apiVersions, 'anyone'),
+  authorized(saslHandshake, 'anyone'),
+  authorized(saslAuthenticate, 'anyone'),
+  authorized(describeCluster, clusterGuards.describeControllers),
   ...controllerAdminHandlers,
   ...brokerToControllerHandlers.map((row) => ({ ...row, isExemptFromQuotas: true }) as const),
 ]

@@ -34,6 +34,8 @@ export type ControllerApi =
   | 'UnregisterController'
   | 'UnregisterBroker'
   | 'AlterClientQuotas'
+  | 'CreateAcls'
+  | 'DeleteAcls'
   | 'AlterUserScramCredentials'
 
 /** The client on whose behalf a request is sent. */

@@ -4,6 +4,7 @@
 // Records between BeginTransaction and EndTransaction take effect together at the end, or, after AbortTransaction, not
 // at all (KIP-868). A transaction may span deltas: what is pending goes from one to the next through `MetadataReplay`.
 
+import type { AclsEdit } from './acls-image.ts'
 import { KRAFT_VERSION } from './features.ts'
 import {
   type BrokerImage,
@@ -57,6 +58,7 @@ export class MetadataDelta {
   readonly #kept: MapEdit<KnownRecord>
   readonly #drafts = new Map<string, TopicDraft>()
   readonly #configDrafts = new Map<string, ConfigResource & { readonly values: Map<string, string> }>()
+  #acls: AclsEdit | null = null
   #producerIds: Of<'ProducerIdsRecord'> | null
   #unknown: readonly UnknownRecord[]
 
@@ -133,6 +135,7 @@ export class MetadataDelta {
       configs: new ConfigsImage(this.#configs.finish()),
       producerIds: this.#producerIds,
       kept: this.#kept.finish(),
+      acls: this.#acls?.finish() ?? this.from.acls,
       unknown: this.#unknown,
     })
   }
@@ -307,8 +310,15 @@ export class MetadataDelta {
     const { kept, remove } = identityOf(record)
     if (record.type === 'ClientQuotaRecord') this.quotasChanged = true
     if (kept === null) return
+    if (kept.startsWith('acl/')) this.#indexAcl(this.#kept.get(kept), record)
     if (remove) this.#kept.delete(kept)
     else this.#kept.set(kept, record)
+  }
+
+  #indexAcl(previous: KnownRecord | undefined, record: KnownRecord): void {
+    this.#acls ??= this.from.acls.edit()
+    if (previous?.type === 'AccessControlEntryRecord') this.#acls.remove(previous.value)
+    if (record.type === 'AccessControlEntryRecord') this.#acls.add(record.value)
   }
 }
 

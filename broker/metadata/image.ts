@@ -3,6 +3,7 @@
 // decides on it. Source: MetadataImage and its parts; the sections stand in the order in which Kafka writes them into a
 // snapshot.
 
+import { AclsImage } from './acls-image.ts'
 import { PersistentMap } from './persistent-map.ts'
 import type { KnownRecord, UnknownRecord } from './records.ts'
 
@@ -244,10 +245,12 @@ export interface MetadataImageParts {
   /** First id of the next block of producer ids, with the record that says so; null before the first. */
   readonly producerIds: (KnownRecord & { type: 'ProducerIdsRecord' }) | null
   /**
-   * State that is kept and not yet acted on, as the latest record of each thing: controllers, quotas, ACLs, SCRAM
+   * Further state, as the latest record of each thing: controllers, quotas, ACLs, SCRAM
    * credentials, delegation tokens. The key is `record type/identity`.
    */
   readonly kept: PersistentMap<KnownRecord>
+  /** An index of the ACLs in `kept`. The object stays the same until an ACL changes. */
+  readonly acls: AclsImage
   /** Records of types or versions that are not known here, in the order of the log. */
   readonly unknown: readonly UnknownRecord[]
 }
@@ -262,6 +265,7 @@ export class MetadataImage implements MetadataImageParts {
   readonly configs: ConfigsImage
   readonly producerIds: (KnownRecord & { type: 'ProducerIdsRecord' }) | null
   readonly kept: PersistentMap<KnownRecord>
+  readonly acls: AclsImage
   readonly unknown: readonly UnknownRecord[]
 
   constructor(parts: MetadataImageParts) {
@@ -274,6 +278,7 @@ export class MetadataImage implements MetadataImageParts {
     this.configs = parts.configs
     this.producerIds = parts.producerIds
     this.kept = parts.kept
+    this.acls = parts.acls
     this.unknown = parts.unknown
   }
 
@@ -295,6 +300,7 @@ export class MetadataImage implements MetadataImageParts {
     configs: new ConfigsImage(),
     producerIds: null,
     kept: new PersistentMap(),
+    acls: new AclsImage(),
     unknown: [],
   })
 }

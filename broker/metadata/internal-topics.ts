@@ -8,9 +8,17 @@ export const GROUP_TOPIC = '__consumer_offsets'
 export const TRANSACTION_TOPIC = '__transaction_state'
 export const SHARE_TOPIC = '__share_group_state'
 
-const INTERNAL: ReadonlySet<string> = new Set([GROUP_TOPIC, TRANSACTION_TOPIC, SHARE_TOPIC])
+export const AUDIT_TOPIC = '__milena_audit'
+export const CATALOG_TOPIC = '__milena_catalog'
 
-/** Clients may read it, and only brokers write to it. Source: Topic.isInternal. */
+const INTERNAL: ReadonlySet<string> = new Set([GROUP_TOPIC, TRANSACTION_TOPIC, SHARE_TOPIC, AUDIT_TOPIC, CATALOG_TOPIC])
+
+/** Only brokers write to it. Source: Topic.isInternal. */
 export function isInternalTopic(name: string): boolean {
   return INTERNAL.has(name)
+}
+
+/** An internal topic of Milena's own, which no client may change, not even a super user (security/acl/access.ts). */
+export function isReservedTopic(name: string): boolean {
+  return name === AUDIT_TOPIC || name === CATALOG_TOPIC
 }

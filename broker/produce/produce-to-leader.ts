@@ -3,7 +3,9 @@
 import { apis } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
+import { brokerProof } from '../metadata/broker-proof.ts'
 import type { MetadataImage } from '../metadata/image.ts'
+import { isReservedTopic } from '../metadata/internal-topics.ts'
 import type { Router } from '../peers/router.ts'
 import { ACKS_ALL } from '../replication/leader.ts'
 import { Produce, type ProduceContext } from './produce.ts'
@@ -23,18 +25,27 @@ export async function produceToLeader(route: ProduceRoute, name: string, index: 
   return route.router.toLeader(name, index, {
     api: 'Produce',
     local: () => new Promise<number>((resolve) => new LocalProduce(route, resolve).start(request)),
-    request: () => request,
+    request: () => ({ ...request, transactionalId: proofFor(route, name) }),
     result: errorCodeOf,
     unavailable: () => ErrorCode.NOT_LEADER_OR_FOLLOWER,
   })
+}
+
+/** Another broker accepts a write to a reserved topic only with this broker's proof. */
+function proofFor({ metadata, router }: ProduceRoute, topic: string): string | null {
+  return isReservedTopic(topic) ? brokerProof(metadata.image, router.nodeId) : null
 }
 
 class LocalProduce extends Produce {
   readonly #done: (errorCode: number) => void
 
   constructor(context: ProduceContext, done: (errorCode: number) => void) {
-    super(context, ACKS_ALL, apis.Produce.maxVersion, false)
+    super(context, ACKS_ALL, apis.Produce.maxVersion)
     this.#done = done
+  }
+
+  protected override mayWriteInternal(topic: string): boolean {
+    return isReservedTopic(topic)
   }
 
   protected override onDone(): void {

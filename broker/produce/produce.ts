@@ -29,6 +29,9 @@ export interface ProduceContext extends TransactionalProduceContext {
   readonly validations: ValidationQueue
 }
 
+/** The topics of a request that are refused before anything else is done, with their error codes. */
+export type TopicErrors = ReadonlyMap<ProduceRequest['topicData'][number], number>
+
 const BROKEN_FRAME = 'a batch of the request has an unknown magic byte or an invalid size'
 /** Errors that Kafka returns without the log start offset, although the partition is known. */
 const WITHOUT_LOG_START: ReadonlySet<number> = new Set([
@@ -47,7 +50,6 @@ const NOT_REFUSED = () => null
 export abstract class Produce extends DelayedProduce {
   readonly #context: ProduceContext
   readonly #apiVersion: number
-  readonly #mayWriteInternal: boolean
   readonly acks: number
   /** The end of the time budget on the monotonic clock; 0 until the first compressed batch. */
   #endMs = 0
@@ -55,38 +57,42 @@ export abstract class Produce extends DelayedProduce {
   #transactionError: (partition: Partition) => PartitionError | null = NOT_REFUSED
 
   /** `apiVersion`: the version of Produce whose rules apply. */
-  constructor(context: ProduceContext, acks: number, apiVersion: number, mayWriteInternal: boolean) {
+  constructor(context: ProduceContext, acks: number, apiVersion: number) {
     super(context.replicas.deadlines)
     this.#context = context
     this.acks = acks
     this.#apiVersion = apiVersion
-    this.#mayWriteInternal = mayWriteInternal
   }
+
+  protected abstract mayWriteInternal(topic: string): boolean
 
   /** Called instead of `onDone` when a step that ran in a later turn has thrown. */
   protected abstract onBug(): void
 
-  start(request: ProduceRequest): void {
+  start(request: ProduceRequest, denied: TopicErrors | null = null): void {
     const errorOfAll = requestError(request)
     const { transactionalId } = request
     if (transactionalId === null || errorOfAll !== ErrorCode.NONE) {
-      this.#appendAll(request, errorOfAll)
+      this.#appendAll(request, errorOfAll, denied)
       return
     }
     const run = (refusalOf: (partition: Partition) => PartitionError | null, error: number): void => {
       this.#transactionError = refusalOf
-      this.#appendAll(request, error)
+      this.#appendAll(request, error, denied)
     }
-    inTransaction(this.#context, { ...request, transactionalId }, this.#apiVersion, run, () => this.onBug())
+    // A denied partition must not join the transaction, or it would get a marker.
+    const topicData = denied === null ? request.topicData : request.topicData.filter((topic) => !denied.has(topic))
+    inTransaction(this.#context, { ...request, transactionalId, topicData }, this.#apiVersion, run, () => this.onBug())
   }
 
-  #appendAll({ topicData, timeoutMs }: ProduceRequest, errorOfAll: number): void {
-    this.responses = topicData.map(({ name, topicId, partitionData }) => ({
-      name,
-      topicId,
-      partitionResponses: partitionData.map(({ index, records }) => {
+  #appendAll({ topicData, timeoutMs }: ProduceRequest, errorOfAll: number, denied: TopicErrors | null): void {
+    this.responses = topicData.map((topic) => ({
+      name: topic.name,
+      topicId: topic.topicId,
+      partitionResponses: topic.partitionData.map(({ index, records }) => {
         const produced = new ProducedPartition(index, this)
-        const found = errorOfAll === ErrorCode.NONE ? this.#context.replicas.find(name, topicId, index) : errorOfAll
+        const errorCode = errorOfAll || denied?.get(topic)
+        const found = errorCode || this.#context.replicas.find(topic.name, topic.topicId, index)
         if (typeof found !== 'number') this.#receive(found, records, produced)
         else produced.errorCode = found
         if (errorOfAll === ErrorCode.CORRUPT_MESSAGE) produced.errorMessage = BROKEN_FRAME
@@ -167,8 +173,7 @@ export abstract class Produce extends DelayedProduce {
   /** Checks a well-framed batch against the rules of the request. The log validates the batch's content. */
   #requestError(partition: Partition): number {
     if (this.acks < ACKS_ALL || this.acks > 1) return ErrorCode.INVALID_REQUIRED_ACKS
-    return isInternalTopic(partition.topic) && !this.#mayWriteInternal
-      ? ErrorCode.INVALID_TOPIC_EXCEPTION
-      : ErrorCode.NONE
+    if (!isInternalTopic(partition.topic)) return ErrorCode.NONE
+    return this.mayWriteInternal(partition.topic) ? ErrorCode.NONE : ErrorCode.INVALID_TOPIC_EXCEPTION
   }
 }

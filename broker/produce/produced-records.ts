@@ -45,6 +45,12 @@ export function isCompressed(batch: Uint8Array): boolean {
   return (batch[FLAGS]! & at.COMPRESSION_MASK) !== 0
 }
 
+export function hasTransactionalBatch({ topicData }: ProduceRequest): boolean {
+  return topicData.some(({ partitionData }) =>
+    partitionData.some(({ records }) => records !== null && records.length > FLAGS && isTransactional(records)),
+  )
+}
+
 /** The error that fails every partition of the request, or NONE. */
 export function requestError({ topicData, transactionalId }: ProduceRequest): number {
   for (const { partitionData } of topicData) {

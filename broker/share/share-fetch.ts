@@ -18,7 +18,7 @@ import { releaseAll } from '../../host/memory/slab.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { STALE_READ } from '../../storage/log/log-reader.ts'
 import type { FetchMemory } from '../fetch/delayed-fetch.ts'
-import { isUnknownPartition } from '../fetch/fetch-target.ts'
+import { isUnknownOrDenied } from '../fetch/fetch-target.ts'
 import { Deadline, type Deadlines } from '../replication/deadlines.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { PartitionWatcher } from '../replication/watchers.ts'
@@ -195,7 +195,7 @@ export class ShareFetch extends Deadline {
     let size = 0
     let isSomewhere = false
     for (const { share, errorCode } of this.#targets) {
-      if (isUnknownPartition(errorCode)) continue
+      if (isUnknownOrDenied(errorCode)) continue
       isSomewhere = true
       if (share === null || errorCode !== ErrorCode.NONE || share.errorCode !== ErrorCode.NONE) return true
       const { records } = share
@@ -355,7 +355,7 @@ export class ShareFetch extends Deadline {
 
   #onAllTried(): void {
     this.#isTrying = false
-    const somewhere = this.#targets.filter(({ errorCode }) => !isUnknownPartition(errorCode))
+    const somewhere = this.#targets.filter(({ errorCode }) => !isUnknownOrDenied(errorCode))
     const hasError = somewhere.length === 0 || somewhere.some(({ errorCode }) => errorCode !== ErrorCode.NONE)
     // The next fetch continues after the skipped records.
     const hasMore = this.#targets.some(({ emptyReads }) => emptyReads >= MAX_EMPTY_READS)

@@ -45,7 +45,7 @@ t.test('wrong options are refused with what to write instead', async (t) => {
     [{ properties: new Map([['num.partitions', '3']]) }, /plain object/],
     [{ properties: { 'log.dirs': Promise.resolve('a') } }, /log\.dirs: expected a string/],
     [{ properties: { listener: 'PLAINTEXT://127.0.0.1:0' } }, /did you mean listeners/],
-    [{ properties: { 'authorizer.class.name': 'x.Y' } }, /no authorizer/],
+    [{ properties: { 'authorizer.class.name': 'x.Y' } }, /the only authorizer is/],
   ]
   for (const [options, message] of cases) {
     await t.rejects(Broker.start(options as BrokerOptions), { name: 'ConfigError', message })

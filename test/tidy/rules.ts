@@ -21,6 +21,8 @@ const served = [
   ...credentials,
   'broker/security/logins.ts',
   'broker/security/sasl',
+  'broker/security/acl',
+  'broker/audit',
 ]
 const requestPath = ['host', 'protocol', 'broker/handlers', 'broker/network', 'broker/services.ts']
 
@@ -59,6 +61,8 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   'broker/coordinator': partitions,
   'broker/produce': [...partitions, 'broker/coordinator'],
   'broker/share': dataPlane,
+  'broker/audit': dataPlane,
+  'broker/security/acl': [...base, 'broker/audit', 'broker/coordinator'],
   'broker/metrics': [
     ...partitions,
     'broker/network',
@@ -165,7 +169,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   re2js: ['broker/coordinator/group/consumer', 'broker/telemetry'],
   snappy: ['protocol/records'],
   'node:zlib': ['protocol/records'],
-  'node:crypto': ['broker/controller', 'broker/security', 'host'],
+  'node:crypto': ['broker/audit', 'broker/controller', 'broker/security', 'host'],
   'node:module': ['broker/telemetry', 'protocol/native-package.ts', 'protocol/records'],
   'node:path': ['storage', 'broker'],
   'node:url': ['broker/security/sasl'],

@@ -1,10 +1,24 @@
 // Kafka's server properties: listener security, TLS, authorizer.
 // A row with `doc` acts in Milena; the others are accepted, shown, and named in a warning when set.
 
+import { authorizerFault, superUsersFault } from '../authorizer-settings.ts'
 import { boolean, className, list, password, string } from '../config-row.ts'
 
 export const securityConfigs = {
-  'authorizer.class.name': string('', { doc: 'Must be empty: there is no authorizer, so a value stops the start.' }),
+  'authorizer.class.name': string('', {
+    check: authorizerFault,
+    doc: 'org.apache.kafka.metadata.authorizer.StandardAuthorizer enforces ACLs; empty allows every request.',
+  }),
+  // Kafka's authorizer reads these two itself, so DescribeConfigs does not list them unless they are set.
+  'allow.everyone.if.no.acl.found': boolean(false, {
+    internal: true,
+    doc: 'Whether everyone may use a resource to which no ACL applies.',
+  }),
+  'super.users': string('', {
+    check: superUsersFault,
+    internal: true,
+    doc: 'Principals that ACLs do not restrict, separated by semicolons.',
+  }),
   'early.start.listeners': list(null),
   'listener.security.protocol.map': string(
     'SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT',

@@ -3,8 +3,9 @@
 // a mismatch.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { Access } from '../../security/acl/access.ts'
 import type { ControlServices } from '../../services.ts'
-import { CLUSTER_OPERATIONS, OPERATIONS_NOT_ASKED } from '../authorized-operations.ts'
+import { OPERATIONS_NOT_ASKED } from '../authorized-operations.ts'
 import { controlHandler } from '../handler.ts'
 import { shownControllerId } from './shown-controller.ts'
 
@@ -12,7 +13,8 @@ const BROKERS = 1
 const CONTROLLERS = 2
 const NAMES: Readonly<Record<number, string>> = { [BROKERS]: 'BROKER', [CONTROLLERS]: 'CONTROLLER' }
 
-export const describeCluster = controlHandler('DescribeCluster', (services, request, { listener, apiVersion }) => {
+export const describeCluster = controlHandler('DescribeCluster', (services, request, context) => {
+  const { listener, apiVersion } = context
   const { endpointType } = request
   const { controllerListener } = services
   const own = listener === controllerListener?.name ? CONTROLLERS : BROKERS
@@ -28,7 +30,9 @@ export const describeCluster = controlHandler('DescribeCluster', (services, requ
       controllerListener !== null && own === CONTROLLERS
         ? [{ ...controllerListener, brokerId: services.nodeId, rack: null, isFenced: false }]
         : brokersOf(services, listener, request.includeFencedBrokers),
-    clusterAuthorizedOperations: request.includeClusterAuthorizedOperations ? CLUSTER_OPERATIONS : OPERATIONS_NOT_ASKED,
+    clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
+      ? new Access(services, context, 'DescribeCluster').clusterOperations()
+      : OPERATIONS_NOT_ASKED,
   }
 })
 

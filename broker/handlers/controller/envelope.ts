@@ -17,7 +17,7 @@ import { controlHandler, type HandlerRow, NOT_THROTTLED, type RequestContext, se
 type Row = HandlerRow<ControlServices>
 
 /** `rows`: the admin APIs of the controller. */
-export function envelope(rows: readonly Row[]): Row {
+export function envelope(rows: readonly Row[]) {
   return controlHandler('Envelope', async (services, request, outer) => {
     if (services.activeController()?.isStopped !== false) return { errorCode: ErrorCode.NOT_CONTROLLER }
     const identity = decodePrincipal(request.requestPrincipal)

@@ -16,6 +16,7 @@ import { chooseNearestReplicas } from '../../fetch/nearest-replica.ts'
 import type { Services } from '../../services.ts'
 import { type Call, deferredHandler, NOT_THROTTLED } from '../handler.ts'
 import { currentLeader, leaderEndpoints } from './current-leader.ts'
+import { dropRevoked, fetchAccess } from './fetch-access.ts'
 import { USUAL_FETCH_ERRORS } from './usual-errors.ts'
 
 const TOPIC_IDS_SINCE = 13
@@ -35,7 +36,9 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
   const { targets } = context
   const { quotas } = services
   const follower = followerOf(request)
-  if (follower !== null) call.exemptFromQuotas()
+  const mayRead = fetchAccess(services, call, follower !== null)
+  const { acls } = services.metadata.image
+  if (follower !== null && mayRead === null) call.exemptFromQuotas()
   const quota = follower === null ? quotas.fetch : null
   const quotaSize = quota === null ? Number.POSITIVE_INFINITY : quota.maxAtOnce(call.quotaClient)
   const maxSize = Math.min(Math.max(0, request.maxBytes), services.config.get('fetch.max.bytes'), quotaSize)
@@ -48,7 +51,8 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
     readCommitted: follower === null && request.isolationLevel === READ_COMMITTED,
     awaitsHighWatermark: follower !== null && selectsByRack,
   }
-  const delayed = services.fetches.prepare(targets, limits, follower, () => {
+  const respond = (): void => {
+    if (services.metadata.image.acls !== acls) dropRevoked(targets, fetchAccess(services, call, follower !== null))
     if (quotas.isActive && follower === null && respondIfThrottled(services, context, call)) return
     const included = context.responseTargets()
     let hasFailed = false
@@ -71,7 +75,8 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
       nodeEndpoints: call.apiVersion >= LEADERS_SINCE ? nameLeaders(included, services, call) : NOTHING,
     })
     context.end()
-  })
+  }
+  const delayed = services.fetches.prepare(targets, limits, follower, respond, mayRead)
   const rack = request.rackId
   if (selectsByRack && follower === null && rack !== '' && rack !== services.config.get('broker.rack')) {
     chooseNearestReplicas(targets, { rack, listener: call.listener }, services.metadata.image.brokers)

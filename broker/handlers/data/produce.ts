@@ -5,25 +5,36 @@
 // its connection is closed, so that the client notices.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { ProduceRequest } from '../../../protocol/messages/data/produce.ts'
+import { isBrokerProof } from '../../metadata/broker-proof.ts'
+import { isReservedTopic } from '../../metadata/internal-topics.ts'
 import type { ProducedTopic } from '../../produce/delayed-produce.ts'
 import { Produce } from '../../produce/produce.ts'
 import type { Services } from '../../services.ts'
 import { type Call, deferredHandler, NOT_THROTTLED } from '../handler.ts'
 import { currentLeader, leaderEndpoints } from './current-leader.ts'
+import { deniedTopics } from './produce-access.ts'
 import { USUAL_PRODUCE_ERRORS } from './usual-errors.ts'
 
-/** The one client that may write to internal topics: Kafka's own way of repairing them. */
+/** The client id for repairing Kafka's internal topics. Anyone can claim it, so it needs Write like any other. */
 const ADMIN_CLIENT_ID = '__admin_client'
 const NOWHERE: readonly never[] = []
 
 class ProduceCall extends Produce {
   readonly #services: Services
   readonly #call: Call<'Produce'>
+  readonly #transactionalId: string | null
 
-  constructor(services: Services, call: Call<'Produce'>, acks: number) {
-    super(services, acks, call.apiVersion, call.clientId === ADMIN_CLIENT_ID)
+  constructor(services: Services, call: Call<'Produce'>, { acks, transactionalId }: ProduceRequest) {
+    super(services, acks, call.apiVersion)
     this.#services = services
     this.#call = call
+    this.#transactionalId = transactionalId
+  }
+
+  protected override mayWriteInternal(topic: string): boolean {
+    if (isReservedTopic(topic)) return isBrokerProof(this.#services.metadata.image, this.#transactionalId)
+    return this.#call.clientId === ADMIN_CLIENT_ID
   }
 
   protected override onBug(): void {
@@ -48,7 +59,7 @@ class ProduceCall extends Produce {
 }
 
 export const produce = deferredHandler('Produce', (services, request, call) => {
-  new ProduceCall(services, call, request.acks).start(request)
+  new ProduceCall(services, call, request).start(request, deniedTopics(services, request, call))
 })
 
 /** Adds leader hints to partitions that are not led here, and returns the leaders' endpoints. */

@@ -4,6 +4,7 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { heartbeatError } from '../../coordinator/group/consumer/heartbeat-response.ts'
 import { consumerGroupHeartbeat as heartbeat } from '../../coordinator/group/consumer/requests.ts'
+import { Access } from '../../security/acl/access.ts'
 import { handler } from '../handler.ts'
 import { isGroupProtocolEnabled } from './protocol-enabled.ts'
 
@@ -11,5 +12,6 @@ export const consumerGroupHeartbeat = handler('ConsumerGroupHeartbeat', (service
   if (!isGroupProtocolEnabled(services, 'consumer', 'group.version')) {
     return heartbeatError(ErrorCode.UNSUPPORTED_VERSION)
   }
-  return heartbeat(services.groups, context, request)
+  const access = new Access(services, context, 'ConsumerGroupHeartbeat')
+  return heartbeat(services.groups, context, request, (topic) => access.allows('describe', 'topic', topic))
 })

@@ -10,9 +10,11 @@ import { STATUS } from '../../coordinator/group/streams/partition-counts.ts'
 import { streamsGroupHeartbeat as heartbeat } from '../../coordinator/group/streams/requests.ts'
 import { streamsConfig } from '../../coordinator/group/streams/streams-config.ts'
 import { isInternalTopic } from '../../metadata/internal-topics.ts'
+import { Access } from '../../security/acl/access.ts'
 import { handler } from '../handler.ts'
 import { isGroupProtocolEnabled } from './protocol-enabled.ts'
 import { createInternalTopics } from './streams-internal-topics.ts'
+import { topologyTopics } from './topology-topics.ts'
 
 /** The most topic creation failures that one status lists. */
 const MAX_SHOWN = 3
@@ -26,30 +28,33 @@ export const streamsGroupHeartbeat = handler('StreamsGroupHeartbeat', async (ser
   const { groups } = services
   const { response, missingTopics } = await heartbeat(groups, context, request)
   if (missingTopics.length === 0 || response.status === null) return response
+  const access = new Access(services, context, 'StreamsGroupHeartbeat')
+  const denied = missingTopics.map(({ name }) => name).filter((name) => !access.checkTopicCreation(name))
   const retryMs = 2 * streamsConfig(groups.config, request.groupId).heartbeatIntervalMs
-  const failures = createInternalTopics(services, missingTopics, retryMs, context)
-  if (failures.size === 0) return response
-  const shown = [...failures].slice(0, MAX_SHOWN).map(([name, message]) => `${name} (${message})`)
-  const rest = failures.size > MAX_SHOWN ? ` and ${failures.size - MAX_SHOWN} more` : ''
-  const reason = `; Creation failed: ${shown.join(', ')}${rest}.`
+  const reason =
+    denied.length > 0
+      ? `; Unauthorized to CREATE on topics ${denied.join(', ')}.`
+      : failureReason(createInternalTopics(services, missingTopics, retryMs, context))
   const status = response.status.map((one) =>
     one.statusCode === STATUS.missingInternalTopics ? { ...one, statusDetail: one.statusDetail + reason } : one,
   )
   return { ...response, status }
 })
 
+function failureReason(failures: ReadonlyMap<string, string>): string {
+  if (failures.size === 0) return ''
+  const shown = [...failures].slice(0, MAX_SHOWN).map(([name, message]) => `${name} (${message})`)
+  const rest = failures.size > MAX_SHOWN ? ` and ${failures.size - MAX_SHOWN} more` : ''
+  return `; Creation failed: ${shown.join(', ')}${rest}.`
+}
+
 /** Finds topic names that are reserved or invalid. */
 function namesProblem({ topology }: RequestOf<'StreamsGroupHeartbeat'>): string | null {
-  const names = new Set<string>()
-  for (const subtopology of topology?.subtopologies ?? []) {
-    const { sourceTopics, repartitionSinkTopics, repartitionSourceTopics, stateChangelogTopics } = subtopology
-    const internal = [...repartitionSourceTopics, ...stateChangelogTopics].map(({ name }) => name)
-    for (const name of [...sourceTopics, ...repartitionSinkTopics, ...internal]) names.add(name)
-  }
-  const prohibited = [...names].filter(isInternalTopic)
+  const names = topologyTopics(topology)
+  const prohibited = names.filter(isInternalTopic)
   if (prohibited.length > 0) {
     return `Use of Kafka internal topics ${prohibited} in a Kafka Streams topology is prohibited.`
   }
-  const wrong = [...names].filter((name) => topicNameError(name) !== null)
+  const wrong = names.filter((name) => topicNameError(name) !== null)
   return wrong.length === 0 ? null : `Topic names ${wrong} are not valid topic names.`
 }

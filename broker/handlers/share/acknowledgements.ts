@@ -2,10 +2,11 @@
 // out of order, unknown types, or a number of types that is neither one nor one per offset.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import type { Services } from '../../services.ts'
+import type { Access } from '../../security/acl/access.ts'
 import type { Acknowledgement } from '../../share/in-flight-records.ts'
 import { GAP, REJECT, RENEW } from '../../share/record-state.ts'
 import type { SharePartitions } from '../../share/share-partitions.ts'
+import { TOPIC_DENIED } from '../authorization/guard.ts'
 
 /** The version of ShareFetch and of ShareAcknowledge from which on a lock can be renewed (KIP-1222). */
 export const RENEWAL_SINCE = 2
@@ -54,7 +55,7 @@ function checked(batches: readonly AskedBatch[], mayRenew: boolean, isRenewal: b
 
 /** `done` is called with each partition's result, now or later, when all are durable or rejected. */
 export function acknowledgeAll(
-  services: Services,
+  access: Access,
   shares: SharePartitions,
   member: { readonly groupId: string; readonly memberId: string },
   topics: readonly AskedTopic[],
@@ -68,7 +69,7 @@ export function acknowledgeAll(
     if (--open === 0) done(responses)
   }
   for (const { topicId, partitions } of topics) {
-    const isKnown = services.metadata.image.topics.byId(topicId) !== undefined
+    const topic = access.image.topics.byId(topicId)
     for (const { partitionIndex, acknowledgementBatches } of partitions) {
       if (acknowledgementBatches.length === 0) continue
       const index = responses.length
@@ -78,8 +79,9 @@ export function acknowledgeAll(
       response(ErrorCode.NONE)
       const acknowledgements = checked(acknowledgementBatches, options.mayRenew, options.isRenewal)
       const share = shares.find(member.groupId, topicId, partitionIndex)
-      if (!isKnown) response(ErrorCode.UNKNOWN_TOPIC_ID)
+      if (topic === undefined) response(ErrorCode.UNKNOWN_TOPIC_ID)
       else if (acknowledgements === null) response(ErrorCode.INVALID_REQUEST)
+      else if (!access.check('read', 'topic', topic.name)) response(TOPIC_DENIED.errorCode, TOPIC_DENIED.errorMessage)
       else if (share === undefined) response(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
       else {
         open++

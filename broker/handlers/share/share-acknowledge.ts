@@ -3,6 +3,7 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { FINAL_EPOCH, INITIAL_EPOCH } from '../../fetch/session-epochs.ts'
+import { Access } from '../../security/acl/access.ts'
 import { deferredHandler, NOT_THROTTLED } from '../handler.ts'
 import { acknowledgeAll, isMemberId, RENEWAL_SINCE } from './acknowledgements.ts'
 import { hasShareGroups } from './enabled.ts'
@@ -22,12 +23,15 @@ export const shareAcknowledge = deferredHandler('ShareAcknowledge', (services, r
     })
   }
   if (!hasShareGroups(services)) return refuse(ErrorCode.UNSUPPORTED_VERSION)
-  if (groupId === null || !isMemberId(memberId)) return refuse(ErrorCode.INVALID_REQUEST)
+  if (groupId === null) return refuse(ErrorCode.INVALID_REQUEST)
+  const access = new Access(services, call, 'ShareAcknowledge')
+  if (!access.check('read', 'group', groupId)) return refuse(ErrorCode.GROUP_AUTHORIZATION_FAILED)
+  if (!isMemberId(memberId)) return refuse(ErrorCode.INVALID_REQUEST)
   if (epoch === INITIAL_EPOCH) return refuse(ErrorCode.INVALID_SHARE_SESSION_EPOCH)
   const session = shares.sessions.resolve(shares.subscriptionOf(groupId, call.clientId), memberId, epoch)
   if (typeof session === 'number') return refuse(session)
   const options = { mayRenew: call.apiVersion >= RENEWAL_SINCE, isRenewal: request.isRenewAck }
-  acknowledgeAll(services, shares, session, request.topics, options, (responses) => {
+  acknowledgeAll(access, shares, session, request.topics, options, (responses) => {
     const sendResponse = () => {
       const results = responses.map((one) => ({ ...one, currentLeader: NO_LEADER }))
       const nodeEndpoints = nameLeaders(services, call.listener, results)

@@ -4,11 +4,14 @@
 // until they are durable and, at the end of a session, until the member's records are released. An acknowledged
 // partition is in the response even if nothing was fetched from it.
 
+import { releaseAll } from '../../../host/memory/slab.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { FINAL_EPOCH, INITIAL_EPOCH } from '../../fetch/session-epochs.ts'
+import { Access } from '../../security/acl/access.ts'
 import type { Services } from '../../services.ts'
 import { ShareFetch, ShareFetchTarget } from '../../share/share-fetch.ts'
 import type { ShareSession } from '../../share/share-sessions.ts'
+import { checkTopic } from '../authorization/guard.ts'
 import { type Call, deferredHandler, NOT_THROTTLED } from '../handler.ts'
 import { type AcknowledgedPartition, acknowledgeAll, isMemberId, RENEWAL_SINCE } from './acknowledgements.ts'
 import { hasShareGroups } from './enabled.ts'
@@ -18,6 +21,7 @@ type Request = Parameters<Parameters<typeof deferredHandler<'ShareFetch'>>[1]>[1
 
 /** 0: whole batches. */
 const RECORD_LIMIT = 1
+const TOPIC_DENIED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
 const NO_TARGETS: readonly ShareFetchTarget[] = []
 
 export const shareFetch = deferredHandler('ShareFetch', (services, request, call) => {
@@ -34,6 +38,8 @@ export const shareFetch = deferredHandler('ShareFetch', (services, request, call
   }
   if (!hasShareGroups(services)) return refuse(ErrorCode.UNSUPPORTED_VERSION)
   if (groupId === null) return refuse(ErrorCode.INVALID_REQUEST)
+  const access = new Access(services, call, 'ShareFetch')
+  if (!access.check('read', 'group', groupId)) return refuse(ErrorCode.GROUP_AUTHORIZATION_FAILED)
   if (!isMemberId(memberId)) return refuse(ErrorCode.INVALID_REQUEST)
   if (request.isRenewAck && fetchesToo(request)) return refuse(ErrorCode.INVALID_REQUEST)
   const session = resolve(
@@ -51,7 +57,7 @@ export const shareFetch = deferredHandler('ShareFetch', (services, request, call
   if (typeof session === 'number') return refuse(session)
   if (request.shareAcquireMode < 0 || request.shareAcquireMode > RECORD_LIMIT)
     return refuse(ErrorCode.UNKNOWN_SERVER_ERROR)
-  serve(services, request, call, session)
+  serve(services, request, call, session, access)
 })
 
 /** A renewal fetches nothing. */
@@ -88,8 +94,15 @@ function hasAcknowledgements(topics: Request['topics']): boolean {
   return topics.some(({ partitions }) => partitions.some((one) => one.acknowledgementBatches.length > 0))
 }
 
-function serve(services: Services, request: Request, call: Call<'ShareFetch'>, session: ShareSession): void {
+function serve(
+  services: Services,
+  request: Request,
+  call: Call<'ShareFetch'>,
+  session: ShareSession,
+  access: Access,
+): void {
   const { shares, replicas, host } = services
+  const { acls } = access.image
   const isFinal = request.shareSessionEpoch === FINAL_EPOCH
   let acknowledged: readonly AcknowledgedPartition[] | null = null
   let fetched: readonly ShareFetchTarget[] | null = null
@@ -97,13 +110,14 @@ function serve(services: Services, request: Request, call: Call<'ShareFetch'>, s
   const response = () => {
     if (acknowledged === null || fetched === null) return
     reading?.release()
-    const [targets, responses] = [fetched, acknowledged]
+    const targets = access.image.acls === acls ? fetched : withoutRevoked(access, session.groupId, fetched)
+    const responses = acknowledged
     const end = () => sendResponse(services, request, call, session, targets, responses)
     if (isFinal) shares.sessions.close(session, end)
     else end()
   }
   const options = { mayRenew: call.apiVersion >= RENEWAL_SINCE, isRenewal: request.isRenewAck }
-  acknowledgeAll(services, shares, session, request.topics, options, (responses) => {
+  acknowledgeAll(access, shares, session, request.topics, options, (responses) => {
     acknowledged = responses
     response()
   })
@@ -115,6 +129,7 @@ function serve(services: Services, request: Request, call: Call<'ShareFetch'>, s
   // A request with only acknowledgements neither waits for records nor acquires any.
   const isNothing = request.maxRecords <= 0 || request.maxBytes <= 0
   const targets = session.nextPartitions().flatMap(({ topicId, index }) => {
+    if (!checkTopic(access, 'read', '', topicId)) return [new ShareFetchTarget(topicId, index, TOPIC_DENIED)]
     const partition = services.replicas.find('', topicId, index)
     if (typeof partition === 'number') return [new ShareFetchTarget(topicId, index, partition)]
     if (!partition.isLeader) return [new ShareFetchTarget(topicId, index, ErrorCode.NOT_LEADER_OR_FOLLOWER)]
@@ -141,6 +156,18 @@ function serve(services: Services, request: Request, call: Call<'ShareFetch'>, s
   // The fsync of the acknowledgements starts at the end of this turn, and must not wait for this fetch's reads.
   if (acknowledged !== null) fetch.start()
   else host.timers.endOfTurn(() => fetch.start())
+}
+
+/**
+ * For a fetch that has waited while the ACLs changed. Records that it acquired in vain return when their locks expire.
+ */
+function withoutRevoked(access: Access, groupId: string, targets: readonly ShareFetchTarget[]): ShareFetchTarget[] {
+  const isMember = access.check('read', 'group', groupId)
+  return targets.map((target) => {
+    if (isMember && checkTopic(access, 'read', '', target.topicId)) return target
+    releaseAll(target.records)
+    return new ShareFetchTarget(target.topicId, target.index, TOPIC_DENIED)
+  })
 }
 
 function sendResponse(

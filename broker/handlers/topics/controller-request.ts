@@ -13,7 +13,7 @@ import {
   TooManyRecords,
 } from '../../metadata/controller-channel.ts'
 import type { ControlServices } from '../../services.ts'
-import type { HandlerRow, RequestContext } from '../handler.ts'
+import type { Handler, RequestContext } from '../handler.ts'
 
 /** The bounds on a request's own timeoutMs, for finding a remote controller and for its response. */
 const MIN_TIMEOUT_MS = 2_000
@@ -70,14 +70,19 @@ function isLate(name: string, request: object): boolean {
 /** Nobody can say whether the request took effect; the client is to ask again. */
 export const TIMED_OUT = apiError(ErrorCode.REQUEST_TIMED_OUT, null)
 
+export interface ForwardedHandler<Name extends ApiName> extends Handler<Name, ControlServices> {
+  /** The response to a request that fails as a whole. */
+  readonly errorResponse: (request: RequestOf<Name>, error: ApiError) => ResponseInputOf<Name>
+}
+
 /** An API that is the controller's alone. */
 export function forwarded<Name extends ControllerApi & ApiName>(
   name: Name,
   onNoResponse: (request: RequestOf<Name>, fault: ApiError) => ResponseInputOf<Name>,
-): HandlerRow<ControlServices> {
+): ForwardedHandler<Name> {
   const handle = (services: ControlServices, request: RequestOf<Name>, client: RequestContext) =>
     askController(services, name, request, (one) => onNoResponse(request, one), { client })
-  return { name, handle }
+  return { name, handle, errorResponse: onNoResponse }
 }
 
 /** For topics that the broker creates on behalf of a client that sent another request. */

@@ -4,6 +4,8 @@
 // Null topics are all of them; so is an empty array at v0, where there is no null. A topic that is not there is created
 // when the client allows it (always before v4) and auto.create.topics.enable does. As in Apache Kafka, the response
 // to that request says UNKNOWN_TOPIC_OR_PARTITION, and the client asks again.
+//
+// A topic needs Describe, whether or not it exists, and its creation needs Create.
 
 import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -11,8 +13,9 @@ import { ZERO_UUID } from '../../../protocol/wire.ts'
 import { topicNameError } from '../../controller/topic-names.ts'
 import type { TopicImage } from '../../metadata/image.ts'
 import { isInternalTopic } from '../../metadata/internal-topics.ts'
+import { Access } from '../../security/acl/access.ts'
 import type { Services } from '../../services.ts'
-import { CLUSTER_OPERATIONS, OPERATIONS_NOT_ASKED, TOPIC_OPERATIONS } from '../authorized-operations.ts'
+import { OPERATIONS_NOT_ASKED } from '../authorized-operations.ts'
 import { shownControllerId } from '../cluster/shown-controller.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { autoCreateTopics } from './auto-create.ts'
@@ -22,6 +25,7 @@ type TopicRow = ResponseInputOf<'Metadata'>['topics'][number]
 
 const BY_ID_SINCE = 12
 const LISTENER_ERROR_SINCE = 6
+const DENIED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
 
 export const metadata = handler('Metadata', (services, request, context) => {
   const wrong = requestError(request, context.apiVersion)
@@ -29,21 +33,28 @@ export const metadata = handler('Metadata', (services, request, context) => {
     const topics = (request.topics ?? []).map(({ name, topicId }) => failed(name ?? '', topicId, wrong))
     return { throttleTimeMs: 0, brokers: [], topics, errorCode: wrong }
   }
-  const response = responseTo(services, request, context)
-  autoCreateTopics(services, namesToCreate(services, request), context)
-  return response
-})
-
-function responseTo(services: Services, request: RequestOf<'Metadata'>, context: RequestContext) {
-  return {
+  const access = new Access(services, context, 'Metadata')
+  const toCreate: string[] = []
+  const response = {
     throttleTimeMs: 0,
     brokers: services.metadata.image.brokers.endpoints(context.listener),
     clusterId: services.clusterId,
     controllerId: shownControllerId(services, context.listener),
-    topics: topicRows(services, request, context),
-    clusterAuthorizedOperations: request.includeClusterAuthorizedOperations ? CLUSTER_OPERATIONS : OPERATIONS_NOT_ASKED,
+    topics: topicRows({ services, request, context, access }, toCreate),
+    clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
+      ? access.clusterOperations()
+      : OPERATIONS_NOT_ASKED,
     errorCode: ErrorCode.NONE,
   }
+  autoCreateTopics(services, toCreate, context)
+  return response
+})
+
+interface Query {
+  readonly services: Services
+  readonly request: RequestOf<'Metadata'>
+  readonly context: RequestContext
+  readonly access: Access
 }
 
 function requestError({ topics }: RequestOf<'Metadata'>, apiVersion: number): ErrorCode {
@@ -55,58 +66,60 @@ function requestError({ topics }: RequestOf<'Metadata'>, apiVersion: number): Er
   return unnamed ? ErrorCode.UNKNOWN_SERVER_ERROR : ErrorCode.NONE
 }
 
-function namesToCreate({ config, metadata }: Services, request: RequestOf<'Metadata'>): string[] {
-  if (!request.allowAutoTopicCreation || !config.get('auto.create.topics.enable')) return []
-  const { topics } = metadata.image
-  const names = new Set((request.topics ?? []).map(({ name }) => name ?? ''))
-  return Array.from(names).filter((name) => topics.byName(name) === undefined && topicNameError(name) === null)
-}
-
-function topicRows(services: Services, request: RequestOf<'Metadata'>, context: RequestContext): TopicRow[] {
+/** Adds the names of the topics that are to be created to `toCreate`. */
+function topicRows(query: Query, toCreate: string[]): TopicRow[] {
+  const { services, request, context, access } = query
   const { topics } = services.metadata.image
-  const { apiVersion } = context
   const asked = request.topics
-  const view = (topic: TopicImage) => topicRow(services, topic, request, context)
-  if (asked === null || (apiVersion === 0 && asked.length === 0)) return Array.from(topics.values(), view)
+  if (asked === null || (context.apiVersion === 0 && asked.length === 0)) {
+    const visible = Array.from(topics.values()).filter(({ name }) => access.allows('describe', 'topic', name))
+    return visible.map((topic) => topicRow(query, topic))
+  }
   const ids = new Set(asked.map(({ topicId }) => topicId).filter((id) => id !== ZERO_UUID))
   if (ids.size > 0) {
     return Array.from(ids, (id) => {
       const topic = topics.byId(id)
-      return topic === undefined ? failed(null, id, ErrorCode.UNKNOWN_TOPIC_ID) : view(topic)
+      if (topic === undefined) return failed(null, id, ErrorCode.UNKNOWN_TOPIC_ID)
+      return access.check('describe', 'topic', topic.name) ? topicRow(query, topic) : failed(null, id, DENIED)
     })
   }
-  const names = new Set(asked.map(({ name }) => name ?? ''))
-  return Array.from(names, (name) => {
+  return Array.from(new Set(asked.map(({ name }) => name ?? '')), (name) => {
+    if (!access.check('describe', 'topic', name)) return { ...failed(name, ZERO_UUID, DENIED), isInternal: false }
     const topic = topics.byName(name)
-    if (topic !== undefined) return view(topic)
-    const isValid = topicNameError(name) === null
-    const errorCode = isValid ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.INVALID_TOPIC_EXCEPTION
-    return { ...failed(name, ZERO_UUID, errorCode), topicAuthorizedOperations: topicOperations(request) }
+    return topic === undefined ? missingRow(query, name, toCreate) : topicRow(query, topic)
   })
+}
+
+function missingRow(query: Query, name: string, toCreate: string[]): TopicRow {
+  const { services, request, access } = query
+  const isValid = topicNameError(name) === null
+  if (request.allowAutoTopicCreation && services.config.get('auto.create.topics.enable')) {
+    if (!access.checkTopicCreation(name)) return failed(name, ZERO_UUID, DENIED)
+    if (isValid) toCreate.push(name)
+  }
+  const errorCode = isValid ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.INVALID_TOPIC_EXCEPTION
+  return { ...failed(name, ZERO_UUID, errorCode), topicAuthorizedOperations: topicOperations(query, name) }
 }
 
 function failed(name: string | null, topicId: string, errorCode: ErrorCode): TopicRow {
   return { errorCode, name, topicId, isInternal: name !== null && isInternalTopic(name), partitions: [] }
 }
 
-function topicRow(
-  services: Services,
-  topic: TopicImage,
-  request: RequestOf<'Metadata'>,
-  { apiVersion, listener }: RequestContext,
-): TopicRow {
+function topicRow(query: Query, topic: TopicImage): TopicRow {
+  const { services } = query
+  const { apiVersion, listener } = query.context
   const { image } = services.metadata
   const reportsMissingListener = apiVersion >= LISTENER_ERROR_SINCE
   const partitions = topic.partitions.map((partition, index) => {
     const row = partitionView(image, partition, index, listener, reportsMissingListener)
     return apiVersion > 0 || row.errorCode !== ErrorCode.NONE ? row : withoutUnreachable(services, row, listener)
   })
-  return { ...topicHead(topic), partitions, topicAuthorizedOperations: topicOperations(request) }
+  return { ...topicHead(topic), partitions, topicAuthorizedOperations: topicOperations(query, topic.name) }
 }
 
 /** For a topic that is requested by name, whether or not it exists. */
-function topicOperations({ includeTopicAuthorizedOperations }: RequestOf<'Metadata'>): number {
-  return includeTopicAuthorizedOperations ? TOPIC_OPERATIONS : OPERATIONS_NOT_ASKED
+function topicOperations({ request, access }: Query, name: string): number {
+  return request.includeTopicAuthorizedOperations ? access.operationsOn('topic', name) : OPERATIONS_NOT_ASKED
 }
 
 /** Clients of v0 fail on replicas that the list of brokers does not have. */

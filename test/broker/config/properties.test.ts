@@ -20,7 +20,7 @@ t.test('a misspelt key is an error with the nearest name, one without effect a w
   ])
   for (const former of ['log.message.timestamp.difference.max.ms', 'delegation.token.master.key'])
     t.same(checkProperties({ [former]: '5' }).errors, [], 'what Kafka once had, and ignores')
-  t.match(checkProperties({ 'authorizer.class.name': 'x.Authorizer' }).errors[0], /no authorizer/)
+  t.match(checkProperties({ 'authorizer.class.name': 'x.Authorizer' }).errors[0], /the only authorizer is/)
   t.strictSame(checkProperties({ 'authorizer.class.name': ' ' }), { errors: [], warnings: [] })
   t.equal(checkProperties({ 'milena.nothing.of.the.kind': '1' }).errors.length, 1)
   t.same(checkProperties({ 'log.dirs': '/a,/b', 'cordoned.log.dirs': '/b' }).errors, [])

@@ -9,6 +9,7 @@ import type { GroupOutcome } from '../model/group-machine.ts'
 export interface HeartbeatRequest extends RequestOf<'ConsumerGroupHeartbeat'> {
   readonly clientId: string
   readonly clientHost: string
+  readonly mayDescribe: (topic: string) => boolean
 }
 
 /** Without the throttle time, which is the same for all APIs. */

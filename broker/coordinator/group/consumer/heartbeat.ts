@@ -24,7 +24,7 @@ import { approach, subscribe, targetOf } from './progress.ts'
 import { extendSession } from './timers.ts'
 
 export function heartbeat(machine: GroupMachine, request: HeartbeatRequest, reply: HeartbeatReply): GroupOutcome {
-  const { groupId, memberEpoch } = request
+  const { groupId, memberEpoch, mayDescribe } = request
   if (memberEpoch === LEAVE_EPOCH || memberEpoch === LEAVE_STATIC_EPOCH) {
     const group = findGroup(machine, groupId)
     return isApiError(group) ? refuseHeartbeat(reply, group) : leaveConsumerGroup(machine, group, request, reply)
@@ -35,7 +35,7 @@ export function heartbeat(machine: GroupMachine, request: HeartbeatRequest, repl
   if (isApiError(group)) return refuseHeartbeat(reply, group)
   const entered = enterMember(machine, group, { ...request, owned: request.topicPartitions, isClassic: false }, draft)
   if (isApiError(entered)) return refuseHeartbeat(reply, entered)
-  const update: MemberUpdate = { group, ...entered, after: updatedMember(entered.before, request) }
+  const update: MemberUpdate = { group, ...entered, after: updatedMember(entered.before, request), mayDescribe }
   const subscribed = subscribe(machine, update, draft, false)
   if (isApiError(subscribed)) return refuseHeartbeat(reply, subscribed)
   const target = targetOf(machine, update, subscribed, draft)

@@ -12,6 +12,8 @@ export interface MemberUpdate {
   readonly after: ConsumerMember
   /** The static member whose place it takes. */
   readonly replaces: ConsumerMember | null
+  /** The topics that the member may see. Absent for a classic member, which starts no refresh of expressions. */
+  readonly mayDescribe?: (topic: string) => boolean
 }
 
 export interface Subscribed {

@@ -71,7 +71,7 @@ function takesTwoPlaces({ group, after, replaces }: MemberUpdate): boolean {
 }
 
 function changeRegex(machine: GroupMachine, update: MemberUpdate, draft: Draft): RegexChange | ApiError {
-  const { group, before, after } = update
+  const { group, before, after, mayDescribe } = update
   const [old, next] = [regexOf(before), regexOf(after)]
   let change: RegexChange = 'none'
   let isNew = false
@@ -88,11 +88,11 @@ function changeRegex(machine: GroupMachine, update: MemberUpdate, draft: Draft):
       isNew = true
     } else if (group.resolvedRegexes.has(next)) change = 'updated and resolved'
   }
-  if (isNew || group.regexCounts.size > 0) {
+  if (mayDescribe !== undefined && (isNew || group.regexCounts.size > 0)) {
     const regexes = new Map(group.regexCounts)
     if (old !== null) count(regexes, old, -1)
     if (next !== null) count(regexes, next, 1)
-    draft.whenApplied.push(() => refreshRegexes(machine, group.groupId, regexes, isNew))
+    draft.whenApplied.push(() => refreshRegexes(machine, group.groupId, regexes, isNew, mayDescribe))
   }
   return change
 }

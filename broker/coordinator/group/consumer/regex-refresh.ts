@@ -1,6 +1,7 @@
 // What the regular expressions of a group match is looked at away from the heartbeat that asks: when a new one comes,
 // when topics of new names have come, and at group.consumer.regex.refresh.interval.ms; not more often than every ten
-// seconds. Members learn of it with their next heartbeat.
+// seconds. Members learn of it with their next heartbeat. As in Kafka, an expression matches only the topics that the
+// member whose heartbeat starts the refresh may describe.
 
 import type { Clock } from '../../../../host/host.ts'
 import { NOTHING } from '../../runtime/state-machine.ts'
@@ -21,6 +22,7 @@ export function refreshRegexes(
   groupId: string,
   regexes: ReadonlyMap<string, number>,
   isNew: boolean,
+  mayDescribe: (topic: string) => boolean,
 ): void {
   const group = consumerGroup(machine, groupId)
   if (group === undefined || group.isResolving || regexes.size === 0) return
@@ -37,7 +39,8 @@ export function refreshRegexes(
     now > timestamp + machine.config.get('group.consumer.regex.refresh.interval.ms')
   if (!isDue) return
   group.isResolving = true
-  const matching = new Matching([...regexes.keys()], [...machine.topics.names()], machine.topics.version(), now)
+  const names = [...machine.topics.names()].filter(mayDescribe)
+  const matching = new Matching([...regexes.keys()], names, machine.topics.version(), now)
   const step = (): GroupOutcome => {
     if (matching.advance(machine.host.clock)) return conclude(machine, groupId, matching)
     machine.timers.post(step)

@@ -17,11 +17,12 @@ export async function consumerGroupHeartbeat(
   groups: GroupShards,
   context: GroupRequestContext,
   request: RequestOf<'ConsumerGroupHeartbeat'>,
+  mayDescribe: (topic: string) => boolean = () => true,
 ): Promise<HeartbeatResponse> {
   const fault = heartbeatProblem(groups.config, context.apiVersion, request) ?? groups.loadHashPackage()
   if (fault !== null) return heartbeatError(fault.errorCode, fault.errorMessage)
   if (request.subscribedTopicRegex !== null && request.subscribedTopicRegex !== '') await loadRegexEngine()
-  const withClient = { ...request, ...clientOf(context) }
+  const withClient = { ...request, ...clientOf(context), mayDescribe }
   return groups.run<HeartbeatResponse>(
     request.groupId,
     (machine, reply) => heartbeat(machine, withClient, reply),

@@ -1,0 +1,21 @@
+// Validates the authorizer's properties. Kafka's StandardAuthorizer is built in; Java classes cannot be loaded.
+
+export const STANDARD_AUTHORIZER = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
+
+export function authorizerFault(className: string): string | null {
+  if (className === '' || className === STANDARD_AUTHORIZER) return null
+  return `Milena cannot load Java classes; the only authorizer is ${STANDARD_AUTHORIZER}`
+}
+
+/** Semicolons separate the principals, because distinguished names contain commas. */
+export function parseSuperUsers(text: string): string[] {
+  return text
+    .split(';')
+    .map((principal) => principal.trim())
+    .filter((principal) => principal !== '')
+}
+
+export function superUsersFault(text: string): string | null {
+  const isValid = parseSuperUsers(text).every((principal) => /^[^:]+:./.test(principal) && !/,\s*User:/.test(principal))
+  return isValid ? null : 'Must be principals separated by semicolons, such as User:admin;User:broker'
+}

@@ -1,0 +1,112 @@
+// What one caller may do in one request, whether that came over the Kafka protocol or not. `check` is for what the
+// caller asked for, and audits a denial. `allows` is silent: for filtering lists, and for the first of two
+// alternatives.
+
+import type { Audit, Caller } from '../../audit/audit.ts'
+import { owningGroup } from '../../coordinator/share/subscribers.ts'
+import { CLUSTER_NAME, OPERATION, type Operation, type ResourceType } from '../../metadata/acl.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import { CATALOG_TOPIC, isReservedTopic } from '../../metadata/internal-topics.ts'
+import type { AccessDecision, Authorizer } from './authorizer.ts'
+
+export interface AccessServices {
+  readonly authorizer: Authorizer
+  readonly audit: Audit
+  readonly metadata: { readonly image: MetadataImage }
+}
+
+const RESERVED: AccessDecision = { isAllowed: false, reason: 'reserved topic', acl: null }
+
+const CONFIGS = ['describeConfigs', 'alterConfigs'] as const
+/** The operations that responses report for each resource type (KIP-430). */
+const REPORTED = {
+  topic: ['read', 'write', 'create', 'delete', 'alter', 'describe', ...CONFIGS],
+  group: ['read', 'delete', 'describe', ...CONFIGS],
+  cluster: ['create', 'alter', 'describe', 'clusterAction', 'idempotentWrite', ...CONFIGS],
+} as const
+
+export class Access {
+  readonly #services: AccessServices
+  readonly #caller: Caller
+  readonly #api: string
+
+  /** `api` names the request in audit records. */
+  constructor(services: AccessServices, caller: Caller, api: string) {
+    this.#services = services
+    this.#caller = caller
+    this.#api = api
+  }
+
+  get image(): MetadataImage {
+    return this.#services.metadata.image
+  }
+
+  /** False if only the rules for reserved topics apply to the caller. */
+  get isRestricted(): boolean {
+    return this.#services.authorizer.restricts(this.#caller.principal)
+  }
+
+  /** The decision with its reason, and the deciding ACL if there is one. */
+  decide(operation: Operation, type: ResourceType, name: string): AccessDecision {
+    if (type === 'topic' && isReservedOperation(operation, name)) return RESERVED
+    // The subscribers of a broadcast group have ids of their own, and the ACLs of that group.
+    const resource = type === 'group' ? owningGroup(name) : name
+    return this.#services.authorizer.decide(this.#caller, operation, type, resource)
+  }
+
+  allows(operation: Operation, type: ResourceType, name: string): boolean {
+    return this.decide(operation, type, name).isAllowed
+  }
+
+  check(operation: Operation, type: ResourceType, name: string): boolean {
+    return this.#enforce(this.decide(operation, type, name), operation, type, name)
+  }
+
+  /** As `check` for a topic, but by ACLs alone: for the few changes that a reserved topic accepts. */
+  checkTopicAcls(operation: Operation, name: string): boolean {
+    const decision = this.#services.authorizer.decide(this.#caller, operation, 'topic', name)
+    return this.#enforce(decision, operation, 'topic', name)
+  }
+
+  allowsCluster(operation: Operation): boolean {
+    return this.allows(operation, 'cluster', CLUSTER_NAME)
+  }
+
+  checkCluster(operation: Operation): boolean {
+    return this.check(operation, 'cluster', CLUSTER_NAME)
+  }
+
+  /** Create on the cluster covers every topic that is not reserved. */
+  checkTopicCreation(name: string): boolean {
+    return (!isReservedTopic(name) && this.allowsCluster('create')) || this.check('create', 'topic', name)
+  }
+
+  checkIdempotentWrite(): boolean {
+    if (this.allowsCluster('idempotentWrite') || this.#services.authorizer.mayWriteSomeTopic(this.#caller)) return true
+    return this.checkCluster('idempotentWrite')
+  }
+
+  /** One bit for each allowed operation, by its code. */
+  operationsOn(type: keyof typeof REPORTED, name: string): number {
+    let bits = 0
+    for (const operation of REPORTED[type]) if (this.allows(operation, type, name)) bits |= 1 << OPERATION[operation]
+    return bits
+  }
+
+  clusterOperations(): number {
+    return this.allowsCluster('describe') ? this.operationsOn('cluster', CLUSTER_NAME) : 0
+  }
+
+  #enforce(decision: AccessDecision, operation: Operation, resourceType: ResourceType, resourceName: string): boolean {
+    if (decision.isAllowed) return true
+    const { reason, acl } = decision
+    this.#services.audit.denied(this.#caller, { api: this.#api, operation, resourceType, resourceName, reason, acl })
+    return false
+  }
+}
+
+/** Only brokers change a reserved topic. Reading the audit log is left to the ACLs; no client reads the catalog. */
+function isReservedOperation(operation: Operation, topic: string): boolean {
+  if (!isReservedTopic(topic) || operation === 'describe' || operation === 'describeConfigs') return false
+  return operation !== 'read' || topic === CATALOG_TOPIC
+}

@@ -1,0 +1,151 @@
+// Decides by ACLs whether a principal may perform an operation on a resource, as Kafka's StandardAuthorizer (KIP-801):
+//
+//   super user ─▶ allowed;  a matching deny ─▶ denied;  a matching allow ─▶ allowed;
+//   no ACL at all applies to the resource ─▶ allow.everyone.if.no.acl.found;  otherwise denied
+//
+// Every decision reads the current metadata image, so a revocation takes effect at once. Callers use access.ts, which
+// adds the rules for reserved topics and reports denials.
+
+import { parseSuperUsers } from '../../config/authorizer-settings.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import {
+  type Acl,
+  OPERATION,
+  type Operation,
+  PATTERN_TYPE,
+  PERMISSION,
+  RESOURCE_TYPE,
+  type ResourceType,
+  WILDCARD,
+} from '../../metadata/acl.ts'
+import { matchesHost } from '../../metadata/acl-hosts.ts'
+import type { AclsImage, PatternAcls } from '../../metadata/acls-image.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+
+export interface Identity {
+  /** As `Type:name`. */
+  readonly principal: string
+  /** The client's IP address. */
+  readonly clientHost: string
+}
+
+export interface AccessDecision {
+  readonly isAllowed: boolean
+  readonly reason:
+    | 'no authorizer'
+    | 'super user'
+    | 'ACL'
+    | 'no matching ACL'
+    | 'resource without ACLs'
+    | 'ACLs not loaded'
+    | 'reserved topic'
+  /** The deciding ACL, if the reason is `ACL`. */
+  readonly acl: Acl | null
+}
+
+const NO_AUTHORIZER: AccessDecision = { isAllowed: true, reason: 'no authorizer', acl: null }
+const SUPER_USER: AccessDecision = { isAllowed: true, reason: 'super user', acl: null }
+const NO_MATCH: AccessDecision = { isAllowed: false, reason: 'no matching ACL', acl: null }
+const NOT_LOADED: AccessDecision = { isAllowed: false, reason: 'ACLs not loaded', acl: null }
+
+const EVERY_USER = 'User:*'
+const NO_ACLS: readonly Acl[] = []
+const IMPLY_DESCRIBE: ReadonlySet<number> = new Set([
+  OPERATION.read,
+  OPERATION.write,
+  OPERATION.delete,
+  OPERATION.alter,
+])
+/** Clients choose the names, so the cache bounds their number and their length. */
+const MAX_CACHED_TOPICS = 20_000
+const MAX_CACHED_NAME_LENGTH = 249
+
+export class Authorizer {
+  readonly isEnabled: boolean
+  readonly #metadata: { readonly image: MetadataImage }
+  readonly #superUsers: ReadonlySet<string>
+  readonly #withoutAcls: AccessDecision
+  /** The patterns that apply to each topic, valid for `#cachedAcls`. Produce and Fetch ask for every request. */
+  readonly #topicPatterns = new Map<string, readonly PatternAcls[]>()
+  #cachedAcls: AclsImage | null = null
+
+  constructor(config: BrokerConfig, metadata: { readonly image: MetadataImage }) {
+    this.isEnabled = config.get('authorizer.class.name') !== ''
+    this.#metadata = metadata
+    this.#superUsers = new Set(parseSuperUsers(config.get('super.users')))
+    const isAllowed = config.get('allow.everyone.if.no.acl.found')
+    this.#withoutAcls = { isAllowed, reason: 'resource without ACLs', acl: null }
+  }
+
+  /** False if ACLs can deny this principal nothing. */
+  restricts(principal: string): boolean {
+    return this.isEnabled && !this.#superUsers.has(principal)
+  }
+
+  decide({ principal, clientHost }: Identity, operation: Operation, type: ResourceType, name: string): AccessDecision {
+    if (!this.restricts(principal)) return this.isEnabled ? SUPER_USER : NO_AUTHORIZER
+    const { image } = this.#metadata
+    // The first image is published only when it has caught up with the controller.
+    if (image.offset < 0) return NOT_LOADED
+    const patterns = this.#patternsOf(image.acls, type, name)
+    if (patterns.length === 0) return this.#withoutAcls
+    const code = OPERATION[operation]
+    let allowing: Acl | null = null
+    for (const pattern of patterns) {
+      const own = decidingAcl(pattern.get(principal) ?? NO_ACLS, code, clientHost)
+      if (own?.permissionType === PERMISSION.deny) return { isAllowed: false, reason: 'ACL', acl: own }
+      const common = decidingAcl(pattern.get(EVERY_USER) ?? NO_ACLS, code, clientHost)
+      if (common?.permissionType === PERMISSION.deny) return { isAllowed: false, reason: 'ACL', acl: common }
+      allowing ??= own ?? common
+    }
+    return allowing === null ? NO_MATCH : { isAllowed: true, reason: 'ACL', acl: allowing }
+  }
+
+  /** Whether there is a topic name that the principal may write to, which entitles it to a producer id (KIP-679). */
+  mayWriteSomeTopic(identity: Identity): boolean {
+    // No topic has the empty name, so only wildcard ACLs and the default apply to it.
+    if (this.decide(identity, 'write', 'topic', '').isAllowed) return true
+    for (const pattern of this.#metadata.image.acls.patterns()) {
+      for (const acl of [...(pattern.get(identity.principal) ?? []), ...(pattern.get(EVERY_USER) ?? [])]) {
+        if (acl.resourceType !== RESOURCE_TYPE.topic || acl.resourceName === WILDCARD) continue
+        // A name that extends the prefix escapes literal ACLs, as some topic name would.
+        const name = acl.patternType === PATTERN_TYPE.prefixed ? `${acl.resourceName}\0` : acl.resourceName
+        if (this.decide(identity, 'write', 'topic', name).acl?.permissionType === PERMISSION.allow) return true
+      }
+    }
+    return false
+  }
+
+  #patternsOf(acls: AclsImage, type: ResourceType, name: string): readonly PatternAcls[] {
+    if (type !== 'topic' || name.length > MAX_CACHED_NAME_LENGTH) return acls.applyingTo(RESOURCE_TYPE[type], name)
+    if (acls !== this.#cachedAcls || this.#topicPatterns.size > MAX_CACHED_TOPICS) {
+      this.#cachedAcls = acls
+      this.#topicPatterns.clear()
+    }
+    let patterns = this.#topicPatterns.get(name)
+    if (patterns === undefined) {
+      patterns = acls.applyingTo(RESOURCE_TYPE.topic, name)
+      this.#topicPatterns.set(name, patterns)
+    }
+    return patterns
+  }
+}
+
+/** A matching deny, or else a matching allow. */
+function decidingAcl(acls: readonly Acl[], operation: number, clientHost: string): Acl | null {
+  let allowing: Acl | null = null
+  for (const acl of acls) {
+    if (!covers(acl, operation) || !matchesHost(acl.host, clientHost)) continue
+    if (acl.permissionType === PERMISSION.deny) return acl
+    if (acl.permissionType === PERMISSION.allow) allowing ??= acl
+  }
+  return allowing
+}
+
+/** Only an allow implies other operations: denying Read does not deny Describe. */
+function covers(acl: Acl, operation: number): boolean {
+  if (acl.operation === operation || acl.operation === OPERATION.all) return true
+  if (acl.permissionType !== PERMISSION.allow) return false
+  if (operation === OPERATION.describe) return IMPLY_DESCRIBE.has(acl.operation)
+  return operation === OPERATION.describeConfigs && acl.operation === OPERATION.alterConfigs
+}
