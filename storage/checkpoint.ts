@@ -9,8 +9,6 @@
 // Source: CheckpointFile, OffsetCheckpointFile, LeaderEpochCheckpointFile.
 
 import type { Disk } from '../host/disk.ts'
-import { type Coroutine, runBlocking } from '../host/scheduling/coroutines.ts'
-import { syncOfDirectory, syncOfFile } from './durability/sync-files.ts'
 import { StorageFault } from './storage-fault.ts'
 
 const VERSION = 0
@@ -43,12 +41,7 @@ export function readTextFile(disk: Disk, path: string): string | null {
   return bytes === null ? null : decoder.decode(bytes)
 }
 
-/** Does not fsync. */
-export function writeFile(disk: Disk, path: string, content: Uint8Array | string): void {
-  runBlocking(writingFile(disk, path, content, false))
-}
-
-function* writingFile(disk: Disk, path: string, content: Uint8Array | string, isSynced: boolean): Coroutine {
+export function writeFile(disk: Disk, path: string, content: Uint8Array | string, isSynced = false): void {
   const file = disk.open(path, 'write')
   try {
     const bytes = typeof content === 'string' ? encoder.encode(content) : content
@@ -56,7 +49,7 @@ function* writingFile(disk: Disk, path: string, content: Uint8Array | string, is
     // of thousands of partitions.
     if (file.size() > 0) file.truncate(0)
     if (bytes.length > 0) file.writeSync([bytes], 0)
-    if (isSynced) yield syncOfFile(file)
+    if (isSynced) file.syncSync()
   } finally {
     file.close()
   }
@@ -64,15 +57,10 @@ function* writingFile(disk: Disk, path: string, content: Uint8Array | string, is
 
 /** Replaces the file atomically. Durable on return. */
 export function replaceFile(disk: Disk, directory: string, name: string, content: Uint8Array | string): void {
-  runBlocking(replacingFile(disk, directory, name, content))
-}
-
-/** As replaceFile, as a coroutine. */
-export function* replacingFile(disk: Disk, directory: string, name: string, content: Uint8Array | string): Coroutine {
   const path = `${directory}/${name}`
-  yield* writingFile(disk, path + TMP_SUFFIX, content, true)
+  writeFile(disk, path + TMP_SUFFIX, content, true)
   disk.rename(path + TMP_SUFFIX, path)
-  yield syncOfDirectory(disk, directory)
+  disk.syncDirectory(directory)
 }
 
 /** Lines of a checkpoint, null when there is no file. Throws StorageFault where the file is not one. */

@@ -101,7 +101,10 @@ export class Follower implements LogListener {
     cursor.next()
     const firstOffset = offsetAt(cursor) ?? log.logEndOffset
     // The leader's log start offset may lie inside its first batch, which can only be copied whole.
-    if (firstOffset < log.logEndOffset && log.logStartOffset === log.logEndOffset) this.restartAt(firstOffset)
+    if (firstOffset < log.logEndOffset && log.logStartOffset === log.logEndOffset) {
+      this.#beforeCut()
+      log.truncateFullyAndStartAt(firstOffset)
+    }
     const result = log.appendAsFollower(records.subarray(0, size))
     if (result.errorCode === ErrorCode.NONE) this.#replica.onAppended(size)
     return result
@@ -118,32 +121,29 @@ export class Follower implements LogListener {
   }
 
   /**
-   * The leader's log ends `epoch` at `endOffset`; cuts this log back to what both may share (KIP-279). The next fetch
-   * shows whether they diverge earlier still. Returns the number of offsets removed. Throws DiskError.
+   * The leader's log ends `epoch` at `endOffset`; returns the end of what both logs may share (KIP-279). The fetch from
+   * there shows whether they diverge earlier still. Throws DiskError.
    */
-  truncateToEpochEnd(epoch: number, endOffset: number): number {
+  commonEnd(epoch: number, endOffset: number): number {
     const ownEnd = this.#replica.log.endOffsetForEpoch(epoch).endOffset
-    return this.truncateTo(ownEnd < 0 ? endOffset : Math.min(endOffset, ownEnd))
+    return ownEnd < 0 ? endOffset : Math.min(endOffset, ownEnd)
   }
 
-  /** Returns the number of offsets removed. Throws DiskError. */
-  truncateTo(offset: number): number {
+  /** Nothing may be appended until it has settled. Rejects with DiskError. */
+  truncateTo(offset: number): Promise<void> {
     this.#checkCurrent()
-    const { log, broker } = this.#replica
-    const before = log.logEndOffset
-    broker.beforeTruncation(this.#replica)
-    this.#leaderHighWatermark = -1
-    log.truncateTo(offset)
-    return before - log.logEndOffset
+    return this.#replica.log.truncateLater(offset, () => this.#beforeCut())
   }
 
-  /** Discards the whole log, because the leader's begins after its end. Throws DiskError. */
-  restartAt(offset: number): void {
+  /** As `truncateTo`, but discards the whole log, because the leader's begins after its end. */
+  restartAt(offset: number): Promise<void> {
     this.#checkCurrent()
-    const { log, broker } = this.#replica
-    broker.beforeTruncation(this.#replica)
+    return this.#replica.log.restartLater(offset, () => this.#beforeCut())
+  }
+
+  #beforeCut(): void {
+    this.#replica.broker.beforeTruncation(this.#replica)
     this.#leaderHighWatermark = -1
-    log.truncateFullyAndStartAt(offset)
   }
 
   /** Only an unclean election makes a follower truncate below its high watermark. */
@@ -166,6 +166,7 @@ export class Follower implements LogListener {
 
   end(): void {
     this.#hasEnded = true
+    this.#replica.log.finishTruncation()
     this.#settle(false)
   }
 

@@ -181,8 +181,13 @@ export class Isr {
     return true
   }
 
+  /**
+   * A smaller ISR takes effect only when it arrives as metadata. The controller may have decided with a higher
+   * min.insync.replicas than this broker has seen, and count the removed replica as eligible; the metadata log brings
+   * that value first.
+   */
   onAccepted(proposal: IsrProposal, isr: readonly number[], partitionEpoch: number): void {
-    if (this.#pending?.proposal !== proposal) return
+    if (this.#pending?.proposal !== proposal || this.members.some((id) => !isr.includes(id))) return
     this.#pending = null
     const { leaderEpoch, replicas } = this.#assignment
     this.#assignment = { leaderEpoch, replicas, isr, partitionEpoch }

@@ -2,7 +2,8 @@
 //
 //   fetch ──▶ append, or truncate ──▶ fsync ──▶ fetch from the new end, which acknowledges what was appended
 //
-// A partition that fails is left out of the rounds for a short, growing time. Source: ReplicaFetcherThread.
+// A partition is left out of the rounds while it is truncated, and for a short, growing time after a failure. Source:
+// ReplicaFetcherThread.
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host, Timer } from '../../host/host.ts'
@@ -15,6 +16,7 @@ import { PeerError } from '../peers/peer-error.ts'
 import type { ReplicationThrottle } from '../quotas/replication-throttle.ts'
 import type { Follower } from './follower.ts'
 import { FollowerSession, type Position } from './follower-session.ts'
+import type { TruncationQueue } from './truncation-queue.ts'
 
 type FetchedPartition = ResponseOf<'Fetch'>['responses'][number]['partitions'][number]
 
@@ -27,6 +29,7 @@ const INTERRUPT_MS_PER_PARTITION = 0.02
 const MAX_INTERRUPT_DELAY_MS = 100
 /** A throttled partition is looked at again after this long at most, because the throttle may have been lifted. */
 const MAX_THROTTLE_DELAY_MS = 500
+const WHILE_TRUNCATED = Number.POSITIVE_INFINITY
 const EARLIEST = -2n
 const LATEST = -1n
 
@@ -56,6 +59,7 @@ export interface ReplicaFetcherOptions {
   readonly sender: () => { readonly brokerId: number; readonly brokerEpoch: bigint }
   readonly settings: () => FetchSettings
   readonly throttle: ReplicationThrottle
+  readonly truncations: TruncationQueue
   readonly onFetched: (size: number) => void
 }
 
@@ -227,10 +231,12 @@ export class ReplicaFetcher {
   #updatePosition(fetched: Fetched): void {
     const { follower, position } = fetched
     if (!fetched.isMatched && follower.hasUnverifiableTail) {
-      const removed = follower.truncateTo(follower.highWatermark)
-      const fields = { partition: nameOf(follower), offset: follower.fetchOffset, removed }
-      if (removed > 0)
+      this.#whileLeftOut(fetched, async () => {
+        await follower.truncateTo(follower.highWatermark)
+        const fields = { partition: nameOf(follower), offset: follower.fetchOffset }
         this.#options.host.logger.warn('log truncated to its high watermark: it has no leader epochs', fields)
+      })
+      return
     }
     const { fetchOffset, logStartOffset } = follower
     if (!follower.isSettled) {
@@ -250,7 +256,7 @@ export class ReplicaFetcher {
       return
     }
     if (divergingEpoch.endOffset >= 0n) {
-      this.#truncate(fetched, () => follower.truncateToEpochEnd(divergingEpoch.epoch, Number(divergingEpoch.endOffset)))
+      this.#truncate(fetched, follower.commonEnd(divergingEpoch.epoch, Number(divergingEpoch.endOffset)))
       return
     }
     fetched.isMatched = true
@@ -268,16 +274,41 @@ export class ReplicaFetcher {
     fetched.backoffMs = 0
   }
 
-  #truncate(fetched: Fetched, truncate: () => number): void {
+  #truncate(fetched: Fetched, toOffset: number): void {
     const { follower } = fetched
-    const { highWatermark } = follower
-    fetched.position = null
-    const removed = truncate()
     const { logger } = this.#options.host
-    const fields = { partition: nameOf(follower), offset: follower.fetchOffset, removed, leaderId: follower.leaderId }
-    if (removed === 0) this.#delay(fetched, 'the leader reports a divergence that truncation does not remove')
-    else if (follower.fetchOffset >= highWatermark) logger.info("log truncated to match the leader's", fields)
-    else logger.warn('log truncated below its high watermark: the leader lacks records', { ...fields, highWatermark })
+    const { highWatermark, fetchOffset: before, leaderId } = follower
+    if (toOffset >= before) {
+      this.#delay(fetched, 'the leader reports a divergence that truncation does not remove')
+      return
+    }
+    this.#whileLeftOut(fetched, async () => {
+      await follower.truncateTo(toOffset)
+      const fields = { partition: nameOf(follower), offset: toOffset, removed: before - toOffset, leaderId }
+      if (toOffset >= highWatermark) logger.info("log truncated to match the leader's", fields)
+      else logger.warn('log truncated below its high watermark: the leader lacks records', { ...fields, highWatermark })
+    })
+  }
+
+  /** Runs a truncation while the other partitions go on being fetched. */
+  #whileLeftOut(fetched: Fetched, truncate: () => Promise<void>): void {
+    fetched.position = null
+    fetched.retryAtMs = WHILE_TRUNCATED
+    const run = async (): Promise<void> => {
+      const { follower } = fetched
+      const { fetchOffset } = follower
+      try {
+        if (!follower.hasEnded && !this.#isStopped) await truncate()
+        // An offline log is not truncated.
+        if (follower.fetchOffset === fetchOffset) this.#delay(fetched)
+        else fetched.retryAtMs = 0
+      } catch (error) {
+        if (!(error instanceof DiskError)) throw error
+        this.#delay(fetched, error.message)
+      }
+      this.#interrupt?.()
+    }
+    void this.#options.truncations.run(run)
   }
 
   /** The fetch offset lies outside the leader's log: below its start, or (after an unclean election) above its end. */
@@ -290,13 +321,12 @@ export class ReplicaFetcher {
       const [start, end] = [starts.get(nameOf(follower)), ends.get(nameOf(follower))]
       this.#guarded(fetched, () => {
         if (start === undefined || end === undefined) this.#delay(fetched)
-        else if (end < follower.fetchOffset) this.#truncate(fetched, () => follower.truncateTo(end))
+        else if (end < follower.fetchOffset) this.#truncate(fetched, end)
         else if (start <= follower.fetchOffset) this.#delay(fetched)
         else {
           const fields = { partition: nameOf(follower), from: follower.fetchOffset, to: start }
           this.#options.host.logger.info("log restarts at the leader's log start offset", fields)
-          fetched.position = null
-          follower.restartAt(start)
+          this.#whileLeftOut(fetched, () => follower.restartAt(start))
         }
       })
     }
@@ -329,7 +359,7 @@ export class ReplicaFetcher {
         if (--pending === 0) resolve()
       }
       for (const fetched of this.#partitions.values()) {
-        if (fetched.follower.isSettled) continue
+        if (fetched.follower.isSettled || fetched.retryAtMs === WHILE_TRUNCATED) continue
         pending++
         fetched.follower.whenSettled((isSettled) => {
           // The log has reported the failed write itself.

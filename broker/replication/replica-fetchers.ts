@@ -7,6 +7,7 @@ import type { Router } from '../peers/router.ts'
 import { ReplicationThrottle } from '../quotas/replication-throttle.ts'
 import type { Follower } from './follower.ts'
 import { type FetchSettings, ReplicaFetcher, type ReplicaFetcherOptions } from './replica-fetcher.ts'
+import { TruncationQueue } from './truncation-queue.ts'
 
 export interface ReplicaFetchersOptions extends Pick<ReplicaFetcherOptions, 'sender'> {
   readonly host: Host
@@ -22,6 +23,7 @@ export class ReplicaFetchers {
   readonly #byLeader = new Map<number, Map<number, ReplicaFetcher>>()
   readonly #numbers = new Map<Follower, number>()
   readonly #throttle: ReplicationThrottle
+  readonly #truncations = new TruncationQueue()
   #nextNumber = 0
 
   constructor(options: ReplicaFetchersOptions) {
@@ -73,6 +75,7 @@ export class ReplicaFetchers {
       leaderId,
       sender,
       throttle: this.#throttle,
+      truncations: this.#truncations,
       connect: () => router.newClient(leaderId, `broker-${sender().brokerId}-fetcher-${number}`),
       settings: () => settingsOf(config),
       onFetched: (size) => {

@@ -138,8 +138,15 @@ export class LogCleaner {
   async #clean(target: LogToClean, directory: CleanedDirectory): Promise<boolean> {
     const { log } = target
     const { host } = this.#environment
+    // After a truncation the map may hold keys of records that are gone, and would drop their older values.
+    const { cutCount } = log
     const isAborted = (): boolean =>
-      this.#isStopped || !log.isCleanable || !isCompacted(log) || directory.isClosed || directory.isOffline
+      log.cutCount !== cutCount ||
+      this.#isStopped ||
+      !log.isCleanable ||
+      !isCompacted(log) ||
+      directory.isClosed ||
+      directory.isOffline
     const pace = new Pace(host, () => this.#settings().maxBytesPerSecond, isAborted)
     const startMs = host.clock.monotonic()
     try {
@@ -148,6 +155,7 @@ export class LogCleaner {
       // Retention may have deleted meanwhile what was to be cleaned.
       if (log.segments[0]!.baseOffset > target.firstDirtyOffset) throw new CleaningAborted()
       const result = await cleanLog(this.#environment, target, this.#settings(), pace)
+      if (log.cutCount !== cutCount) throw new CleaningAborted()
       log.cleanedOffset = result.endOffset
       this.#postponed.delete(log)
       directory.checkpointCleanedOffsets()

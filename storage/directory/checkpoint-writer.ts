@@ -1,6 +1,7 @@
 // When the checkpoints of a log directory are written, and what a failure to write one means.
 
 import type { DiskError } from '../../host/disk.ts'
+import type { IoWait } from '../../host/scheduling/coroutines.ts'
 import type { DirectoryCheckpoint } from './directory-checkpoint.ts'
 import type { DirectoryState } from './directory-state.ts'
 
@@ -8,6 +9,8 @@ export class CheckpointWriter {
   readonly #state: DirectoryState
   readonly #syncNewLogs: () => Promise<DiskError | null>
   #isLogStartScheduled = false
+  /** The write of the recovery points that the truncations of this event-loop turn share. */
+  #lowering: Promise<unknown> | null = null
 
   /** `syncNewLogs` makes the directories of new logs durable: a checkpoint line without a directory is dropped. */
   constructor(state: DirectoryState, syncNewLogs: () => Promise<DiskError | null>) {
@@ -52,6 +55,22 @@ export class CheckpointWriter {
     while (syncError === null && !state.isClosed && freeSpaceFor(error)) error = await persist()
     if (error !== null) state.reportFailure('checkpoint', error)
     return error
+  }
+
+  /** See DirectoryListener. A failure is reported, and does not stop the truncation, which may free a full disk. */
+  lowerRecoveryPoint(topic: string, partition: number, offset: number): IoWait | null {
+    const { checkpoints, environment } = this.#state
+    if (!checkpoints.recoveryPoints.mayExceed(topic, partition, offset)) return null
+    return {
+      inLoop: () => void this.write(checkpoints.recoveryPoints),
+      inPool: (done) => {
+        this.#lowering ??= new Promise<void>((resolve) => environment.host.timers.endOfTurn(resolve)).then(() => {
+          this.#lowering = null
+          return this.persistRecoveryPoints()
+        })
+        void this.#lowering.then(() => done(null))
+      },
+    }
   }
 
   async persistRecoveryPoints(): Promise<DiskError | null> {

@@ -80,6 +80,12 @@ export class DirectoryCheckpoint {
     return this.#offsets.get(topic)?.has(partition) === true
   }
 
+  /** Whether the file may have a higher offset for this log. */
+  mayExceed(topic: string, partition: number, offset: number): boolean {
+    const isFileBehind = this.#writtenVersion > 0 ? this.#version !== this.#writtenVersion : this.#version > 1
+    return isFileBehind || this.offset(topic, partition) > offset
+  }
+
   *entries(): Generator<[topic: string, partition: number, offset: number]> {
     for (const [topic, partitions] of this.#offsets) {
       for (const [partition, offset] of partitions) yield [topic, partition, offset]

@@ -37,7 +37,7 @@ export class LogOpener {
     this.#checkpointWriter = checkpointWriter
     this.#listener = {
       onRecordsDeleted: () => checkpointWriter.scheduleLogStartOffsets(),
-      onTruncated: () => checkpointWriter.write(state.checkpoints.recoveryPoints),
+      lowerRecoveryPoint: (topic, partition, offset) => checkpointWriter.lowerRecoveryPoint(topic, partition, offset),
       onDiskFailed: (error) => state.goOffline(error),
     }
   }

@@ -70,6 +70,8 @@ export interface SyncedLog {
 
 export class LogSync implements Syncable, JournaledLog {
   lastSyncMs: number
+  /** A truncation from this offset is under way: it caps the recovery point, and nothing is journaled meanwhile. */
+  truncatingFrom = Number.POSITIVE_INFINITY
   #durableEndOffset: number
   /** The offset up to which the log's own files are durable. */
   #fileEndOffset: number
@@ -125,7 +127,7 @@ export class LogSync implements Syncable, JournaledLog {
    */
   get recoveryPoint(): number {
     const { writing } = this.#log
-    let point = this.#fileEndOffset
+    let point = Math.min(this.#fileEndOffset, this.truncatingFrom)
     for (const segments of [this.#segments, this.#run?.segments ?? []]) {
       for (const segment of segments) if (segment !== writing) point = Math.min(point, segment.baseOffset)
     }
@@ -277,7 +279,8 @@ export class LogSync implements Syncable, JournaledLog {
   /** The size of the log's next journal entry, or NOT_JOURNALED. An idle journal counts the call as missed fsyncs. */
   #journalEntrySize(): number {
     const journal = this.#journal
-    if (journal === null || (this.#hasNewEntries && this.#log.segments.length > 1)) return NOT_JOURNALED
+    if (journal === null || this.#isTruncating) return NOT_JOURNALED
+    if (this.#hasNewEntries && this.#log.segments.length > 1) return NOT_JOURNALED
     const { tail, writtenEndOffset } = this.#log
     const index = tail.indexOf(this.#durableEndOffset)
     const size = index < 0 ? -1 : tail.sizeFrom(index, writtenEndOffset, journal.maxEntrySize)
@@ -290,7 +293,7 @@ export class LogSync implements Syncable, JournaledLog {
   fillEntry(record: JournalRecord): number {
     const { tail, topicId, partition, writtenEndOffset } = this.#log
     const { maxEntrySize } = this.#journal ?? { maxEntrySize: 0 }
-    let index = this.#isStopped ? -1 : tail.indexOf(this.#durableEndOffset)
+    let index = this.#isStopped || this.#isTruncating ? -1 : tail.indexOf(this.#durableEndOffset)
     if (index < 0 || topicId === null || this.#durableEndOffset >= writtenEndOffset) return NO_ENTRY
     const room = Math.min(maxEntrySize, record.room)
     let chunk = tail.chunkAt(index)
@@ -325,10 +328,17 @@ export class LogSync implements Syncable, JournaledLog {
     this.queue()
   }
 
-  /** Cancels the log's journal entries from `offset` on. Throws DiskError: then nothing has changed. */
-  beginTruncation(offset: number): void {
+  get #isTruncating(): boolean {
+    return this.truncatingFrom !== Number.POSITIVE_INFINITY
+  }
+
+  /** Cancels the log's journal entries from `offset` on, durably. Throws DiskError. */
+  *cancelJournalEntries(offset: number): Coroutine {
     const { topicId, partition } = this.#log
-    if (topicId !== null) this.#journal?.truncate(this, topicId, partition, offset)
+    const journal = this.#journal
+    if (journal === null || topicId === null) return
+    if (this.#journaledEndOffset <= offset && !journal.mayHaveEarlierRuns) return
+    yield* journal.truncate(this, topicId, partition, offset)
   }
 
   // For GroupCommit

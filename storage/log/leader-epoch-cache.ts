@@ -11,7 +11,8 @@
 import type { Disk } from '../../host/disk.ts'
 import type { Host, Logger } from '../../host/host.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
-import { checkpointText, readCheckpoint, replacingFile, TMP_SUFFIX, writeFile } from '../checkpoint.ts'
+import { checkpointText, readCheckpoint, TMP_SUFFIX, writeFile } from '../checkpoint.ts'
+import { syncOfDirectory, syncOfPath } from '../durability/sync-files.ts'
 import { join, LEADER_EPOCH_CHECKPOINT } from '../file-names.ts'
 import { StorageFault } from '../storage-fault.ts'
 
@@ -130,7 +131,11 @@ export class LeaderEpochCache {
     this.#next = null
     const text = this.#changedText(logEndOffset)
     if (text === null) return
-    yield* replacingFile(this.#disk, this.#directory, LEADER_EPOCH_CHECKPOINT, text)
+    const path = join(this.#directory, LEADER_EPOCH_CHECKPOINT + TMP_SUFFIX)
+    writeFile(this.#disk, path, text)
+    yield syncOfPath(this.#disk, path)
+    this.commit()
+    yield syncOfDirectory(this.#disk, this.#directory)
     this.#writtenText = text
   }
 

@@ -20,7 +20,14 @@ import { LOG_SUFFIX, parentOf } from '../file-names.ts'
 import type { ProducerSnapshots } from '../producers/producer-snapshots.ts'
 import { Tail } from '../read/tail-cache.ts'
 import { Segment } from '../segment/segment.ts'
-import { deleteSegment, markLogFileDeleted, newSegment, removeSegments, sideFiles } from '../segment/segment-files.ts'
+import {
+  deleteSegment,
+  markLogFileDeleted,
+  newSegment,
+  removeSegmentFiles,
+  removeSegments,
+  sideFiles,
+} from '../segment/segment-files.ts'
 import type { LeaderEpochCache, NextCheckpoint } from './leader-epoch-cache.ts'
 import type { LogConfig } from './log-config.ts'
 import type { LogOptions } from './log-options.ts'
@@ -359,36 +366,31 @@ export class LocalLog implements SyncedLog {
     for (const segment of this.segments) segment.dropPending()
   }
 
-  /** Removes whole batches from `offset` on, and returns the new end offset. No bytes may be unwritten or in flight. */
-  truncateTo(offset: number): number {
-    this.sync.beginTruncation(offset)
+  // The three steps of log-truncation.ts, which makes each of them durable. No bytes may be unwritten or in flight.
+
+  removeSegmentsAbove(offset: number): void {
     this.#beginTruncation()
-    if (this.segments[0]!.baseOffset > offset) {
-      this.#startAnewAt(offset)
-      return this.#truncated(offset)
-    }
     const kept = this.segments.filter((segment) => segment.baseOffset <= offset)
     const dropped = this.segments.slice(kept.length)
     this.segments = kept
-    runBlocking(removeSegments(this.#environment, dropped))
-    return this.#truncated(this.active.truncateTo(offset))
+    this.#truncated(dropped[0]!.baseOffset)
+    removeSegmentFiles(this.#environment, dropped)
+  }
+
+  /** Removes whole batches from `offset` on. */
+  cutActive(offset: number): void {
+    this.#beginTruncation()
+    this.#truncated(this.active.truncateTo(offset))
   }
 
   startAnewAt(offset: number): void {
-    this.sync.beginTruncation(0)
     this.#beginTruncation()
-    this.#startAnewAt(offset)
-    this.#truncated(offset)
-  }
-
-  #startAnewAt(offset: number): void {
     this.#makeDirectory()
-    const dropped = this.segments
-    this.segments = []
     this.#pendingSegments = NO_SEGMENTS
-    runBlocking(removeSegments(this.#environment, dropped))
+    removeSegmentFiles(this.#environment, this.segments)
     this.segments = [newSegment(this.#environment, this.directory, offset)]
     this.sync.entriesAdded(false)
+    this.#truncated(offset)
   }
 
   #beginTruncation(): void {
@@ -397,11 +399,10 @@ export class LocalLog implements SyncedLog {
     this.sync.releaseFiles()
   }
 
-  #truncated(offset: number): number {
+  #truncated(offset: number): void {
     this.logEndOffset = offset
     this.writtenEndOffset = offset
     this.sync.truncated(offset)
-    return offset
   }
 
   /**

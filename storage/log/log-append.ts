@@ -65,6 +65,7 @@ function appendAssigned(
   lastOffset: number,
 ): void {
   const { local, config } = log
+  if (log.truncation !== null) throw new Error(`assertion: ${local.directory} is appended to during a truncation`)
   if (local.isRollDue(config, bytes.length, firstMaxTimestamp(bytes, view), lastOffset)) {
     if (!local.isActiveEmpty) local.beginSegment(config, log.producers.snapshotLater())
   }
@@ -86,6 +87,7 @@ function appendFailed(log: LogState, error: unknown): AppendResult {
 
 /** Starts a new segment at the log end, unless the active one is empty. Throws DiskError. */
 export function roll(log: LogState): void {
+  log.truncation?.finish()
   log.gate.finishRollback()
   log.writeNow()
   if (log.local.isActiveEmpty) return

@@ -12,8 +12,10 @@ export interface PreparedClose {
 }
 
 /** Writes everything that is buffered. Returns null if the log is offline or closing already. Throws DiskError. */
-export function prepareClose({ gate, local, producers, epochs, isOffline }: LogState): PreparedClose | null {
-  if (gate.isClosing || isOffline) return null
+export function prepareClose(log: LogState): PreparedClose | null {
+  const { gate, local, producers, epochs } = log
+  log.truncation?.finish()
+  if (gate.isClosing || log.isOffline) return null
   gate.finishRollback()
   gate.isClosing = true
   const { paths, directories } = local.prepareClose()
@@ -54,6 +56,7 @@ export function closeNow(log: LogState): void {
 
 export function abandon(log: LogState): void {
   const { environment, local } = log
+  log.truncation?.cancel()
   log.gate.isClosing = true
   log.isClosed = true
   environment.unclosed.delete(local.directory)

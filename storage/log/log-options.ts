@@ -1,6 +1,7 @@
 // The options for opening a log, and the events that a log reports.
 
 import type { DiskError } from '../../host/disk.ts'
+import type { IoWait } from '../../host/scheduling/coroutines.ts'
 import type { Journal } from '../durability/journal/journal.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import type { LogConfig } from './log-config.ts'
@@ -43,8 +44,8 @@ export interface LogOptions {
 export interface DirectoryListener {
   /** DeleteRecords is about to move the log start offset, in this event-loop turn. */
   onRecordsDeleted(): void
-  /** The recovery point may have moved back. */
-  onTruncated(): void
+  /** The write that brings the log's checkpointed recovery point down to `offset`; null if it is not above. */
+  lowerRecoveryPoint(topic: string, partition: number, offset: number): IoWait | null
   /** A write or fsync failed, and not for lack of space: the other logs on that disk are in doubt too. */
   onDiskFailed(error: DiskError): void
 }

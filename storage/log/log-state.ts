@@ -4,6 +4,7 @@
 // A failed write rolls the log back to writtenEndOffset, with its producer state and leader epochs, before
 // listener.onFailed. A failed fsync takes the log offline, because the contents of the disk are then unknown.
 
+import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { parentOf } from '../file-names.ts'
 import { isNoSpace } from '../limits/disk-space.ts'
@@ -15,6 +16,7 @@ import { IDLE_LISTENER, type LogListener, type LogOptions } from './log-options.
 import { LogWrites, type WrittenLog } from './log-writes.ts'
 import { PartitionProducers } from './partition-producers.ts'
 import type { LoadedLog, RecoveryReport } from './recovery.ts'
+import { TruncationRun } from './truncation-run.ts'
 import { VisibleRange } from './visible-range.ts'
 
 export class LogState implements SyncOwner, WrittenLog, GatedLog {
@@ -33,6 +35,10 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
   listener: LogListener = IDLE_LISTENER
   /** The files are released, so reads have ended as well as appends. */
   isClosed = false
+  /** The truncation that is under way in the thread pool. */
+  truncation: TruncationRun | null = null
+  /** Counts the truncations. The rollback of a failed write is none. */
+  cutCount = 0
 
   constructor(options: LogOptions, loaded: LoadedLog) {
     const { environment, directory } = options
@@ -116,6 +122,28 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
     this.environment.host.logger.error('sync failed: log is offline', fields)
     this.listener.onFailed(error)
     this.#reportDiskError(error)
+  }
+
+  // Truncation
+
+  /** Rejects with DiskError. A failure of the disk also takes the log offline, because its files are then unknown. */
+  runTruncation(steps: Coroutine): Promise<void> {
+    this.truncation?.finish()
+    const onError = (error: unknown): void => {
+      if (!(error instanceof Error) || !isDiskFailure(error) || this.isOffline || this.isClosed) return
+      this.local.sync.stop()
+      this.onSyncFailed(error)
+    }
+    return new Promise((resolve, reject) => {
+      const onEnded = (error: unknown): void => {
+        this.truncation = null
+        onError(error)
+        if (error === null) resolve()
+        else reject(error)
+      }
+      this.truncation = new TruncationRun(steps, onEnded, onError)
+      this.truncation.start()
+    })
   }
 
   // Going offline

@@ -1,30 +1,88 @@
 // Removing records from a log on request: from its end (a follower that has diverged), or from its start
 // (DeleteRecords). Source: UnifiedLog.truncateTo, truncateFullyAndStartAt, maybeIncrementLogStartOffset.
+//
+//   lower the recovery point ──▶ cancel journal entries ──▶ remove later segments ──▶ cut the last ──▶ write the epochs
+//
+// Each step is durable before the next begins, and nothing is appended until the last has ended. Between two steps the
+// log is consistent and can be read. The steps throw DiskError; truncation-run.ts runs them without blocking.
 
-import { runBlocking } from '../../host/scheduling/coroutines.ts'
+import type { Coroutine } from '../../host/scheduling/coroutines.ts'
+import { syncOfDirectory } from '../durability/sync-files.ts'
+import { parentOf } from '../file-names.ts'
 import type { LogState } from './log-state.ts'
 
-export function truncateTo(log: LogState, offset: number): void {
-  if (offset >= log.local.logEndOffset || log.isOffline) return
+/** `beforeCut` is called whenever records are about to be removed. */
+export function* truncatingTo(log: LogState, wantedOffset: number, beforeCut: () => void = () => {}): Coroutine {
+  const { local } = log
+  const offset = Math.max(wantedOffset, 0)
+  if (offset >= local.logEndOffset || log.isOffline) return
   log.gate.finishRollback()
   log.writeNow()
-  log.local.checkNotWriting()
-  log.local.truncateTo(Math.max(offset, 0))
-  persistTruncation(log)
+  local.checkNotWriting()
+  yield* truncating(log, offset, cutting(log, offset, beforeCut))
 }
 
-export function truncateFullyAndStartAt(log: LogState, offset: number): void {
-  log.local.startAnewAt(offset)
-  log.range.restartAt(offset)
-  persistTruncation(log)
+export function* restartingAt(log: LogState, offset: number, beforeCut: () => void = () => {}): Coroutine {
+  yield* truncating(log, 0, restarting(log, offset, beforeCut))
 }
 
-/** Durable offsets are gone, so the checkpoints must move back. A rollback needs none of this: it was never durable. */
-function persistTruncation(log: LogState): void {
-  log.range.truncated()
-  log.producers.truncated(log.range.highWatermark)
-  runBlocking(log.epochs.flush(log.local.logEndOffset))
-  log.directoryListener?.onTruncated()
+function* truncating(log: LogState, fromOffset: number, removal: Coroutine): Coroutine {
+  const { local } = log
+  local.sync.truncatingFrom = fromOffset
+  try {
+    // A recovery point beyond the log's end would make the next start report lost records.
+    yield* lowerRecoveryPoint(log)
+    yield* local.sync.cancelJournalEntries(fromOffset)
+    yield* removal
+  } finally {
+    local.sync.truncatingFrom = Number.POSITIVE_INFINITY
+  }
+  // The log ends below `fromOffset` if that was inside a batch.
+  yield* lowerRecoveryPoint(log)
+  yield* log.epochs.flush(local.logEndOffset)
+}
+
+function* lowerRecoveryPoint({ directoryListener, topic, local }: LogState): Coroutine {
+  const write = directoryListener?.lowerRecoveryPoint(topic, local.partition, local.sync.recoveryPoint)
+  if (write) yield write
+}
+
+function* cutting(log: LogState, offset: number, beforeCut: () => void): Coroutine {
+  const { local, environment } = log
+  if (local.segments[0]!.baseOffset > offset) return yield* restarting(log, offset, beforeCut)
+  if (local.active.baseOffset > offset) {
+    removeRecords(log, beforeCut, () => local.removeSegmentsAbove(offset))
+    yield syncOfDirectory(environment.host.disk, local.directory)
+  }
+  const { active } = local
+  removeRecords(log, beforeCut, () => local.cutActive(offset))
+  yield* active.syncCut()
+}
+
+function* restarting(log: LogState, offset: number, beforeCut: () => void): Coroutine {
+  const { local, environment } = log
+  const isNew = !local.hasDirectory
+  removeRecords(log, beforeCut, () => {
+    local.startAnewAt(offset)
+    log.range.restartAt(offset)
+  })
+  // The journal cannot tell where a log starts, so the name of the first segment must be durable.
+  yield syncOfDirectory(environment.host.disk, local.directory)
+  if (isNew) yield syncOfDirectory(environment.host.disk, parentOf(local.directory))
+}
+
+/** Brings what is derived from the records into line with them, even if `remove` fails halfway. */
+function removeRecords(log: LogState, beforeCut: () => void, remove: () => void): void {
+  beforeCut()
+  log.cutCount++
+  try {
+    remove()
+  } finally {
+    log.range.truncated()
+    // The records that replace the removed ones may not be compacted.
+    if (log.cleanedOffset !== null) log.cleanedOffset = Math.min(log.cleanedOffset, log.local.logEndOffset)
+    log.producers.truncated(log.range.highWatermark)
+  }
 }
 
 export function deleteRecordsBefore({ range, directoryListener }: LogState, offset: number): void {

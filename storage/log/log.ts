@@ -11,7 +11,7 @@
 // This class holds no logic of its own. The state is in log-state.ts, and each job has a file: recovery.ts,
 // log-append.ts, log-reader.ts, time-search.ts, log-truncation.ts, log-retention.ts and log-close.ts.
 
-import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
+import { type Coroutine, runBlocking, TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { parentOf } from '../file-names.ts'
 import type { Segment } from '../segment/segment.ts'
 import { abortedTransactions } from '../segment/segment-search.ts'
@@ -26,7 +26,7 @@ import type { LogListener, LogOptions } from './log-options.ts'
 import { type ReadDone, readLog, readLogSync, type SendDone, sendPart } from './log-reader.ts'
 import { deleteExpired, deleteWithoutCheckpoint, expire } from './log-retention.ts'
 import { LogState } from './log-state.ts'
-import { deleteRecordsBefore, truncateFullyAndStartAt, truncateTo } from './log-truncation.ts'
+import { deleteRecordsBefore, restartingAt, truncatingTo } from './log-truncation.ts'
 import type { PartitionProducers } from './partition-producers.ts'
 import { loadLog, type RecoveryReport } from './recovery.ts'
 import type { RetentionLimit } from './retention.ts'
@@ -248,12 +248,43 @@ export class Log {
 
   /** Removes all batches from `offset` on. Throws DiskError, with reason 'exhausted' while a write is in flight. */
   truncateTo(offset: number): void {
-    truncateTo(this.#state, offset)
+    this.#truncateBlocking(truncatingTo(this.#state, offset))
   }
 
   /** Removes everything and restarts at `offset`: for a follower whose leader's log starts later. */
   truncateFullyAndStartAt(offset: number): void {
-    truncateFullyAndStartAt(this.#state, offset)
+    this.#truncateBlocking(restartingAt(this.#state, offset))
+  }
+
+  /** As `truncateTo`, without blocking the event loop. `beforeCut` is called when records are about to be removed. */
+  truncateLater(offset: number, beforeCut: () => void): Promise<void> {
+    return this.#truncateInPool(truncatingTo(this.#state, offset, beforeCut))
+  }
+
+  /** As `truncateFullyAndStartAt`, in the manner of `truncateLater`. */
+  restartLater(offset: number, beforeCut: () => void): Promise<void> {
+    return this.#truncateInPool(restartingAt(this.#state, offset, beforeCut))
+  }
+
+  /** Completes a truncation that is under way, on the event loop. The log must not be appended to before. */
+  finishTruncation(): void {
+    this.#state.truncation?.finish()
+  }
+
+  /** Changes with every truncation. */
+  get cutCount(): number {
+    return this.#state.cutCount
+  }
+
+  #truncateBlocking(steps: Coroutine): void {
+    this.finishTruncation()
+    runBlocking(steps)
+    runBlocking(this.producers.loading())
+  }
+
+  async #truncateInPool(steps: Coroutine): Promise<void> {
+    await this.#state.runTruncation(steps)
+    if (!this.isEnding) await new TimeBudget(this.#state.environment.host).run(this.producers.loading())
   }
 
   /**
@@ -289,7 +320,7 @@ export class Log {
 
   /** The cleaner may change the log's files. */
   get isCleanable(): boolean {
-    return !this.isEnding && !this.isCopied
+    return !this.isEnding && !this.isCopied && this.#state.truncation === null
   }
 
   /** Swaps the segments in memory only. Returns false if `old` are no longer segments of this log. */

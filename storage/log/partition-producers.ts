@@ -1,6 +1,6 @@
 // The producer state of one log: loaded on first use, and restored after a truncation or a rollback.
 
-import { runBlocking } from '../../host/scheduling/coroutines.ts'
+import { CANCELLED, type Coroutine, cancellable, runBlocking } from '../../host/scheduling/coroutines.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as batch from '../../protocol/records/batch.ts'
 import { RECORDS } from '../../protocol/records/layout.ts'
@@ -64,12 +64,30 @@ export class PartitionProducers {
     if (this.#state !== null) return this.#state
     // The state is replayed from the files, so they must hold all appends.
     this.#local.write()
-    this.#state = runBlocking(this.#snapshots.rebuild(this.#local.segments, this.#local.logEndOffset))
-    this.#state.onHighWatermark(this.#highWatermark)
-    this.#state.settle(this.#local.logEndOffset)
+    return this.#loaded(runBlocking(this.#snapshots.rebuild(this.#local.segments, this.#local.logEndOffset)))
+  }
+
+  /** Loads the state ahead of its use, which may read a whole segment. Gives up if the log changes meanwhile. */
+  *loading(): Coroutine {
+    const local = this.#local
+    const { segments, active, logEndOffset, truncationCount } = local
+    const isWanted = (): boolean =>
+      this.#state === null &&
+      local.segments === segments &&
+      local.truncationCount === truncationCount &&
+      !active.isReleased
+    if (!isWanted()) return
+    const state = yield* cancellable(isWanted, this.#snapshots.rebuild(segments, logEndOffset))
+    if (state !== CANCELLED) this.#loaded(state)
+  }
+
+  #loaded(state: ProducerState): ProducerState {
+    this.#state = state
+    state.onHighWatermark(this.#highWatermark)
+    state.settle(this.#local.logEndOffset)
     // The next sequence of a known producer is checked anyway.
-    for (const key of this.#awaited?.keys() ?? []) if (this.#state.knows(key)) this.#awaited?.delete(key)
-    return this.#state
+    for (const key of this.#awaited?.keys() ?? []) if (state.knows(key)) this.#awaited?.delete(key)
+    return state
   }
 
   /**
@@ -192,9 +210,12 @@ export class PartitionProducers {
     this.#state?.settle(this.#local.writtenEndOffset)
   }
 
-  /** The log has been truncated. */
+  /** The log has been truncated. The state is unloaded until `loading`, or its next use. */
   truncated(highWatermark: number): void {
-    this.#restore(null, highWatermark)
+    this.#highWatermark = highWatermark
+    this.#beforeFailure = null
+    this.#state = null
+    this.#snapshots.truncateTo(this.#local.logEndOffset)
   }
 
   /** The log has been rolled back to writtenEndOffset, possibly not for the first time since the last write. */

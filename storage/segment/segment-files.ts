@@ -46,13 +46,18 @@ export function sideFiles(disk: Disk, segment: Segment, segments: readonly Segme
  * reappear. A read or fsync in flight completes on the unlinked file.
  */
 export function* removeSegments(environment: StorageEnvironment, segments: readonly Segment[]): Coroutine {
+  removeSegmentFiles(environment, segments)
+  if (segments.length > 0) yield syncOfDirectory(environment.host.disk, segments[0]!.directory)
+}
+
+/** The caller must fsync the directory. */
+export function removeSegmentFiles(environment: StorageEnvironment, segments: readonly Segment[]): void {
   const { disk } = environment.host
   for (const segment of segments) {
     segment.notifyCut(0)
     segment.abandon()
     for (const suffix of SEGMENT_SUFFIXES) disk.remove(segment.path(suffix))
   }
-  if (segments.length > 0) yield syncOfDirectory(disk, segments[0]!.directory)
 }
 
 /**

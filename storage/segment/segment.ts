@@ -8,7 +8,6 @@
 
 import type { DiskFile } from '../../host/disk.ts'
 import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
-import { syncOfFile } from '../durability/sync-files.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { join, segmentFileName } from '../file-names.ts'
 import { ReadPositions } from './read-positions.ts'
@@ -281,14 +280,15 @@ export class Segment {
 
   // Truncation and recovery
 
-  /** Removes whole batches with offsets from `offset` on, and returns the new end offset. Nothing may be unwritten. */
+  /** Removes whole batches with offsets from `offset` on, and returns the new end offset. `syncCut` must follow. */
   truncateTo(offset: number): number {
     const start = Math.min(this.indexes.offset.lookup(offset - 1), this.size)
     const scanner = new SegmentScanner(this.file(), start, this.size)
-    let position = this.size
+    // The first batch may be damaged, and so is not relied on when all of them are removed.
+    let position = offset <= this.baseOffset ? 0 : this.size
     let isInsideBatch = false
     let next = this.baseOffset
-    while (scanner.next()) {
+    while (position > 0 && scanner.next()) {
       if (scanner.lastOffset >= offset) {
         position = scanner.position
         isInsideBatch = scanner.magic === 2 && scanner.baseOffset < offset
@@ -297,7 +297,8 @@ export class Segment {
       next = scanner.lastOffset + 1
     }
     scanner.close()
-    runBlocking(this.cutFile(position))
+    this.#size = position
+    this.#shortenFile()
     this.forgetFrom(offset)
     // Between batches `offset` itself is the end, even if compaction has left a gap before it.
     return isInsideBatch ? next : offset
@@ -310,11 +311,21 @@ export class Segment {
 
   /** Fsyncs at once: otherwise a crash could mix batches of the old end, with valid checksums, into later appends. */
   *#cut(): Coroutine {
+    if (this.#shortenFile()) yield* this.syncCut()
+  }
+
+  /** Returns false if the file was not too long. */
+  #shortenFile(): boolean {
     const file = this.file()
-    if (file.size() <= this.#size) return
+    if (file.size() <= this.#size) return false
     this.notifyCut(this.#size)
     file.truncate(this.#size)
-    yield syncOfFile(file)
+    return true
+  }
+
+  /** Must end before any append. The file is looked up at each use, since it is closed when idle. */
+  *syncCut(): Coroutine {
+    yield { inLoop: () => this.file().syncSync(), inPool: (done) => this.file().sync(done) }
   }
 
   /** Removes the batches from `offset` on, which are not in the file, from the indexes and cached values. */

@@ -12,7 +12,7 @@ import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import type { Log } from '../../storage/log/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../storage/log/log-config.ts'
 import { STALE_READ } from '../../storage/log/log-reader.ts'
-import { append, id, losePower, open, valuesOf } from './durability/journal/journaled-logs.ts'
+import { append, id, losePower, open, record, valuesOf } from './durability/journal/journaled-logs.ts'
 import { openLog } from './logs.ts'
 
 /** The paths that the event loop itself syncs from now on: directories, and files that are opened from now on. */
@@ -276,4 +276,56 @@ t.test('an index whose positions are negative leads to the begin of its segment'
   for (let entry = 0; entry < 49; entry++) node.disk.flipBit(log.segments[1]!.path('.index'), entry * 8 + 4, 7)
   t.same(await simulation.complete(fetch(log, 70)), { errorCode: ErrorCode.NONE, nextOffset: 71 })
   t.match(await simulation.complete(log.offsetForTimestamp(1100)), { offset: 99 })
+})
+
+/** A log of three segments with 18 records of three epochs: 12 below the recovery point, 6 in the journal alone. */
+async function toTruncate(seed: number) {
+  const simulation = simulate(seed)
+  const node = simulation.node('a')
+  const synced = loopSyncs(node)
+  const { directory, log: logOf } = open(node)
+  await simulation.complete(directory.whenRecovered())
+  const log = logOf(0, { segmentBytes: 3000 })
+  for (let offset = 0; offset < 18; offset++) {
+    log.append(record(`old${offset}`, offset < 12 ? 500 : 0), Math.floor(offset / 6), 'client')
+    log.requestSync()
+    await simulation.run(50)
+    if (offset === 11) directory.checkpoint()
+  }
+  synced.length = 0
+  return { simulation, node, directory, log, synced }
+}
+
+const oldValues = (count: number): string[] => Array.from({ length: count }, (_, offset) => `old${offset}`)
+
+t.test('a truncation', async (t) => {
+  const { simulation, node, log, synced } = await toTruncate(1)
+  await simulation.complete(log.truncateLater(3, () => {}))
+  t.strictSame(synced, [])
+  losePower(node)
+  const next = open(node).log(0)
+  t.strictSame([valuesOf(next), next.latestEpoch], [oldValues(3), 0])
+})
+
+t.test('a truncation that a crash, a new leader or a close interrupts leaves a prefix of the log', async (t) => {
+  for (let seed = 0; seed < 90; seed++) {
+    const { simulation, node, directory, log } = await toTruncate(seed)
+    const truncated = log.truncateLater(3, () => {})
+    await simulation.run(Math.floor(seed / 3) / 2)
+    const interruption = ['crash', 'leader', 'close'][seed % 3]
+    if (interruption === 'close') await simulation.complete(directory.close(1))
+    if (interruption === 'leader') {
+      log.finishTruncation()
+      log.append(record('new'), 5, 'client')
+      log.requestSync()
+      await simulation.complete(truncated)
+      await simulation.run(50)
+    }
+    node.crash()
+    node.restart()
+    const values = valuesOf(open(node).log(0))
+    const kept = oldValues(interruption === 'crash' ? Math.max(3, values.length) : 3)
+    const errors = node.logger.lines().filter((line) => line.includes(' ERROR '))
+    t.strictSame([values, errors], [interruption === 'leader' ? [...kept, 'new'] : kept, []], `seed ${seed}`)
+  }
 })

@@ -25,6 +25,8 @@ export interface ReplayedBatch {
   readonly size: number
   readonly baseOffset: number
   readonly lastOffset: number
+  /** The batch's entry holds all records of the log from this offset up to the batch. */
+  readonly entryOffset: number
 }
 
 export interface Replay {
@@ -54,7 +56,8 @@ export function batchesBehind(end: LogEnd, entries: readonly JournalEntry[]): Re
       }
       continue
     }
-    if (batch.baseOffset !== next) {
+    // A follower copies the gaps that compaction has left in the leader's log.
+    if (batch.baseOffset < next || batch.entryOffset > next) {
       return { batches, reason: `the log ends at ${next}, but the journal continues at ${batch.baseOffset}` }
     }
     const epoch = batchLeaderEpoch(batch.view, batch.at)
@@ -67,9 +70,9 @@ export function batchesBehind(end: LogEnd, entries: readonly JournalEntry[]): Re
   return batches.length === 0 ? NOTHING : { batches, reason: null }
 }
 
-/** The base offset of the first journaled batch; null if there is none. */
+/** The offset from which on the journal holds the log's records; null if it has none. */
 export function firstOffset(entries: readonly JournalEntry[]): number | null {
-  for (const { baseOffset } of batchesOf(entries)) return baseOffset
+  for (const { entryOffset } of batchesOf(entries)) return entryOffset
   return null
 }
 
@@ -82,14 +85,14 @@ export function holdsOffset(entries: readonly JournalEntry[], offset: number): b
 }
 
 function* batchesOf(entries: readonly JournalEntry[]): Generator<ReplayedBatch> {
-  for (const { batches: bytes, endOffset } of entries) {
+  for (const { batches: bytes, baseOffset: entryOffset, endOffset } of entries) {
     const view = viewOf(bytes)
     let position = 0
     while (position < bytes.length) {
       const size = batchSize(view, position)
       const lastOffset = batchLastOffset(view, position)
       if (lastOffset >= endOffset) break
-      yield { bytes, view, at: position, size, baseOffset: batchBaseOffset(view, position), lastOffset }
+      yield { bytes, view, at: position, size, baseOffset: batchBaseOffset(view, position), lastOffset, entryOffset }
       position += size
     }
   }

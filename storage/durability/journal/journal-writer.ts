@@ -2,7 +2,9 @@
 // the event-loop turn, writes and fsyncs it, and reports the result to each log.
 
 import { DiskError } from '../../../host/disk.ts'
+import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../../environment.ts'
+import { syncOfPath } from '../sync-files.ts'
 import type { JournalFile } from './journal-file.ts'
 import type { JournalFiles } from './journal-files.ts'
 import { SECTOR_SIZE } from './journal-layout.ts'
@@ -157,21 +159,22 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
     this.#backoffUntilMs = clock.monotonic() + BACKOFF_MS
   }
 
-  /** Writes and fsyncs a truncation record on the event loop. Throws DiskError. */
-  writeTruncation(topicId: string, partition: number, offset: number): void {
+  /** Writes and fsyncs a truncation record. Throws DiskError. */
+  *writeTruncation(topicId: string, partition: number, offset: number): Coroutine {
     this.#makeRoomForTruncation()
     const file = this.#files.current
     const record = new JournalRecord(SECTOR_SIZE)
     record.addTruncation(topicId, partition, offset)
     file.write(record.finish(file.generation, file.salt))
+    this.#preallocation.resumeIfNeeded()
     try {
-      file.syncSync()
+      // With its own handle, so that it takes no error away from the fsync of a record in flight.
+      yield syncOfPath(this.#environment.host.disk, file.path)
     } catch (error) {
-      // The failed fsync may have covered a record in flight, whose own fsync will not report the error again.
-      if (error instanceof DiskError) this.#journal.onSyncFailed(error)
+      // The failed fsync may have covered a record in flight.
+      if (error instanceof DiskError && error.reason !== 'exhausted') this.#journal.onSyncFailed(error)
       throw error
     }
-    this.#preallocation.resumeIfNeeded()
   }
 
   #makeRoomForTruncation(): void {

@@ -23,6 +23,7 @@
 // journal-preallocation.ts, journal-writer.ts, journal-erasure.ts. Measurements: docs/decisions/group-commit.md.
 
 import { DiskError } from '../../../host/disk.ts'
+import { type Coroutine, runBlocking } from '../../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../../environment.ts'
 import type { JournalEntry } from './journal-contents.ts'
 import { JournalErasure } from './journal-erasure.ts'
@@ -160,6 +161,11 @@ export class Journal implements PreallocationOwner {
     }
   }
 
+  /** The files may hold entries from before this process started. */
+  get mayHaveEarlierRuns(): boolean {
+    return this.#state === 'starting' || this.#state === 'off'
+  }
+
   /** The log is gone, so its entries may be overwritten. */
   forget(log: JournaledLog, topicId: string | null, partition: number): void {
     for (const { dependents } of this.#files.all) dependents.delete(log)
@@ -173,13 +179,13 @@ export class Journal implements PreallocationOwner {
   cancelFormerLog(topicId: string, partition: number): void {
     const key = `${topicId}-${partition}`
     if (!this.#forgotten.has(key)) return
-    if (this.#files.all.some((file) => file.isInUse)) this.#writer.writeTruncation(topicId, partition, 0)
+    if (this.#files.all.some((file) => file.isInUse)) runBlocking(this.#writer.writeTruncation(topicId, partition, 0))
     this.#forgotten.delete(key)
   }
 
   /** Cancels the log's entries from `offset` on, durably. Call it before the log is truncated. Throws DiskError. */
-  truncate(log: JournaledLog, topicId: string, partition: number, offset: number): void {
-    if (this.#files.all.some((file) => file.isInUse)) this.#writer.writeTruncation(topicId, partition, offset)
+  *truncate(log: JournaledLog, topicId: string, partition: number, offset: number): Coroutine {
+    if (this.#files.all.some((file) => file.isInUse)) yield* this.#writer.writeTruncation(topicId, partition, offset)
     for (const { dependents } of this.#files.all) {
       const end = dependents.get(log)
       if (end !== undefined) dependents.set(log, Math.min(end, offset))

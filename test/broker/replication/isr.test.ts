@@ -39,7 +39,7 @@ t.test('KIP-841, KIP-903: neither a fenced broker nor a replaced process joins',
   t.strictSame([isr.accepts(3, EPOCH - 1n), isr.accepts(3, EPOCH), isr.accepts(4, EPOCH)], [false, true, false])
 })
 
-t.test('KIP-497: a lagging follower is waited for until its removal is accepted', async (t) => {
+t.test('KIP-497: a lagging follower is waited for until its removal is in the metadata', async (t) => {
   const isr = new Isr(1, state([1, 2, 3]), 0, 0)
   isr.onFetch(from(3, 2), 10, 0, 0, eligible)
   isr.onFetch(from(2, 10), 10, 0, 900, eligible)
@@ -47,7 +47,9 @@ t.test('KIP-497: a lagging follower is waited for until its removal is accepted'
   t.strictSame(proposed(isr), [1, 2])
   t.equal(isr.replicatedOffset(10, 1), 2)
   isr.onAccepted(isr.proposal!, [1, 2], 1)
-  t.equal(isr.replicatedOffset(10, 1), 10)
+  t.equal(isr.replicatedOffset(10, 1), 2, 'the controller may have had a higher min ISR, and counts 3 as eligible')
+  isr.update(state([1, 2], 1), 10, 1001)
+  t.strictSame([isr.replicatedOffset(10, 1), isr.replicatedOffset(10, 3)], [10, -1])
   isr.update(state([1, 2, 3], 0), 10, 1001)
   t.strictSame(isr.members, [1, 2], 'older metadata changes nothing')
 })

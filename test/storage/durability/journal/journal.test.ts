@@ -365,3 +365,20 @@ t.test('another broker has appended to the log and deleted those records: its hi
   epochs.close()
   t.match(open(node).log(0), { logStartOffset: 3, logEndOffset: 3 })
 })
+
+t.test("a follower's records are replayed across the gaps of a compacted log", async (t) => {
+  const { simulation, node, logs } = await setUp(6, 1)
+  const at = (offset: number) => {
+    const batch = record(`at ${offset}`)
+    viewOf(batch).setBigInt64(0, BigInt(offset))
+    viewOf(batch).setInt32(12, 1)
+    return batch
+  }
+  logs[0]!.appendAsFollower(Buffer.concat([at(2), at(7)]))
+  logs[0]!.requestSync()
+  await simulation.run(10)
+  append(logs[0]!, 'last')
+  await simulation.run(10)
+  losePower(node)
+  t.strictSame(valuesOf(open(node).log(0)), ['first', 'second', 'at 2', 'at 7', 'last'])
+})
