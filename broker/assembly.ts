@@ -9,6 +9,7 @@ import type { Address } from '../host/network.ts'
 import { LogCleaner } from '../storage/cleaner/log-cleaner.ts'
 import { createStorageEnvironment } from '../storage/environment.ts'
 import { NO_AUDIT } from './audit/audit.ts'
+import { Catalog } from './catalog/catalog.ts'
 import { BrokerConfig } from './config/broker-config.ts'
 import { cleanerSettings } from './config/cleaner-settings.ts'
 import { isBrokerOnly } from './config/controllers.ts'
@@ -21,10 +22,12 @@ import { Startup } from './control-plane/startup.ts'
 import { createCoordinators } from './coordinator/coordinators.ts'
 import type { CreateTopics } from './coordinator/runtime/internal-topic.ts'
 import { Dispatch } from './dispatch.ts'
+import { Encryption } from './encryption/encryption.ts'
+import { MasterKey } from './encryption/master-key.ts'
 import { FetchService } from './fetch/fetch-service.ts'
 import { FetchSessions } from './fetch/fetch-sessions.ts'
 import { servedApis } from './handlers/handler.ts'
-import { controllerHandlers, handlers } from './handlers/table.ts'
+import { controllerHandlers, handlers, privateHandlers } from './handlers/table.ts'
 import { OperatorHttp } from './http/operator-http.ts'
 import { openLogDirs } from './log-dirs/open-log-dirs.ts'
 import { RequestMetrics } from './metrics/request-metrics.ts'
@@ -36,6 +39,7 @@ import { SECURITY_PROTOCOLS } from './network/security-protocol.ts'
 import { Server } from './network/server.ts'
 import { requestMemory, serverLimits } from './network/server-limits.ts'
 import type { PeerSecurity } from './peers/peer-security.ts'
+import { PrivateCalls } from './peers/private-calls.ts'
 import { Router } from './peers/router.ts'
 import { ValidationQueue } from './produce/validation-queue.ts'
 import { Quotas } from './quotas/quotas.ts'
@@ -68,6 +72,8 @@ export interface BrokerFacts {
   readonly listeners: readonly OpenListener[]
   readonly httpListeners: readonly Address[]
   readonly logDirs: readonly string[]
+  /** @internal For tests. Left out of the published types, which would otherwise include the whole broker. */
+  readonly services?: Services
   /** Resolves if the broker has to be stopped, with the reason. */
   readonly failure: Promise<Error>
 }
@@ -93,9 +99,10 @@ export async function assemble(
   ports.controller?.serve(new Dispatch(controlServices, controllerHandlers))
   if (isControllerOnly(base)) return asController(base, storage, ports, control)
   await register(storage, control, data)
+  const cataloged = createCatalog(base, storage, control, data)
   await startReplicas(storage, control, data)
   const cleaner = startCleaner(base, storage)
-  const services = createServices(base, controlServices, data)
+  const services = createServices(base, controlServices, data, cataloged)
   serve(base, ports, services)
   await control.unfence()
   const servers = ports.controller === null ? [ports.clients] : [ports.clients, ports.controller]
@@ -109,6 +116,7 @@ export async function assemble(
     listeners: ports.listeners,
     httpListeners,
     logDirs,
+    services,
     failure: control.failure,
   }
 }
@@ -118,6 +126,7 @@ type Storage = ReturnType<typeof openStorage>
 type Ports = Awaited<ReturnType<typeof takePorts>>
 type Control = ControlPlane
 type Data = ReturnType<typeof createReplicas>
+type Cataloged = ReturnType<typeof createCatalog>
 
 /** What every step is given. */
 function createBase(
@@ -146,6 +155,8 @@ function createBase(
     },
     shutdownHooks,
     startup: new Startup(host, signal),
+    /** Before anything is written: a key file that cannot be used stops the start. */
+    masterKey: new MasterKey(host, config),
     listeners,
     peerSecurity: (_listener: string): PeerSecurity => ({}),
   }
@@ -332,6 +343,20 @@ async function asController({ nodeId }: Base, { clusterId }: Storage, ports: Por
   return { clusterId, nodeId, listeners, httpListeners: [], logDirs: [], failure }
 }
 
+/** The catalog and the keys in it, both idle until their first use. Needs a current image; logs need the ciphers. */
+function createCatalog(base: Base, { environment }: Storage, { channel, metadata }: Control, data: Data) {
+  const { config, hostOf, masterKey: master, shutdownHooks } = base
+  const { replicas, router, createTopics } = data
+  const calls = new PrivateCalls({ router, metadata, listener: base.listeners.interBroker })
+  const catalog = new Catalog({ host: hostOf('catalog'), config, metadata, replicas, calls, createTopics })
+  shutdownHooks.push(() => catalog.close())
+  const host = hostOf('encryption')
+  const encryption = new Encryption({ host, config, metadata, controller: channel, catalog, calls, master })
+  shutdownHooks.push(() => encryption.stop())
+  environment.ciphers = encryption
+  return { privateCalls: calls, catalog, encryption }
+}
+
 /** Registers with the controller. At a stop, the controlled shutdown runs while the replicas still work. */
 async function register(storage: Storage, control: Control, { replicas }: Data) {
   const { lifecycle } = control
@@ -361,7 +386,7 @@ function startCleaner({ config, hostOf, shutdownHooks }: Base, { environment, di
 }
 
 /** What handlers reach. */
-function createServices(base: Base, controlServices: ControlServices, data: Data): Services {
+function createServices(base: Base, controlServices: ControlServices, data: Data, cataloged: Cataloged): Services {
   const { host, config, hostOf, shutdownHooks } = base
   const { metadata } = controlServices
   const { replicas, router, coordinators, createTopics } = data
@@ -374,6 +399,7 @@ function createServices(base: Base, controlServices: ControlServices, data: Data
     config,
     metadata,
     shareState,
+    encryption: cataloged.encryption,
     createTopics,
   })
   const followerMemory = new MemoryBudget(FOLLOWER_FETCH_MEMORY)
@@ -385,6 +411,7 @@ function createServices(base: Base, controlServices: ControlServices, data: Data
     fetches: new FetchService({ clock: host.clock, replicas, metadata, consumerMemory, followerMemory }),
     fetchSessions: new FetchSessions(config.get('max.incremental.fetch.session.cache.slots'), host.clock, host.random),
     ...coordinators,
+    ...cataloged,
     shares,
     servedApis: servedApis(handlers),
   }
@@ -392,7 +419,7 @@ function createServices(base: Base, controlServices: ControlServices, data: Data
 
 /** The listeners open last and close first, so that no request meets a part that is stopping. */
 function serve({ shutdownHooks }: Base, { clients }: Ports, services: Services): void {
-  clients.serve(new Dispatch(services, handlers))
+  clients.serve(new Dispatch(services, [...handlers, ...privateHandlers]))
   shutdownHooks.push(() => clients.close())
 }
 

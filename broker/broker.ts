@@ -4,6 +4,7 @@
 
 import type { Host } from '../host/host.ts'
 import type { Address } from '../host/network.ts'
+import { KeyUnavailable } from '../storage/log-cipher.ts'
 import { assemble, type BrokerFacts, type OpenListener, type ShutdownHook } from './assembly.ts'
 import { checkProperties } from './config/properties.ts'
 import { embedded } from './embedded.ts'
@@ -45,7 +46,7 @@ export class Broker implements AsyncDisposable {
       return new Broker(isInMemory ? { ...facts, logDirs: [] } : facts, host, shutdownHooks)
     } catch (error) {
       await shutDown(host, shutdownHooks)
-      throw error instanceof ListenerError || error instanceof RegistrationError
+      throw error instanceof ListenerError || error instanceof RegistrationError || error instanceof KeyUnavailable
         ? new ConfigError(error.message)
         : error
     }

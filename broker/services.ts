@@ -5,6 +5,7 @@ import type { Loggers, NamedLogger } from '../host/logging/loggers.ts'
 import type { ApiName } from '../protocol/apis.ts'
 import type { UnwrittenMemory } from '../storage/durability/commit/write-coalescer.ts'
 import type { Audit } from './audit/audit.ts'
+import type { Catalog } from './catalog/catalog.ts'
 import type { BrokerConfig } from './config/broker-config.ts'
 import type { Controller } from './controller/controller.ts'
 import type { GroupCoordinator } from './coordinator/group/group-coordinator.ts'
@@ -15,12 +16,14 @@ import type { MarkerWriter } from './coordinator/transaction/marker-writer.ts'
 import type { ProducerIds } from './coordinator/transaction/producer-ids.ts'
 import type { TransactionCoordinator } from './coordinator/transaction/transaction-coordinator.ts'
 import type { TransactionVerifier } from './coordinator/transaction/verifier.ts'
+import type { Encryption } from './encryption/encryption.ts'
 import type { FetchMemory } from './fetch/delayed-fetch.ts'
 import type { FetchService } from './fetch/fetch-service.ts'
 import type { FetchSessions } from './fetch/fetch-sessions.ts'
 import type { ControllerChannel } from './metadata/controller-channel.ts'
 import type { MetadataLoader } from './metadata/loader.ts'
 import type { RequestMetrics } from './metrics/request-metrics.ts'
+import type { PrivateCalls } from './peers/private-calls.ts'
 import type { Router } from './peers/router.ts'
 import type { ValidationQueue } from './produce/validation-queue.ts'
 import type { Quotas } from './quotas/quotas.ts'
@@ -51,7 +54,10 @@ export interface Services {
   readonly activeController: () => Controller | null
   readonly metadata: MetadataLoader
   readonly router: Router
+  readonly privateCalls: PrivateCalls
   readonly replicas: ReplicaManager
+  readonly catalog: Catalog
+  readonly encryption: Encryption
   readonly validations: ValidationQueue
   readonly fetches: FetchService
   readonly fetchSessions: FetchSessions

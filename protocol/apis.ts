@@ -15,6 +15,7 @@ import {
 } from './messages/cluster/controller-registration.ts'
 import { DescribeClusterRequest, DescribeClusterResponse } from './messages/cluster/describe-cluster.ts'
 import { EnvelopeRequest, EnvelopeResponse } from './messages/cluster/envelope.ts'
+import { MilenaCallRequest, MilenaCallResponse } from './messages/cluster/milena-call.ts'
 import { UnregisterBrokerRequest, UnregisterBrokerResponse } from './messages/cluster/unregister-broker.ts'
 import { UnregisterControllerRequest, UnregisterControllerResponse } from './messages/cluster/unregister-controller.ts'
 import { UpdateFeaturesRequest, UpdateFeaturesResponse } from './messages/cluster/update-features.ts'
@@ -236,7 +237,7 @@ function api<Request extends Fields, Response extends Fields>(
 }
 
 /** In the order of their keys. */
-export const apis = {
+const kafkaApis = {
   Produce: api(ProduceRequest, ProduceResponse, BROKER),
   Fetch: api(FetchRequest, FetchResponse, BOTH),
   ListOffsets: api(ListOffsetsRequest, ListOffsetsResponse, BROKER),
@@ -349,6 +350,13 @@ export const apis = {
     BROKER,
   ),
   UnregisterController: api(UnregisterControllerRequest, UnregisterControllerResponse, BOTH, { forwardable: true }),
+}
+
+const MilenaCall = api(MilenaCallRequest, MilenaCallResponse, BROKER, { clusterAction: true })
+
+/** Milena's private API is not enumerable, so that whatever lists the APIs lists Kafka's. */
+export const apis = Object.defineProperty(kafkaApis, 'MilenaCall', { value: MilenaCall }) as typeof kafkaApis & {
+  readonly MilenaCall: typeof MilenaCall
 }
 
 export type Apis = typeof apis

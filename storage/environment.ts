@@ -9,6 +9,7 @@ import { DiskSpace } from './limits/disk-space.ts'
 import { FileRemovals } from './limits/file-removal.ts'
 import { IndexMemory } from './limits/index-memory.ts'
 import { OpenFiles } from './limits/open-files.ts'
+import type { LogCiphers } from './log-cipher.ts'
 import { ReadPolicy } from './read/read-policy.ts'
 import { TailCache } from './read/tail-cache.ts'
 
@@ -66,6 +67,8 @@ export interface StorageEnvironment {
   readonly directorySyncs: DirectorySyncs
   readonly space: DiskSpace
   readonly removals: FileRemovals
+  /** Set before any log with encrypted batches is used; null where nothing is encrypted. */
+  ciphers: LogCiphers | null
   /** The directories of logs that are open, or that could not be closed cleanly. */
   readonly unclosed: Set<string>
 }
@@ -92,6 +95,7 @@ export function createStorageEnvironment(
     directorySyncs: new DirectorySyncs(host.disk),
     space: new DiskSpace(host),
     removals: new FileRemovals(host),
+    ciphers: null,
     unclosed: new Set(),
   }
 }

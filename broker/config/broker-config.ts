@@ -7,6 +7,7 @@
 
 import type { LogConfig } from '../../storage/log/log-config.ts'
 import { ConfigsImage, RESOURCE } from '../metadata/image.ts'
+import { CATALOG_TOPIC } from '../metadata/internal-topics.ts'
 import {
   type BrokerConfigName,
   type BrokerConfigValue,
@@ -147,6 +148,8 @@ export class BrokerConfig {
     let config = this.#logConfigs.get(topic)
     if (config === undefined) {
       config = this.#logConfigOf(own)
+      // Kafka's controllers cannot store this setting, and a lost catalog entry may be the key to other data.
+      if (topic === CATALOG_TOPIC) config = { ...config, flushOnAcksAll: true }
       this.#logConfigs.set(topic, config)
     }
     return config

@@ -24,6 +24,8 @@ export const LOGGERS = {
   /** Logs, their recovery, their directories. */
   storage: 'org.apache.kafka.storage.internals.log.LogManager',
   cleaner: 'org.apache.kafka.storage.internals.log.LogCleaner',
+  catalog: 'milena.catalog',
+  encryption: 'milena.encryption',
   http: 'milena.http',
 } as const
 

@@ -100,6 +100,19 @@ export const topicConfigs = {
     values: ['CreateTime', 'LogAppendTime'],
     doc: 'Whether a record carries the time it was created or the time it was appended.',
   }),
+  'milena.encryption.enable': boolean(false, {
+    server: 'milena.encryption.enable',
+    doc: 'Whether new records are encrypted on disk. Once a topic has a data key, it stays encrypted.',
+  }),
+  'milena.encryption.key.rotation.ms': long(7_776_000_000, {
+    server: 'milena.encryption.key.rotation.ms',
+    min: 3_600_000,
+    doc: 'Age at which the topic gets a new data key.',
+  }),
+  'milena.encryption.key.version': int(1, {
+    min: 1,
+    doc: 'Lowest version of the data key for new records; raise it to rotate the key at once.',
+  }),
   'milena.flush.on.acks.all': boolean(true, {
     server: 'milena.flush.on.acks.all',
     doc: 'Whether acks=all waits for the fsync on every in-sync replica; false trusts the page cache, as Kafka does.',

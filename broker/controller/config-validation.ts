@@ -7,6 +7,7 @@ import { clientMetricsConfigs } from '../config/client-metrics-configs.ts'
 import { type ConfigTable, configFault, splitList } from '../config/config-row.ts'
 import { groupConfigs } from '../config/group-configs.ts'
 import { topicConfigRow } from '../config/log-configs.ts'
+import { mayBeEncrypted } from '../metadata/encrypted-topics.ts'
 import { RESOURCE } from '../metadata/image.ts'
 import { Matcher } from '../telemetry/matcher.ts'
 import { parsePattern } from '../telemetry/subscription.ts'
@@ -42,7 +43,7 @@ function topicResourceError(state: ControllerState, name: string, values: Values
   return topicConfigError(state, name, values)
 }
 
-export function topicConfigError(state: ControllerState, _topic: string, values: Values): ApiError | null {
+export function topicConfigError(state: ControllerState, topic: string, values: Values): ApiError | null {
   const nulls = [...values].filter(([, value]) => value === null).map(([name]) => name)
   const invalid = (message: string) => apiError(ErrorCode.INVALID_CONFIG, message)
   if (nulls.length > 0) return nullConfigs(nulls)
@@ -60,6 +61,14 @@ export function topicConfigError(state: ControllerState, _topic: string, values:
     const conflict = `min.compaction.lag.ms (${least}) > max.compaction.lag.ms (${most})`
     const message = `conflict topic config setting ${conflict}`
     return invalid(message)
+  }
+  if (own.has('milena.encryption.enable') && config['milena.encryption.enable']) {
+    const sources = ['milena.encryption.key.file', 'milena.encryption.transit.url'] as const
+    if (!mayBeEncrypted(topic)) return invalid('An internal topic cannot be encrypted.')
+    const isBroker = state.config.get('process.roles')?.includes('broker')
+    if (isBroker && sources.every((name) => state.config.get(name) === null)) {
+      return invalid(`milena.encryption.enable needs a master key: set ${sources.join(' or ')} on every node.`)
+    }
   }
   if (config['remote.storage.enable']) {
     return invalid(

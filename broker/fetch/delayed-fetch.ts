@@ -226,7 +226,8 @@ export class DelayedFetch extends Deadline {
       const maxSize = Math.min(target.maxSize - target.recordsSize, Math.max(0, budget))
       this.#isReading = true
       this.#isAsync = false
-      partition.log.readToSend(this.#nextOffset, maxSize, end, isFirst, this.#onRead)
+      if (reader === 'follower') partition.log.readStoredToSend(this.#nextOffset, maxSize, end, isFirst, this.#onRead)
+      else partition.log.readToSend(this.#nextOffset, maxSize, end, isFirst, this.#onRead)
       this.#isAsync = this.#isReading
       if (this.#isAsync) {
         this.#hasYielded = true

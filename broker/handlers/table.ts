@@ -17,6 +17,7 @@ import * as topicGuards from './authorization/topics.ts'
 import * as transactionGuards from './authorization/transactions.ts'
 import { apiVersions } from './cluster/api-versions.ts'
 import { describeCluster } from './cluster/describe-cluster.ts'
+import { milenaCall, milenaCallError } from './cluster/milena-call.ts'
 import { addRaftVoter, describeQuorum, removeRaftVoter, unregisterController } from './cluster/quorum.ts'
 import { unregisterBroker } from './cluster/unregister-broker.ts'
 import { updateFeatures } from './cluster/update-features.ts'
@@ -179,6 +180,11 @@ export const handlers: readonly HandlerRow[] = [
   authorized(txnOffsetCommit, offsetGuards.txnOffsetCommit),
   authorized(describeTransactions, transactionGuards.describeTransactions),
   authorized(listTransactions, transactionGuards.listTransactions),
+]
+
+/** Served on the brokers' listeners beside `handlers`, but neither advertised nor documented as a Kafka API. */
+export const privateHandlers: readonly HandlerRow[] = [
+  { ...authorized(milenaCall, onCluster('clusterAction', milenaCallError)), isExemptFromQuotas: true },
 ]
 
 /** What other brokers need of the controller. */

@@ -145,7 +145,7 @@ export class ReplicaMove implements LogListener {
     let isOvertaken = false
     if (logStartOffset < writtenEndOffset) {
       await new Promise<void>((resolve) => {
-        log.read(logStartOffset, 0, writtenEndOffset, true, (errorCode, slices, _size, nextOffset) => {
+        log.readStored(logStartOffset, 0, writtenEndOffset, true, (errorCode, slices, _size, nextOffset) => {
           const found = slices.length === 0 ? null : firstOffset(slices[0]!)
           isOvertaken = nextOffset === STALE_READ
           if (found !== null) first = found
@@ -176,7 +176,7 @@ export class ReplicaMove implements LogListener {
     const { pieceSize } = this.#pace
     this.#pace.copied(pieceSize)
     await new Promise<void>((resolve) => {
-      log.read(from, pieceSize, log.writtenEndOffset, true, (errorCode, slices, size) => {
+      log.readStored(from, pieceSize, log.writtenEndOffset, true, (errorCode, slices, size) => {
         if (errorCode !== ErrorCode.NONE) failure = `the read failed with error ${errorCode}`
         else failure = this.#append(slices)
         copiedSize = size

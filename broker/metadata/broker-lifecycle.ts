@@ -10,7 +10,7 @@ import { randomUuid } from '../../host/random/random-uuid.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { type ControllerChannel, ControllerUnavailable, NotCommitted } from './controller-channel.ts'
-import { CORDONED_METADATA_VERSION, DIRECTORIES_METADATA_VERSION, FEATURES } from './features.ts'
+import { CORDONED_METADATA_VERSION, DIRECTORIES_METADATA_VERSION, FEATURES, MILENA_FEATURE } from './features.ts'
 import type { EndPoint, MetadataImage } from './image.ts'
 import type { MetadataLoader } from './loader.ts'
 import { OutageLog } from './outage-log.ts'
@@ -196,7 +196,11 @@ export class BrokerLifecycle {
       clusterId,
       incarnationId: this.incarnationId,
       listeners: endPoints.map((endPoint) => ({ ...endPoint })),
-      features: FEATURES.map(({ name, min, max }) => ({ name, minSupportedVersion: min, maxSupportedVersion: max })),
+      features: [...FEATURES, MILENA_FEATURE].map(({ name, min, max }) => ({
+        name,
+        minSupportedVersion: min,
+        maxSupportedVersion: max,
+      })),
       rack,
       isMigratingZkBroker: false,
       logDirs: logDirs.filter((id) => !offlineLogDirs().includes(id)),

@@ -35,6 +35,8 @@ export interface SendOptions {
   /** The highest version that both nodes have is used, within these bounds. */
   readonly minVersion?: number
   readonly maxVersion?: number
+  /** Requests of one lane share the limit on requests in flight. The default is the API's name. */
+  readonly lane?: string
 }
 
 /** The requests of one API. */
@@ -58,7 +60,7 @@ export class PeerClient {
   readonly #host: PeerHost
   readonly #clientId: string
   readonly #security: PeerSecurity
-  readonly #lanes = new Map<ApiName, Lane>()
+  readonly #lanes = new Map<string, Lane>()
   readonly #attempts = new Set<Attempt>()
   #idle: PeerConnection[] = []
   /** After a failed connection attempt, requests that need a new connection fail at once until then. */
@@ -115,8 +117,8 @@ export class PeerClient {
     slabs: SlabPool | null,
   ): Promise<Received<Name>> {
     if (this.#isClosed) return Promise.reject(this.#error('unreachable', 'the client was closed'))
-    const lane = this.#lanes.get(name) ?? { inFlight: 0, queued: new Set() }
-    this.#lanes.set(name, lane)
+    const lane = this.#lanes.get(options.lane ?? name) ?? { inFlight: 0, queued: new Set() }
+    this.#lanes.set(options.lane ?? name, lane)
     if (lane.queued.size >= MAX_QUEUED_PER_API) {
       return Promise.reject(this.#error('overloaded', `${MAX_QUEUED_PER_API} ${name} requests are queued`))
     }
@@ -223,6 +225,8 @@ export class PeerClient {
   }
 
   #version({ versions }: PeerConnection, api: Api, { minVersion = 0, maxVersion = api.maxVersion }: SendOptions) {
+    // No broker lists this API. A Kafka closes the connection when it gets it.
+    if (api.key === apis.MilenaCall.key) return api.maxVersion
     const theirs = versions.get(api.key)
     const ours = api.latestVersionUnstable ? api.maxVersion - 1 : api.maxVersion
     const version = Math.min(ours, maxVersion, theirs?.maxVersion ?? -1)

@@ -5,7 +5,8 @@
 //   batch 2   large: in the thread pool ────┐       append
 //   batch 3   small: validated at once              append
 //
-// Small batches are validated at once, unless their request has already used up its turn: then in slices.
+// Small batches are validated at once, unless their request has already used up its turn: then in slices. A batch for
+// an encrypted topic also waits here while the topic's keys are loaded.
 
 import type { Host } from '../../host/host.ts'
 import { release, retain } from '../../host/memory/slab.ts'
@@ -16,6 +17,7 @@ import type { UnwrittenMemory } from '../../storage/durability/commit/write-coal
 import { appendError } from '../../storage/log/append-result.ts'
 import { type Acceptance, acceptIfSmall, acceptInPool, acceptProduced } from '../../storage/log/append-validator.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
+import { whenKeysLoaded } from '../../storage/log-cipher.ts'
 import type { Partition } from '../replication/partition.ts'
 
 type Append = (acceptance: Acceptance) => void
@@ -42,17 +44,21 @@ export class ValidationQueue {
 
   /** False if an uncompressed batch can go straight to the log: it stays as it is, and nothing is ahead of it. */
   mayConcern(partition: Partition): boolean {
-    return partition.log.config.compressionType !== 'producer' || (this.#last.size > 0 && this.#last.has(partition))
+    const { config, cipher } = partition.log
+    if (config.compressionType !== 'producer' || cipher?.isLoading) return true
+    return this.#last.size > 0 && this.#last.has(partition)
   }
 
   /** Returns the result of the validation if the batch need not wait. Otherwise null, and `append` is called later. */
   accept(partition: Partition, batch: Uint8Array, isOverdue: boolean, append: Append): Acceptance | null {
-    const { config } = partition.log
+    const { config, cipher } = partition.log
+    const needsKeys = cipher?.isLoading === true
     const now = this.#host.clock.now()
     const before = this.#last.get(partition)
     const known = isOverdue ? null : acceptIfSmall(batch, viewOf(batch), config, now)
-    if (known !== null && before === undefined) return known
+    if (known !== null && before === undefined && !needsKeys) return known
     const validate = async (): Promise<Acceptance> => {
+      if (needsKeys) await whenKeysLoaded(partition.log)
       const small = isOverdue ? await this.#inSlice(() => acceptIfSmall(batch, viewOf(batch), config, now)) : known
       return small ?? (await this.#inPool(batch, config, now))
     }

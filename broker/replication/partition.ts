@@ -22,12 +22,13 @@ import { type PartitionWatcher, Watchers } from './watchers.ts'
 export const NO_LEADER_EPOCH = -1
 
 type Offsets = 'logStartOffset' | 'lastStableOffset' | 'highWatermark' | 'writtenEndOffset' | 'logEndOffset'
+type Copies = 'readStored' | 'readStoredToSend'
 type Reads = 'read' | 'readToSend' | 'abortedTransactions' | 'offsetForTimestamp' | 'offsetOfMaxTimestamp'
 type Epochs = 'endOffsetForEpoch' | 'epochForOffset'
-type Facts = 'directory' | 'config' | 'size' | 'segments' | 'isOffline' | 'producers'
+type Facts = 'directory' | 'config' | 'size' | 'segments' | 'isOffline' | 'producers' | 'cipher'
 
 /** A log without the means to append, truncate or move an offset. */
-export type ReadableLog = Readonly<Pick<Log, Offsets | Reads | Epochs | Facts>>
+export type ReadableLog = Readonly<Pick<Log, Offsets | Reads | Copies | Epochs | Facts>>
 
 /** The state that a Partition shares with its role, and with nobody else. */
 class LocalReplica implements Replica {

@@ -44,6 +44,8 @@ export interface DeadLetterDependencies {
   readonly maxMessageBytes: (topic: string) => number
   /** Resolves to an error code once the batch is committed or has failed, wherever the partition is led. */
   readonly produce: (topic: string, index: number, batch: Uint8Array) => Promise<number>
+  /** Resolves once the partition's leader encrypts, if the source topic is encrypted. */
+  readonly inheritEncryption: (source: string, topic: string, index: number) => Promise<void>
   readonly createTopics: (request: RequestOf<'CreateTopics'>) => Promise<ResponseInputOf<'CreateTopics'>>
 }
 
@@ -81,6 +83,7 @@ export class DeadLetters {
       try {
         checkSettings(settings)
         const target = await this.#target(settings.topic, partition.index)
+        await this.#dependencies.inheritEncryption(partition.topic, target.topic, target.index)
         next = await this.#append(letters, from, settings.copiesRecords ? sources : null, target, settings)
         pauseMs = FIRST_PAUSE_MS
       } catch (error) {

@@ -4,6 +4,7 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import type { CreateTopics } from '../coordinator/runtime/internal-topic.ts'
 import type { ShareStateClient } from '../coordinator/share/share-state-client.ts'
 import { owningGroup } from '../coordinator/share/subscribers.ts'
+import type { Encryption } from '../encryption/encryption.ts'
 import { RESOURCE } from '../metadata/image.ts'
 import { type ProduceRoute, produceToLeader } from '../produce/produce-to-leader.ts'
 import { DeadLetters } from './dead-letters.ts'
@@ -13,6 +14,7 @@ import { SharePartitions } from './share-partitions.ts'
 export interface ShareDependencies extends ProduceRoute {
   readonly config: BrokerConfig
   readonly shareState: ShareStateClient
+  readonly encryption: Pick<Encryption, 'inherit'>
   readonly createTopics: CreateTopics
 }
 
@@ -64,6 +66,7 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
     partitionCount: (topic) => metadata.image.topics.byName(topic)?.partitions.length ?? 0,
     maxMessageBytes: (topic) => config.logConfigFor(topic).maxMessageBytes,
     produce: (topic, index, batch) => produceToLeader(dependencies, topic, index, batch),
+    inheritEncryption: (source, topic, index) => dependencies.encryption.inherit(source, topic, index),
     createTopics,
   })
   return new SharePartitions({

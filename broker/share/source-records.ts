@@ -52,6 +52,9 @@ export class SourceRecords {
       log.read(from, READ_SIZE, log.highWatermark, true, (errorCode, slices, _size, nextOffset) => {
         isOvertaken = nextOffset === STALE_READ
         try {
+          if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR && log.cipher !== null) {
+            throw new Error('the encrypted source records cannot be read')
+          }
           resolve(errorCode === ErrorCode.NONE ? this.#collect(slices, from) : from)
         } catch (error) {
           // A codec's package may fail to load, and nothing catches what this callback throws.

@@ -12,6 +12,7 @@ import { crc32c } from './crc32c.ts'
 import { getInt64, setInt64 } from './int64.ts'
 import * as at from './layout.ts'
 import { CODECS, type Codec } from './layout.ts'
+import { isSealed } from './sealed.ts'
 
 const MAX_INT64 = 2n ** 63n - 1n
 
@@ -187,6 +188,7 @@ export const BATCH_FAULTS = {
   count: { kind: 'invalid', text: 'the record count does not match the offsets' },
   baseOffset: { kind: 'invalid', text: 'the base offset of a produced batch must be 0' },
   control: { kind: 'invalid', text: 'clients may not write control records' },
+  sealed: { kind: 'invalid', text: 'clients may not write sealed batches' },
   sequence: { kind: 'invalid', text: 'a batch with a producer id needs a base sequence of at least 0' },
   producer: { kind: 'invalid', text: 'a transactional batch needs a producer id' },
   epoch: { kind: 'epoch', text: 'there is no producer epoch below -1' },
@@ -242,6 +244,7 @@ export function producedBatchFault(
   const count = batchRecordCount(view, position)
   if (count !== batchLastOffsetDelta(view, position) + 1 || count > mostRecords(view, position)) return 'count'
   if (isControl(view, position)) return 'control'
+  if (isSealed(view, position)) return 'sealed'
   if (hasProducerId(view, position)) {
     if (batchBaseSequence(view, position) < 0) return 'sequence'
     if (batchProducerEpoch(view, position) < -1) return 'epoch'

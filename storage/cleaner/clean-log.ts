@@ -15,6 +15,7 @@ import { type Filtered, filterBatch, type WalkedRecord, walkBatch } from '../../
 import type { Codec } from '../../protocol/records/layout.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { CLEANED_SUFFIX, LOG_SUFFIX } from '../file-names.ts'
+import { type BatchAt, inClear, sealedCopy, whenKeysLoaded } from '../log-cipher.ts'
 import { type ProducerKey, producerKey } from '../producers/producer-entry.ts'
 import type { LastRecord } from '../producers/producer-state.ts'
 import type { Segment } from '../segment/segment.ts'
@@ -23,7 +24,7 @@ import { abortedTransactions, segmentIndexFor } from '../segment/segment-search.
 import { StorageFault } from '../storage-fault.ts'
 import type { LogToClean } from './cleanable.ts'
 import { CleanedTransactions } from './cleaned-transactions.ts'
-import { type BatchAt, codecToSpare, hasRecords, underCodec } from './long-codecs.ts'
+import { codecToSpare, hasRecords, underCodec } from './long-codecs.ts'
 import { OffsetMap } from './offset-map.ts'
 import type { Pace } from './pace.ts'
 import { groupSegments } from './segment-groups.ts'
@@ -48,13 +49,14 @@ export interface CleanedLog {
   readonly recordsKept: number
 }
 
-/** Throws CleaningAborted, DiskError, and StorageFault for what cannot be cleaned: damage, or too small a map. */
+/** Throws CleaningAborted, DiskError, KeyUnavailable, and StorageFault for damage or too small a map. */
 export async function cleanLog(
   environment: StorageEnvironment,
   target: LogToClean,
   bounds: CleaningBounds,
   pace: Pace,
 ): Promise<CleanedLog> {
+  await whenKeysLoaded(target.log)
   const cleaning = new Cleaning(environment, target, bounds, pace)
   return await cleaning.run()
 }
@@ -138,7 +140,8 @@ class Cleaning {
           if (cursor.magic === 2 && batch.isControl(view, position)) {
             orFault(segment, () => transactions.onMarker(cursor.bytes, view, position))
           } else if ((cursor.magic < 2 || !transactions.onData(view, position)) && lastOffset >= firstDirtyOffset) {
-            const plain = codecToSpare(cursor) === null ? cursor : await this.#under('none', cursor, segment)
+            const clear = orFault(segment, () => inClear(log.cipher, cursor))
+            const plain = codecToSpare(clear) === null ? clear : await this.#under('none', clear, segment)
             isFull = !orFault(segment, () => walkBatch(plain.bytes, plain.view, plain.position, keep))
             if (isFull) return false
           }
@@ -254,8 +257,10 @@ class Cleaning {
     this.#areTombstonesDue = isModern ? isPastHorizon : source.maxTimestamp <= this.#now - this.#deleteRetentionMs
     const keepsEmpty = isModern && this.#keepsEmpty(view, position)
     if (this.#isDiscarded && !keepsEmpty) return 'nothing'
-    const codec = codecToSpare(cursor)
-    const plain = codec === null ? cursor : await this.#under('none', cursor, source)
+    const { log } = this.#target
+    const clear = orFault(source, () => inClear(log.cipher, cursor))
+    const codec = codecToSpare(clear)
+    const plain = codec === null ? clear : await this.#under('none', clear, source)
     const filtered = orFault(source, () =>
       filterBatch(plain.bytes, plain.view, plain.position, this.#keeps, {
         newDeleteHorizon: this.#newDeleteHorizon,
@@ -263,9 +268,11 @@ class Cleaning {
         keepsEmpty,
       }),
     )
-    if (codec === null || typeof filtered === 'string' || !hasRecords(filtered)) return filtered
-    const { bytes } = await this.#under(codec, { bytes: filtered, view: batch.viewOf(filtered), position: 0 }, source)
-    return bytes
+    if (typeof filtered === 'string' || !hasRecords(filtered)) return filtered
+    const rewritten = { bytes: filtered, view: batch.viewOf(filtered), position: 0 }
+    const { bytes } = codec === null ? rewritten : await this.#under(codec, rewritten, source)
+    const wasSealed = clear !== cursor
+    return wasSealed ? sealedCopy(log.cipher, bytes) : bytes
   }
 
   get #newDeleteHorizon(): number | null {

@@ -14,6 +14,7 @@ import type { Timer } from '../../host/host.ts'
 import { CodecUnavailable } from '../../protocol/records/errors.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import type { Log } from '../log/log.ts'
+import { KeyUnavailable } from '../log-cipher.ts'
 import { StorageFault } from '../storage-fault.ts'
 import { type CleanedLog, type CleaningBounds, cleanLog } from './clean-log.ts'
 import { cleanable, isDirtyEnough, type LogToClean } from './cleanable.ts'
@@ -167,16 +168,16 @@ export class LogCleaner {
     }
   }
 
-  /** An error that comes from neither a disk, a log nor a codec's package is a bug, and is rethrown. */
+  /** An error that comes from neither a disk, a log, a key nor a codec's package is a bug, and is rethrown. */
   #failed(log: Log, error: unknown): void {
     // A log that was deleted meanwhile has moved its files.
     if (error instanceof CleaningAborted || log.isEnding) return
-    const lacksCodec = error instanceof CodecUnavailable
-    if (!(error instanceof DiskError) && !(error instanceof StorageFault) && !lacksCodec) throw error
+    const lacksMeans = error instanceof CodecUnavailable || error instanceof KeyUnavailable
+    if (!(error instanceof DiskError) && !(error instanceof StorageFault) && !lacksMeans) throw error
     const { logger } = this.#environment.host
     const passes = error instanceof DiskError && (error.reason === 'full' || error.reason === 'exhausted')
     const isSwapping = log.segments.some(({ isTemporary }) => isTemporary)
-    if ((passes || lacksCodec) && !isSwapping) {
+    if ((passes || lacksMeans) && !isSwapping) {
       this.#postponed.add(log)
       logger.warn('compaction failed and will be retried', { log: log.directory, error: error.message })
       return

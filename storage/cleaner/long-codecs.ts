@@ -7,12 +7,7 @@ import { isForPool } from '../../protocol/records/compression.ts'
 import type { Codec } from '../../protocol/records/layout.ts'
 import { RECORDS } from '../../protocol/records/layout.ts'
 import { recompressBatch, recompressInPool } from '../../protocol/records/recompress.ts'
-
-export interface BatchAt {
-  readonly bytes: Uint8Array
-  readonly view: DataView
-  readonly position: number
-}
+import type { BatchAt } from '../log-cipher.ts'
 
 /** The codec to run in the thread pool; null if the batch can be decoded in place. */
 export function codecToSpare({ view, position }: BatchAt): Codec | null {

@@ -3,8 +3,12 @@
 // Source: UnifiedLog.append.
 
 import { DiskError } from '../../host/disk.ts'
+import { release } from '../../host/memory/slab.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as batch from '../../protocol/records/batch.ts'
+import { RECORDS } from '../../protocol/records/layout.ts'
+import { hasSealed, SEALED_OVERHEAD } from '../../protocol/records/sealed.ts'
+import type { LogCipher } from '../log-cipher.ts'
 import { assignOffsets, firstMaxTimestamp, followerOffsets, noteBatches } from './append-assign.ts'
 import { type AppendResult, appendError, appended } from './append-result.ts'
 import { type AppendOrigin, acceptProduced } from './append-validator.ts'
@@ -18,7 +22,8 @@ export function appendAsLeader(
 ): AppendResult {
   const { config } = log
   const now = log.environment.host.clock.now()
-  const rejection = log.gate.check()
+  const { cipher } = log
+  const rejection = log.gate.check() ?? (cipher && keyError(log, cipher, records))
   if (rejection !== null) {
     log.producers.refused(records)
     return rejection
@@ -33,7 +38,8 @@ export function appendAsLeader(
     const logAppendTimeMs = config.messageTimestampType === 'LogAppendTime' && origin !== 'controller' ? now : -1
     const baseOffset = log.local.logEndOffset
     const lastOffset = assignOffsets(bytes, view, baseOffset, leaderEpoch, logAppendTimeMs)
-    appendAssigned(log, bytes, view, baseOffset, lastOffset)
+    if (cipher === null || batch.isControl(view, 0)) appendAssigned(log, bytes, view, baseOffset, lastOffset)
+    else appendSealed(log, cipher, bytes, baseOffset, lastOffset)
     return appended(baseOffset, lastOffset, logAppendTimeMs, false)
   } catch (error) {
     return appendFailed(log, error)
@@ -46,6 +52,10 @@ export function appendAsFollower(log: LogState, records: Uint8Array): AppendResu
   const view = batch.viewOf(records)
   const result = followerOffsets(records, view, log.local.logEndOffset)
   if (result.errorCode !== ErrorCode.NONE || result.baseOffset < 0) return result
+  const { cipher } = log
+  const problem = cipher?.copyProblem ?? null
+  if (problem !== null) return encryptionError(log, problem)
+  if (cipher === null && hasSealed(view)) log.environment.ciphers?.onSealedCopied(log)
   try {
     // An epoch that this replica began as a leader, without appending, is not part of the leader's history.
     log.epochs.truncateFromEnd(log.local.logEndOffset)
@@ -54,6 +64,39 @@ export function appendAsFollower(log: LogState, records: Uint8Array): AppendResu
     return result
   } catch (error) {
     return appendFailed(log, error)
+  }
+}
+
+/** Transaction markers hold no user data. They stay in the clear, so that transactions end without a key. */
+function keyError(log: LogState, cipher: LogCipher, records: Uint8Array): AppendResult | null {
+  if (records.length >= RECORDS && batch.isControl(batch.viewOf(records), 0)) return null
+  const problem = cipher.appendProblem
+  if (problem === null) return null
+  void cipher.loadKeys()
+  return encryptionError(log, problem)
+}
+
+function encryptionError({ topic, partition }: LogState, problem: string): AppendResult {
+  return appendError(ErrorCode.KAFKA_STORAGE_ERROR, `encryption of ${topic}-${partition}: ${problem}`)
+}
+
+/** The segment, the journal and the tail cache get only the sealed copy. */
+function appendSealed(
+  log: LogState,
+  cipher: LogCipher,
+  clear: Uint8Array,
+  baseOffset: number,
+  lastOffset: number,
+): void {
+  if (batch.batchSize(batch.viewOf(clear), 0) !== clear.length) {
+    throw new Error(`assertion: several batches are appended at once to the encrypted ${log.local.directory}`)
+  }
+  const sealed = log.environment.host.slabs.cut(clear.length + SEALED_OVERHEAD)
+  try {
+    cipher.seal(clear, sealed)
+    appendAssigned(log, sealed, batch.viewOf(sealed), baseOffset, lastOffset)
+  } finally {
+    release(sealed)
   }
 }
 

@@ -19,6 +19,10 @@ export interface LogConfig {
   /** The topic's milena.flush.on.acks.all. */
   readonly flushOnAcksAll: boolean
   readonly indexIntervalBytes: number
+  /** What the config asks for. A topic that has keys is encrypted without it: see Log.cipher. */
+  readonly isEncrypted: boolean
+  readonly keyRotationMs: number
+  readonly minKeyVersion: number
   readonly localRetentionBytes: number
   readonly localRetentionMs: number
   readonly maxCompactionLagMs: number
@@ -60,6 +64,9 @@ export const defaultLogConfig: LogConfig = {
   flushMs: UNLIMITED,
   flushOnAcksAll: true,
   indexIntervalBytes: 4096,
+  isEncrypted: false,
+  keyRotationMs: 7_776_000_000,
+  minKeyVersion: 1,
   localRetentionBytes: -2,
   localRetentionMs: -2,
   maxCompactionLagMs: UNLIMITED,

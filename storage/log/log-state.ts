@@ -8,6 +8,7 @@ import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { parentOf } from '../file-names.ts'
 import { isNoSpace } from '../limits/disk-space.ts'
+import type { LogCipher } from '../log-cipher.ts'
 import { AppendGate, type GatedLog, isDiskFailure } from './append-gate.ts'
 import type { LeaderEpochCache } from './leader-epoch-cache.ts'
 import { LocalLog, type SyncOwner } from './local-log.ts'
@@ -59,6 +60,18 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
 
   get isOffline(): boolean {
     return this.gate.fault !== null
+  }
+
+  get topicId(): string | null {
+    return this.local.topicId
+  }
+
+  get partition(): number {
+    return this.local.partition
+  }
+
+  get cipher(): LogCipher | null {
+    return this.environment.ciphers?.of(this) ?? null
   }
 
   // Writes

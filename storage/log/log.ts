@@ -13,11 +13,13 @@
 
 import { type Coroutine, runBlocking, TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { parentOf } from '../file-names.ts'
+import type { LogCipher } from '../log-cipher.ts'
 import type { Segment } from '../segment/segment.ts'
 import { abortedTransactions } from '../segment/segment-search.ts'
 import type { AbortedTransaction } from '../segment/transaction-index.ts'
 import type { AppendResult } from './append-result.ts'
 import type { AppendOrigin } from './append-validator.ts'
+import { opening, withKeys } from './clear-read.ts'
 import type { LocalLog } from './local-log.ts'
 import { appendAsFollower, appendAsLeader, roll } from './log-append.ts'
 import { abandon, closeNow, finishClose, type PreparedClose, prepareClose } from './log-close.ts'
@@ -210,17 +212,35 @@ export class Log {
 
   // Reading
 
+  /** null for a log that is known not to be encrypted. */
+  get cipher(): LogCipher | null {
+    return this.#state.cipher
+  }
+
+  /** Batches as clients know them: sealed ones are opened. To copy a log, use `readStored`. */
   read(offset: number, maxSize: number, endOffset: number, minOneBatch: boolean, done: ReadDone): void {
-    readLog(this.#state.environment, this.#local, this.logStartOffset, offset, maxSize, endOffset, minOneBatch, done)
+    const onRead = this.cipher === null ? done : opening(this, this.#state.environment.host.slabs, done)
+    this.readStored(offset, maxSize, endOffset, minOneBatch, onRead)
   }
 
   /** As `read`, but `done` may receive parts of files instead of bytes. */
   readToSend(offset: number, maxSize: number, endOffset: number, minOneBatch: boolean, done: SendDone): void {
-    if (sendPart(this.#state.environment, this.#local, this.logStartOffset, offset, maxSize, endOffset, done)) return
-    this.read(offset, maxSize, endOffset, minOneBatch, done)
+    if (this.cipher === null) this.readStoredToSend(offset, maxSize, endOffset, minOneBatch, done)
+    else this.read(offset, maxSize, endOffset, minOneBatch, done)
   }
 
-  /** As `read`, but `done` is called before this returns. */
+  /** Batches as they are on disk, which needs no key. */
+  readStored(offset: number, maxSize: number, endOffset: number, minOneBatch: boolean, done: ReadDone): void {
+    readLog(this.#state.environment, this.#local, this.logStartOffset, offset, maxSize, endOffset, minOneBatch, done)
+  }
+
+  /** As `readStored`, but `done` may receive parts of files instead of bytes. */
+  readStoredToSend(offset: number, maxSize: number, endOffset: number, minOneBatch: boolean, done: SendDone): void {
+    if (sendPart(this.#state.environment, this.#local, this.logStartOffset, offset, maxSize, endOffset, done)) return
+    this.readStored(offset, maxSize, endOffset, minOneBatch, done)
+  }
+
+  /** As `readStored`, but `done` is called before this returns. */
   readSync(offset: number, maxSize: number, endOffset: number, minOneBatch: boolean, done: ReadDone): void {
     const { environment } = this.#state
     readLogSync(environment, this.#local, this.logStartOffset, offset, maxSize, endOffset, minOneBatch, done)
@@ -234,14 +254,15 @@ export class Log {
   /** The first written record with this timestamp or a later one, or null. Writes buffered appends first if it can. */
   async offsetForTimestamp(timestamp: number): Promise<OffsetAndTimestamp | null> {
     if (!this.#local.isWriting) this.#state.writeNow()
-    return await this.#state.environment.timeSearches.run(findByTimestamp(this, this.#local, timestamp))
+    const { timeSearches } = this.#state.environment
+    return await withKeys(this, () => timeSearches.run(findByTimestamp(this, this.#local, timestamp)))
   }
 
   /** The written record below `end` with the highest timestamp; null if none has a timestamp. */
   async offsetOfMaxTimestamp(end = this.logEndOffset): Promise<OffsetAndTimestamp | null> {
     if (!this.#local.isWriting) this.#state.writeNow()
-    const search = findMaxTimestamp(this, this.#local, Math.min(end, this.writtenEndOffset))
-    return await this.#state.environment.timeSearches.run(search)
+    const search = () => findMaxTimestamp(this, this.#local, Math.min(end, this.writtenEndOffset))
+    return await withKeys(this, () => this.#state.environment.timeSearches.run(search()))
   }
 
   // Truncation and retention

@@ -6,8 +6,10 @@
 import { DiskError } from '../../host/disk.ts'
 import { CANCELLED, type Coroutine } from '../../host/scheduling/coroutines.ts'
 import { batchLeaderEpoch, batchRecordCount } from '../../protocol/records/batch.ts'
+import { CorruptBatch } from '../../protocol/records/errors.ts'
 import { findRecord } from '../../protocol/records/record.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
+import { inClear, KeyUnavailable, type LogCipher } from '../log-cipher.ts'
 import { checkEntry } from '../segment/index-checks.ts'
 import type { Segment } from '../segment/segment.ts'
 import { latestBatch, SegmentScanner } from '../segment/segment-scanner.ts'
@@ -40,15 +42,17 @@ interface Sought {
   readonly entryTimestamp: number
   readonly logStartOffset: number
   readonly isWanted: IsWanted
+  readonly cipher: LogCipher | null
 }
 
 export interface SearchedLog {
   readonly directory: string
   readonly segments: readonly Segment[]
   readonly logStartOffset: number
+  readonly cipher: LogCipher | null
 }
 
-/** The first record with this timestamp or a later one. Throws DiskError, also when the log is closed meanwhile. */
+/** The first record with this timestamp or a later one. Throws KeyUnavailable; DiskError, also if the log closes. */
 export function findByTimestamp(log: SearchedLog, local: RepairedLog, timestamp: number): Coroutine<Found> {
   return search(log, function* (segments, logStartOffset): Attempt {
     const isWanted: IsWanted = (offset, time) => time >= timestamp && offset >= logStartOffset
@@ -56,7 +60,13 @@ export function findByTimestamp(log: SearchedLog, local: RepairedLog, timestamp:
       const segment = segments[index]!
       const found = yield* visit(
         segment,
-        findInSegment(local, segment, { timestamp, entryTimestamp: timestamp, logStartOffset, isWanted }),
+        findInSegment(local, segment, {
+          timestamp,
+          entryTimestamp: timestamp,
+          logStartOffset,
+          isWanted,
+          cipher: log.cipher,
+        }),
       )
       if (found !== null) return found
       summaryOf(segments).noteMaxTimestamp(index)
@@ -73,7 +83,7 @@ export function findMaxTimestamp(log: SearchedLog, local: RepairedLog, endOffset
     const next = (index: number) => summaryOf(segments).nextLatest(index, logStartOffset, endOffset)
     for (let index = 0; index < segments.length; index = next(index)) {
       const segment = segments[index]!
-      const maxTimestamp = yield* visit(segment, maxTimestampBetween(local, segment, logStartOffset, endOffset))
+      const maxTimestamp = yield* visit(segment, maxTimestampBetween(log, local, segment, logStartOffset, endOffset))
       if (maxTimestamp === CANCELLED) return CANCELLED
       summaryOf(segments).noteMaxTimestamp(index)
       if (maxTimestamp <= timestamp) continue
@@ -83,7 +93,7 @@ export function findMaxTimestamp(log: SearchedLog, local: RepairedLog, endOffset
     if (latest === null) return null
     const isWanted: IsWanted = (offset, time) => time === timestamp && offset >= logStartOffset
     // The batch with that timestamp comes after the index entries below it.
-    const sought = { timestamp, entryTimestamp: timestamp - 1, logStartOffset, isWanted }
+    const sought = { timestamp, entryTimestamp: timestamp - 1, logStartOffset, isWanted, cipher: log.cipher }
     return yield* visit(latest, findInSegment(local, latest, sought))
   })
 }
@@ -97,12 +107,20 @@ function* search(log: SearchedLog, attempt: (segments: readonly Segment[], from:
 }
 
 /** The max timestamp of the records in [from, to). The segment's own may belong to a deleted or a newer record. */
-function* maxTimestampBetween(local: RepairedLog, segment: Segment, from: number, to: number): Coroutine<number> {
+function* maxTimestampBetween(
+  log: SearchedLog,
+  local: RepairedLog,
+  segment: Segment,
+  from: number,
+  to: number,
+): Coroutine<number> {
   const { baseOffset, indexes } = segment
   if (segment.writtenSize === 0 || Math.max(baseOffset, from) >= to) return NO_TIMESTAMP
   yield* loadCheckedMaxTimestamp(local, segment)
   const [timestamp, next] =
-    baseOffset < from ? yield* maxTimestampOfFirst(segment, from) : [NO_TIMESTAMP, { offset: baseOffset, position: 0 }]
+    baseOffset < from
+      ? yield* maxTimestampOfFirst(log.cipher, segment, from)
+      : [NO_TIMESTAMP, { offset: baseOffset, position: 0 }]
   if (segment.offsetOfMaxTimestamp >= next.offset && segment.offsetOfMaxTimestamp < to) return segment.maxTimestamp
   yield* indexes.time.load('all')
   yield* indexes.offset.load('all')
@@ -115,14 +133,14 @@ function* maxTimestampBetween(local: RepairedLog, segment: Segment, from: number
 }
 
 /** The max timestamp of the batch that holds `offset`, possibly in its middle, and the position of the next batch. */
-function* maxTimestampOfFirst(segment: Segment, offset: number) {
+function* maxTimestampOfFirst(cipher: LogCipher | null, segment: Segment, offset: number) {
   yield* segment.indexes.offset.load('all')
   const scanner = new SegmentScanner(segment.file(), segment.positionFor(offset), segment.writtenSize, true)
   let latest = NO_TIMESTAMP
   try {
     while (scanner.nextInMemory() || (yield* scanner.nextFromFile())) {
       if (scanner.lastOffset < offset) continue
-      findRecord(scanner.bytes, scanner.view, scanner.at, (found, timestamp) => {
+      findInBatch(cipher, scanner, (found, timestamp) => {
         if (found >= offset) latest = Math.max(latest, timestamp)
         return false
       })
@@ -147,7 +165,7 @@ function* checkStart(local: RepairedLog, segment: Segment, timestamp: number, lo
 function* findInSegment(
   local: RepairedLog,
   segment: Segment,
-  { timestamp, entryTimestamp, logStartOffset, isWanted }: Sought,
+  { timestamp, entryTimestamp, logStartOffset, isWanted, cipher }: Sought,
 ): Coroutine<Found> {
   // A segment that waits for the thread pool has no file yet, and must not get one before its predecessor is complete.
   if (segment.writtenSize === 0) return null
@@ -167,7 +185,7 @@ function* findInSegment(
       const isBelieved = falseHeaders === MAX_FALSE_HEADERS && isWanted(lastOffset, maxTimestamp)
       const record = isBelieved
         ? { offset: lastOffset, timestamp: maxTimestamp }
-        : findRecord(scanner.bytes, scanner.view, scanner.at, isWanted)
+        : findInBatch(cipher, scanner, isWanted)
       if (record === null) {
         falseHeaders = Math.min(falseHeaders + 1, MAX_FALSE_HEADERS)
         continue
@@ -182,6 +200,20 @@ function* findInSegment(
     throw new DiskError('missing', segment.path(LOG_SUFFIX), `${reason} at position ${scanner.position}`)
   } finally {
     scanner.close()
+  }
+}
+
+function findInBatch(cipher: LogCipher | null, scanner: SegmentScanner, isWanted: IsWanted) {
+  try {
+    const { bytes, view, position } = inClear(cipher, {
+      bytes: scanner.bytes,
+      view: scanner.view,
+      position: scanner.at,
+    })
+    return findRecord(bytes, view, position, isWanted)
+  } catch (error) {
+    // Skipping the batch would return a later offset as if it were the first.
+    throw error instanceof CorruptBatch ? new KeyUnavailable(error.reason) : error
   }
 }
 

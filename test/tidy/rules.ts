@@ -14,6 +14,8 @@ const dataPlane = [...partitions, 'broker/coordinator', 'broker/fetch', 'broker/
 const served = [
   ...dataPlane,
   'broker/log-dirs',
+  'broker/catalog',
+  'broker/encryption',
   'broker/share',
   'broker/quotas',
   'broker/telemetry',
@@ -60,7 +62,9 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   'broker/fetch': partitions,
   'broker/coordinator': partitions,
   'broker/produce': [...partitions, 'broker/coordinator'],
-  'broker/share': dataPlane,
+  'broker/catalog': [...partitions, 'broker/coordinator'],
+  'broker/encryption': [...partitions, 'broker/catalog'],
+  'broker/share': [...dataPlane, 'broker/encryption'],
   'broker/audit': dataPlane,
   'broker/security/acl': [...base, 'broker/audit', 'broker/coordinator'],
   'broker/metrics': [
@@ -169,7 +173,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   re2js: ['broker/coordinator/group/consumer', 'broker/telemetry'],
   snappy: ['protocol/records'],
   'node:zlib': ['protocol/records'],
-  'node:crypto': ['broker/audit', 'broker/controller', 'broker/security', 'host'],
+  'node:crypto': ['broker/audit', 'broker/controller', 'broker/encryption', 'broker/security', 'host'],
   'node:module': ['broker/telemetry', 'protocol/native-package.ts', 'protocol/records'],
   'node:path': ['storage', 'broker'],
   'node:url': ['broker/security/sasl'],

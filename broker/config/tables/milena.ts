@@ -36,6 +36,36 @@ export const milenaConfigs = {
     internal: true,
     doc: 'From so many bytes on, what waits for the journal is synced beside the record under way: by default a batch.',
   }),
+  'milena.encryption.enable': boolean(false, {
+    dynamic: 'cluster',
+    doc: 'Whether the records of topics without a setting of their own are encrypted on disk; see ENCRYPTION.md.',
+  }),
+  'milena.encryption.key.file': string(null, {
+    nonEmpty: true,
+    doc: 'File of master keys, each 32 random bytes in base64 on a line. The first wraps data keys; all unwrap.',
+  }),
+  'milena.encryption.key.rotation.ms': long(7_776_000_000, {
+    min: 3_600_000,
+    dynamic: 'cluster',
+    doc: 'Age at which an encrypted topic gets a new data key.',
+  }),
+  'milena.encryption.transit.url': string(null, {
+    check: (text) =>
+      /^https?:\/\/[^\s@?#]+$/.test(text) && URL.canParse(text) ? null : 'Must be http(s)://HOST[:PORT]',
+    doc: 'Address of an OpenBao or Vault whose transit engine holds the master key, as https://vault:8200.',
+  }),
+  'milena.encryption.transit.mount': string('transit', {
+    check: (text) => (/^[\w-]+(\/[\w-]+)*$/.test(text) ? null : 'Must be a path of letters, digits, _ and -'),
+    doc: 'Path at which the transit engine is mounted, after its namespace if it has one.',
+  }),
+  'milena.encryption.transit.key': string('milena', {
+    check: (text) => (/^\w[\w.-]*$/.test(text) ? null : 'Must be letters, digits, _ . and -'),
+    doc: 'Name of the master key in the transit engine.',
+  }),
+  'milena.encryption.transit.token.file': string(null, {
+    nonEmpty: true,
+    doc: 'File with the token for the transit engine, read at each request.',
+  }),
   'milena.http.listeners': list(null, {
     doc: 'Where /metrics, /healthz and /readyz are served, as http://127.0.0.1:9644; nowhere by default.',
   }),

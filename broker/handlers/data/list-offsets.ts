@@ -6,6 +6,7 @@
 import { DiskError } from '../../../host/disk.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { KeyUnavailable } from '../../../storage/log-cipher.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { handler } from '../handler.ts'
 
@@ -97,7 +98,7 @@ function mayGoBack({ leader, highWatermark }: Partition, timestamp: number, foun
 
 /**
  * Null if a timestamp search needs the disk and cannot use it: the disk has failed, is full with the last batches
- * unwritten, or the log was closed meanwhile. Clients retry.
+ * unwritten, or the log was closed meanwhile; or it lacks a key. Clients retry.
  */
 async function findOrFail(
   partition: Partition,
@@ -108,7 +109,7 @@ async function findOrFail(
   try {
     return await find(partition, timestamp, readCommitted, isConsumer)
   } catch (error) {
-    if (error instanceof DiskError) return null
+    if (error instanceof DiskError || error instanceof KeyUnavailable) return null
     throw error
   }
 }

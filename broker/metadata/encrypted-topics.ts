@@ -1,0 +1,8 @@
+// Which topics can be encrypted.
+
+import { isInternalTopic, METADATA_TOPIC } from './internal-topics.ts'
+
+/** Brokers read their own topics before they have any key, so those stay in the clear. */
+export function mayBeEncrypted(topic: string): boolean {
+  return !isInternalTopic(topic) && topic !== METADATA_TOPIC
+}

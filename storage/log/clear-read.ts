@@ -1,0 +1,88 @@
+// Reading for consumers from a log that may hold sealed batches. They are opened into new memory, since the tail cache
+// shares the sealed bytes with followers. Opening only shrinks a batch, so a read stays within its size limit.
+
+import { release, releaseAll, type SlabPool } from '../../host/memory/slab.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { batchLastOffset, batchMagic, batchSize, viewOf } from '../../protocol/records/batch.ts'
+import { CorruptBatch } from '../../protocol/records/errors.ts'
+import { BASE_OFFSET } from '../../protocol/records/layout.ts'
+import { hasSealed, isSealed, SEALED_OVERHEAD } from '../../protocol/records/sealed.ts'
+import { KeyUnavailable, type LogCipher, required, whenKeysLoaded } from '../log-cipher.ts'
+import type { ReadDone } from './log-reader.ts'
+
+/** A smaller result is not worth a slab of its own. */
+const POOLED_FROM_SIZE = 16 * 1024
+
+interface Opened {
+  /** The batches before the first that could not be opened; retained. */
+  readonly bytes: Uint8Array
+  /** The offset after them, if that is not the end of what was read. */
+  readonly nextOffset: number
+  readonly error: KeyUnavailable | CorruptBatch | null
+}
+
+/** Wraps `done` so that it receives clear batches. A read that lacks a key waits once for the keys to be loaded. */
+export function opening(log: { readonly cipher: LogCipher | null }, slabs: SlabPool, done: ReadDone): ReadDone {
+  return (errorCode, slices, size, nextOffset) => {
+    if (!slices.some((slice) => hasSealed(viewOf(slice)))) {
+      done(errorCode, slices, size, nextOffset)
+      return
+    }
+    const attempt = (mayWait: boolean): void => {
+      const opened = openAll(log.cipher, slices, size < POOLED_FROM_SIZE ? Buffer.allocUnsafe(size) : slabs.take(size))
+      const { bytes, error } = opened
+      const waits = error instanceof KeyUnavailable && mayWait
+      if (waits || bytes.length === 0) release(bytes)
+      if (waits) {
+        void whenKeysLoaded(log).then(() => attempt(false))
+        return
+      }
+      releaseAll(slices)
+      if (error === null) done(ErrorCode.NONE, [bytes], bytes.length, nextOffset)
+      // The next read begins at the error, and reports it.
+      else if (bytes.length > 0) done(ErrorCode.NONE, [bytes], bytes.length, opened.nextOffset)
+      else done(error instanceof KeyUnavailable ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.CORRUPT_MESSAGE, [], 0, 0)
+    }
+    attempt(true)
+  }
+}
+
+/** Runs a search that opens batches; if it lacks a key, once more after the keys are loaded. */
+export async function withKeys<T>(log: { readonly cipher: LogCipher | null }, search: () => Promise<T>): Promise<T> {
+  try {
+    return await search()
+  } catch (error) {
+    if (!(error instanceof KeyUnavailable)) throw error
+    await whenKeysLoaded(log)
+    return await search()
+  }
+}
+
+function openAll(cipher: LogCipher | null, slices: readonly Uint8Array[], target: Uint8Array): Opened {
+  let filled = 0
+  let nextOffset = 0
+  try {
+    for (const slice of slices) {
+      const view = viewOf(slice)
+      for (let position = 0; position < slice.length; position += batchSize(view, position)) {
+        const stored = slice.subarray(position, position + batchSize(view, position))
+        const needsKey = isSealed(view, position)
+        const size = needsKey ? Math.max(0, stored.length - SEALED_OVERHEAD) : stored.length
+        if (needsKey) required(cipher).open(stored, target.subarray(filled, filled + size))
+        else target.set(stored, filled)
+        filled += size
+        nextOffset = lastOffsetOf(view, position) + 1
+      }
+    }
+    return { bytes: target.subarray(0, filled), nextOffset, error: null }
+  } catch (error) {
+    if (!(error instanceof KeyUnavailable || error instanceof CorruptBatch)) throw error
+    return { bytes: target.subarray(0, filled), nextOffset, error }
+  }
+}
+
+/** A message of magic 0 or 1 begins with its last offset. */
+function lastOffsetOf(view: DataView, position: number): number {
+  if (batchMagic(view, position) === 2) return batchLastOffset(view, position)
+  return Number(view.getBigInt64(position + BASE_OFFSET))
+}
