@@ -27,7 +27,7 @@ import { MasterKey } from './encryption/master-key.ts'
 import { FetchService } from './fetch/fetch-service.ts'
 import { FetchSessions } from './fetch/fetch-sessions.ts'
 import { servedApis } from './handlers/handler.ts'
-import { controllerHandlers, handlers, privateHandlers } from './handlers/table.ts'
+import { clientHandlers, controllerHandlers, privateHandlers } from './handlers/table.ts'
 import { OperatorHttp } from './http/operator-http.ts'
 import { openLogDirs } from './log-dirs/open-log-dirs.ts'
 import { RequestMetrics } from './metrics/request-metrics.ts'
@@ -89,7 +89,7 @@ export async function assemble(
   const { http, httpListeners } = await openHttp(base)
   const plan = base.listeners
   await checkHosts(host.network, plan)
-  const home = chooseHome(base)
+  const home = await chooseHome(base)
   const storage = openStorage(base, home, await home.clusterIdForNewDirectories())
   const ports = await takePorts(base, plan)
   const control = await openControlPlane(base, home, storage, ports)
@@ -102,12 +102,12 @@ export async function assemble(
   const cataloged = createCatalog(base, storage, control, data)
   await startReplicas(storage, control, data)
   const cleaner = startCleaner(base, storage)
-  const services = createServices(base, controlServices, data, cataloged)
-  serve(base, ports, services)
+  const services = createServices(base, controlServices, control, data, cataloged)
+  serve(base, ports, control, services)
   await control.unfence()
   const servers = ports.controller === null ? [ports.clients] : [ports.clients, ports.controller]
   const settingProblems = () => unusableSettings(base.config, control.metadata.image)
-  logSettingProblems(base, settingProblems, home.isLocal && ports.controller === null)
+  logSettingProblems(base, settingProblems, control.isAlone && ports.controller === null)
   serveHttp(base, http, { ...services, servers, environment: storage.environment, cleaner, settingProblems })
   const logDirs = storage.directories.map(({ path }) => path)
   return {
@@ -386,7 +386,13 @@ function startCleaner({ config, hostOf, shutdownHooks }: Base, { environment, di
 }
 
 /** What handlers reach. */
-function createServices(base: Base, controlServices: ControlServices, data: Data, cataloged: Cataloged): Services {
+function createServices(
+  base: Base,
+  controlServices: ControlServices,
+  control: Control,
+  data: Data,
+  cataloged: Cataloged,
+): Services {
   const { host, config, hostOf, shutdownHooks } = base
   const { metadata } = controlServices
   const { replicas, router, coordinators, createTopics } = data
@@ -413,13 +419,13 @@ function createServices(base: Base, controlServices: ControlServices, data: Data
     ...coordinators,
     ...cataloged,
     shares,
-    servedApis: servedApis(handlers),
+    servedApis: servedApis(clientHandlers(control.sharedListener)),
   }
 }
 
 /** The listeners open last and close first, so that no request meets a part that is stopping. */
-function serve({ shutdownHooks }: Base, { clients }: Ports, services: Services): void {
-  clients.serve(new Dispatch(services, [...handlers, ...privateHandlers]))
+function serve({ shutdownHooks }: Base, { clients }: Ports, { sharedListener }: Control, services: Services): void {
+  clients.serve(new Dispatch(services, [...clientHandlers(sharedListener), ...privateHandlers]))
   shutdownHooks.push(() => clients.close())
 }
 

@@ -14,10 +14,12 @@ import {
   brokerConfigRow,
   brokerConfigs,
   serverSynonymsOf,
+  shippedEtcdProperties,
   shippedProperties,
 } from './broker-configs.ts'
 import { type ConfigRow, configFault, parseConfig, splitList } from './config-row.ts'
 import { isCordoned } from './cordoned-log-dirs.ts'
+import { usesEtcd } from './etcd.ts'
 import type { ListenerBound } from './listener-configs.ts'
 import { type TopicConfigValues, toLogConfig, topicConfigValues } from './log-configs.ts'
 import type { Properties } from './properties.ts'
@@ -37,7 +39,9 @@ export class BrokerConfig {
 
   /** `properties` have passed checkProperties. */
   constructor(properties: Properties = {}) {
-    const values = new Map(Object.entries(shippedProperties))
+    const values = new Map(
+      Object.entries({ ...shippedProperties, ...(usesEtcd(properties) ? shippedEtcdProperties : {}) }),
+    )
     // The older names count when only they are set.
     if (properties['log.dir'] !== undefined && properties['log.dirs'] === undefined) values.delete('log.dirs')
     for (const [name, value] of Object.entries(properties)) values.set(name, value)

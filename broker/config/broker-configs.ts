@@ -3,6 +3,7 @@
 import type { ConfigRow, ConfigTable, ValueOf } from './config-row.ts'
 import { clusterConfigs } from './tables/cluster.ts'
 import { coordinatorConfigs } from './tables/coordinators.ts'
+import { etcdConfigs } from './tables/etcd.ts'
 import { logConfigs } from './tables/log.ts'
 import { milenaConfigs } from './tables/milena.ts'
 import { networkConfigs } from './tables/network.ts'
@@ -21,6 +22,7 @@ export const brokerConfigs = {
   ...saslConfigs,
   ...remoteStorageConfigs,
   ...milenaConfigs,
+  ...etcdConfigs,
 }
 
 export type BrokerConfigName = keyof typeof brokerConfigs
@@ -71,4 +73,13 @@ export const shippedProperties: Readonly<Partial<Record<BrokerConfigName, string
   'transaction.state.log.min.isr': '1',
   'share.coordinator.state.topic.replication.factor': '1',
   'share.coordinator.state.topic.min.isr': '1',
+}
+
+/** What replaces `shippedProperties` for a node on etcd: Kafka's defaults, which survive the loss of one node. */
+export const shippedEtcdProperties: typeof shippedProperties = {
+  'offsets.topic.replication.factor': '3',
+  'transaction.state.log.replication.factor': '3',
+  'transaction.state.log.min.isr': '2',
+  'share.coordinator.state.topic.replication.factor': '3',
+  'share.coordinator.state.topic.min.isr': '2',
 }

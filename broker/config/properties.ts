@@ -5,6 +5,7 @@ import { type ConfigRow, configFault, splitList } from './config-row.ts'
 import { perIpFault } from './connections-per-ip.ts'
 import { roleErrors } from './controllers.ts'
 import { CORDONED_LOG_DIRS, cordonFault } from './cordoned-log-dirs.ts'
+import { etcdErrors, usesEtcd } from './etcd.ts'
 import { actsOfListener, baseOfListener, saslRowOfListener } from './listener-configs.ts'
 import { logDirPath } from './log-dir-path.ts'
 import { RACK_AWARE_SELECTOR } from './tables/replication.ts'
@@ -34,7 +35,7 @@ export function checkProperties(properties: Properties, exists: Exists = () => f
     ...keysAndValues(properties),
     ...directories(properties, exists),
     ...nodeId(properties),
-    ...[...combinations(properties), ...roleErrors(properties, nodeIdOf(properties))].map(error),
+    ...[...combinations(properties), ...homeErrors(properties)].map(error),
   ]
   const lines = (isError: boolean) =>
     findings.filter((one) => one.isError === isError).map(({ message }) => printable(message))
@@ -114,6 +115,11 @@ function* combinations(properties: Properties): Iterable<string> {
   if (cordoned !== null) yield cordoned
   const perIp = perIpFault((name) => properties[name])
   if (perIp !== null) yield perIp
+}
+
+function* homeErrors(properties: Properties): Iterable<string> {
+  yield* etcdErrors(properties)
+  if (!usesEtcd(properties)) yield* roleErrors(properties, nodeIdOf(properties))
 }
 
 function nodeIdOf(properties: Properties): number {

@@ -6,9 +6,10 @@
 // listeners first, so that its clients never see it fenced.
 
 import { isBrokerOnly } from '../config/controllers.ts'
+import { usesEtcd } from '../config/etcd.ts'
 import { heartbeatIntervalMs } from '../config/session-timing.ts'
 import type { Controller } from '../controller/controller.ts'
-import { BrokerLifecycle } from '../metadata/broker-lifecycle.ts'
+import { BrokerLifecycle, RegistrationError } from '../metadata/broker-lifecycle.ts'
 import { type ControllerChannel, NotCommitted } from '../metadata/controller-channel.ts'
 import { MetadataLoader } from '../metadata/loader.ts'
 import { unsupportedFeature } from '../metadata/unsupported-features.ts'
@@ -20,13 +21,16 @@ import { remoteHome } from './remote-home.ts'
 /** For the image to show the new leaders after a controlled shutdown, so that error responses can name them. */
 const HAND_OVER_MS = 500
 
-export function chooseHome(node: NodeContext): MetadataHome {
+export async function chooseHome(node: NodeContext): Promise<MetadataHome> {
+  if (usesEtcd(node.properties)) return (await import('./etcd-home.ts')).etcdHome(node)
   return isBrokerOnly(node.properties) ? remoteHome(node) : localHome(node)
 }
 
 export class ControlPlane {
   readonly channel: ControllerChannel
   readonly activeController: () => Controller | null
+  /** The listener for clients that also takes the requests of brokers to the controller, if one does. */
+  readonly sharedListener: string | null
   readonly metadata: MetadataLoader
   readonly lifecycle: BrokerLifecycle
   /** Resolves when this broker has to stop, because another process has taken its node id. */
@@ -34,15 +38,26 @@ export class ControlPlane {
   readonly #node: NodeContext
   readonly #home: OpenHome
 
-  constructor(node: NodeContext, home: OpenHome, storage: NodeStorage, { advertised }: NodeEndpoints) {
+  constructor(
+    node: NodeContext,
+    home: OpenHome,
+    storage: NodeStorage,
+    { advertised, controllerListener }: NodeEndpoints,
+  ) {
     const { config, nodeId, hostOf, shutdownHooks } = node
     const { directories, first, clusterId } = storage
-    const { channel } = home
+    const { channel, elected } = home
     this.#node = node
     this.#home = home
     this.channel = channel
     this.activeController = home.activeController
-    this.metadata = new MetadataLoader({ host: hostOf('metadata'), channel })
+    this.sharedListener = controllerListener === null ? (elected?.listenerName ?? null) : null
+    this.metadata = new MetadataLoader({
+      host: hostOf('metadata'),
+      channel,
+      since: elected?.since,
+      lossAdvice: elected?.lossAdvice,
+    })
     shutdownHooks.push(() => this.metadata.stop())
     const failure = Promise.withResolvers<Error>()
     this.failure = failure.promise
@@ -72,20 +87,23 @@ export class ControlPlane {
   /** The fields by which this broker names itself in requests to the controller. */
   readonly sender = () => ({ brokerId: this.#node.nodeId, brokerEpoch: this.lifecycle.brokerEpoch })
 
-  /** Whether this node is the controller and the only registered broker. */
+  /** Whether this node is the controller for good, and the only registered broker. */
   get isAlone(): boolean {
     const { nodeId } = this.#node
-    return (
-      this.activeController() !== null && [...this.metadata.image.brokers.values()].every(({ id }) => id === nodeId)
-    )
+    return this.#hasOwnController && [...this.metadata.image.brokers.values()].every(({ id }) => id === nodeId)
   }
 
   async loadMetadata(): Promise<void> {
+    const { elected } = this.#home
+    elected?.start(this.metadata)
     await this.#wait('the metadata', this.metadata.start()).catch((error: unknown) => {
+      if (this.metadata.haltReason !== null) throw new RegistrationError(this.metadata.haltReason)
       throw error instanceof NotCommitted ? this.#home.errorOf('unwritable', error.message) : error
     })
     const reason = unsupportedFeature(this.metadata.image)
     if (reason !== null) throw this.#home.errorOf('unserved', reason)
+    // The assembly opens the controller's own listener next.
+    if (this.sharedListener === null) elected?.onReachable()
   }
 
   async register(): Promise<void> {
@@ -97,18 +115,27 @@ export class ControlPlane {
   /** To be called once the listeners serve: the shutdown hook that it adds has to run before they close. */
   async unfence(): Promise<void> {
     const { nodeId, shutdownHooks } = this.#node
+    const { elected } = this.#home
+    elected?.onReachable()
     shutdownHooks.push(async () => {
       if (this.isAlone) return
       await this.lifecycle.stop()
       if (this.channel.controllerId >= 0) await this.metadata.catchUp(HAND_OVER_MS)
+      if (elected === undefined) return
+      this.metadata.stop()
+      await elected.withdraw()
     })
     if (this.metadata.image.brokers.get(nodeId)?.fenced === false) return
     await this.#wait('the controller to unfence this broker', this.lifecycle.unfence())
   }
 
+  get #hasOwnController(): boolean {
+    return this.#home.elected === undefined && this.activeController() !== null
+  }
+
   /** A controller in this process is not another node: a start that waits for it is not aborted. */
   #wait(what: string, work: Promise<void>): Promise<void> {
-    if (this.activeController() !== null) return work
+    if (this.#hasOwnController) return work
     return this.#node.startup.wait(what, () => this.metadata.problem ?? this.lifecycle.problem, work)
   }
 }

@@ -1,5 +1,5 @@
-// Where the cluster's metadata lives, as the assembly sees it: in this node's own log (local-home.ts), or with remote
-// controllers (remote-home.ts). Everything else in a broker is the same for all homes.
+// Where the cluster's metadata lives, as the assembly sees it: in this node's own log (local-home.ts), with remote
+// controllers (remote-home.ts), or in etcd (etcd-home.ts). Everything else in a broker is the same for all homes.
 
 import type { Host } from '../../host/host.ts'
 import type { StorageEnvironment } from '../../storage/environment.ts'
@@ -9,6 +9,8 @@ import type { Properties } from '../config/properties.ts'
 import type { Controller } from '../controller/controller.ts'
 import type { LogDirs } from '../log-dirs/open-log-dirs.ts'
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
+import type { MetadataLoader } from '../metadata/loader.ts'
+import type { LogMark } from '../metadata/observer.ts'
 import type { ListenerSetup } from '../network/listener-setup.ts'
 import type { ListenerAddress } from '../network/listeners.ts'
 import type { PeerSecurity } from '../peers/peer-security.ts'
@@ -55,4 +57,21 @@ export interface OpenHome {
   readonly activeController: () => Controller | null
   /** The error for the operator when the metadata cannot be read, written or served. */
   readonly errorOf: (kind: 'unwritable' | 'unserved', reason: string) => Error
+  /** Present if any node may become the controller. */
+  readonly elected?: ElectedHome
+}
+
+export interface ElectedHome {
+  /** The listener at which other brokers reach this node as the controller. */
+  readonly listenerName: string
+  /** How far an earlier process of this node had replayed the log. */
+  readonly since: LogMark | null
+  /** What the operator can do about a log that lacks committed records. */
+  readonly lossAdvice: (mark: LogMark) => string
+  /** Begins to take part in elections. */
+  start(metadata: MetadataLoader): void
+  /** To be called once the listener serves. */
+  onReachable(): void
+  /** Leaves the controller's role to the other nodes. The channel fails from here on. */
+  withdraw(): Promise<void>
 }

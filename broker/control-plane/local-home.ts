@@ -8,10 +8,10 @@ import { LocalChannel } from '../controller/channel.ts'
 import { Controller } from '../controller/controller.ts'
 import { LocalQuorum } from '../controller/local-quorum.ts'
 import type { MetadataHome, NodeContext, NodeEndpoints, NodeStorage, OpenHome } from './home.ts'
-import { refuseBrokerOnlyDirectories } from './marker.ts'
+import { refuseMarkedDirectories } from './marker.ts'
 
 export function localHome(node: NodeContext): MetadataHome {
-  refuseBrokerOnlyDirectories(node.host.disk, node.config)
+  refuseMarkedDirectories(node.host.disk, node.config)
   return {
     isLocal: true,
     clusterIdForNewDirectories: async () => null,
@@ -19,20 +19,28 @@ export function localHome(node: NodeContext): MetadataHome {
   }
 }
 
-function open(node: NodeContext, storage: NodeStorage, { advertised, controllerListener }: NodeEndpoints): OpenHome {
-  const { host, properties, config, nodeId, hostOf, shutdownHooks } = node
-  const { environment, metadata, clusterId } = storage
+export function openLocalQuorum(
+  { config, nodeId }: NodeContext,
+  { environment, metadata }: NodeStorage,
+  { advertised, controllerListener }: NodeEndpoints,
+): LocalQuorum {
   if (metadata === null) throw new Error('assertion: a controller has no metadata directory')
-  const directory = `${metadata.path}/${METADATA_LOG}`
-  const quorum = LocalQuorum.open({
+  return LocalQuorum.open({
     environment,
-    directory,
+    directory: `${metadata.path}/${METADATA_LOG}`,
     nodeId,
     directoryId: metadata.directoryId,
     controllerEndpoint: controllerListener ?? { ...advertised[0]!, name: 'CONTROLLER' },
     cleanShutdown: metadata.wasCleanShutdown,
     segmentBytes: config.get('metadata.log.segment.bytes'),
   })
+}
+
+function open(node: NodeContext, storage: NodeStorage, endpoints: NodeEndpoints): OpenHome {
+  const { host, properties, hostOf, shutdownHooks } = node
+  const { clusterId } = storage
+  const quorum = openLocalQuorum(node, storage, endpoints)
+  const { path } = storage.metadata!
   shutdownHooks.push(() => quorum.close())
   // The controller has its own configuration, because its image is ahead of the broker's.
   const controllerConfig = new BrokerConfig(properties)
@@ -43,7 +51,7 @@ function open(node: NodeContext, storage: NodeStorage, { advertised, controllerL
     activeController: () => controller,
     errorOf: (kind, reason) =>
       kind === 'unserved'
-        ? new StorageFault(metadata.path, reason)
-        : new StorageFault(directory, `cannot be written: ${reason}`),
+        ? new StorageFault(path, reason)
+        : new StorageFault(`${path}/${METADATA_LOG}`, `cannot be written: ${reason}`),
   }
 }

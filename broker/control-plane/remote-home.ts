@@ -10,12 +10,13 @@ import { OutageLog } from '../metadata/outage-log.ts'
 import { pause } from '../metadata/pause.ts'
 import { RemoteChannel } from '../peers/remote-channel.ts'
 import type { MetadataHome, NodeContext } from './home.ts'
-import { markBrokerOnly } from './marker.ts'
+import { mark, refuseMarkedDirectories } from './marker.ts'
 
 const RETRY_MS = 100
 
 export function remoteHome(node: NodeContext): MetadataHome {
   const { host, properties, config, nodeId, shutdownHooks } = node
+  refuseMarkedDirectories(host.disk, config, ['etcd'])
   const controllers = controllersOf(properties)
   const requestTimeoutMs = config.get('controller.quorum.request.timeout.ms')
   const security = node.peerSecurity(node.listeners.toControllers!)
@@ -36,7 +37,7 @@ export function remoteHome(node: NodeContext): MetadataHome {
         const found = `belongs to cluster ${storage.clusterId}, but the controllers are those of cluster ${theirs}`
         throw new StorageFault(storage.first.path, `${found}: name its own controllers, or use an empty directory`)
       }
-      for (const { path } of storage.directories) markBrokerOnly(host.disk, path)
+      for (const { path } of storage.directories) mark(host.disk, path, 'brokerOnly')
       return {
         channel,
         activeController: () => null,

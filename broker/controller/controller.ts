@@ -40,6 +40,10 @@ import { createPartitions, createTopics, deleteTopics } from './topics.ts'
 /** How often the controller looks for expired sessions and for scheduled elections that are due. */
 const TICK_MS = 100
 const SINGLE_NODE_TICK_MS = 500
+/** For the previous controller's broker to make contact. It has usually been silent for a whole lease already. */
+const PREDECESSOR_GRACE_MS = 600
+/** Several heartbeats. */
+const SILENT_MS = 1000
 const UNCLEAN_ELECTION = 'unclean.leader.election.enable'
 
 type Decide<Name extends ControllerApi> = (
@@ -80,7 +84,19 @@ interface Waiting {
   readonly reject: (error: Error) => void
 }
 
+/** What a controller that was elected, and can be replaced, needs from the election. */
+export interface Tenure {
+  /** The node that was the controller just before, if this node saw it go. */
+  readonly predecessorId: number | null
+  /** False while this node's listener does not serve: the silence of other brokers then means nothing. */
+  readonly isReachable: () => boolean
+  /** Asks for another node to take over. True: the controller has been closed. */
+  readonly stepDown: () => boolean
+}
+
 export interface ControllerOptions {
+  /** Absent for a controller that lives as long as its node. */
+  readonly tenure?: Tenure
   readonly host: Host
   readonly quorum: Quorum
   readonly clusterId: string
@@ -94,6 +110,7 @@ export class Controller {
   readonly #host: Host
   readonly #clusterId: string
   readonly #config: BrokerConfig
+  readonly #tenure: Tenure | undefined
   readonly #sessions: Sessions
   readonly #probes: Probes
   readonly #snapshotter: Snapshotter
@@ -112,6 +129,7 @@ export class Controller {
     this.quorum = options.quorum
     this.#clusterId = options.clusterId
     this.#config = options.config
+    this.#tenure = options.tenure
     // This node's broker cannot fall silent without the controller, and sends few heartbeats while it is alone.
     this.#sessions = new Sessions(options.host.clock, (brokerId, longestGapMs) =>
       brokerId === this.quorum.nodeId
@@ -136,6 +154,7 @@ export class Controller {
     this.#snapshotter = new Snapshotter(options.host, this.quorum, this.#config, this.#load())
     this.#probes.update(this.image.brokers)
     this.#scheduleTick()
+    this.#suspectPredecessor()
   }
 
   /** The image of all appended records, committed or not. */
@@ -196,8 +215,10 @@ export class Controller {
         this.#electedAtMs.missing = Number.NEGATIVE_INFINITY
       }
     }
-    // A response without records waits too, because it may depend on uncommitted records of other requests.
-    await this.#whenCommitted(this.image.offset)
+    // A response without records waits too, because it may depend on uncommitted records of other requests. If there
+    // are none, no write shows that this controller has not been deposed.
+    const isCommitted = this.image.offset < this.quorum.highWatermark
+    await (isCommitted ? this.quorum.confirmLeadership?.() : this.#whenCommitted(this.image.offset))
     return response
   }
 
@@ -325,9 +346,9 @@ export class Controller {
       this.#append(bootstrapRecords(quorum.bootstrapSnapshot, minIsr, users), false)
     }
     this.#config.apply(this.image.configs, null)
-    // Unfenced brokers get a full session. This node's broker gets none, because it has restarted with the controller.
+    // Unfenced brokers get a full session. This node's broker gets none, if it has restarted with the controller.
     for (const { id, epoch, fenced } of this.image.brokers.values())
-      if (!fenced && id !== quorum.nodeId) this.#sessions.touch(id, epoch)
+      if (!fenced && (id !== quorum.nodeId || quorum.isExternal)) this.#sessions.touch(id, epoch)
     const { unknown } = this.image
     if (unknown.length > 0) {
       const types = [...new Set(unknown.map(({ apiKey, version }) => `${apiKey}v${version}`))].join(' ')
@@ -339,9 +360,8 @@ export class Controller {
   #scheduleTick(): void {
     const tickMs = this.image.brokers.size > 1 ? TICK_MS : SINGLE_NODE_TICK_MS
     this.#timer = this.#host.timers.after(tickMs, () => {
-      for (const { brokerId, epoch } of this.#sessions.expired(tickMs)) {
-        this.#fence(brokerId, epoch, 'broker is fenced: its session has timed out')
-      }
+      this.#fenceSilent(tickMs)
+      if (this.#stopped !== null) return
       const config = this.#config
       this.#electIfDue('missing', config.get('unclean.leader.election.interval.ms'), electMissingLeaders)
       if (config.get('auto.leader.rebalance.enable')) {
@@ -349,6 +369,34 @@ export class Controller {
         this.#electIfDue('preferred', intervalMs, electPreferredLeaders)
       }
       if (this.#stopped === null) this.#scheduleTick()
+    })
+  }
+
+  #fenceSilent(tickMs: number): void {
+    const tenure = this.#tenure
+    const expired = this.#sessions.expired(tickMs)
+    if (expired.length === 0) return
+    if (tenure?.isReachable() === false) {
+      for (const { brokerId, epoch } of expired) {
+        // This node's previous process has to time out, or this one could never register.
+        if (brokerId !== this.quorum.nodeId) this.#sessions.touch(brokerId, epoch)
+      }
+      return
+    }
+    // A controller that most brokers cannot reach is more likely cut off than they are.
+    const activeCount = [...this.image.brokers.values()].filter(({ fenced }) => !fenced).length
+    if (2 * this.#sessions.silentCount(SILENT_MS) > activeCount && tenure?.stepDown()) return
+    for (const { brokerId, epoch } of expired)
+      this.#fence(brokerId, epoch, 'broker is fenced: its session has timed out')
+  }
+
+  #suspectPredecessor(): void {
+    const tenure = this.#tenure
+    const broker = this.image.brokers.get(tenure?.predecessorId ?? -1)
+    if (broker === undefined || broker.fenced || broker.id === this.quorum.nodeId || !tenure?.isReachable()) return
+    this.#host.timers.after(PREDECESSOR_GRACE_MS, () => {
+      if (this.#stopped !== null || this.#sessions.metadataOffset(broker.id) >= 0) return
+      this.#fence(broker.id, broker.epoch, 'broker is fenced: it has lost its lease as the controller, and is silent')
     })
   }
 

@@ -22,7 +22,7 @@ export interface ControllerState {
   readonly config: BrokerConfig
   readonly sessions: Sessions
   /** The offsets and the voters of the metadata log. */
-  readonly quorum: Pick<Quorum, 'nodeId' | 'leaderEpoch' | 'logEndOffset' | 'highWatermark' | 'voters'>
+  readonly quorum: Pick<Quorum, 'nodeId' | 'leaderEpoch' | 'logEndOffset' | 'highWatermark' | 'voters' | 'isExternal'>
   readonly observers: Observers
   /** The client's quota for creating and deleting partitions. */
   readonly mutations: Mutations

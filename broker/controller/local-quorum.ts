@@ -11,12 +11,10 @@
 
 import { dirname } from 'node:path'
 import { DiskError } from '../../host/disk.ts'
-import { runBlocking, TimeBudget } from '../../host/scheduling/coroutines.ts'
+import { runBlocking } from '../../host/scheduling/coroutines.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
-import { LeaderChangeMessage } from '../../protocol/messages/control-records.ts'
 import { viewOf } from '../../protocol/records/batch.ts'
 import { buildBatch, type RecordInput } from '../../protocol/records/builder.ts'
-import { controlRecord } from '../../protocol/records/control.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
 import { readTextFile, replaceFile } from '../../storage/checkpoint.ts'
@@ -30,9 +28,9 @@ import { topicIdText } from '../../storage/log/partition-metadata.ts'
 import { StorageFault } from '../../storage/storage-fault.ts'
 import { NotCommitted, TooManyRecords } from '../metadata/controller-channel.ts'
 import type { MetadataImage } from '../metadata/image.ts'
-import { recordsOf } from '../metadata/image-records.ts'
 import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../metadata/internal-topics.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
+import { batchesOf, leaderChangeRecord, MAX_BATCH_SIZE } from './batches.ts'
 import { featureRecords, statesMetadataVersion } from './bootstrap.ts'
 import { readBootstrapFile } from './bootstrap-file.ts'
 import { checkMetadataLog } from './log-check.ts'
@@ -43,10 +41,6 @@ import { readVoters } from './voters.ts'
 const QUORUM_STATE = 'quorum-state'
 /** The snapshot that the storage tool writes before there is a log. */
 const BOOTSTRAP_SNAPSHOT: SnapshotId = { endOffset: 0, epoch: 0 }
-/** Kafka reads batches of the metadata log of up to 8 MiB. */
-const MAX_BATCH_SIZE = 8 * 1024 * 1024
-/** The batch size of divisible appends. */
-const RECORDS_PER_BATCH = 2000
 const REPLAY_SIZE = 4 * 1024 * 1024
 /** The newest snapshot, and the previous one for brokers that are still fetching it. */
 const SNAPSHOTS_KEPT = 2
@@ -70,6 +64,7 @@ export class LocalQuorum implements Quorum {
   readonly nodeId: number
   readonly leaderEpoch: number
   readonly bootstrapSnapshot: Uint8Array | null
+  readonly isExternal = false
   listener: QuorumListener = IDLE
   readonly #environment: StorageEnvironment
   readonly #directory: string
@@ -190,12 +185,8 @@ export class LocalQuorum implements Quorum {
   }
 
   append(records: readonly MetadataRecord[], divisible: boolean): number {
-    const inputs = records.map(({ bytes }) => ({ key: null, value: bytes }))
-    const step = divisible ? RECORDS_PER_BATCH : inputs.length
     let lastOffset = -1
-    for (let index = 0; index < inputs.length; index += step) {
-      lastOffset = this.#appendBatch(inputs.slice(index, index + step), false)
-    }
+    for (const inputs of batchesOf(records, divisible)) lastOffset = this.#appendBatch(inputs, false)
     return lastOffset
   }
 
@@ -254,29 +245,16 @@ export class LocalQuorum implements Quorum {
   writeSnapshot(image: MetadataImage, done: (error: Error | null, size: number) => void): void {
     const { disk } = this.#environment.host
     const id = { endOffset: image.offset + 1, epoch: image.epoch }
-    this.#snapshotOf(image).then(
+    snapshots.encodeSnapshot(this.#environment.host, image, this.#voters).then(
       (batches) => {
         if (this.#isClosed) return
         const size = batches.reduce((sum, { length }) => sum + length, 0)
-        snapshots.writeSnapshotFile(disk, this.#directory, id, batches, (error) => {
+        snapshots.writeSnapshotFile(disk, this.#directory, snapshots.snapshotFileName(id), batches, (error) => {
           done(error ?? (this.#isClosed ? null : this.#tryDeleteObsolete(id)), size)
         })
       },
       (error: Error) => done(error, 0),
     )
-  }
-
-  async #snapshotOf(image: MetadataImage): Promise<Uint8Array[]> {
-    const { host } = this.#environment
-    const budget = new TimeBudget(host)
-    const batches: Uint8Array[] = []
-    const { epoch, timestamp } = image
-    const records = recordsOf(image)
-    for (const batch of snapshots.snapshotBatches(records, epoch, timestamp, host.clock.now(), this.#voters)) {
-      batches.push(batch)
-      if (budget.isOver) await budget.next()
-    }
-    return batches
   }
 
   /** A deletion that fails is retried after the next snapshot. */
@@ -396,11 +374,8 @@ export class LocalQuorum implements Quorum {
   }
 
   #becomeLeader(isNew: boolean): void {
-    const self = [{ voterId: this.nodeId }]
-    const message = { version: 0, leaderId: this.nodeId, voters: self, grantingVoters: self }
-    const change = controlRecord('leaderChange', LeaderChangeMessage.encodeBytes(message, 0))
     const voters = isNew && this.#voters !== null ? snapshots.voterRecords(this.#voters) : []
-    this.#appendBatch([change, ...voters], true)
+    this.#appendBatch([leaderChangeRecord(this.nodeId), ...voters], true)
   }
 
   /** Voters change by control records in snapshots and in the log; the last one counts. */

@@ -57,7 +57,8 @@ export class Probes {
   }
 }
 
-class Probe {
+/** Holds a connection to one process, and calls `onRefused` when that process is found gone. */
+export class Probe {
   readonly #host: Host
   readonly #address: Address
   readonly #onRefused: () => void

@@ -81,6 +81,9 @@ function voterKeys({ quorum }: ControllerState): string {
 
 /** The voters of a static quorum can be changed only in the properties. */
 function staticError({ quorum }: ControllerState, change: string): ApiError | null {
+  if (quorum.isExternal) {
+    return apiError(ErrorCode.UNSUPPORTED_VERSION, 'The metadata is kept in etcd: change its members with etcdctl')
+  }
   const { kraftVersion } = quorum.voters
   if (kraftVersion > 0) return null
   const message = `Cluster doesn't support ${change} voter because the kraft.version feature is ${kraftVersion}`

@@ -1,5 +1,5 @@
 // The controller's interface to the metadata log: appended records get offsets and are committed in order.
-// local-quorum.ts implements it on one node's disk.
+// local-quorum.ts implements it on one node's disk, and etcd/etcd-quorum.ts in etcd.
 
 import type { VotersRecord } from '../../protocol/messages/control-records.ts'
 import type { Input } from '../../protocol/schema.ts'
@@ -43,7 +43,14 @@ export interface Quorum {
   readonly voters: QuorumVoters
   /** The batches that the storage tool wrote when it formatted the cluster; null if unknown. */
   readonly bootstrapSnapshot: Uint8Array | null
+  /** The log is kept by another service: it has no voters of its own, and any node may lead next. */
+  readonly isExternal: boolean
   listener: QuorumListener
+  /**
+   * Resolves if no other node had taken over at some moment after the call. Absent where none can.
+   * @throws {NotCommitted}
+   */
+  confirmLeadership?(): Promise<void>
   /**
    * Appends the records, atomically unless `divisible`, and returns the offset of the last. They are committed when
    * highWatermark has passed it.

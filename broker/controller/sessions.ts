@@ -66,6 +66,12 @@ export class Sessions {
     return !this.#hasExpired(brokerId, session, this.#clock.monotonic())
   }
 
+  /** How many brokers have not been heard from for this long. */
+  silentCount(forMs: number): number {
+    const now = this.#clock.monotonic()
+    return [...this.#sessions.values()].filter(({ lastContact }) => now - lastContact >= forMs).length
+  }
+
   end(brokerId: number): void {
     this.#sessions.delete(brokerId)
   }

@@ -9,6 +9,8 @@
 // A snapshot is written with the suffix `.part` and then renamed, so a file without that suffix is complete.
 
 import { type Disk, DiskError, type DiskFile } from '../../host/disk.ts'
+import type { Host } from '../../host/host.ts'
+import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import {
   KRaftVersionRecord,
   SnapshotFooterRecord,
@@ -21,6 +23,8 @@ import { controlRecord, controlTypeOf } from '../../protocol/records/control.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { readBatch } from '../../protocol/records/record.ts'
 import { readFile } from '../../storage/checkpoint.ts'
+import type { MetadataImage } from '../metadata/image.ts'
+import { recordsOf } from '../metadata/image-records.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import type { QuorumVoters, SnapshotId } from './quorum.ts'
 
@@ -82,15 +86,30 @@ export function* snapshotBatches(
   yield buildBatch({ ...options, baseOffset: offset, control: true, records: [footer] })
 }
 
+/** The batches of the image's snapshot, built without blocking the event loop for long. */
+export async function encodeSnapshot(
+  host: Pick<Host, 'clock' | 'timers'>,
+  image: MetadataImage,
+  voters: QuorumVoters | null,
+): Promise<Uint8Array[]> {
+  const budget = new TimeBudget(host)
+  const batches: Uint8Array[] = []
+  for (const batch of snapshotBatches(recordsOf(image), image.epoch, image.timestamp, host.clock.now(), voters)) {
+    batches.push(batch)
+    if (budget.isOver) await budget.next()
+  }
+  return batches
+}
+
 /** The snapshot is durable when `done` is called without an error. After an error the partial file is removed. */
 export function writeSnapshotFile(
   disk: Disk,
   directory: string,
-  id: SnapshotId,
+  name: string,
   batches: readonly Uint8Array[],
   done: (error: DiskError | null) => void,
 ): void {
-  const path = `${directory}/${snapshotFileName(id)}`
+  const path = `${directory}/${name}`
   const part = path + PART_SUFFIX
   const attempt = (step: () => void): DiskError | null => {
     try {

@@ -27,6 +27,7 @@ import { incrementalAlterConfigs } from './configs/incremental-alter-configs.ts'
 import { listConfigResources } from './configs/list-config-resources.ts'
 import * as ofBrokers from './controller/broker-requests.ts'
 import { envelope } from './controller/envelope.ts'
+import { withControllerRequests } from './controller/shared-listener.ts'
 import { deleteRecords } from './data/delete-records.ts'
 import { fetch } from './data/fetch.ts'
 import { listOffsets } from './data/list-offsets.ts'
@@ -198,6 +199,13 @@ const brokerToControllerHandlers: readonly HandlerRow<ControlServices>[] = [
   authorized(ofBrokers.alterPartition, interBrokerGuards.alterPartition),
   authorized(envelope(controllerAdminHandlers), interBrokerGuards.envelope),
 ]
+
+/** The listeners for clients. `sharedListener` is the one that also takes the requests of brokers to the controller. */
+export function clientHandlers(sharedListener: string | null): readonly HandlerRow[] {
+  return sharedListener === null
+    ? handlers
+    : withControllerRequests(handlers, brokerToControllerHandlers, sharedListener)
+}
 
 /** The controller's listener. */
 export const controllerHandlers: readonly HandlerRow<ControlServices>[] = [

@@ -38,6 +38,16 @@ export type ControllerApi =
   | 'DeleteAcls'
   | 'AlterUserScramCredentials'
 
+/** Requests that do no harm when they take effect twice, and are therefore sent again after a lost response. */
+export const IDEMPOTENT: ReadonlySet<ControllerApi> = new Set<ControllerApi>([
+  'BrokerRegistration',
+  'BrokerHeartbeat',
+  'AllocateProducerIds',
+  'AssignReplicasToDirs',
+  'DescribeQuorum',
+  'ListPartitionReassignments',
+])
+
 /** The client on whose behalf a request is sent. */
 export interface ForwardedClient {
   readonly apiVersion: number
@@ -99,6 +109,8 @@ export interface ControllerChannel {
 export interface FetchedMetadata {
   /** The epoch of the controller that responded. */
   readonly leaderEpoch: number
+  /** Tells apart two leaderships that a restore has given the same epoch, if the channel can. */
+  readonly leadershipId?: string | null
   /** -1 while a new controller does not know it. */
   readonly highWatermark: number
   /** The batches may reach above the high watermark, and the last one may be cut off. */
@@ -147,6 +159,9 @@ export class ControllerUnavailable extends NotCommitted {
     this.name = 'ControllerUnavailable'
   }
 }
+
+/** As ControllerUnavailable, but the request may be sent to another controller: it had no effect, or is idempotent. */
+export class NotDelivered extends ControllerUnavailable {}
 
 /** The controller refused the Envelope around a client's request, which has therefore not taken effect. */
 export class EnvelopeRefused extends ControllerUnavailable {

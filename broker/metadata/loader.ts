@@ -6,7 +6,7 @@ import type { Host } from '../../host/host.ts'
 import { type ControllerChannel, NotCommitted } from './controller-channel.ts'
 import type { MetadataDelta } from './delta.ts'
 import { MetadataImage, type TopicImage } from './image.ts'
-import { MetadataLost, MetadataObserver } from './observer.ts'
+import { type LogMark, MetadataLost, MetadataObserver } from './observer.ts'
 import { OutageLog } from './outage-log.ts'
 import { pause } from './pause.ts'
 
@@ -24,11 +24,19 @@ interface Waiting {
 export interface MetadataLoaderOptions {
   readonly host: Host
   readonly channel: ControllerChannel
+  /** How far an earlier process of this node had replayed the log. */
+  readonly since?: LogMark | null | undefined
+  /** What the operator can do about a log that lacks committed records. */
+  readonly lossAdvice?: ((mark: LogMark) => string) | undefined
 }
+
+const RESTORED = 'it was restored from a backup or wiped; restore the newer log, or restart this broker to accept it'
 
 export class MetadataLoader {
   /** Asked before each image is published. A reason halts the loader, and the image is not published. */
   veto: (image: MetadataImage) => string | null = () => null
+  onHalt: (reason: string) => void = () => {}
+  readonly #lossAdvice: (mark: LogMark) => string
   readonly #host: Host
   readonly #channel: ControllerChannel
   readonly #observer: MetadataObserver
@@ -40,10 +48,11 @@ export class MetadataLoader {
   #haltReason: string | null = null
   #isStopped = false
 
-  constructor({ host, channel }: MetadataLoaderOptions) {
+  constructor({ host, channel, since = null, lossAdvice = () => RESTORED }: MetadataLoaderOptions) {
+    this.#lossAdvice = lossAdvice
     this.#host = host
     this.#channel = channel
-    this.#observer = new MetadataObserver(channel)
+    this.#observer = new MetadataObserver(channel, since)
     this.#outage = new OutageLog(host, {
       failing: 'metadata cannot be fetched from the controller; retrying',
       recovered: 'metadata is fetched from the controller again',
@@ -53,6 +62,11 @@ export class MetadataLoader {
   /** As last published; empty before `start` is done. */
   get image(): MetadataImage {
     return this.#image
+  }
+
+  /** The end of what this node has ever seen committed. During a publication, that is the end of the image. */
+  get mark(): LogMark {
+    return this.#observer.mark
   }
 
   /** Why the last fetch failed; null if it succeeded. */
@@ -140,7 +154,7 @@ export class MetadataLoader {
       this.#retryMs = FIRST_RETRY_MS
     } catch (error) {
       if (this.#isStopped) return
-      if (error instanceof MetadataLost) return this.#halt(error.message)
+      if (error instanceof MetadataLost) return this.halt(`${error.message}: ${this.#lossAdvice(this.mark)}`)
       if (!(error instanceof NotCommitted)) throw error
       // A controller in this process has logged its own failure.
       if (this.#channel.fault === null) this.#outage.failed(error.message)
@@ -149,10 +163,13 @@ export class MetadataLoader {
     }
   }
 
-  #halt(reason: string): void {
+  /** Stops following the log for good. The broker goes on with the last image. */
+  halt(reason: string): void {
+    if (this.#haltReason !== null) return
     this.#haltReason = reason
     this.#host.logger.error('metadata is not followed any more', { reason })
     this.stop()
+    this.onHalt(reason)
   }
 
   /** null if the image was vetoed. */
@@ -160,7 +177,7 @@ export class MetadataLoader {
     const { image, delta } = this.#observer.publish()
     const reason = this.veto(image)
     if (reason !== null) {
-      this.#halt(reason)
+      this.halt(reason)
       return null
     }
     this.#image = image

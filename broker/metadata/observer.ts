@@ -3,10 +3,18 @@
 //
 //   ───────── replayed ─────────┤──── held back ────┤
 //                          #committed           position of the next fetch
+//
+// A log that was restored from a backup may have grown again to the same offset and epoch. So after each interruption
+// the last replayed batch is fetched again, and its CRC is compared.
 
-import { batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
+import { batchLeaderEpoch, computeCrc, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
-import { type ControllerChannel, ControllerUnavailable, type LogPosition } from './controller-channel.ts'
+import {
+  type ControllerChannel,
+  ControllerUnavailable,
+  type FetchedMetadata,
+  type LogPosition,
+} from './controller-channel.ts'
 import { deltaBetween } from './delta-between.ts'
 import { MetadataImage } from './image.ts'
 import { MetadataReplay, type Replayed } from './replay.ts'
@@ -16,11 +24,16 @@ const MAX_HELD_BYTES = 64 * 1024 * 1024
 /** About ten million partitions. */
 const MAX_SNAPSHOT_BYTES = 1024 * 1024 * 1024
 
+/** A place in the log, with the means to recognise that log again. */
+export interface LogMark extends LogPosition {
+  /** The batch that ends here. Absent at the end of a snapshot. */
+  readonly batch?: { readonly before: LogPosition; readonly crc: number }
+}
+
 /** The controller's log lacks records that this broker has seen committed. */
 export class MetadataLost extends Error {
   constructor({ endOffset, epoch }: LogPosition) {
-    const lost = `the controller's metadata log lacks committed offset ${endOffset - 1} of epoch ${epoch}`
-    super(`${lost}: it was restored from a backup or wiped; restore the newer log, or restart this broker to accept it`)
+    super(`the controller's metadata log lacks committed offset ${endOffset - 1} of epoch ${epoch}`)
     this.name = 'MetadataLost'
   }
 }
@@ -35,12 +48,22 @@ export class MetadataObserver {
   /** The last published image, if a snapshot has replaced it since. */
   #replaced: MetadataImage | null = null
   /** An empty log ends in epoch 0: Kafka refuses -1. */
-  #committed: LogPosition = { endOffset: 0, epoch: 0 }
+  #committed: LogMark = { endOffset: 0, epoch: 0 }
   #held: Batch[] = []
   #highWatermark = -1
+  readonly #since: LogMark | null
+  /** The leadership whose log is known to hold `mark`. */
+  #verified: string | null = null
 
-  constructor(channel: ControllerChannel) {
+  /** `since`: how far an earlier process of this node had replayed the log. */
+  constructor(channel: ControllerChannel, since: LogMark | null = null) {
     this.#channel = channel
+    this.#since = since
+  }
+
+  /** The end of what this node has ever seen committed. */
+  get mark(): LogMark {
+    return this.#since !== null && this.#since.endOffset > this.#committed.endOffset ? this.#since : this.#committed
   }
 
   /** Taken from the last committed record that was replayed; -1 before the first. */
@@ -55,7 +78,36 @@ export class MetadataObserver {
 
   /** One fetch, or one whole snapshot. @throws {NotCommitted}, {MetadataLost} */
   async fetch(): Promise<void> {
-    const fetched = await this.#channel.fetch(this.#position, this.#highWatermark, true)
+    try {
+      if (this.#verified === null && this.mark.endOffset > 0) await this.#verify()
+      const fetched = await this.#channel.fetch(this.#position, this.#highWatermark, true)
+      const isSameLog = this.mark.endOffset === 0 || leadershipOf(fetched) === this.#verified
+      this.#verified = isSameLog ? leadershipOf(fetched) : null
+      if (isSameLog) await this.#apply(fetched)
+    } catch (error) {
+      this.#verified = null
+      throw error
+    }
+  }
+
+  async #verify(): Promise<void> {
+    const { mark } = this
+    const fetched = await this.#channel.fetch(mark.batch?.before ?? mark, -1, mark.batch !== undefined)
+    // What a snapshot has replaced cannot be compared.
+    const isLost = fetched.snapshot === null ? fetched.isDiverged : fetched.snapshot.endOffset < mark.endOffset
+    if (isLost) throw new MetadataLost(mark)
+    if (fetched.snapshot === null && mark.batch !== undefined) {
+      const cursor = cursorOver(fetched.batches[0] ?? new Uint8Array(0))
+      if (!cursor.next() || !cursor.verifyCrc()) {
+        throw new ControllerUnavailable(`the controller does not serve offset ${mark.endOffset - 1} yet`)
+      }
+      const isSame = cursor.lastOffset + 1 === mark.endOffset && batchLeaderEpoch(cursor.view, 0) === mark.epoch
+      if (!isSame || computeCrc(cursor.bytes, cursor.view, 0) !== mark.batch.crc) throw new MetadataLost(mark)
+    }
+    this.#verified = leadershipOf(fetched)
+  }
+
+  async #apply(fetched: FetchedMetadata): Promise<void> {
     if (fetched.snapshot !== null) return this.#loadSnapshot(fetched.snapshot)
     if (fetched.isDiverged) {
       if (this.#held.length === 0) throw new MetadataLost(this.#committed)
@@ -110,7 +162,8 @@ export class MetadataObserver {
     for (const { bytes, endOffset, epoch } of this.#held) {
       if (endOffset > this.#highWatermark) break
       this.#replay.addBatches(bytes)
-      this.#committed = { endOffset, epoch }
+      const before = { endOffset: this.#committed.endOffset, epoch: this.#committed.epoch }
+      this.#committed = { endOffset, epoch, batch: { before, crc: computeCrc(bytes, viewOf(bytes), 0) } }
     }
     this.#held = this.#held.filter(({ endOffset }) => endOffset > this.#highWatermark)
     if (this.#held.reduce((size, { bytes }) => size + bytes.length, 0) <= MAX_HELD_BYTES) return
@@ -150,6 +203,8 @@ export class MetadataObserver {
     return bytes
   }
 }
+
+const leadershipOf = ({ leaderEpoch, leadershipId }: FetchedMetadata): string => `${leaderEpoch} ${leadershipId}`
 
 function cursorOver(bytes: Uint8Array): BatchCursor {
   const cursor = new BatchCursor()

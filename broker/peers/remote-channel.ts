@@ -23,7 +23,9 @@ import {
   EnvelopeRefused,
   type FetchedMetadata,
   type ForwardedClient,
+  IDEMPOTENT,
   type LogPosition,
+  NotDelivered,
   type SnapshotPart,
 } from '../metadata/controller-channel.ts'
 import { decodeEnvelopedResponse, encodeEnvelope } from '../metadata/envelope.ts'
@@ -52,16 +54,6 @@ const MAX_REDIRECTS = 3
 /** DescribeCluster's endpoint type. */
 const CONTROLLERS = 2
 
-/** Requests that do no harm when they take effect twice, and are therefore sent again after a lost response. */
-const IDEMPOTENT: ReadonlySet<ControllerApi> = new Set<ControllerApi>([
-  'BrokerRegistration',
-  'BrokerHeartbeat',
-  'AllocateProducerIds',
-  'AssignReplicasToDirs',
-  'DescribeQuorum',
-  'ListPartitionReassignments',
-])
-
 export interface ControllerAddress extends Address {
   /** Known for the entries of controller.quorum.voters. */
   readonly nodeId?: number
@@ -75,6 +67,8 @@ export interface RemoteChannelOptions {
   /** For one attempt of a fetch, beyond the time that it asks the controller to wait. */
   readonly requestTimeoutMs: number
   readonly security?: PeerSecurity
+  /** What an election has already told about the controller. */
+  readonly known?: { readonly clusterId: string; readonly leaderEpoch: number }
 }
 
 export class RemoteChannel implements ControllerChannel {
@@ -87,13 +81,15 @@ export class RemoteChannel implements ControllerChannel {
   /** Its id, once it has served a fetch; -1 before that and after a failed one. */
   #leaderId = -1
   /** The highest controller epoch seen. */
-  #leaderEpoch = 0
+  #leaderEpoch: number
   #nextController = 1
-  #clusterId: string | null = null
+  #clusterId: string | null
   #isClosed = false
 
   constructor(options: RemoteChannelOptions) {
     this.#options = options
+    this.#leaderEpoch = options.known?.leaderEpoch ?? 0
+    this.#clusterId = options.known?.clusterId ?? null
     this.#client = this.#clientOf(options.controllers[0]!)
   }
 
@@ -183,11 +179,13 @@ export class RemoteChannel implements ControllerChannel {
       } catch (error) {
         if (!(error instanceof PeerError)) throw error
         problem = error.message
-        if (error.reason === 'unsupported' || (error.mayHaveTakenEffect && !IDEMPOTENT.has(name))) break
+        if (error.reason === 'unsupported' || (error.mayHaveTakenEffect && !IDEMPOTENT.has(name))) {
+          throw new ControllerUnavailable(`${name} failed: ${problem}`)
+        }
       }
       await pause(timers, RETRY_MS)
     }
-    throw new ControllerUnavailable(`${name} failed: ${problem}`)
+    throw new NotDelivered(`${name} failed: ${problem}`)
   }
 
   /** null: NOT_CONTROLLER. */

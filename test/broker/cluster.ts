@@ -1,9 +1,11 @@
-// Several brokers on simulated machines `node1`, `node2`, …. Node 1 is also the controller, which the others join.
+// Several brokers on simulated machines `node1`, `node2`, …. Node 1 is also the controller, which the others join; or,
+// with the option `etcdMembers`, the metadata is in a model of etcd and any node may be the controller.
 
 import { Broker } from '../../broker/broker.ts'
 import type { PropertyValue } from '../../broker/options.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
+import { EtcdModel } from '../etcd/model.ts'
 import { seed } from '../host/implementations.ts'
 import { Client } from './harness.ts'
 
@@ -13,14 +15,16 @@ const CONTROLLER_ID = 1
 
 export class SimulatedCluster {
   readonly simulation: Simulation
+  readonly etcd: EtcdModel | null
   /** By node id, as last started. */
   readonly brokers = new Map<number, Broker>()
   readonly #properties: Properties
   readonly #started = new Set<number>()
 
   /** `properties` apply to every node. */
-  constructor(properties: Properties = {}, simulationSeed = seed) {
+  constructor(properties: Properties = {}, simulationSeed = seed, { etcdMembers = 0 } = {}) {
     this.simulation = simulate(simulationSeed)
+    this.etcd = etcdMembers === 0 ? null : new EtcdModel(this.simulation, etcdMembers)
     this.#properties = properties
   }
 
@@ -28,6 +32,13 @@ export class SimulatedCluster {
     const cluster = new SimulatedCluster(properties)
     for (let id = 1; id <= nodeCount; id++) await cluster.start(id)
     return cluster
+  }
+
+  /** The node that etcd names as the controller; null while there is none. */
+  get controllerId(): number | null {
+    if (this.etcd === null) return CONTROLLER_ID
+    const leader = JSON.parse(this.etcd.store.get('/milena/default/leader') ?? 'null')
+    return leader === null || leader.epoch === 0 ? null : leader.nodeId
   }
 
   node(id: number): SimulatedNode {
@@ -40,9 +51,11 @@ export class SimulatedCluster {
     this.#started.add(id)
     const listeners = `PLAINTEXT://node${id}:9092`
     const role =
-      id === CONTROLLER_ID
-        ? { listeners: `${listeners},CONTROLLER://node${id}:9093` }
-        : { listeners, 'process.roles': 'broker', 'controller.quorum.bootstrap.servers': `node${CONTROLLER_ID}:9093` }
+      this.etcd !== null
+        ? { listeners, 'milena.etcd.endpoints': this.etcd.endpoints }
+        : id === CONTROLLER_ID
+          ? { listeners: `${listeners},CONTROLLER://node${id}:9093` }
+          : { listeners, 'process.roles': 'broker', 'controller.quorum.bootstrap.servers': `node${CONTROLLER_ID}:9093` }
     const defaults = {
       'node.id': String(id),
       'log.dirs': '/data',

@@ -56,6 +56,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     'broker/security/logins.ts',
   ],
   'broker/controller': [...base, ...credentials, 'storage', 'broker/quotas', 'broker/telemetry'],
+  'broker/etcd': [...base, 'storage', 'broker/controller', 'broker/peers'],
   'broker/log-dirs': [...base, 'storage'],
   'broker/log-dirs/open-log-dirs.ts': [...base, 'storage', 'broker/controller'],
   'broker/replication': [...partitions, 'broker/log-dirs', 'broker/quotas'],
@@ -88,6 +89,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     'broker/metrics',
     'broker/http',
     'broker/dispatch.ts',
+    'broker/etcd',
   ],
   cli: ['host', 'storage', 'broker', 'broker/config', 'broker/network'],
 }
@@ -169,6 +171,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   'crc-32/crc32c.js': ['protocol/records'],
   esbuild: ['cli/build.mjs', 'bench/load/preload.ts'],
   jose: ['broker/security/sasl', 'test'],
+  'http-parser-js': ['broker/etcd', 'test/etcd'],
   'lz4-napi': ['protocol/records'],
   re2js: ['broker/coordinator/group/consumer', 'broker/telemetry'],
   snappy: ['protocol/records'],

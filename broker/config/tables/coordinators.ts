@@ -283,7 +283,10 @@ export const coordinatorConfigs = {
   'share.coordinator.state.topic.compression.codec': int(0, {
     doc: 'Codec of what is written to __share_group_state, by its number.',
   }),
-  'share.coordinator.state.topic.min.isr': short(2, { min: 1 }),
+  'share.coordinator.state.topic.min.isr': short(2, {
+    min: 1,
+    doc: 'min.insync.replicas of __share_group_state when it is created.',
+  }),
   'share.coordinator.state.topic.num.partitions': int(50, {
     min: 1,
     doc: 'Partitions of __share_group_state when it is created.',

@@ -47,6 +47,10 @@ export function createGroupServices(dependencies: CoordinatorDependencies): Grou
         'compression.type': 'producer',
         'cleanup.policy': 'compact',
         'segment.bytes': String(config.get('offsets.topic.segment.bytes')),
+        // Kafka has no property for it, and its default of 1 would let one replica acknowledge a commit.
+        ...(config.get('milena.etcd.endpoints').length > 0 && config.get('min.insync.replicas') < 2
+          ? { 'min.insync.replicas': '2' }
+          : {}),
       },
     }),
     createTopics,

@@ -29,6 +29,7 @@ export function createShareStateServices(dependencies: CoordinatorDependencies):
         'cleanup.policy': 'delete',
         'compression.type': 'producer',
         'segment.bytes': String(config.get('share.coordinator.state.topic.segment.bytes')),
+        'min.insync.replicas': String(config.get('share.coordinator.state.topic.min.isr')),
         'retention.ms': '-1',
       },
     }),

@@ -1,0 +1,60 @@
+// Whether the metadata is kept in etcd, and where that is.
+//
+//   milena.etcd.endpoints=http://HOST:PORT,https://HOST:PORT,…
+
+import { splitList } from './config-row.ts'
+
+const ENDPOINTS = 'milena.etcd.endpoints'
+const ENDPOINT = /^(https?):\/\/(\[[0-9a-fA-F:.]+\]|[\w.-]+):(\d{1,5})\/?$/
+const MAX_ENDPOINTS = 16
+
+type Texts = Readonly<Record<string, string>>
+
+export interface EtcdEndpoint {
+  readonly url: string
+  readonly host: string
+  readonly port: number
+  readonly isTls: boolean
+}
+
+const entries = (text: string | undefined) => splitList(text ?? '').filter((entry) => entry !== '')
+
+export const usesEtcd = (properties: Texts): boolean => entries(properties[ENDPOINTS]).length > 0
+
+export const etcdEndpoints = (urls: readonly string[]): EtcdEndpoint[] => urls.flatMap((url) => parse(url) ?? [])
+
+function parse(url: string): EtcdEndpoint | null {
+  const [, scheme, host, port] = ENDPOINT.exec(url) ?? []
+  if (host === undefined || Number(port) === 0 || !URL.canParse(url)) return null
+  return { url, host: host.replace(/^\[|\]$/g, ''), port: Number(port), isTls: scheme === 'https' }
+}
+
+/** One line for each etcd property that is wrong or contradicts another. */
+export function* etcdErrors(properties: Texts): Iterable<string> {
+  const isSet = (name: string) => (properties[name] ?? '').trim() !== ''
+  const names = Object.keys(properties).filter(isSet)
+  if (!usesEtcd(properties)) {
+    const stray = names.find((name) => name.startsWith('milena.etcd.') || name === 'milena.cluster.name')
+    if (stray !== undefined) yield `${stray} is set, but ${ENDPOINTS} names no etcd`
+    return
+  }
+  const urls = entries(properties[ENDPOINTS])
+  for (const url of urls) {
+    // A URL with an @ may hold a password.
+    if (url.includes('@')) yield `${ENDPOINTS} takes no login: set milena.etcd.user and milena.etcd.password`
+    else if (parse(url) === null) yield `${ENDPOINTS}: '${url}' is not http://HOST:PORT or https://HOST:PORT`
+  }
+  if (urls.length > MAX_ENDPOINTS) yield `${ENDPOINTS} names ${urls.length} members; the limit is ${MAX_ENDPOINTS}`
+  const plain = etcdEndpoints(urls).find(({ isTls }) => !isTls)
+  const wantsTls = names.some((name) => name.startsWith('milena.etcd.ssl.')) || urls.some((url) => /^https/.test(url))
+  if (plain !== undefined && wantsTls) yield `${ENDPOINTS}: TLS is configured for etcd, but ${plain.url} is not https`
+  if (isSet('milena.etcd.user') !== isSet('milena.etcd.password')) {
+    yield 'milena.etcd.user and milena.etcd.password must be set together'
+  }
+  for (const name of ['controller.quorum.bootstrap.servers', 'controller.quorum.voters']) {
+    if (isSet(name)) yield `${name} and ${ENDPOINTS} both say where the metadata is: remove one`
+  }
+  if (isSet('process.roles') && entries(properties['process.roles']).sort().join() !== 'broker,controller') {
+    yield 'with etcd every node is a broker and may become the controller: remove process.roles'
+  }
+}

@@ -1,0 +1,107 @@
+// The metadata is in etcd, and any node may become the controller. Loaded only if milena.etcd.endpoints is set.
+
+import { BrokerConfig } from '../config/broker-config.ts'
+import { etcdEndpoints } from '../config/etcd.ts'
+import { Controller } from '../controller/controller.ts'
+import { EtcdChannel } from '../etcd/channel.ts'
+import { EtcdClient } from '../etcd/client.ts'
+import { Election } from '../etcd/election.ts'
+import { CopyWriter } from '../etcd/metadata-copy.ts'
+import { LogStore } from '../etcd/store.ts'
+import { hasClusterId } from '../log-dirs/open-log-dirs.ts'
+import { RegistrationError } from '../metadata/broker-lifecycle.ts'
+import type { MetadataLoader } from '../metadata/loader.ts'
+import type { LogMark } from '../metadata/observer.ts'
+import { EtcdJoin, hasOwnMetadata, lossIn, restoreAdvice } from './etcd-join.ts'
+import type { MetadataHome, NodeContext, NodeEndpoints, NodeStorage, OpenHome } from './home.ts'
+
+interface Connected {
+  readonly client: EtcdClient
+  readonly store: LogStore
+}
+
+export function etcdHome(node: NodeContext): MetadataHome {
+  const { host, config, shutdownHooks } = node
+  const client = new EtcdClient(host, etcdEndpoints(config.get('milena.etcd.endpoints')), securityOf(node))
+  shutdownHooks.push(() => client.close())
+  const store = new LogStore(client, config.get('milena.cluster.name'))
+  const join = new EtcdJoin(node, store)
+  return {
+    isLocal: hasOwnMetadata(host.disk, config),
+    clusterIdForNewDirectories: async () => (hasClusterId(host.disk, config) ? null : join.clusterId()),
+    open: async (storage, endpoints) =>
+      open(node, { client, store }, storage, endpoints, await join.admit(storage, endpoints)),
+  }
+}
+
+function securityOf({ config }: NodeContext) {
+  const [name, password] = [config.get('milena.etcd.user'), config.get('milena.etcd.password')]
+  return { login: name === null || password === null ? undefined : { name, password } }
+}
+
+function open(
+  node: NodeContext,
+  { client, store }: Connected,
+  { clusterId, first }: NodeStorage,
+  { advertised, controllerListener }: NodeEndpoints,
+  since: LogMark | null,
+): OpenHome {
+  const { properties, config, nodeId, hostOf, shutdownHooks, listeners } = node
+  const host = hostOf('controller')
+  const endpoint = controllerListener ?? advertised.find(({ name }) => name === listeners.interBroker) ?? advertised[0]!
+  const copy = new CopyWriter(hostOf('metadata'), first.path)
+  shutdownHooks.push(() => copy.flush())
+  const channel = new EtcdChannel({
+    host,
+    nodeId,
+    clusterId,
+    requestTimeoutMs: config.get('controller.quorum.request.timeout.ms'),
+    security: node.peerSecurity(endpoint.name),
+    onFailure: () => election.poll(),
+    problem: (): string | null => election.problem,
+  })
+  let metadata: MetadataLoader | undefined
+  const election = new Election({
+    host,
+    client,
+    store,
+    channel,
+    nodeId,
+    directoryId: first.directoryId,
+    endpoint,
+    createController: (quorum, tenure) =>
+      new Controller({ host, quorum, clusterId, config: new BrokerConfig(properties), tenure }),
+    applied: () => metadata!.mark,
+    accepts(state, applied) {
+      const loss = lossIn(state, store, clusterId, applied)
+      if (loss !== null) metadata!.halt(`${loss}: ${restoreAdvice(metadata!.mark)}`)
+      return loss === null
+    },
+  })
+  const close = (reason: string) => {
+    channel.close(reason)
+    return election.stop()
+  }
+  shutdownHooks.push(() => close('the broker is stopping'))
+  return {
+    channel,
+    activeController: () => election.controller,
+    errorOf: (kind, reason) => new RegistrationError(kind === 'unserved' ? `the cluster ${reason}` : reason),
+    elected: {
+      listenerName: endpoint.name,
+      since,
+      lossAdvice: (mark) =>
+        `delete the keys below ${store.keys.prefix} if this log is the wrong one; ${restoreAdvice(mark)}`,
+      start(loader) {
+        metadata = loader
+        loader.subscribe((image) => copy.update(image, loader.mark))
+        loader.onHalt = (reason) => void Promise.all([close(reason), copy.flush()])
+        election.poll()
+      },
+      onReachable() {
+        election.isReachable = true
+      },
+      withdraw: () => close('the broker is stopping'),
+    },
+  }
+}

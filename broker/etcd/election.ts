@@ -1,0 +1,238 @@
+// Which node is the controller. Every node polls the `leader` key, points its channel at the holder, and takes over
+// when there is none, or when the holder's port refuses connections. There is no watch: a failed request to the
+// controller prompts a poll at once, and etcd's watches lost events until 2025.
+//
+//   standby ── key vacant ──▶ claim the key ──▶ read the log ──▶ move `head` ──▶ controller
+//      ▲                                                                            │
+//      └──────── lease lost, key or `head` changed, most brokers silent ◀───────────┘
+
+import type { Host, Timer } from '../../host/host.ts'
+import type { Address } from '../../host/network.ts'
+import { randomUuid } from '../../host/random/random-uuid.ts'
+import type { Controller, Tenure } from '../controller/controller.ts'
+import { Probe } from '../controller/probes.ts'
+import type { LogPosition } from '../metadata/controller-channel.ts'
+import { OutageLog } from '../metadata/outage-log.ts'
+import type { EtcdChannel } from './channel.ts'
+import type { EtcdClient } from './client.ts'
+import { EtcdError } from './etcd-error.ts'
+import { EtcdQuorum } from './etcd-quorum.ts'
+import type { LeaderRecord } from './layout.ts'
+import { Lease } from './lease.ts'
+import type { ClusterState, LogStore } from './store.ts'
+
+const POLL_MS = 250
+/** While another node is about to become the controller. */
+const HANDOVER_POLL_MS = 25
+/** A node that cannot be reached yet lets running nodes take over first. */
+const STARTING_GRACE_MS = 2 * POLL_MS
+/** After a take-over or a leadership that failed, so that another node gets its turn. */
+const ABSTAIN_MS = 1000
+/** Within this time after stepping down for silent brokers, a controller fences them instead. */
+const STEP_DOWN_INTERVAL_MS = 30_000
+
+export interface ElectionOptions {
+  readonly host: Host
+  readonly client: EtcdClient
+  readonly store: LogStore
+  readonly channel: EtcdChannel
+  readonly nodeId: number
+  readonly directoryId: string
+  /** Where other nodes reach this one as the controller. */
+  readonly endpoint: Address & { readonly name: string }
+  readonly createController: (quorum: EtcdQuorum, tenure: Tenure) => Controller
+  /** How far this node has applied the log. */
+  readonly applied: () => LogPosition
+  /** False ends the election on this node. `applied` was taken before `state` was read. */
+  readonly accepts: (state: ClusterState, applied: LogPosition) => boolean
+}
+
+/** From the grant of its lease on. */
+interface Leadership {
+  readonly claim: LeaderRecord
+  readonly lease: Lease
+  active: { readonly quorum: EtcdQuorum; readonly controller: Controller } | null
+}
+
+export class Election {
+  /** Whether the listener at `endpoint` serves. */
+  isReachable = false
+  readonly #options: ElectionOptions
+  readonly #outage: OutageLog
+  #leadership: Leadership | null = null
+  /** The last holder of the key, if it is another process. */
+  #holder: { readonly leader: LeaderRecord; readonly probe: Probe; isDead: boolean } | null = null
+  #vacantSinceMs: number | null = null
+  #abstainUntilMs = 0
+  #steppedDownMs = Number.NEGATIVE_INFINITY
+  #timer: Timer | null = null
+  #isPolling = false
+  #isPollWanted = false
+  #isStopped = false
+
+  constructor(options: ElectionOptions) {
+    this.#options = options
+    this.#outage = new OutageLog(options.host, {
+      failing: 'etcd cannot be used: partitions are served, but metadata cannot change',
+      recovered: 'etcd can be used again',
+    })
+  }
+
+  get controller(): Controller | null {
+    return this.#leadership?.active?.controller ?? null
+  }
+
+  /** Why the last poll or take-over failed; null if it succeeded. */
+  get problem(): string | null {
+    return this.#outage.problem
+  }
+
+  /** Polls at once, or right after the poll in flight, and regularly from then on. */
+  poll(): void {
+    if (this.#isStopped) return
+    this.#isPollWanted = this.#isPolling
+    if (this.#isPolling) return
+    this.#isPolling = true
+    this.#timer?.cancel()
+    void this.#pollOnce().then((delayMs) => {
+      this.#isPolling = false
+      if (this.#isStopped) return
+      this.#timer = this.#options.host.timers.after(this.#isPollWanted ? 0 : delayMs, () => this.poll())
+    })
+  }
+
+  /** Gives up the leadership, if any, for good. Idempotent. */
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    this.#timer?.cancel()
+    this.#watch(null)
+    await this.#resign(this.#leadership, null)
+  }
+
+  /** Returns the delay until the next poll. */
+  async #pollOnce(): Promise<number> {
+    const { store, applied, accepts } = this.#options
+    try {
+      const before = applied()
+      const state = await store.readState()
+      if (this.#isStopped) return 0
+      if (accepts(state, before)) return await this.#act(state)
+      await this.stop()
+    } catch (error) {
+      if (!(error instanceof EtcdError)) throw error
+      if (!this.#isStopped) this.#outage.failed(error.message)
+      // A holder whose lease ended during an outage of etcd is not suspected.
+      if (error.reason === 'unavailable') this.#watch(null)
+    }
+    return POLL_MS
+  }
+
+  async #act({ leader, leaderRevision, head }: ClusterState): Promise<number> {
+    const { host, channel } = this.#options
+    if (this.#leadership !== null && this.#leadership.claim.writer !== leader?.writer) {
+      void this.#resign(this.#leadership, leader === null ? 'its lease has expired' : `node ${leader.nodeId} took over`)
+    }
+    const other = leader === null || this.#isOwn(leader) ? null : leader
+    if (other !== null) this.#watch(other)
+    if (this.#leadership !== null || (other !== null && this.#holder?.isDead === false)) {
+      this.#vacantSinceMs = null
+      if (other !== null) channel.follow(other.epoch > 0 ? other : null)
+      if (other?.epoch === 0) return HANDOVER_POLL_MS
+      this.#outage.succeeded()
+      return POLL_MS
+    }
+    channel.follow(null)
+    const nowMs = host.clock.monotonic()
+    this.#vacantSinceMs ??= nowMs
+    // Running nodes would have replaced a key of this node's previous process by now.
+    const yields = !this.isReachable && head?.epoch !== 0 && (leader === null || other !== null)
+    if (nowMs < this.#abstainUntilMs || (yields && nowMs < this.#vacantSinceMs + STARTING_GRACE_MS)) return POLL_MS / 2
+    await this.#takeOver(leaderRevision)
+    return HANDOVER_POLL_MS
+  }
+
+  /** This process holds the directory's lock and the port, so the process that wrote the key has resigned or ended. */
+  #isOwn(leader: LeaderRecord): boolean {
+    const { nodeId, directoryId, endpoint } = this.#options
+    const isSameNode = leader.nodeId === nodeId && leader.directoryId === directoryId
+    return isSameNode && leader.host === endpoint.host && leader.port === endpoint.port
+  }
+
+  #watch(leader: LeaderRecord | null): void {
+    if (this.#holder?.leader.writer === leader?.writer) return
+    this.#holder?.probe.stop()
+    this.#holder = null
+    if (leader === null) return
+    const probe = new Probe(this.#options.host, { host: leader.host, port: leader.port }, false, () => {
+      holder.isDead = true
+      this.poll()
+    })
+    const holder = { leader, probe, isDead: false }
+    this.#holder = holder
+  }
+
+  async #takeOver(leaderRevision: string): Promise<void> {
+    const { host, client, store, nodeId, directoryId, endpoint } = this.#options
+    const claim = { nodeId, directoryId, host: endpoint.host, port: endpoint.port, writer: randomUuid(host.random) }
+    const onLost = (reason: string) => void this.#resign(leadership, reason)
+    const lease = new Lease(host, client, await Lease.grant(client), onLost)
+    const leadership: Leadership = { claim: { ...claim, epoch: 0 }, lease, active: null }
+    this.#leadership = leadership
+    try {
+      if (this.#isStopped || !(await store.claim(leadership.claim, lease.id, leaderRevision))) return
+      const quorum = await EtcdQuorum.takeOver({
+        host,
+        store,
+        claim: leadership.claim,
+        lease: lease.id,
+        listenerName: endpoint.name,
+        onFailed: (error) => onLost(error.message),
+      })
+      if (quorum !== null && this.#leadership === leadership) this.#activate(leadership, quorum)
+    } catch (error) {
+      this.#abstainUntilMs = host.clock.monotonic() + ABSTAIN_MS
+      throw error
+    } finally {
+      if (leadership.active === null) void this.#resign(leadership, null)
+    }
+  }
+
+  #activate(leadership: Leadership, quorum: EtcdQuorum): void {
+    const { host, channel, createController } = this.#options
+    const controller = createController(quorum, {
+      predecessorId: this.#holder?.leader.nodeId ?? null,
+      isReachable: () => this.isReachable,
+      stepDown: () => this.#stepDown(leadership),
+    })
+    leadership.active = { quorum, controller }
+    this.#watch(null)
+    this.#outage.succeeded()
+    host.logger.info('this node is the controller', { epoch: quorum.leaderEpoch, endOffset: quorum.logEndOffset })
+    channel.lead(controller)
+  }
+
+  #stepDown(leadership: Leadership): boolean {
+    const nowMs = this.#options.host.clock.monotonic()
+    if (nowMs - this.#steppedDownMs < STEP_DOWN_INTERVAL_MS) return false
+    this.#steppedDownMs = nowMs
+    this.#abstainUntilMs = nowMs + ABSTAIN_MS
+    void this.#resign(leadership, 'most brokers do not reach it')
+    return true
+  }
+
+  /** `reason` is null for an orderly end. */
+  async #resign(leadership: Leadership | null, reason: string | null): Promise<void> {
+    if (leadership === null || leadership !== this.#leadership) return
+    const { host, channel } = this.#options
+    const { active, lease } = leadership
+    this.#leadership = null
+    if (active !== null) {
+      if (reason !== null) host.logger.warn('this node is no longer the controller', { reason })
+      active.quorum.close()
+      channel.follow(null)
+      active.controller.close()
+    }
+    await lease.release()
+    this.poll()
+  }
+}

@@ -1,0 +1,96 @@
+// Each node's copy of the metadata, in its first log directory. It is never served. Its position lets a restarted node
+// notice that etcd has lost committed records, and its snapshot lets the operator write them back.
+//
+//   milena-metadata-copy     a line of JSON (the LogMark), a KRaft snapshot, and the CRC-32C of both
+
+import type { Host, Timer } from '../../host/host.ts'
+import { crc32c } from '../../protocol/records/crc32c.ts'
+import { readFile } from '../../storage/checkpoint.ts'
+import { encodeSnapshot, writeSnapshotFile } from '../controller/snapshot-file.ts'
+import type { MetadataImage } from '../metadata/image.ts'
+import type { LogMark } from '../metadata/observer.ts'
+import { OutageLog } from '../metadata/outage-log.ts'
+
+export const COPY_FILE = 'milena-metadata-copy'
+const MAX_FILE_SIZE = 1024 * 1024 * 1024
+const CRC_SIZE = 4
+/** The delay between a change and its write. It grows with the copy, which bounds the share of CPU and disk. */
+const MIN_DELAY_MS = 1000
+const BYTES_PER_MS = 200
+
+export interface StoredCopy {
+  readonly mark: LogMark
+  readonly snapshot: Uint8Array
+}
+
+/** The newest copy in the directories. A damaged one is logged and ignored, because etcd has the original. */
+export function readCopy({ disk, logger }: Host, directories: readonly string[]): StoredCopy | null {
+  let newest = null as StoredCopy | null
+  for (const directory of directories) {
+    const path = `${directory}/${COPY_FILE}`
+    const bytes = readFile(disk, path, MAX_FILE_SIZE)
+    const copy = bytes === null ? null : decode(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length))
+    if (bytes !== null && copy === null) logger.warn('the copy of the metadata is damaged, and is replaced', { path })
+    if (copy !== null && copy.mark.endOffset > (newest?.mark.endOffset ?? -1)) newest = copy
+  }
+  return newest
+}
+
+function decode(bytes: Buffer): StoredCopy | null {
+  const end = bytes.length - CRC_SIZE
+  if (end <= 0 || bytes.readUInt32BE(end) !== crc32c(bytes, 0, end) >>> 0) return null
+  const lineEnd = bytes.indexOf('\n')
+  return { mark: JSON.parse(bytes.toString('utf8', 0, lineEnd)), snapshot: bytes.subarray(lineEnd + 1, end) }
+}
+
+export class CopyWriter {
+  readonly #host: Host
+  readonly #directory: string
+  readonly #outage: OutageLog
+  #unwritten: { readonly image: MetadataImage; readonly mark: LogMark } | null = null
+  #timer: Timer | null = null
+  #writing: Promise<void> = Promise.resolve()
+  #size = 0
+
+  constructor(host: Host, directory: string) {
+    this.#host = host
+    this.#directory = directory
+    this.#outage = new OutageLog(host, {
+      failing: 'the copy of the metadata cannot be written',
+      recovered: 'the copy of the metadata is written again',
+    })
+  }
+
+  update(image: MetadataImage, mark: LogMark): void {
+    this.#unwritten = { image, mark }
+    this.#timer ??= this.#host.timers.after(Math.max(MIN_DELAY_MS, this.#size / BYTES_PER_MS), () => void this.flush())
+  }
+
+  /** Resolves when the last update is on disk, or its failure is logged. The next change tries again. */
+  flush(): Promise<void> {
+    this.#timer?.cancel()
+    this.#timer = null
+    this.#writing = this.#writing.then(() => this.#write())
+    return this.#writing
+  }
+
+  async #write(): Promise<void> {
+    const unwritten = this.#unwritten
+    if (unwritten === null) return
+    const host = this.#host
+    const batches = await encodeSnapshot(host, unwritten.image, null)
+    const bytes = Buffer.concat([
+      Buffer.from(`${JSON.stringify(unwritten.mark)}\n`),
+      ...batches,
+      Buffer.alloc(CRC_SIZE),
+    ])
+    bytes.writeUInt32BE(crc32c(bytes, 0, bytes.length - CRC_SIZE) >>> 0, bytes.length - CRC_SIZE)
+    this.#size = bytes.length
+    const error = await new Promise<Error | null>((done) => {
+      writeSnapshotFile(host.disk, this.#directory, COPY_FILE, [bytes], done)
+    })
+    if (error !== null) return this.#outage.failed(error.message)
+    if (this.#unwritten === unwritten) this.#unwritten = null
+    this.#outage.succeeded()
+  }
+}
