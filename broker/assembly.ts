@@ -46,6 +46,7 @@ import { Quotas } from './quotas/quotas.ts'
 import { createReplicaManager } from './replication/create-replicas.ts'
 import { Authorizer } from './security/acl/authorizer.ts'
 import { Logins } from './security/logins.ts'
+import { openTls } from './security/tls/open-tls.ts'
 import type { ControlServices, Services } from './services.ts'
 import { createSharePartitions } from './share/share-services.ts'
 import { ClientTelemetry } from './telemetry/client-telemetry.ts'
@@ -85,7 +86,7 @@ export async function assemble(
   shutdownHooks: ShutdownHook[],
   signal?: AbortSignal,
 ): Promise<BrokerFacts> {
-  const base = await withSasl(createBase(host, properties, shutdownHooks, signal))
+  const base = await withSasl(await withTls(createBase(host, properties, shutdownHooks, signal)))
   const { http, httpListeners } = await openHttp(base)
   const plan = base.listeners
   await checkHosts(host.network, plan)
@@ -96,6 +97,7 @@ export async function assemble(
   const controlServices = createControlServices(base, storage, ports, control)
   const data = createReplicas(base, storage, control)
   await control.loadMetadata()
+  await base.tls?.watch()
   ports.controller?.serve(new Dispatch(controlServices, controllerHandlers))
   if (isControllerOnly(base)) return asController(base, storage, ports, control)
   await register(storage, control, data)
@@ -158,12 +160,18 @@ function createBase(
     /** Before anything is written: a key file that cannot be used stops the start. */
     masterKey: new MasterKey(host, config),
     listeners,
-    peerSecurity: (_listener: string): PeerSecurity => ({}),
   }
 }
 
+/** Before anything is written, like the listeners: a store that cannot be read leaves the disk as it is. */
+async function withTls(base: ReturnType<typeof createBase>) {
+  const tls = await openTls(base.hostOf('network'), base.config, base.listeners)
+  base.shutdownHooks.push(() => tls?.close())
+  return { ...base, tls, peerSecurity: (name: string): PeerSecurity => ({ tls: tls?.clientOptionsOf(name) }) }
+}
+
 /** Before anything is written, like the listeners. SASL is loaded only if one of them uses it. */
-async function withSasl(base: ReturnType<typeof createBase>) {
+async function withSasl(base: Awaited<ReturnType<typeof withTls>>) {
   const { config, listeners, shutdownHooks } = base
   const host = base.hostOf('network')
   const logins = new Logins(host)
@@ -217,7 +225,7 @@ function openStorage(
 }
 
 /** The controller and the registration need the bound addresses. Nothing is read before `serve`. */
-async function takePorts({ host, config, hostOf, budgets, shutdownHooks, sasl }: Base, plan: ListenerPlan) {
+async function takePorts({ host, config, hostOf, budgets, shutdownHooks, sasl, tls }: Base, plan: ListenerPlan) {
   const quotas = new Quotas(host.clock, config)
   const { network, clock, timers, slabs, logger } = hostOf('network')
   const limits = serverLimits(config, { clock, network, logger })
@@ -240,7 +248,11 @@ async function takePorts({ host, config, hostOf, budgets, shutdownHooks, sasl }:
   }
   const open = async (server: Server, { listen, advertise, protocol }: PlannedListener): Promise<OpenListener> => {
     const maxLoginFrameSize = sasl?.maxLoginFrameSize(listen.name)
-    const { port } = await server.listen(listen.name, listen, { protocol, maxLoginFrameSize })
+    const { port } = await server.listen(listen.name, listen, {
+      protocol,
+      maxLoginFrameSize,
+      ...tls?.securityOf(listen.name),
+    })
     const address = { ...listen, port }
     if (advertise === null) return { address, advertised: null }
     // Port 0 has become whichever was free.
@@ -279,6 +291,7 @@ function createControlServices(base: Base, storage: Storage, ports: Ports, contr
   metadata.subscribe((image, delta) => {
     const cordoned = config.text('cordoned.log.dirs')
     config.apply(image.configs, delta.changedConfigs)
+    base.tls?.onConfigChange()
     // The controller needs this before it places the next topic.
     if (config.text('cordoned.log.dirs') !== cordoned) lifecycle.report()
     environment.options.producerIdExpirationMs = config.get('producer.id.expiration.ms')
@@ -296,6 +309,7 @@ function createControlServices(base: Base, storage: Storage, ports: Ports, contr
     activeController: control.activeController,
     metadata,
     sasl,
+    tls: base.tls,
     logins,
     authorizer: new Authorizer(config, metadata),
     audit: NO_AUDIT,

@@ -31,6 +31,7 @@ import type { ReplicaManager } from './replication/replica-manager.ts'
 import type { Authorizer } from './security/acl/authorizer.ts'
 import type { Logins } from './security/logins.ts'
 import type { Sasl } from './security/sasl/sasl.ts'
+import type { NodeTls } from './security/tls/node-tls.ts'
 import type { SharePartitions } from './share/share-partitions.ts'
 import type { ClientTelemetry } from './telemetry/client-telemetry.ts'
 
@@ -53,6 +54,8 @@ export interface Services {
   /** The controller in this process; null while this node does not have that role. */
   readonly activeController: () => Controller | null
   readonly metadata: MetadataLoader
+  /** null if no listener uses TLS. */
+  readonly tls: NodeTls | null
   readonly router: Router
   readonly privateCalls: PrivateCalls
   readonly replicas: ReplicaManager
@@ -105,6 +108,7 @@ export type ControlServices = Pick<
   | 'activeController'
   | 'metadata'
   | 'sasl'
+  | 'tls'
   | 'logins'
   | 'authorizer'
   | 'audit'

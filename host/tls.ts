@@ -36,3 +36,6 @@ export const HANDSHAKE_FAILED = 'ETLSHANDSHAKE'
 
 /** A connection is closed if its handshake takes longer. Kafka's clients give up after 10 to 30 seconds. */
 export const HANDSHAKE_TIMEOUT_MS = 10_000
+
+/** Whether four bytes that were read as the size of a frame are the start of a TLS handshake or alert. */
+export const isTlsRecord = (size: number): boolean => size >>> 16 === 0x1603 || size >>> 16 === 0x1503

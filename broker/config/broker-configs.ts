@@ -11,6 +11,7 @@ import { remoteStorageConfigs } from './tables/remote-storage.ts'
 import { replicationConfigs } from './tables/replication.ts'
 import { saslConfigs } from './tables/sasl.ts'
 import { securityConfigs } from './tables/security.ts'
+import { tlsConfigs } from './tables/tls.ts'
 
 export const brokerConfigs = {
   ...networkConfigs,
@@ -19,6 +20,7 @@ export const brokerConfigs = {
   ...coordinatorConfigs,
   ...replicationConfigs,
   ...securityConfigs,
+  ...tlsConfigs,
   ...saslConfigs,
   ...remoteStorageConfigs,
   ...milenaConfigs,

@@ -1,10 +1,12 @@
 // Settings of one listener: those of the broker behind the prefix `listener.name.<name in small letters>.`. Of these
-// the bounds on connections act here, beside the broker's own. Source: ListenerName,
+// the bounds on connections act beside the broker's own, and TLS and SASL settings instead of them.
+// Source: ListenerName,
 // DynamicBrokerConfig.brokerConfigSynonyms.
 
 import { brokerConfigRow } from './broker-configs.ts'
 import type { ConfigRow } from './config-row.ts'
 import { replicationQuotaRow } from './replication-quotas.ts'
+import { tlsConfigs } from './tables/tls.ts'
 
 const OF_LISTENER = /^listener\.name\.[^.]+\.(.+)$/
 
@@ -13,7 +15,7 @@ export type ListenerBound = (typeof LISTENER_BOUNDS)[number]
 
 export function actsOfListener(name: string): boolean {
   const base = baseOfListener(name)
-  return LISTENER_BOUNDS.some((bound) => bound === base)
+  return LISTENER_BOUNDS.some((bound) => bound === base) || (base !== null && Object.hasOwn(tlsConfigs, base))
 }
 
 /** The row of a SASL setting that acts behind a listener's prefix, or behind that and a mechanism's. */

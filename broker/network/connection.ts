@@ -16,6 +16,7 @@ import { type Chunk, dropChunks } from '../../host/file-part.ts'
 import type { Timer } from '../../host/host.ts'
 import { release, type SlabPool } from '../../host/memory/slab.ts'
 import type { Connection, ConnectionEvents, NetworkError } from '../../host/network.ts'
+import { isTlsRecord } from '../../host/tls.ts'
 import type { Dispatcher, Peer } from './dispatcher.ts'
 import { FrameAssembler, type FrameSink } from './frame-assembler.ts'
 import { LARGE_REQUEST_SIZE, type LargeRequests } from './large-requests.ts'
@@ -176,7 +177,8 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
     if (problem !== null) {
       const isLogin = problem.limit === this.#login?.maxFrameSize
       const property = isLogin ? 'sasl.server.max.receive.size' : 'socket.request.max.bytes'
-      this.close(`a frame of ${problem.size} bytes was announced, the limit is ${problem.limit} (${property})`)
+      if (isTlsRecord(problem.size)) this.close('the client uses TLS, but this listener does not')
+      else this.close(`a frame of ${problem.size} bytes was announced, the limit is ${problem.limit} (${property})`)
       return
     }
     this.#chargePartial()

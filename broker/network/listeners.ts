@@ -7,7 +7,7 @@
 // A client is given the addresses of the listener that it connected to. Source: KafkaConfig, ListenerInfo.
 
 import { type Address, canonicalAddress, type Network, NetworkError } from '../../host/network.ts'
-import { isSecurityProtocol, isSupported, SECURITY_PROTOCOLS, type SecurityProtocol } from './security-protocol.ts'
+import { isSecurityProtocol, SECURITY_PROTOCOLS, type SecurityProtocol } from './security-protocol.ts'
 
 export interface ListenerAddress extends Address {
   /** In capitals, e.g. PLAINTEXT. */
@@ -125,13 +125,10 @@ export async function checkHosts(network: Network, { clients, controller }: List
   }
 }
 
-/** Throws ListenerError if the listener has no protocol, or one that is not supported. */
+/** Throws ListenerError if the listener has no protocol. */
 export function protocolOf(name: string, securityProtocols: ReadonlyMap<string, string>): SecurityProtocol {
   const protocol = securityProtocols.get(name) ?? name
-  if (isSecurityProtocol(protocol)) {
-    if (isSupported(protocol)) return protocol
-    throw new ListenerError(`listener ${name} asks for ${protocol}, which is not supported`)
-  }
+  if (isSecurityProtocol(protocol)) return protocol
   const choices = Object.keys(SECURITY_PROTOCOLS).join(', ')
   if (securityProtocols.has(name)) throw new ListenerError(`${PROTOCOL_MAP}: ${protocol} is none of ${choices}`)
   throw new ListenerError(`${PROTOCOL_MAP} lacks ${name}; add ${name}:PLAINTEXT, or another of ${choices}`)

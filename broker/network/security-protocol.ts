@@ -12,8 +12,3 @@ export const SECURITY_PROTOCOLS = {
 export type SecurityProtocol = keyof typeof SECURITY_PROTOCOLS
 
 export const isSecurityProtocol = (text: string): text is SecurityProtocol => Object.hasOwn(SECURITY_PROTOCOLS, text)
-
-/** A listener with another protocol stops the start. */
-export function isSupported(protocol: SecurityProtocol): boolean {
-  return !SECURITY_PROTOCOLS[protocol].usesTls
-}

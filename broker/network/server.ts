@@ -5,12 +5,13 @@ import type { Clock, FileDescriptors, Logger, Timer, Timers } from '../../host/h
 import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
 import type { SlabPool } from '../../host/memory/slab.ts'
 import type { Address, Connection, Listener, Network, NetworkError } from '../../host/network.ts'
+import { HANDSHAKE_FAILED, type TlsServerOptions } from '../../host/tls.ts'
 import { ClientConnection, type ConnectionOptions } from './connection.ts'
 import type { Dispatcher, Peer } from './dispatcher.ts'
 import { LargeRequests } from './large-requests.ts'
 import type { MemoryBudget } from './memory-budget.ts'
 import { PendingLogins } from './pending-logins.ts'
-import type { SecurityProtocol } from './security-protocol.ts'
+import { SECURITY_PROTOCOLS, type SecurityProtocol } from './security-protocol.ts'
 import { FlushQueue } from './slot.ts'
 
 /** A peer that stops in the middle of a frame is disconnected after this time, because the frame occupies memory. */
@@ -63,8 +64,14 @@ export interface ServerOptions {
   readonly admission: ConnectionAdmission
 }
 
+export type CertificateIdentity = { readonly principal: string } | { readonly refusal: string }
+
 export interface ListenerSecurity {
   readonly protocol: SecurityProtocol
+  /** Read for each handshake. A connection counts against all limits from before its handshake. */
+  readonly tls?: () => TlsServerOptions
+  /** Names the client that has sent this certificate. Absent where certificates do not name clients. */
+  readonly identify?: (certificate: Uint8Array) => CertificateIdentity
   /** On a SASL listener: the largest frame before the login, in bytes. */
   readonly maxLoginFrameSize?: number | undefined
 }
@@ -118,8 +125,11 @@ export class Server {
    */
   async listen(listener: string, address: Address, security = PLAINTEXT): Promise<Address> {
     this.#countByListener.set(listener, 0)
+    if (SECURITY_PROTOCOLS[security.protocol].usesTls && security.tls === undefined) {
+      throw new Error(`assertion: the ${security.protocol} listener ${listener} has no TLS options`)
+    }
     const accept = (connection: Connection) => this.#accept({ connection, listener, security })
-    const listening = await this.#options.network.listen(address, accept)
+    const listening = await this.#options.network.listen(address, accept, security.tls)
     this.#listening.push(listening)
     return listening.address
   }
@@ -254,6 +264,7 @@ export class Server {
     const login = maxFrameSize === undefined ? null : { pending: this.#pendingLogins, maxFrameSize }
     const client = new ClientConnection(connection, peer, connectionOptions, login)
     this.#connections.add(client)
+    if (security.identify !== undefined) identifyAfterHandshake(connection, client, security.identify)
     client.start()
   }
 
@@ -265,7 +276,9 @@ export class Server {
     const from = `${host}:${port}`
     if (reason === IDLE) this.#log.write('info', 'idle connection closed', reason, { from, reason })
     else if (reason !== null) this.#log.write('warn', 'connection closed', reason, { from, reason })
-    else if (error !== null) this.#options.logger.debug('connection lost', { from, code: error.code })
+    else if (error?.code === HANDSHAKE_FAILED) {
+      this.#log.write('warn', 'TLS handshake failed', error.message, { from, listener, reason: error.message })
+    } else if (error !== null) this.#options.logger.debug('connection lost', { from, code: error.code })
     if (this.#connections.size === 0) this.#onEmpty?.()
   }
 
@@ -316,6 +329,19 @@ export class Server {
     if (excess <= 0) return
     const idlestFirst = Array.from(this.#connections).sort((a, b) => a.lastActive - b.lastActive)
     for (const connection of idlestFirst.slice(0, excess)) connection.close('max.connections has been lowered')
+  }
+}
+
+function identifyAfterHandshake(
+  connection: Connection,
+  client: ClientConnection,
+  identify: (certificate: Uint8Array) => CertificateIdentity,
+): void {
+  connection.onHandshake = () => {
+    if (!connection.peerCertificate) return
+    const identity = identify(connection.peerCertificate)
+    if ('refusal' in identity) client.close(identity.refusal)
+    else client.peer.certificatePrincipal = identity.principal
   }
 }
 

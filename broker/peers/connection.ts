@@ -4,6 +4,7 @@
 
 import { release, type SlabPool } from '../../host/memory/slab.ts'
 import type { Connection, ConnectionEvents, NetworkError } from '../../host/network.ts'
+import { isTlsRecord } from '../../host/tls.ts'
 import { type Api, type ApiName, apis, type RequestInputOf, type ResponseOf } from '../../protocol/apis.ts'
 import { MalformedRequest } from '../../protocol/errors.ts'
 import { RequestHeader, ResponseHeader } from '../../protocol/messages/headers.ts'
@@ -143,7 +144,8 @@ export class PeerConnection implements ConnectionEvents {
   }
 
   #beginFrame(size: number, slabs: SlabPool | null): void {
-    if (size < SIZE_LENGTH || size > MAX_RESPONSE_SIZE) {
+    if (isTlsRecord(size)) this.close(new PeerError('closed', 'the peer uses TLS, but this node connects without it'))
+    else if (size < SIZE_LENGTH || size > MAX_RESPONSE_SIZE) {
       this.close(new PeerError('closed', `the peer announced a response of ${size} bytes; is it a Kafka listener?`))
     } else this.#frame = slabs === null ? Buffer.allocUnsafe(size) : slabs.cut(size)
   }

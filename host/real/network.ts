@@ -116,14 +116,16 @@ export class RealNetwork implements Network {
     }
     const servers: Server[] = []
     const closeAll = async (): Promise<void> => {
-      await Promise.all(servers.map(close))
+      // This frees the port at once. Node's callback would also wait until every TLS connection has ended.
+      for (const server of servers) server.close()
     }
     const bindHost = await hostToBind(host)
     // With SO_REUSEPORT a bind succeeds even if another broker has the port. So an exclusive bind checks the port
     // first, under a lock that keeps other brokers from doing the same.
     const lock = port === 0 || acceptQueues === 1 ? null : await lockPort(port)
     try {
-      if (port !== 0 && acceptQueues > 1) await close(await open({ host: bindHost, port }, accept))
+      const probe = port !== 0 && acceptQueues > 1 ? await open({ host: bindHost, port }, accept) : null
+      probe?.close()
       servers.push(await open({ host: bindHost, port, ...shared }, accept))
       const bound = servers[0]!.address() as AddressInfo
       while (servers.length < acceptQueues) {
@@ -135,7 +137,7 @@ export class RealNetwork implements Network {
       await closeAll()
       throw error
     } finally {
-      if (lock !== null) await close(lock)
+      lock?.close()
     }
   }
 
@@ -211,12 +213,6 @@ async function lockPort(port: number): Promise<Server | null> {
     }
   }
   return null
-}
-
-function close(server: Server): Promise<void> {
-  return new Promise((resolve) => {
-    server.close(() => resolve())
-  })
 }
 
 /** Moves an accepted socket's handle into a RealConnection. Returns null if the peer has already disconnected. */

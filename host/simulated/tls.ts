@@ -3,6 +3,7 @@
 // periods and cipher suites are not checked.
 
 import { X509Certificate } from 'node:crypto'
+import { endsInAnchor } from '../certificate-chain.ts'
 import type { TlsClientOptions, TlsOptions, TlsServerOptions } from '../tls.ts'
 
 export type Handshake =
@@ -27,13 +28,6 @@ function isTrusted(peer: TlsOptions, own: TlsOptions): boolean {
   const verdict = known.get(own) ?? endsInAnchor(chainOf(peer), parse(own.trusted ?? []))
   known.set(own, verdict)
   return verdict
-}
-
-function endsInAnchor([first, ...issuers]: X509Certificate[], anchors: X509Certificate[]): boolean {
-  if (first === undefined) return false
-  const hasIssued = (issuer: X509Certificate) => first.checkIssued(issuer) && first.verify(issuer.publicKey)
-  if (anchors.some((anchor) => anchor.raw.equals(first.raw) || hasIssued(anchor))) return true
-  return issuers[0] !== undefined && hasIssued(issuers[0]) && endsInAnchor(issuers, anchors)
 }
 
 export function handshake(host: string, client: TlsClientOptions, server: TlsServerOptions | undefined): Handshake {

@@ -7,6 +7,7 @@ import type { Timers } from '../../host/host.ts'
 import { SlabPool } from '../../host/memory/slab.ts'
 import { type Connection, canonicalAddress, type Listener, type Network } from '../../host/network.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
+import { Authority, clientOptions } from '../certificates.ts'
 import { seed, subjects } from './implementations.ts'
 
 /** As much as both ends and the kernel between them hold and then some. */
@@ -124,7 +125,23 @@ async function pair(server: Network, client = server, host = '127.0.0.1'): Promi
   return { client: new Peer(connection), server: await accepted, listener }
 }
 
-for (const subject of subjects(t)) {
+function withTls(network: Network): Network {
+  const authority = new Authority()
+  const options = { ...clientOptions(authority, authority.issue('CN=node')), clientAuth: 'required' } as const
+  return {
+    listen: (address, onConnection) => network.listen(address, onConnection, () => options),
+    connect: (address) => network.connect(address, options),
+    checkTls: (other) => network.checkTls(other),
+    addressesOf: (host) => network.addressesOf(host),
+    ownName: () => network.ownName(),
+  }
+}
+
+const plain = subjects(t)
+const real = plain[0]!
+const secured = { ...real, name: 'real with TLS', host: { ...real.host, network: withTls(real.host.network) } }
+
+for (const subject of [...plain, secured]) {
   const { complete } = subject
   const { network, timers } = subject.host
 
@@ -183,7 +200,8 @@ for (const subject of subjects(t)) {
       await complete(listener.close())
     })
 
-    t.test('bytes arrive where their owner wants them', async (t) => {
+    const skip = subject === secured && 'a TLS socket receives into its own buffers'
+    t.test('bytes arrive where their owner wants them', { skip }, async (t) => {
       const { client, server, listener } = await complete(pair(network))
       const sent = Buffer.alloc(1_000_000)
       for (let at = 0; at < sent.length; at += 4) sent.writeInt32LE(at, at)

@@ -25,6 +25,7 @@ const served = [
   'broker/security/sasl',
   'broker/security/acl',
   'broker/audit',
+  'broker/security/tls',
 ]
 const requestPath = ['host', 'protocol', 'broker/handlers', 'broker/network', 'broker/services.ts']
 
@@ -47,6 +48,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   'broker/security/scram-keys.ts': ['host'],
   'broker/security/delegation-tokens.ts': base,
   'broker/security/logins.ts': ['host', 'broker/network'],
+  'broker/security/tls': ['host', 'broker/config', 'broker/network', 'broker/network/listener-setup.ts'],
   'broker/security/sasl': [
     ...base,
     ...credentials,
@@ -173,11 +175,13 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   jose: ['broker/security/sasl', 'test'],
   'http-parser-js': ['broker/etcd', 'test/etcd'],
   'lz4-napi': ['protocol/records'],
-  re2js: ['broker/coordinator/group/consumer', 'broker/telemetry'],
+  'jks-js': ['broker/security/tls'],
+  'node-forge': ['broker/security/tls', 'test'],
+  re2js: ['broker/security/tls', 'broker/coordinator/group/consumer', 'broker/telemetry'],
   snappy: ['protocol/records'],
   'node:zlib': ['protocol/records'],
   'node:crypto': ['broker/audit', 'broker/controller', 'broker/encryption', 'broker/security', 'host'],
-  'node:module': ['broker/telemetry', 'protocol/native-package.ts', 'protocol/records'],
+  'node:module': ['broker/security/tls', 'broker/telemetry', 'protocol/native-package.ts', 'protocol/records'],
   'node:path': ['storage', 'broker'],
   'node:url': ['broker/security/sasl'],
   kafkajs: ['test', 'bench'],

@@ -88,7 +88,7 @@ function valuesFault({ configs }: AlteredResource): ApiError | null {
 
 export function kindProblem(
   resource: AlteredResource,
-  { config, nodeId }: ControlServices,
+  { config, nodeId, tls }: ControlServices,
   { isForwarded }: RequestContext,
 ): ApiError | null {
   const { resourceType, resourceName } = resource
@@ -105,7 +105,8 @@ export function kindProblem(
         brokerValuesFault(resource, config) ??
         lockoutFault(resource, config) ??
         threadsFault(resource, config) ??
-        cordonedFault(resource, config)
+        cordonedFault(resource, config) ??
+        tlsFault(resource, config, tls)
       )
     default:
       return invalidRequest(`Unknown resource type ${resourceType}`)
@@ -155,6 +156,27 @@ function cordonedFault({ configs }: AlteredResource, config: ControlServices['co
   return wrong === null ? null : invalidRequest(wrong)
 }
 
+/** New stores are read and checked before the change is accepted, as in Kafka. */
+function tlsFault(
+  { resourceName, configs }: AlteredResource,
+  config: ControlServices['config'],
+  tls: ControlServices['tls'],
+): ApiError | null {
+  if (tls === null || resourceName === '') return null
+  const own = new Map(config.dynamicValues())
+  for (const { name, value, configOperation } of configs) {
+    const isAdded = configOperation === ALTER.append
+    if (value === null || configOperation === ALTER.delete) own.delete(name)
+    else if (!isAdded && configOperation !== ALTER.subtract) own.set(name, value)
+    else own.set(name, changedList(own.get(name) ?? dynamicConfigRow(name)?.default ?? '', value, isAdded))
+  }
+  const problem = tls.problemWith(
+    configs.map(({ name }) => name),
+    (key) => own.get(key),
+  )
+  return problem === null ? null : invalidRequest(`The TLS settings cannot be changed: ${problem}`)
+}
+
 export function nodeFault(name: string, nodeId: number): ApiError | null {
   if (!/^[+-]?\d+$/.test(name)) return invalidRequest(`Node id must be an integer, but it is: ${name}`)
   if (Number(name) === nodeId) return null
@@ -163,6 +185,8 @@ export function nodeFault(name: string, nodeId: number): ApiError | null {
 
 /** Keys of TLS stores belong to a listener, so that a broker can have several. */
 const LISTENER_ONLY = /^ssl\.(key(store\.(type|location|password|key|certificate\.chain)|\.password)|truststore\..+)$/
+
+const isTlsOfListener = (name: string): boolean => baseOfListener(name)?.startsWith('ssl.') ?? false
 
 function brokerValuesFault(
   { resourceName, configs }: AlteredResource,
@@ -197,7 +221,8 @@ function changedValuesFault(resourceName: string, values: ReadonlyMap<string, st
     const how = 'can be dynamically updated only per-listener using the listener prefix'
     return invalidRequest(`These security configs ${how}: [${listenerOnly}]`)
   }
-  const ownOnly = resourceName === '' ? listed((name) => brokerConfigRow(name)?.dynamic === 'broker') : ''
+  const ownOnly =
+    resourceName === '' ? listed((name) => brokerConfigRow(name)?.dynamic === 'broker' || isTlsOfListener(name)) : ''
   if (ownOnly !== '') {
     return invalidRequest(
       `Cannot update these configs at default cluster level, broker id must be specified: [${ownOnly}]`,

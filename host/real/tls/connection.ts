@@ -4,12 +4,12 @@
 import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { areInMemory, type Chunk, dropChunks } from '../../file-part.ts'
-import { releaseAll } from '../../memory/slab.ts'
 import { type Address, type Connection, type ConnectionEvents, NetworkError } from '../../network.ts'
 import type { FairScheduler } from '../fair-scheduler.ts'
 import { setImmediate } from '../globals.ts'
 import { Outbox, type OutboxOwner } from '../outbox.ts'
 import { addressOf, networkError } from '../socket-facts.ts'
+import { SendQueue } from './send-queue.ts'
 
 /** Above this many unsent bytes `write` returns false. */
 const HIGH_WATER_MARK = 1024 * 1024
@@ -24,14 +24,13 @@ export class TlsConnection implements Connection, OutboxOwner {
   readonly #sends: FairScheduler
   /** Starts the handshake of an accepted connection. */
   readonly #onStart: (() => void) | null
-  /** null until the handshake has succeeded. */
+  /** Both are null until the handshake has succeeded. */
   #socket: TLSSocket | null = null
+  #queue: SendQueue | null = null
   #events: ConnectionEvents | null = null
   #error: NetworkError | null = null
   /** File parts being sent, and the output queued behind them or behind the handshake. */
   #outbox: Outbox | null = null
-  /** Chunks that the socket has been given. They are released when it has sent them, or has closed. */
-  readonly #writes = new Set<readonly Uint8Array[]>()
   #owesDrain = false
   #endsWhenSent = false
   #isPaused = false
@@ -53,6 +52,7 @@ export class TlsConnection implements Connection, OutboxOwner {
   /** The handshake has succeeded, and the peer's certificate, if it sent one, is verified. */
   secure(socket: TLSSocket): void {
     this.#socket = socket
+    this.#queue = new SendQueue(socket, () => this.#onQueueEmpty())
     this.peerCertificate = socket.getPeerX509Certificate()?.raw ?? null
     if (socket !== this.#transport) socket.on('error', this.#onError)
     socket.on('end', () => this.end())
@@ -100,29 +100,26 @@ export class TlsConnection implements Connection, OutboxOwner {
     return false
   }
 
-  /** Like `write`, but bypasses the outbox. Corked chunks share TLS records and one system call. */
+  /** Like `write`, but bypasses the outbox. */
   writeNow(chunks: readonly Uint8Array[]): boolean {
-    const socket = this.#socket!
-    const last = chunks.length - 1
-    if (last < 0) return true
-    this.#writes.add(chunks)
-    socket.cork()
-    for (let index = 0; index < last; index++) socket.write(chunks[index]!)
-    socket.write(chunks[last]!, () => this.#onWritten(chunks))
-    socket.uncork()
-    return socket.writableLength < HIGH_WATER_MARK
+    const queue = this.#queue!
+    queue.add(chunks)
+    return queue.size < HIGH_WATER_MARK
   }
 
-  #onWritten(chunks: readonly Uint8Array[]): void {
-    if (this.#writes.delete(chunks)) releaseAll(chunks)
-    if (this.#writes.size > 0 || this.#isDestroyed) return
+  #onQueueEmpty(): void {
     if (this.#outbox !== null) this.#outbox.proceed()
+    else this.#onSent()
+  }
+
+  /** The outbox, the queue or both have become empty. */
+  #onSent(): void {
+    if (this.#endsWhenSent) this.end()
     else this.#emitDrain()
   }
 
-  /** Node counts a write in full until all of it is sent. */
   unsentSize(): number {
-    return (this.#socket?.writableLength ?? 0) + (this.#outbox?.size ?? 0)
+    return (this.#queue?.size ?? 0) + (this.#outbox?.size ?? 0)
   }
 
   pause(): void {
@@ -138,7 +135,7 @@ export class TlsConnection implements Connection, OutboxOwner {
   end(): void {
     this.#endsWhenSent = true
     if (this.#socket === null) this.destroy()
-    else if (this.#outbox === null) this.#socket.end()
+    else if (this.#outbox === null && this.#queue?.size === 0) this.#socket.end()
   }
 
   destroy(): void {
@@ -150,8 +147,7 @@ export class TlsConnection implements Connection, OutboxOwner {
 
   onOutboxEmpty(): void {
     this.#outbox = null
-    if (this.#endsWhenSent) this.#socket?.end()
-    else this.#emitDrain()
+    this.#onSent()
   }
 
   onUnreadable(error: Error): void {
@@ -173,8 +169,7 @@ export class TlsConnection implements Connection, OutboxOwner {
   #onClose(): void {
     this.#isClosed = true
     this.destroy()
-    for (const chunks of this.#writes) releaseAll(chunks)
-    this.#writes.clear()
+    this.#queue?.drop()
     this.#emitClose()
   }
 

@@ -12,8 +12,8 @@ t.test('a misspelt key is an error with the nearest name, one without effect a w
   t.same(checkProperties({ 'num.partitions': 'many' }).errors, [
     'Invalid value many for configuration num.partitions: Not a number of type INT',
   ])
-  t.same(checkProperties({ 'num.io.threads': '16', 'listener.name.x.ssl.key.password': 'y' }).warnings, [
-    'Not supported yet, without effect: num.io.threads, listener.name.x.ssl.key.password',
+  t.same(checkProperties({ 'num.io.threads': '16', 'listener.name.x.num.network.threads': '2' }).warnings, [
+    'Not supported yet, without effect: num.io.threads, listener.name.x.num.network.threads',
   ])
   t.same(checkProperties({ 'com.example.plugin.setting': '1' }).warnings, [
     'Unknown configuration com.example.plugin.setting is ignored',

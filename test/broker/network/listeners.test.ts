@@ -36,7 +36,7 @@ t.test('a mistake in the listeners is one line that says what to do', async (t) 
     ['127.0.0.1:9092', null, /NAME:\/\/HOST:PORT/],
     ['PLAINTEXT://127.0.0.1:99999', null, /NAME:\/\/HOST:PORT/],
     ['CONTROLLER://127.0.0.1:1', null, /no listener for clients/],
-    ['INSIDE://:1,SECRET://:2', null, /listener SECRET asks for SSL, which is not supported/],
+    ['SECRET://:1,CONTROLLER://:2', null, /listener.security.protocol.map lacks CONTROLLER/],
     ['HIDDEN://127.0.0.1:1', null, /listener.security.protocol.map lacks HIDDEN; add HIDDEN:PLAINTEXT/],
     ['INSIDE://:1,inside://:2', null, /INSIDE twice/],
     ['PLAINTEXT://0.0.0.0:9092', null, /set advertised.listeners=PLAINTEXT:\/\/HOST:9092/],

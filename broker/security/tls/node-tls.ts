@@ -1,0 +1,138 @@
+// TLS for all listeners of a node. A property counts in this order:
+//
+//   listener.name.NAME.ssl.… set while running  >  the same, static  >  ssl.… set while running  >  ssl.…, static
+
+import type { Host, Timer } from '../../../host/host.ts'
+import { every } from '../../../host/scheduling/every.ts'
+import type { TlsClientOptions } from '../../../host/tls.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { dynamicConfigRow } from '../../config/listener-configs.ts'
+import type { ListenerSetup } from '../../network/listener-setup.ts'
+import { SECURITY_PROTOCOLS } from '../../network/security-protocol.ts'
+import type { CertificateIdentity, ListenerSecurity } from '../../network/server.ts'
+import { MalformedCertificate, subjectOf } from './distinguished-name.ts'
+import { ListenerTls } from './listener-tls.ts'
+import { type PrincipalRules, parsePrincipalRules } from './principal-rules.ts'
+import { choiceOf, listenerPrefix, TlsConfigError, type TlsSettings, underPrefix } from './settings.ts'
+
+/** How often the files of the stores are read to see whether they have changed. */
+export const RENEWAL_CHECK_MS = 5_000
+const RULES = 'ssl.principal.mapping.rules'
+
+/** The value of a key among those set for this broker while it runs. */
+type DynamicValues = (key: string) => string | undefined
+
+export class NodeTls {
+  readonly #host: Host
+  readonly #config: BrokerConfig
+  readonly #setup: ListenerSetup
+  readonly #listeners = new Map<string, ListenerTls>()
+  readonly #rules = new Map<string, PrincipalRules>()
+  /** As of the last renewal. */
+  #dynamicValues: ReadonlyMap<string, string> | null = null
+  #watch: Timer | null = null
+
+  constructor(host: Host, config: BrokerConfig, setup: ListenerSetup) {
+    this.#host = host
+    this.#config = config
+    this.#setup = setup
+  }
+
+  /** Reads the stores of a listener that uses TLS. Rejects with TlsConfigError. */
+  async load(name: string): Promise<void> {
+    try {
+      await this.#load(
+        name,
+        this.#settingsOf(name, (key) => this.#config.dynamicValues().get(key)),
+      )
+    } catch (error) {
+      throw error instanceof TlsConfigError ? new TlsConfigError(`listener ${name}: ${error.message}`) : error
+    }
+  }
+
+  async #load(name: string, settings: TlsSettings): Promise<void> {
+    const isOn = (property: string) => choiceOf(settings, property, ['false', 'true']) === 'true'
+    const listener = await ListenerTls.load({
+      host: this.#host,
+      name,
+      settings,
+      side: name === this.#setup.toControllers ? 'client' : 'server',
+      isInterBroker: name === this.#setup.interBroker,
+      allowsSubjectChange: isOn('ssl.allow.dn.changes'),
+      allowsAlternativeNameChange: isOn('ssl.allow.san.changes'),
+    })
+    this.#listeners.set(name, listener)
+    this.#rules.set(name, parsePrincipalRules(settings.keyOf(RULES), settings.get(RULES) ?? 'DEFAULT'))
+    const { clientAuth, trusted } = listener.current()
+    if (clientAuth !== 'none' && trusted === null && name !== this.#setup.toControllers) {
+      this.#host.logger.warn('without a trust store, any public authority can issue client certificates', {
+        listener: name,
+      })
+    }
+  }
+
+  #settingsOf(name: string, dynamic: DynamicValues): TlsSettings {
+    const isSasl = SECURITY_PROTOCOLS[this.#setup.protocols.get(name)!].usesSasl
+    const lookUp = (key: string) => {
+      // KIP-684: a SASL_SSL listener asks for client certificates only if that is set with its own prefix.
+      if (isSasl && key === 'ssl.client.auth') return undefined
+      return (dynamicConfigRow(key)?.dynamic && dynamic(key)) ?? this.#config.staticValues.get(key)
+    }
+    return underPrefix(lookUp, listenerPrefix(name), '')
+  }
+
+  /** What the server needs to open a listener; nothing if it has no TLS. */
+  securityOf(name: string): Pick<ListenerSecurity, 'tls' | 'identify'> {
+    const tls = this.#listeners.get(name)?.current
+    if (tls === undefined) return {}
+    if (this.#setup.protocols.get(name) !== 'SSL') return { tls }
+    return { tls, identify: (certificate) => identify(certificate, this.#rules.get(name)!) }
+  }
+
+  /** For connections to the listener with this name on other nodes; undefined if it has no TLS. */
+  clientOptionsOf(name: string): (() => TlsClientOptions) | undefined {
+    return this.#listeners.get(name)?.current
+  }
+
+  /** Why the dynamic configuration cannot be changed to `next`; null if it can. */
+  problemWith(changedKeys: readonly string[], next: DynamicValues): string | null {
+    for (const [name, listener] of this.#listeners) {
+      if (!changedKeys.some((key) => key.startsWith('ssl.') || key.startsWith(`${listenerPrefix(name)}ssl.`))) continue
+      const problem = listener.problemWith(this.#settingsOf(name, next))
+      if (problem !== null) return `listener ${name}: ${problem}`
+    }
+    return null
+  }
+
+  /** Called for every new metadata image. */
+  onConfigChange(): void {
+    if (this.#watch !== null && this.#config.dynamicValues() !== this.#dynamicValues) void this.#renew(false)
+  }
+
+  /** Takes over changed properties and files. */
+  async #renew(isStarting: boolean): Promise<void> {
+    this.#dynamicValues = this.#config.dynamicValues()
+    for (const listener of this.#listeners.values()) await listener.renew(isStarting)
+  }
+
+  /** Called once the metadata is loaded: applies the dynamic configuration, and starts to check the files. */
+  async watch(): Promise<void> {
+    await this.#renew(true)
+    this.#watch = every(this.#host.timers, RENEWAL_CHECK_MS, () => void this.#renew(false))
+  }
+
+  close(): void {
+    this.#watch?.cancel()
+  }
+}
+
+function identify(certificate: Uint8Array, rules: PrincipalRules): CertificateIdentity {
+  try {
+    const subject = subjectOf(certificate)
+    const name = rules(subject)
+    return name === null ? { refusal: `no rule of ${RULES} matches ${subject}` } : { principal: `User:${name}` }
+  } catch (error) {
+    if (!(error instanceof MalformedCertificate)) throw error
+    return { refusal: `the subject of the client's certificate cannot be read: ${error.message}` }
+  }
+}

@@ -1,0 +1,37 @@
+// The part of TLS that every node runs at its start. The rest is loaded only if a listener uses TLS.
+
+import type { Host } from '../../../host/host.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { ListenerSetup } from '../../network/listener-setup.ts'
+import { SECURITY_PROTOCOLS } from '../../network/security-protocol.ts'
+import type { NodeTls } from './node-tls.ts'
+import { listenerPrefix, refusePlugIn, underPrefix } from './settings.ts'
+
+const PRINCIPAL_BUILDER = 'org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder'
+const SSL_OF_LISTENER = /^listener\.name\.[^.]+\.ssl\./
+
+/** null if no listener uses TLS. Rejects with TlsConfigError. */
+export async function openTls(host: Host, config: BrokerConfig, setup: ListenerSetup): Promise<NodeTls | null> {
+  refusePrincipalBuilders(config, setup)
+  const names = [...setup.protocols].flatMap(([name, protocol]) => (SECURITY_PROTOCOLS[protocol].usesTls ? name : []))
+  const unused = [...config.staticValues.keys()].filter(
+    (key) => SSL_OF_LISTENER.test(key) && !names.some((name) => key.startsWith(listenerPrefix(name))),
+  )
+  if (unused.length > 0) {
+    host.logger.warn(`Without effect, because no TLS listener has this name in lower case: ${unused.join(', ')}`)
+  }
+  if (names.length === 0) return null
+  const tls = new (await import('./node-tls.ts')).NodeTls(host, config, setup)
+  for (const name of names) await tls.load(name)
+  return tls
+}
+
+/** Without authentication and authorization no principal matters, and the property is ignored. */
+function refusePrincipalBuilders(config: BrokerConfig, { protocols }: ListenerSetup): void {
+  const isOpen = !config.text('authorizer.class.name') && [...protocols.values()].every((one) => one === 'PLAINTEXT')
+  if (isOpen) return
+  for (const name of protocols.keys()) {
+    const settings = underPrefix((key) => config.staticValues.get(key), listenerPrefix(name), '')
+    refusePlugIn(settings, 'principal.builder.class', [PRINCIPAL_BUILDER])
+  }
+}

@@ -1,0 +1,70 @@
+// Output for a TLSSocket, which is given one piece at a time. The socket encrypts a whole write into memory of its own
+// and reports no progress within it, so a large response in one write would take twice its size and look stalled.
+
+import type { Writable } from 'node:stream'
+import { release, releaseAll } from '../../memory/slab.ts'
+
+const PIECE_SIZE = 256 * 1024
+
+export class SendQueue {
+  /** Bytes that are queued or being written. */
+  size = 0
+  readonly #socket: Writable
+  readonly #onEmpty: () => void
+  #chunks: Uint8Array[] = []
+  /** How much of the first chunk has been written. */
+  #position = 0
+  /** Of the write in flight; 0 if there is none. */
+  #pieceSize = 0
+
+  constructor(socket: Writable, onEmpty: () => void) {
+    this.#socket = socket
+    this.#onEmpty = onEmpty
+  }
+
+  /** Takes ownership of the chunks. */
+  add(chunks: readonly Uint8Array[]): void {
+    for (const chunk of chunks) {
+      if (chunk.length === 0) release(chunk)
+      else this.#chunks.push(chunk)
+      this.size += chunk.length
+    }
+    if (this.#pieceSize === 0 && this.size > 0) this.#writePiece()
+  }
+
+  /** To be called once the socket has closed. */
+  drop(): void {
+    releaseAll(this.#chunks)
+    this.#chunks = []
+    this.size = 0
+  }
+
+  /** Corked chunks share TLS records and one system call. */
+  #writePiece(): void {
+    const socket = this.#socket
+    this.#pieceSize = Math.min(PIECE_SIZE, this.size)
+    socket.cork()
+    for (let index = 0, left = this.#pieceSize; left > 0; index++) {
+      const start = index === 0 ? this.#position : 0
+      const bytes = this.#chunks[index]!.subarray(start, start + left)
+      left -= bytes.length
+      socket.write(bytes, left === 0 ? this.#onWritten : undefined)
+    }
+    socket.uncork()
+  }
+
+  readonly #onWritten = (error?: Error | null): void => {
+    // After an error the socket closes, and its owner calls `drop`.
+    if (error || this.#socket.destroyed) return
+    this.size -= this.#pieceSize
+    this.#position += this.#pieceSize
+    this.#pieceSize = 0
+    let count = 0
+    for (; this.#position > 0 && this.#position >= this.#chunks[count]!.length; count++) {
+      this.#position -= this.#chunks[count]!.length
+    }
+    releaseAll(this.#chunks.splice(0, count))
+    if (this.size > 0) this.#writePiece()
+    else this.#onEmpty()
+  }
+}
