@@ -9,6 +9,7 @@
 //   lat/RATE/SIZE/ACKS/PARTITIONS                  open loop; sync-lat/RATE/SIZE/PARTITIONS with flush.messages=1
 //   lat-beside/RATE/SIZE/MB                        acks=all, while MB a second go to other partitions with acks=1
 //   conns/COUNT, parts/COUNT, many-groups/COUNT, mixed/MINUTES, startup/HOW   on a broker of their own
+//   tls/SIZE                                       raw-produce and raw-consume over TLS, on a broker of its own
 //   stalls/…                                       as raw-produce, and how long the event loop kept events waiting
 //   stalls-retention/COUNT                         the same while so many partitions expire
 //   stalls-cold/PARTITIONS                         … while fetches and searches by time find nothing in the page cache
@@ -16,6 +17,7 @@
 
 import { randomUUID } from 'node:crypto'
 import { CODECS, type Codec } from '../protocol/records/layout.ts'
+import { Authority } from '../test/certificates.ts'
 import { Admin } from './load/admin.ts'
 import { type BrokerOptions, BrokerProcess, type Kind, type Subject } from './load/broker.ts'
 import * as clients from './load/clients.ts'
@@ -99,6 +101,10 @@ const families: Readonly<Record<string, Family>> = {
         connections(subject, { ...seconds, topic, connections: Number(count), warmUp }),
       )
     }),
+  tls: ({ kind }, scale, [size]) =>
+    withBroker(kind, { credentials: new Authority().issue('CN=broker') }, ({ subject, tls }) =>
+      overTls(subject, scale, { ...shape(scale, size, 'p12'), tls }),
+    ),
   parts: ({ kind }, _scale, [count]) => partitions(kind, Number(count)),
   'many-groups': ({ kind }, _scale, [count]) => manyGroups(kind, Number(count)),
   stalls: (_subject, scale, [size, acks, partitions, codec, batch = '']) => {
@@ -159,6 +165,7 @@ export const allCases: readonly string[] = [
   ),
   'sync-lat/100/1024/p1',
   'lat-beside/500/1024/20',
+  'tls/1024',
   'conns/1000',
   'conns/10000',
   ...['java', 'kafkajs', 'librdkafka'].flatMap((name) => ['1024', '100'].map((size) => `${name}/${size}`)),
@@ -208,6 +215,21 @@ async function consuming(subject: Subject, scale: Scale, options: Common): Promi
     (topic) => consume(subject.bootstrap, { ...read, topic }),
     (topic) => produce(subject.bootstrap, { ...fill, topic }),
   )
+}
+
+/** The figures of each load under its name. The first round lets the virtual machines compile their TLS paths. */
+async function overTls(subject: Subject, scale: Scale, options: Common): Promise<Figures> {
+  const loads = {
+    produce: () => producing(subject, { ...options, acks: 1, batchSize: known(batchSizes, 'b16k') }),
+    'produce 1 MB batches': () => producing(subject, { ...options, acks: 1, batchSize: known(batchSizes, 'b1m') }),
+    consume: () => consuming(subject, scale, { ...options, maxBytes: 1e9 * scale }),
+  }
+  const figures: Figures = {}
+  for (const [name, load] of [...Object.entries(loads), ...Object.entries(loads)]) {
+    const result = await load()
+    for (const figure of ['MB/s', 'CPU s/GB']) figures[`${name} ${figure}`] = result[figure]!
+  }
+  return figures
 }
 
 function timing(

@@ -72,6 +72,7 @@ export async function compare(args: readonly string[]): Promise<void> {
     for (const kind of kinds) {
       const broker = await BrokerProcess.started(kind)
       brokers.set(kind, broker)
+      if (names.every((name) => name.startsWith('tls/'))) continue // these start and warm up their own brokers
       for (const name of warmUps) await runOnce(name, scale, broker.subject)
     }
     for (const name of names) {

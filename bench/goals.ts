@@ -85,6 +85,10 @@ export const goals: readonly Goal[] = [
     ]),
   },
   {
+    title: 'Produce and consume over TLS',
+    checks: ['produce', 'consume'].map((load) => atLeast('tls/1024', `${load} MB/s`, 1.5)),
+  },
+  {
     title: 'Connections',
     checks: [alone('conns/10000', 'resident MB', 120), atMost('conns/*', 'active p99 ms', 0.5)],
   },

@@ -1,15 +1,17 @@
 // A broker of either kind as a process of its own, that can be stopped, killed and started again on its data.
 
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { Credentials } from '../../test/certificates.ts'
 import { freePorts } from '../../test/clients/brokers.ts'
 import { milenaCommand, sourceCommand } from '../../test/clients/built.ts'
 import { Child } from '../../test/clients/harness.ts'
 import { startKafka } from '../../test/clients/java/kafka.ts'
 import { Peer } from '../../test/conformance/peer.ts'
 import type { Load } from '../sampler.ts'
+import type { TlsTarget } from './connection.ts'
 
 export const kinds = ['kafka', 'milena'] as const
 export type Kind = (typeof kinds)[number]
@@ -62,6 +64,8 @@ export interface BrokerOptions {
   readonly nodeArguments?: readonly string[]
   /** Milena as it is written, not as it is built: a profile names its files. */
   readonly fromSource?: boolean
+  /** Adds a TLS listener with this key and certificate. */
+  readonly credentials?: Credentials
 }
 
 export class BrokerProcess {
@@ -88,6 +92,12 @@ export class BrokerProcess {
     return `127.0.0.1:${this.#ports[0]}`
   }
 
+  /** undefined without the option `credentials`. */
+  get tls(): TlsTarget | undefined {
+    const { credentials } = this.#options
+    return credentials && { port: this.#ports[2]!, ca: credentials.authority }
+  }
+
   get dataDir(): string {
     return join(this.dir, 'data')
   }
@@ -109,8 +119,8 @@ export class BrokerProcess {
 
   /** Answers the ms from the start of the process to the first answered Metadata request. */
   async start(): Promise<number> {
-    if (this.#ports.length === 0) this.#ports = await freePorts(2)
-    const settings = [...distributed, ...(this.#options.settings ?? [])]
+    if (this.#ports.length === 0) this.#ports = await freePorts(3)
+    const settings = [...distributed, ...this.#tlsSettings(), ...(this.#options.settings ?? [])]
     const child = await (this.kind === 'kafka' ? this.#startKafka(settings) : this.#startMilena(settings))
     this.#child = child
     const startedAt = performance.now()
@@ -127,15 +137,31 @@ export class BrokerProcess {
     }
   }
 
+  #tlsSettings(): string[] {
+    const { credentials } = this.#options
+    if (credentials === undefined) return []
+    const [, controllerPort, tlsPort] = this.#ports
+    const keyStore = join(this.dir, 'broker.pem')
+    writeFileSync(keyStore, credentials.key + credentials.chain)
+    const listeners = `PLAINTEXT://${this.bootstrap},SSL://127.0.0.1:${tlsPort},CONTROLLER://127.0.0.1:${controllerPort}`
+    return [
+      `listeners=${listeners}`,
+      `advertised.listeners=${listeners}`,
+      'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT',
+      'ssl.keystore.type=PEM',
+      `ssl.keystore.location=${keyStore}`,
+    ]
+  }
+
   #startKafka(settings: readonly string[]): Promise<Child> {
     const [port = 0, controllerPort = 0] = this.#ports
     return startKafka(this.dir, port, controllerPort, settings, kafkaJvm)
   }
 
   async #startMilena(settings: readonly string[]): Promise<Child> {
-    const { nodeArguments = [], fromSource = false } = this.#options
+    const { nodeArguments = [], fromSource = false, credentials } = this.#options
     const command = fromSource ? sourceCommand(root) : milenaCommand(root)
-    const serve = [...command, 'serve', '--listen', this.bootstrap]
+    const serve = [...command, 'serve', ...(credentials === undefined ? ['--listen', this.bootstrap] : [])]
     return new Child(process.execPath, [...nodeArguments, ...serve, '--data', this.dataDir, ...settings])
   }
 

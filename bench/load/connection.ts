@@ -4,11 +4,19 @@
 // of the load ends with it.
 
 import { connect, type Socket } from 'node:net'
+import { connect as connectTls } from 'node:tls'
 
 const receiveBuffer = Buffer.allocUnsafe(512 * 1024)
 
 /** The bytes are gone when the call returns. */
 export type Receive = (bytes: Buffer) => void
+
+/** A broker's TLS listener, on the host of its bootstrap address. */
+export interface TlsTarget {
+  readonly port: number
+  /** The authority of its certificate, in PEM. */
+  readonly ca: string
+}
 
 export class Connection {
   readonly #socket: Socket
@@ -21,16 +29,17 @@ export class Connection {
     })
   }
 
-  static open(bootstrap: string, receive: Receive): Promise<Connection> {
+  static open(bootstrap: string, receive: Receive, tls?: TlsTarget): Promise<Connection> {
     const [host = '', port] = bootstrap.split(':')
     const callback = (size: number) => {
       receive(receiveBuffer.subarray(0, size))
       return true
     }
     return new Promise((resolve, reject) => {
-      const socket = connect({ host, port: Number(port), noDelay: true, onread: { buffer: receiveBuffer, callback } })
+      const options = { host, port: Number(port), onread: { buffer: receiveBuffer, callback } }
+      const socket = (tls === undefined ? connect(options) : connectTls({ ...options, ...tls })).setNoDelay(true)
       socket.on('error', reject) // once it is open, 'close' follows and tells
-      socket.on('connect', () => resolve(new Connection(socket)))
+      socket.on(tls === undefined ? 'connect' : 'secureConnect', () => resolve(new Connection(socket)))
     })
   }
 

@@ -4,7 +4,7 @@
 import type { Load } from '../sampler.ts'
 import { Latencies } from '../statistics.ts'
 import { Admin } from './admin.ts'
-import { Connection } from './connection.ts'
+import { Connection, type TlsTarget } from './connection.ts'
 import { FetchRequest } from './fetch-request.ts'
 import { FetchScanner } from './fetch-scanner.ts'
 
@@ -15,6 +15,7 @@ export interface ConsumeOptions {
   readonly seconds: number
   /** Of record batches. */
   readonly maxBytes: number
+  readonly tls?: TlsTarget | undefined
 }
 
 export async function consume(bootstrap: string, options: ConsumeOptions): Promise<Load> {
@@ -47,7 +48,7 @@ export async function consume(bootstrap: string, options: ConsumeOptions): Promi
         },
       })
       let connection: Connection | undefined
-      Connection.open(bootstrap, (bytes) => scanner.push(bytes)).then((opened) => {
+      Connection.open(bootstrap, (bytes) => scanner.push(bytes), options.tls).then((opened) => {
         connection = opened
         connection.write(request.next())
       }, reject)

@@ -4,7 +4,7 @@
 import type { Codec } from '../../protocol/records/layout.ts'
 import type { Load } from '../sampler.ts'
 import { Latencies } from '../statistics.ts'
-import { Connection, splitFrames } from './connection.ts'
+import { Connection, splitFrames, type TlsTarget } from './connection.ts'
 import { produceFrame, readyBatch, recordsPerBatch } from './frames.ts'
 import { checkProduced } from './produce-answer.ts'
 
@@ -22,6 +22,7 @@ export interface ProduceOptions {
   /** Ends when either is reached; bytes of record values. */
   readonly seconds: number
   readonly maxBytes: number
+  readonly tls?: TlsTarget | undefined
 }
 
 export const usual = { codec: 'none', shape: 'one partition', inFlight: 5, seconds: 8, maxBytes: 1.5e9 } as const
@@ -41,7 +42,7 @@ export async function produce(bootstrap: string, options: ProduceOptions): Promi
     return runLane(
       bootstrap,
       requests.map((each) => produceFrame(options, each)),
-      options.inFlight,
+      options,
       latencies,
       () => budget.requests-- > 0 && performance.now() < endAt,
     )
@@ -61,7 +62,7 @@ const range = (count: number): number[] => Array.from({ length: count }, (_, ind
 async function runLane(
   bootstrap: string,
   frames: readonly Buffer[],
-  inFlight: number,
+  { inFlight, tls }: ProduceOptions,
   latencies: Latencies,
   goesOn: () => boolean,
 ): Promise<number> {
@@ -76,10 +77,11 @@ async function runLane(
     checkProduced(frame)
     latencies.add(performance.now() - sentAt[answered++ % inFlight]!)
   })
-  const connection = await Connection.open(bootstrap, (bytes) => {
+  const receive = (bytes: Buffer): void => {
     split(bytes)
     send()
-  })
+  }
+  const connection = await Connection.open(bootstrap, receive, tls)
   function send(): void {
     while (sent - answered < inFlight && goesOn()) {
       sentAt[sent % inFlight] = performance.now()

@@ -30,7 +30,7 @@ export function renewalProblem(current: TlsOptions, next: TlsOptions, policy: Re
   if (current.trusted !== null && next.trusted === null) return 'the trust store cannot be removed from a listener'
   const [before, after] = [current, next].map(subjectsOf)
   if (!policy.allowsSubjectChange && before!.toLowerCase() !== after!.toLowerCase()) {
-    return `the subject would change from '${before}' to '${after}'; ssl.allow.dn.changes=true permits that`
+    return `the subject ${before} would become ${after}; ssl.allow.dn.changes=true permits that`
   }
   const kept = alternativeNamesOf(next)
   const lost = alternativeNamesOf(current).filter((name) => !kept.includes(name))

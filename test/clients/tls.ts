@@ -1,0 +1,188 @@
+// TLS against Java: the stores that keytool writes, the principals that Kafka's classes compute, and a cluster of a
+// Kafka node and a Milena broker with the same TLS properties.
+//
+//   node --conditions=milena-source test/clients/tls.ts
+
+import assert from 'node:assert/strict'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Broker } from '../../broker/broker.ts'
+import { PeerClient } from '../../broker/peers/client.ts'
+import { PeerError } from '../../broker/peers/peer-error.ts'
+import { loadClientOptions } from '../../broker/security/tls/load-options.ts'
+import { underPrefix } from '../../broker/security/tls/settings.ts'
+import { realHost } from '../../host/real/host.ts'
+import { buildBatch } from '../../protocol/records/builder.ts'
+import { RULE_CASES, SUBJECT_CASES } from '../broker/security/tls/principal-cases.ts'
+import { Authority } from '../certificates.ts'
+import { freePorts } from './brokers.ts'
+import { Report, run, sleep } from './harness.ts'
+import { jars, startKafka, toolJvm } from './java/kafka.ts'
+
+const PASSWORD = 'store-secret'
+const KEY_PASSWORD = 'key-secret'
+/** What keytool wrote before Java 11.0.12: RC2 for certificates, 3DES for keys, and a SHA-1 MAC. */
+const LEGACY = '-J-Dkeystore.pkcs12.legacy'
+const WAIT_MS = 240_000
+
+const root = mkdtempSync(join(tmpdir(), 'milena-tls-'))
+const host = realHost({ logLevel: 'warn' })
+const report = new Report('tls')
+const authority = new Authority()
+
+const keytool = (line: string) =>
+  run('keytool', [...toolJvm.map((option) => `-J${option}`), ...line.split(' '), '-noprompt'], { cwd: root })
+
+function storeProperties(keyStore: string, trustStore: string): Record<string, string> {
+  const typeOf = (file: string) => (file.endsWith('.jks') ? 'JKS' : 'PKCS12')
+  return {
+    'ssl.keystore.type': typeOf(keyStore),
+    'ssl.keystore.location': join(root, keyStore),
+    'ssl.keystore.password': PASSWORD,
+    ...(keyStore.endsWith('.jks') && { 'ssl.key.password': KEY_PASSWORD }),
+    'ssl.truststore.type': typeOf(trustStore),
+    'ssl.truststore.location': join(root, trustStore),
+    'ssl.truststore.password': PASSWORD,
+    'ssl.client.auth': 'required',
+  }
+}
+
+/** An RSA key with a self-signed certificate in three formats, and a trust store for it in each. */
+async function makeStores(): Promise<void> {
+  const password = `-storepass ${PASSWORD}`
+  await keytool(`-genkeypair -keystore new.p12 ${password} -keyalg RSA -dname CN=node -ext san=ip:127.0.0.1`)
+  await keytool(`-exportcert -keystore new.p12 ${password} -rfc -file node.pem`)
+  const copy = `-importkeystore -srckeystore new.p12 -srcstorepass ${PASSWORD} -deststorepass ${PASSWORD}`
+  await keytool(`${copy} -destkeystore old.p12 ${LEGACY}`)
+  await keytool(`${copy} -destkeystore node.jks -deststoretype JKS -srcalias mykey -destkeypass ${KEY_PASSWORD}`)
+  for (const target of ['trust-new.p12', `trust-old.p12 ${LEGACY}`, 'trust-node.jks -storetype JKS']) {
+    await keytool(`-importcert -file node.pem ${password} -keystore ${target}`)
+  }
+}
+
+async function checkStores(): Promise<void> {
+  const certificate = readFileSync(join(root, 'node.pem'), 'utf8').replaceAll('\r', '')
+  for (const file of ['new.p12', 'old.p12', 'node.jks']) {
+    await report.check(`keytool's ${file} and trust-${file} serve both sides`, async () => {
+      const properties = storeProperties(file, `trust-${file}`)
+      const options = await loadClientOptions(host, underPrefix(properties, ''))
+      assert.deepEqual(
+        [options.identities.map(({ chain }) => chain), options.trusted],
+        [[[certificate]], [certificate]],
+      )
+      await using broker = await Broker.start({ properties: { ...properties, listeners: 'SSL://127.0.0.1:0' } })
+      const client = new PeerClient(host, broker.listeners[0]!.address, 'tls', { tls: () => options })
+      assert.equal((await client.send('Metadata', { topics: [] })).brokers.length, 1)
+      client.close()
+    })
+  }
+}
+
+async function checkPrincipals(): Promise<void> {
+  const base64 = (text: string) => Buffer.from(text).toString('base64')
+  const input = [
+    ...SUBJECT_CASES.map(([name]) => base64(authority.issue(name).chain)),
+    ...RULE_CASES.map(([rules, subject]) => `${base64(rules)} ${base64(subject)}`),
+  ].join('\n')
+  const source = join(import.meta.dirname, 'java', 'Principals.java')
+  const printed = await run('java', [...toolJvm, '-cp', `${await jars('broker')}/*`, source], { input })
+  const names = Array.from(printed.matchAll(/^name (.*)$/gm), ([, name = '']) =>
+    name === '-' ? null : Buffer.from(name, 'base64').toString(),
+  )
+  assert.deepEqual(names, [...SUBJECT_CASES.map(([, subject]) => subject), ...RULE_CASES.map(([, , name]) => name)])
+}
+
+/** Repeats a request until its error code is 0: a node may not have the metadata yet. */
+async function untilAccepted(what: string, send: () => Promise<number | undefined>): Promise<void> {
+  let last: unknown
+  for (const endMs = performance.now() + WAIT_MS; performance.now() < endMs; await sleep(200)) {
+    last = await send().catch((error: unknown) => (error instanceof PeerError ? error : Promise.reject(error)))
+    if (last === 0) return
+  }
+  assert.fail(`${what}: ${last}`)
+}
+
+async function checkCluster(): Promise<void> {
+  const [port = 0, controllerPort = 0] = await freePorts(2)
+  const common = {
+    ...storeProperties('node.jks', 'trust-new.p12'),
+    'listener.security.protocol.map': 'SSL:SSL,CONTROLLER:SSL',
+    'inter.broker.listener.name': 'SSL',
+    'controller.quorum.bootstrap.servers': `127.0.0.1:${controllerPort}`,
+    'min.insync.replicas': '2',
+    // Each node is allowed only what it does under the name that the other one gives its certificate.
+    'ssl.principal.mapping.rules': 'RULE:^CN=(.*)$/$1/U',
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:NODE',
+  }
+  const listeners = `SSL://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort}`
+  const settings = Object.entries({ ...common, listeners, 'advertised.listeners': listeners })
+  const kafka = await startKafka(
+    root,
+    port,
+    controllerPort,
+    settings.map((entry) => entry.join('=')),
+    toolJvm,
+  )
+  const own = { 'node.id': 2, 'process.roles': 'broker', listeners: 'SSL://127.0.0.1:0' }
+  try {
+    await using broker = await Broker.start({ properties: { ...common, ...own }, signal: AbortSignal.timeout(WAIT_MS) })
+    const options = await loadClientOptions(host, underPrefix(common, ''))
+    const addresses = [{ host: '127.0.0.1', port }, broker.listeners[0]!.address]
+    const clients = addresses.map((address) => new PeerClient(host, address, 'tls', { tls: () => options }))
+    // Replicas on a fenced broker would start outside the ISR.
+    await untilAccepted(
+      'both brokers',
+      async () => (await clients[1]!.send('Metadata', { topics: [] })).brokers.length - 2,
+    )
+    const assignments = [
+      [1, 2],
+      [2, 1],
+    ].map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }))
+    const topics = [{ name: 'orders', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }]
+    assert.equal((await clients[1]!.send('CreateTopics', { topics, timeoutMs: WAIT_MS })).topics[0]?.errorCode, 0)
+    for (const [index, client] of clients.entries()) {
+      const records = buildBatch({ timestamp: Date.now(), records: [{ key: null, value: Buffer.alloc(500_000) }] })
+      const request = {
+        acks: -1,
+        timeoutMs: 20_000,
+        topicData: [{ name: 'orders', partitionData: [{ index, records }] }],
+      }
+      await untilAccepted(`acks=all on node ${index + 1}`, async () => {
+        const { responses } = await client.send('Produce', request, { maxVersion: 12 })
+        return responses[0]?.partitionResponses[0]?.errorCode
+      })
+    }
+    for (const client of clients) client.close()
+  } finally {
+    kafka.kill('SIGKILL')
+    await kafka.exited()
+  }
+}
+
+async function checkLazyLoading(): Promise<void> {
+  const script = join(root, 'plain.mjs')
+  const library = JSON.stringify(import.meta.resolve('../../broker/index.ts'))
+  writeFileSync(
+    script,
+    `await (await (await import(${library})).Broker.start()).stop()\nconsole.log(process.moduleLoadList.join())`,
+  )
+  const loaded = (await run(process.execPath, [script])).split(',')
+  assert.ok(loaded.includes('NativeModule net'))
+  assert.ok(!loaded.includes('NativeModule tls'))
+}
+
+const hold = host.hold?.()
+try {
+  await report.check('a broker without TLS does not load node:tls', checkLazyLoading)
+  await report.check("the expected subjects and user names are Kafka's", checkPrincipals)
+  await makeStores()
+  await checkStores()
+  await report.check("a broker joins Kafka's controller, and replicates to and from Kafka", checkCluster)
+} finally {
+  hold?.cancel()
+  rmSync(root, { recursive: true, force: true })
+}
+process.stdout.write(`tls: ${report.passed} passed, ${report.failed} failed\n`)
+process.exitCode = report.failed === 0 ? 0 : 1
