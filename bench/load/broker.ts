@@ -143,7 +143,8 @@ export class BrokerProcess {
     const [, controllerPort, tlsPort] = this.#ports
     const keyStore = join(this.dir, 'broker.pem')
     writeFileSync(keyStore, credentials.key + credentials.chain)
-    const listeners = `PLAINTEXT://${this.bootstrap},SSL://127.0.0.1:${tlsPort},CONTROLLER://127.0.0.1:${controllerPort}`
+    const others = `SSL://127.0.0.1:${tlsPort},CONTROLLER://127.0.0.1:${controllerPort}`
+    const listeners = `PLAINTEXT://${this.bootstrap},${others}`
     return [
       `listeners=${listeners}`,
       `advertised.listeners=${listeners}`,

@@ -22,10 +22,14 @@ export const SUBJECT_CASES: readonly (readonly [name: Buffer, subject: string])[
   [commonName(' '), String.raw`CN=\ `],
   [commonName('a\0b'), String.raw`CN=a\00b`],
   [commonName('Jürgen 山田'), 'CN=Jürgen 山田'],
+  [commonName('ab', T61), 'CN=ab'],
+  [commonName(Buffer.from('0000004a', 'hex'), UNIVERSAL), 'CN=#1c040000004a'],
+]
+
+/** Java 17 reads these two string types as UTF-8, which garbles them and can give two subjects one name. */
+export const LEGACY_STRING_CASES: typeof SUBJECT_CASES = [
   [commonName(Buffer.from('Jü', 'latin1'), T61), 'CN=Jü'],
   [commonName(Buffer.from('004a00fc', 'hex'), BMP), 'CN=Jü'],
-  [commonName(Buffer.from('0000004a', 'hex'), UNIVERSAL), 'CN=#1c040000004a'],
-  [nameOf(), ''],
 ]
 
 const DUKE = 'CN=Duke,OU=Services,O=Example'

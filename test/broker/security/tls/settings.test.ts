@@ -10,7 +10,7 @@ import { SeededRandom } from '../../../../host/simulated/random.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
 import { Authority, pemProperties } from '../../../certificates.ts'
 import { seed } from '../../../host/implementations.ts'
-import { RULE_CASES, SUBJECT_CASES } from './principal-cases.ts'
+import { LEGACY_STRING_CASES, RULE_CASES, SUBJECT_CASES } from './principal-cases.ts'
 import { jksOf, pkcs12Of } from './stores.ts'
 
 const SECRET = 'store-secret'
@@ -105,7 +105,7 @@ t.test('versions follow ssl.enabled.protocols and the cipher suites', async (t) 
 })
 
 t.test('subjects and mapping rules give the names that Kafka gives', async (t) => {
-  for (const [name, subject] of SUBJECT_CASES)
+  for (const [name, subject] of [...SUBJECT_CASES, ...LEGACY_STRING_CASES])
     t.equal(subjectOf(new X509Certificate(authority.issue(name).chain).raw), subject)
   for (const [rules, subject, name] of RULE_CASES) t.equal(parsePrincipalRules('rules', rules)(subject), name, rules)
   for (const rules of [
