@@ -5,6 +5,7 @@
 //   sync-produce/SIZE/PARTITIONS/default|tuned     the same with flush.messages=1: synced before it is acknowledged
 //   raw-consume/SIZE/PARTITIONS/CODEC              1 GB read again and again; from the page cache
 //   tail-consume/SIZE/PARTITIONS/CODEC             what was appended last, read again and again
+//   encrypted/SIZE/PARTITIONS                      produce and consume on an encrypted topic, beside a clear one
 //   groups/COUNT                                   consumer groups at the end of one log
 //   lat/RATE/SIZE/ACKS/PARTITIONS                  open loop; sync-lat/RATE/SIZE/PARTITIONS with flush.messages=1
 //   lat-beside/RATE/SIZE/MB                        acks=all, while MB a second go to other partitions with acks=1
@@ -15,7 +16,10 @@
 //   stalls-cold/PARTITIONS                         … while fetches and searches by time find nothing in the page cache
 //   java-…, kafkajs-…, librdkafka-…/SIZE           real clients, default settings, 6 partitions
 
-import { randomUUID } from 'node:crypto'
+import { randomBytes, randomUUID } from 'node:crypto'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { CODECS, type Codec } from '../protocol/records/layout.ts'
 import { Authority } from '../test/certificates.ts'
 import { Admin } from './load/admin.ts'
@@ -77,6 +81,7 @@ const families: Readonly<Record<string, Family>> = {
     const common = shape(scale, size, partitions)
     return consuming(subject, scale, { ...common, codec: codecOf(codec), maxBytes: 4e6 * common.partitions })
   },
+  encrypted: (_subject, scale, [size, partitions]) => encrypted(scale, shape(scale / 2, size, partitions)),
   groups: (subject, scale, [count]) =>
     withTopic(subject, 12, {}, (topic) =>
       groups(subject.bootstrap, { topic, partitions: 12, groups: Number(count), pace: 5e6, seconds: 10 * scale }),
@@ -205,13 +210,18 @@ function producing(
   return withTopic(subject, options.partitions, settings, (topic) => produce(subject.bootstrap, { ...options, topic }))
 }
 
-async function consuming(subject: Subject, scale: Scale, options: Common): Promise<Figures> {
+async function consuming(
+  subject: Subject,
+  scale: Scale,
+  options: Common,
+  settings: Readonly<Record<string, string>> = {},
+): Promise<Figures> {
   const fill = { ...options, acks: -1, batchSize: batchSizes['b128k']!, seconds: 20 }
   const read = { ...options, seconds: 5 * scale, maxBytes: 8e9 * scale }
   return withTopic(
     subject,
     options.partitions,
-    {},
+    settings,
     (topic) => consume(subject.bootstrap, { ...read, topic }),
     (topic) => produce(subject.bootstrap, { ...fill, topic }),
   )
@@ -228,6 +238,38 @@ async function overTls(subject: Subject, scale: Scale, options: Common): Promise
   for (const [name, load] of [...Object.entries(loads), ...Object.entries(loads)]) {
     const result = await load()
     for (const figure of ['MB/s', 'CPU s/GB']) figures[`${name} ${figure}`] = result[figure]!
+  }
+  return figures
+}
+
+/** Throughput and CPU of both kinds of topic on one broker, and the ratio of their throughputs. */
+async function encrypted(scale: Scale, common: Common): Promise<Figures> {
+  const directory = mkdtempSync(join(tmpdir(), 'milena-bench-key-'))
+  const keyFile = join(directory, 'master.key')
+  writeFileSync(keyFile, randomBytes(32).toString('base64'))
+  const produced = { ...common, acks: -1, batchSize: known(batchSizes, 'b16k') }
+  const consumed = { ...common, maxBytes: 5e8 * scale }
+  const figures: Figures = {}
+  try {
+    await withBroker('milena', { settings: [`milena.encryption.key.file=${keyFile}`] }, async ({ subject }) => {
+      const loads = {
+        produce: (settings: Record<string, string>) => producing(subject, produced, settings),
+        consume: (settings: Record<string, string>) => consuming(subject, scale * 0.6, consumed, settings),
+      }
+      const settingsOf = (isEncrypted: boolean) => ({ 'milena.encryption.enable': String(isEncrypted) })
+      // Warms up both paths, and creates the catalog.
+      for (const each of [false, true]) await producing(subject, { ...produced, seconds: scale }, settingsOf(each))
+      for (const [name, load] of Object.entries(loads)) {
+        const [clear, sealed] = [await load(settingsOf(false)), await load(settingsOf(true))]
+        for (const figure of ['MB/s', 'CPU s/GB']) {
+          figures[`${name} clear ${figure}`] = clear[figure]!
+          figures[`${name} encrypted ${figure}`] = sealed[figure]!
+        }
+        figures[`${name} encrypted ÷ clear`] = sealed['MB/s']! / clear['MB/s']!
+      }
+    })
+  } finally {
+    rmSync(directory, { recursive: true, force: true })
   }
   return figures
 }

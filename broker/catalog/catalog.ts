@@ -12,6 +12,7 @@ import { randomUuid } from '../../host/random/random-uuid.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { type CreateTopics, InternalTopic, type InternalTopicConfig } from '../coordinator/runtime/internal-topic.ts'
+import { isMilena } from '../metadata/features.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { CATALOG_TOPIC } from '../metadata/internal-topics.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
@@ -220,11 +221,15 @@ export class Catalog {
 
 /** The catalog holds keys without which data is lost, so it takes three replicas wherever there are three brokers. */
 function topicConfig(config: BrokerConfig, image: MetadataImage): InternalTopicConfig {
-  const wanted = Math.min(WANTED_REPLICAS, image.brokers.size)
-  const replicationFactor = Math.max(config.get('offsets.topic.replication.factor'), wanted)
+  const own = [...image.brokers.values()].filter(isMilena).sort((a, b) => Number(a.fenced) - Number(b.fenced))
+  const wanted = Math.max(config.get('offsets.topic.replication.factor'), Math.min(WANTED_REPLICAS, own.length))
+  // A Kafka broker could not serve the catalog as its leader.
+  const isMixed = own.length < image.brokers.size
+  const replicationFactor = isMixed ? Math.min(wanted, own.length) : wanted
   return {
     partitionCount: 1,
     replicationFactor,
+    ...(isMixed && { brokerIds: own.slice(0, replicationFactor).map(({ id }) => id) }),
     configs: {
       'cleanup.policy': 'compact',
       'compression.type': 'producer',

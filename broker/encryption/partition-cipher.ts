@@ -3,7 +3,7 @@
 
 import { CorruptBatch } from '../../protocol/records/errors.ts'
 import { KeyUnavailable, type LogCipher } from '../../storage/log-cipher.ts'
-import { MILENA_FEATURE } from '../metadata/features.ts'
+import { isMilena } from '../metadata/features.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { BatchSealer, type Nonces } from './batch-sealer.ts'
 import type { KeyRing } from './key-ring.ts'
@@ -73,7 +73,7 @@ export class PartitionCipher implements LogCipher {
     if (image === this.#image) return this.#foreignReplicas
     this.#image = image
     this.#foreignReplicas = (image.topics.byId(this.#topicId)?.partitions[this.#index]?.replicas ?? []).filter(
-      (id) => image.brokers.get(id)?.features.every(({ name }) => name !== MILENA_FEATURE.name) === true,
+      (id) => image.brokers.has(id) && !isMilena(image.brokers.get(id)!),
     )
     return this.#foreignReplicas
   }

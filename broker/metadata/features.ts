@@ -49,5 +49,9 @@ export const FEATURES: readonly Feature[] = [
 /** Listed in a broker's registration and never finalized: it tells Milena brokers from Kafka's in a mixed cluster. */
 export const MILENA_FEATURE: Feature = { name: 'milena.version', min: 0, max: 1 }
 
+export function isMilena(broker: { readonly features: readonly { readonly name: string }[] }): boolean {
+  return broker.features.some(({ name }) => name === MILENA_FEATURE.name)
+}
+
 /** Levels of metadata.version that changed what records hold: a downgrade past one could lose something. */
 export const METADATA_CHANGES: readonly number[] = [8, 11, 13, 14, 15, 17, 23, 30, 32, 33]

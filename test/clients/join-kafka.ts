@@ -6,7 +6,8 @@
 // Uses the ports from --port to --port + 4. With three controllers, the active one is killed on the way.
 
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { randomBytes } from 'node:crypto'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -35,7 +36,10 @@ const addressOf = (id: number) => `127.0.0.1:${port + id}`
 const jvm = [...toolJvm, '-cp', `${await jars('broker')}/*`]
 const root = mkdtempSync(join(tmpdir(), 'milena-join-'))
 const kafkaNodes = new Map<number, Child>()
+const keyFile = join(root, 'master.key')
+writeFileSync(keyFile, randomBytes(32).toString('base64'))
 const milena = new BrokerProcess(join(root, 'milena'), [
+  `milena.encryption.key.file=${keyFile}`,
   `node.id=${BROKER_ID}`,
   'process.roles=broker',
   `controller.quorum.bootstrap.servers=${controllerIds.map(addressOf).join(',')}`,
@@ -128,6 +132,24 @@ async function replicateWithKafka(): Promise<void> {
     await untilState(client, 'r', BROKER_ID, both)
     await produce('r', 'five')
   })
+}
+
+/** Kafka's controllers store no milena.* topic config, but they do store a broker's default. */
+async function encryptBesideKafka(): Promise<void> {
+  await step('encrypts a topic of its own', async () => {
+    const configs = [{ name: 'milena.encryption.enable', configOperation: 0, value: 'true' }]
+    const resources = [{ resourceType: BROKER_RESOURCE, resourceName: '', configs }]
+    await client.send('IncrementalAlterConfigs', { resources, validateOnly: false })
+    const assignments = [{ partitionIndex: 0, brokerIds: [BROKER_ID] }]
+    const topics = [{ name: 'e', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }]
+    await client.send('CreateTopics', { topics, timeoutMs: 25_000, validateOnly: false })
+    await produce('e', 'confidential')
+    assert.deepEqual(await consume('e'), ['confidential'])
+    assert.ok(!readFileSync(join(root, 'milena', 'e-0', `${'0'.repeat(20)}.log`)).includes('confidential'))
+  })
+  await step('refuses to encrypt a partition that has a replica on Kafka', () =>
+    assert.rejects(produce('r', 'six'), { actual: ErrorCode.KAFKA_STORAGE_ERROR }),
+  )
 }
 
 function kill(controller: Child): Promise<number> {
@@ -234,6 +256,7 @@ try {
     assert.equal(topics[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   })
   await replicateWithKafka()
+  await encryptBesideKafka()
 } finally {
   clearTimeout(watchdog)
   client.close()

@@ -7,6 +7,8 @@ import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 export interface InternalTopicConfig {
   readonly partitionCount: number
   readonly replicationFactor: number
+  /** The brokers for a topic of one partition, if the controller must not choose them. */
+  readonly brokerIds?: readonly number[]
   /** The topic configs to create it with. */
   readonly configs: Readonly<Record<string, string>>
 }
@@ -39,9 +41,13 @@ export class InternalTopic {
 
   async #create(): Promise<void> {
     const { name } = this
-    const { partitionCount, replicationFactor, configs } = this.#config()
+    const { partitionCount, replicationFactor, brokerIds, configs } = this.#config()
     const wanted = Object.entries(configs).map(([name, value]) => ({ name, value }))
-    const topic = { name, numPartitions: partitionCount, replicationFactor, assignments: [], configs: wanted }
+    const placement =
+      brokerIds === undefined
+        ? { numPartitions: partitionCount, replicationFactor, assignments: [] }
+        : { numPartitions: -1, replicationFactor: -1, assignments: [{ partitionIndex: 0, brokerIds: [...brokerIds] }] }
+    const topic = { name, ...placement, configs: wanted }
     const { topics } = await this.#createTopics({ topics: [topic], timeoutMs: CREATE_TIMEOUT_MS, validateOnly: false })
     const errorCode = topics[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR
     if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return
