@@ -25,6 +25,8 @@ const POLL_MS = 10_000
 const RESPONSE_TIMEOUT_MS = 5_000
 const FIRST_RETRY_MS = 5
 const MAX_RETRY_MS = 500
+/** About ten seconds. A start or a failover explains shorter outages. */
+const WARN_FROM_FAILURES = 25
 
 export interface CatalogFollowerOptions {
   readonly host: Host
@@ -103,11 +105,14 @@ export class CatalogFollower {
   }
 
   async #follow(): Promise<void> {
-    for (let retryMs = FIRST_RETRY_MS; !this.isEnded; ) {
-      if ((await this.pull(POLL_MS)) !== 'failed') retryMs = FIRST_RETRY_MS
+    const { logger, timers } = this.#options.host
+    for (let failures = 0; !this.isEnded; ) {
+      if ((await this.pull(POLL_MS)) !== 'failed') failures = 0
       else if (!this.isEnded) {
-        await pause(this.#options.host.timers, retryMs)
-        retryMs = Math.min(MAX_RETRY_MS, retryMs * 2)
+        if (failures >= WARN_FROM_FAILURES && this.#errors.take()) {
+          logger.warn('catalog: it cannot be read; retrying', { problem: this.problem })
+        }
+        await pause(timers, Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** failures++))
       }
     }
   }

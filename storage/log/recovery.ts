@@ -54,6 +54,8 @@ import { readTopicId } from './partition-metadata.ts'
 import { completeSwaps } from './swap-files.ts'
 
 const INTERNAL_PREFIX = '__'
+/** The internal topic that is not truncated at damage: the batches behind it may hold the only keys to other topics. */
+const CATALOG_TOPIC = '__milena_catalog'
 
 export interface RecoveryReport {
   /** The number of segments scanned. */
@@ -455,7 +457,8 @@ function* recoverSegment(
     const result = { nextOffset: end.offset, lastCrc, isSparse, bytesCut: size - position, position, reason }
     if (reason === null) return result
     // A coordinator cannot load past damage, and an operator cannot make it skip offsets as a consumer can.
-    const mayStay = end.offset < syncedOffset && !options.topic.startsWith(INTERNAL_PREFIX)
+    const isCoordinatorLog = options.topic.startsWith(INTERNAL_PREFIX) && options.topic !== CATALOG_TOPIC
+    const mayStay = end.offset < syncedOffset && !isCoordinatorLog
     const maxOffset = Math.min(syncedOffset, following?.baseOffset ?? Number.POSITIVE_INFINITY)
     const sound = mayStay ? yield* findSound(segment, end, size, maxOffset) : null
     const resume = sound ?? (mayStay && isFollowedBySynced ? { position: size, offset: following.baseOffset } : null)

@@ -270,6 +270,27 @@ t.test('a missing or wrong key gives an error and cuts nothing; a lost config do
   t.notMatch(nodes.log(1), masterKey(1))
 })
 
+t.test('a damaged catalog is not truncated, and nothing is appended until it is restored', async (t) => {
+  const nodes = await Nodes.start(1, { ...WITH_KEY, ...ENCRYPTED })
+  let client = await nodes.connect(1)
+  await client.createTopic('secret')
+  await client.produce('secret', batchOf(['a']))
+  const restartWithFlippedBit = async () => {
+    await nodes.stop(1)
+    nodes.node(1).disk.flipBit(segmentOf('__milena_catalog'), at.RECORDS + 30, 0)
+    await nodes.start(1)
+    client = await nodes.connect(1)
+  }
+  await restartWithFlippedBit()
+  const errorMessage = /unknown whether the topic is encrypted.*CORRUPT_MESSAGE/
+  t.match(await client.produce('secret', marked('HIDDEN')), { errorCode: KAFKA_STORAGE_ERROR, errorMessage })
+  t.equal((await client.fetch('secret', 0)).errorCode, KAFKA_STORAGE_ERROR)
+  await nodes.simulation.run(5_000)
+  t.match(nodes.log(1), /catalog: it cannot be read/)
+  await restartWithFlippedBit()
+  t.strictSame(await valuesOf(client, 'secret'), ['a'])
+})
+
 t.test('settings that cannot work stop the start', async (t) => {
   const start = (properties: Record<string, string>, key = 'too short') => {
     const nodes = new Nodes()
