@@ -3,9 +3,9 @@
 
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { type BrokerImage, DIRECTORY } from '../metadata/image.ts'
+import { type BrokerImage, DIRECTORY, type PartitionImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
-import { type ControllerState, type Decision, isInOnlineDirectory } from './decision.ts'
+import { type ControllerState, canLead, type Decision, isInOnlineDirectory } from './decision.ts'
 import { type Change, changePartition } from './partition-change.ts'
 
 type Response = ResponseInputOf<'AssignReplicasToDirs'>
@@ -39,7 +39,7 @@ function assign(
   broker: BrokerImage,
   topicId: string,
   partitionId: number,
-  directory: string,
+  wanted: string,
   records: MetadataRecord[],
 ): ErrorCode {
   const topic = state.image.topics.byId(topicId)
@@ -49,14 +49,25 @@ function assign(
   const { id } = broker
   const place = partition.replicas.indexOf(id)
   if (place < 0) return ErrorCode.NOT_LEADER_OR_FOLLOWER
+  if (wanted === DIRECTORY.damaged && isNeeded(state, topic.name, partition, id)) return ErrorCode.NOT_ENOUGH_REPLICAS
+  const directory = wanted === DIRECTORY.damaged ? DIRECTORY.lost : wanted
   const directories = partition.replicas.map((_, index) => partition.directories[index] ?? DIRECTORY.unassigned)
   if (directories[place] === directory) return ErrorCode.NONE
   directories[place] = directory
-  // A replica whose former directory is gone starts with an empty log. Only the sole replica may lead with that.
-  const isEmptied = !isInOnlineDirectory(broker, partition) && partition.replicas.length > 1
+  // A replica that is lost, or whose former directory is gone, lacks records. Only a sole replica may lead then.
+  const lacksRecords = directory === DIRECTORY.lost || !isInOnlineDirectory(broker, partition)
+  const isEmptied = lacksRecords && partition.replicas.length > 1
   const hasFailed = !isInOnlineDirectory(broker, { ...partition, directories })
   const leaving = { brokerId: id, lost: isEmptied ? 'everything' : 'nothing' } as const
   const change: Change = { set: { directories }, ...(isEmptied || hasFailed ? { leaving } : {}) }
   records.push(...changePartition(state, { topic, index: partitionId, partition }, change))
   return ErrorCode.NONE
+}
+
+/** Without this replica the partition would have no leader, or would stop accepting writes with acks=all. */
+function isNeeded({ image, config }: ControllerState, topic: string, partition: PartitionImage, id: number): boolean {
+  const others = partition.isr.filter((other) => other !== id && canLead(image.brokers.get(other), partition))
+  // Where all replicas must be in sync, there is no other way to repair one.
+  const minimum = Math.min(config.logConfigFor(topic).minInsyncReplicas, partition.replicas.length - 1)
+  return others.length === 0 || (partition.isr.includes(id) && others.length < minimum)
 }

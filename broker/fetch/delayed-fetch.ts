@@ -44,6 +44,8 @@ export interface FetchLimits {
   readonly readCommitted: boolean
   /** For a follower that serves consumers: a new high watermark ends the wait, as records do. */
   readonly awaitsHighWatermark?: boolean
+  /** Sealed batches are not opened, as for a follower. */
+  readonly readsStored?: boolean
 }
 
 const NONE: FetchTarget[] = []
@@ -208,6 +210,7 @@ export class DelayedFetch extends Deadline {
 
   #readOn(): void {
     const { reader, readCommitted } = this.#limits
+    const readsStored = reader === 'follower' || this.#limits.readsStored === true
     while (this.#index < this.#reading.length) {
       const target = this.#reading[this.#index]!
       if (this.#nextOffset < 0 && !this.#begin(target)) {
@@ -226,7 +229,7 @@ export class DelayedFetch extends Deadline {
       const maxSize = Math.min(target.maxSize - target.recordsSize, Math.max(0, budget))
       this.#isReading = true
       this.#isAsync = false
-      if (reader === 'follower') partition.log.readStoredToSend(this.#nextOffset, maxSize, end, isFirst, this.#onRead)
+      if (readsStored) partition.log.readStoredToSend(this.#nextOffset, maxSize, end, isFirst, this.#onRead)
       else partition.log.readToSend(this.#nextOffset, maxSize, end, isFirst, this.#onRead)
       this.#isAsync = this.#isReading
       if (this.#isAsync) {

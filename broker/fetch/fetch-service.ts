@@ -72,7 +72,7 @@ export class FetchService {
   }
 
   /** The target's partition, if it may be read. Otherwise the target has an error code or a diverging epoch. */
-  #resolve(target: FetchTarget, { reader }: FetchLimits): Partition | null {
+  #resolve(target: FetchTarget, { reader, readsStored }: FetchLimits): Partition | null {
     const { replicas, metadata } = this.#options
     if (target.partition === null || target.partition.isClosed) {
       const found = replicas.find(target.topic, target.topicId, target.partitionIndex)
@@ -86,6 +86,8 @@ export class FetchService {
     if (partition === null) return null
     target.leaderEpoch = partition.leaderEpoch
     target.errorCode = partition.accessError(Math.max(currentLeaderEpoch, NO_LEADER_EPOCH), reader === 'any-replica')
+    // Without an authorizer anybody can claim to repair, which must not open what only replicas may read.
+    if (readsStored && partition.leader?.isr.replicas.length === 1) target.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER
     if (target.errorCode === ErrorCode.NONE && lastFetchedEpoch >= 0) checkDivergence(target, partition)
     return target.errorCode === ErrorCode.NONE && target.divergingEpoch === undefined ? partition : null
   }

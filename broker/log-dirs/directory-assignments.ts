@@ -41,6 +41,19 @@ export class DirectoryAssignments {
     this.#schedule(COLLECT_MS)
   }
 
+  /** Resolves to the controller's error code. Rejects with NotCommitted. */
+  async sendOnce(topicId: string, index: number, directoryId: string): Promise<number> {
+    const { errorCode, directories } = await this.#send(grouped([{ topicId, index, directoryId }]))
+    return directories[0]?.topics[0]?.partitions[0]?.errorCode ?? errorCode
+  }
+
+  /** Resolves when the controller has accepted all assignments, or after about `limitMs`. */
+  async whenAccepted(limitMs: number): Promise<void> {
+    for (let waitedMs = 0; waitedMs < limitMs && this.#waiting.size > 0 && !this.#isStopped; waitedMs += COLLECT_MS) {
+      await new Promise<void>((resolve) => this.#timers.after(COLLECT_MS, resolve))
+    }
+  }
+
   stop(): void {
     this.#isStopped = true
   }
@@ -74,7 +87,9 @@ function grouped(assignments: readonly Assignment[]): Request['directories'] {
   const directories = new Map<string, Map<string, number[]>>()
   for (const { topicId, index, directoryId } of assignments) {
     const topics = directories.get(directoryId) ?? new Map<string, number[]>()
-    topics.set(topicId, [...(topics.get(topicId) ?? []), index])
+    const indexes = topics.get(topicId) ?? []
+    indexes.push(index)
+    topics.set(topicId, indexes)
     directories.set(directoryId, topics)
   }
   return Array.from(directories, ([id, topics]) => ({

@@ -10,6 +10,7 @@ import type { LogConfig } from '../../storage/log/log-config.ts'
 import { DIRECTORIES_METADATA_VERSION } from '../metadata/features.ts'
 import { DIRECTORY, type TopicImage } from '../metadata/image.ts'
 import { DirectoryAssignments, type SendAssignments } from './directory-assignments.ts'
+import { IncompleteReplicas } from './incomplete-replicas.ts'
 import type { MovableReplica } from './replica-move.ts'
 import { ReplicaMoves } from './replica-moves.ts'
 
@@ -25,7 +26,11 @@ export interface LogPlacementOptions {
   /** The rate limit of moves between log directories; Infinity: none. */
   readonly moveBytesPerSecond: () => number
   readonly metadataVersion: () => number
+  readonly isControllerKafka: () => boolean
 }
+
+/** How long a start waits for the controller to learn of lost records. Those replicas take no role until it has. */
+const REPORT_LIMIT_MS = 10_000
 
 export interface ReplicaId {
   readonly topicId: string
@@ -35,6 +40,7 @@ export interface ReplicaId {
 export class LogPlacement {
   readonly directories: readonly LogDirectory[]
   readonly moves: ReplicaMoves
+  readonly incomplete: IncompleteReplicas
   readonly #options: LogPlacementOptions
   readonly #assignments: DirectoryAssignments
   /** Replicas whose log could not be opened yet, on a full disk for example; by `topicId-index`. */
@@ -48,6 +54,14 @@ export class LogPlacement {
     const { host, directories } = options
     this.directories = directories
     this.#assignments = new DirectoryAssignments(host, options.assignReplicas)
+    this.incomplete = new IncompleteReplicas({
+      nodeId: options.nodeId,
+      logger: host.logger,
+      directories,
+      assignments: this.#assignments,
+      hasDirectories: () => options.metadataVersion() >= DIRECTORIES_METADATA_VERSION,
+      isControllerKafka: options.isControllerKafka,
+    })
     const onMoved = ({ topicId, index }: MovableReplica, { directoryId }: LogDirectory): void => {
       this.#assignments.add(topicId, index, directoryId)
     }
@@ -85,6 +99,7 @@ export class LogPlacement {
         if (directory.directoryId === this.#assignedDirectory(topic, index))
           directory.promoteFutureLog(topic.name, index)
         const log = yield* directory.openingLog(topic.name, topic.id, index, config)
+        this.incomplete.onOpened(directory, log, topic.partitions[index]!)
         this.#unopened.delete(key)
         return log
       } catch (error) {
@@ -102,8 +117,14 @@ export class LogPlacement {
     return undefined
   }
 
+  /** To be awaited before the broker is unfenced, when it could be elected in place of a complete replica. */
+  async whenLossesReported(): Promise<void> {
+    if (this.incomplete.hasUnreported) await this.#assignments.whenAccepted(REPORT_LIMIT_MS)
+  }
+
   /** The broker has no such replica any more. */
   forget(topicId: string, index: number): void {
+    this.incomplete.forget(topicId, index)
     this.#offline.delete(keyOf(topicId, index))
     this.#unopened.delete(keyOf(topicId, index))
   }

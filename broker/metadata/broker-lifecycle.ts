@@ -233,13 +233,13 @@ export class BrokerLifecycle {
     return reason
   }
 
-  #heartbeat(wantShutDown: boolean): Promise<ResponseInputOf<'BrokerHeartbeat'>> {
+  #heartbeat(wantShutDown: boolean, wantFence = this.#wantFence): Promise<ResponseInputOf<'BrokerHeartbeat'>> {
     const { channel, metadata, nodeId, offlineLogDirs, cordonedLogDirs } = this.#options
     const request = {
       brokerId: nodeId,
       brokerEpoch: this.#epoch,
       currentMetadataOffset: BigInt(metadata.image.offset),
-      wantFence: this.#wantFence,
+      wantFence,
       wantShutDown,
       offlineLogDirs: [...offlineLogDirs()],
       cordonedLogDirs: metadata.image.metadataVersion < CORDONED_METADATA_VERSION ? null : [...cordonedLogDirs()],
@@ -268,7 +268,7 @@ export class BrokerLifecycle {
 
   async #beat(): Promise<void> {
     try {
-      const heartbeat = this.#heartbeat(false)
+      const heartbeat = this.#heartbeat(false, this.#wantFence || this.#hasNoDisk)
       this.#beating = Promise.allSettled([heartbeat])
       const { errorCode } = await heartbeat
       if (this.#stopping !== null) return
@@ -279,6 +279,12 @@ export class BrokerLifecycle {
     } catch (error) {
       if (this.#stopping === null) this.#heartbeats.failed(String(error))
     }
+  }
+
+  /** Other brokers take over from one whose log directories have all failed. A single node goes on serving reads. */
+  get #hasNoDisk(): boolean {
+    const { metadata, logDirs, offlineLogDirs } = this.#options
+    return metadata.image.brokers.size > 1 && offlineLogDirs().length === logDirs.length
   }
 
   /** Registered at a metadata.version without directories, which has been raised since (BrokerRegistrationTracker). */

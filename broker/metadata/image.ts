@@ -120,6 +120,8 @@ export const DIRECTORY = {
   lost: 'AAAAAAAAAAAAAAAAAAAAAQ',
   /** From before directories had ids. */
   migrating: 'AAAAAAAAAAAAAAAAAAAAAg',
+  /** Only in requests to Milena's controller: `lost`, provided that the partition can do without the replica. */
+  damaged: 'AAAAAAAAAAAAAAAAAAAAYw',
 } as const
 
 /** Resource types of configs. */

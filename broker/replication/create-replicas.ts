@@ -10,12 +10,13 @@ import type { Router } from '../peers/router.ts'
 import { IsrChanges } from './isr-changes.ts'
 import { ReplicaFetchers } from './replica-fetchers.ts'
 import { ReplicaManager } from './replica-manager.ts'
+import { ReplicaRepairs } from './replica-repairs.ts'
 
 export interface ReplicasOptions {
   readonly host: Host
   readonly config: BrokerConfig
   readonly metadata: { readonly image: MetadataImage }
-  readonly channel: Pick<ControllerChannel, 'send'>
+  readonly channel: Pick<ControllerChannel, 'send' | 'isKafka'>
   readonly router: Router
   /** This broker's id and current epoch. */
   readonly sender: () => { readonly brokerId: number; readonly brokerEpoch: bigint }
@@ -36,10 +37,12 @@ export function createReplicaManager(options: ReplicasOptions): ReplicaManager {
     isCordoned: (path) => config.isCordoned(path),
     moveBytesPerSecond: () => config.rate('replica.alter.log.dirs.io.max.bytes.per.second'),
     metadataVersion: () => metadata.image.metadataVersion,
+    isControllerKafka: () => channel.isKafka === true,
   })
   const fetchers = new ReplicaFetchers({ host, config, router, sender })
   const isrChanges = new IsrChanges({ host, sender, send: (request) => channel.send('AlterPartition', request) })
-  const replicas = new ReplicaManager({ nodeId, host, config, metadata, placement, fetchers, isrChanges })
+  const repairs = new ReplicaRepairs({ nodeId, host, metadata, router, incomplete: placement.incomplete })
+  const replicas = new ReplicaManager({ nodeId, host, config, metadata, placement, fetchers, isrChanges, repairs })
   config.onLogConfigChange((topics) => replicas.refreshConfigs(topics))
   return replicas
 }

@@ -23,6 +23,7 @@ export class Follower implements LogListener {
   #hasEnded = false
   /** As the leader last reported it; -1 before. */
   #leaderHighWatermark = -1
+  #discardOffset: number | null = null
   #onSettled: ((isSettled: boolean) => void) | null = null
 
   constructor(replica: Replica, leaderId: number, leaderEpoch: number) {
@@ -141,7 +142,23 @@ export class Follower implements LogListener {
     return this.#replica.log.restartLater(offset, () => this.#beforeCut())
   }
 
+  /** Asks the fetcher to truncate the log, and so to copy the rest again. */
+  discardFrom(offset: number): void {
+    this.#discardOffset = offset
+  }
+
+  /** The offset of a `discardFrom` that has not taken effect yet. */
+  get discardOffset(): number | null {
+    return this.#discardOffset
+  }
+
+  /** True after `discardFrom`, until the leader has served a fetch of the truncated log. */
+  get isDiscarding(): boolean {
+    return !this.#hasEnded && (this.#discardOffset !== null || this.#leaderHighWatermark < 0)
+  }
+
   #beforeCut(): void {
+    this.#discardOffset = null
     this.#replica.broker.beforeTruncation(this.#replica)
     this.#leaderHighWatermark = -1
   }

@@ -10,6 +10,7 @@ import type { AppendOrigin } from '../../storage/log/append-validator.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
+import type { SegmentDamage } from '../../storage/log/segment-patch.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 import { Follower } from './follower.ts'
 import type { Assignment } from './isr.ts'
@@ -25,7 +26,7 @@ type Offsets = 'logStartOffset' | 'lastStableOffset' | 'highWatermark' | 'writte
 type Copies = 'readStored' | 'readStoredToSend'
 type Reads = 'read' | 'readToSend' | 'abortedTransactions' | 'offsetForTimestamp' | 'offsetOfMaxTimestamp'
 type Epochs = 'endOffsetForEpoch' | 'epochForOffset'
-type Facts = 'directory' | 'config' | 'size' | 'segments' | 'isOffline' | 'producers' | 'cipher'
+type Facts = 'directory' | 'config' | 'size' | 'segments' | 'isOffline' | 'producers' | 'cipher' | 'damage'
 
 /** A log without the means to append, truncate or move an offset. */
 export type ReadableLog = Readonly<Pick<Log, Offsets | Reads | Copies | Epochs | Facts>>
@@ -227,6 +228,11 @@ export class Partition implements LogListener {
     this.#leader?.update(null)
   }
 
+  /** Replaces damaged batches, which changes no record: see Log.patch. */
+  patch(found: SegmentDamage, batches: Uint8Array): Promise<boolean> {
+    return this.#replica.log.patch(found, batches)
+  }
+
   /** The log has moved to another directory with all its records, and all of them are durable. */
   replaceLog(log: Log): void {
     log.listener = this
@@ -263,6 +269,10 @@ export class Partition implements LogListener {
     this.#replica.invisible?.takeAbove(this.log.logEndOffset)
     this.#replica.followers?.notify()
     this.#role?.onFailed()
+  }
+
+  onDamaged(): void {
+    this.#replica.broker.onDamaged(this.#replica)
   }
 
   get #role(): Leader | Follower | null {

@@ -238,11 +238,13 @@ export class ReplicaFetcher {
       })
       return
     }
-    const { fetchOffset, logStartOffset } = follower
+    const { fetchOffset, logStartOffset, discardOffset } = follower
     if (!follower.isSettled) {
       // It has records from its time as the leader that are not fsynced yet, or its disk has failed.
       follower.whenSettled(() => {})
       this.#delay(fetched)
+    } else if (discardOffset !== null) {
+      this.#whileLeftOut(fetched, () => follower.truncateTo(discardOffset))
     } else if (position?.fetchOffset !== fetchOffset || position.logStartOffset !== logStartOffset) {
       fetched.position = { follower, fetchOffset, logStartOffset, lastFetchedEpoch: follower.lastFetchedEpoch }
     }

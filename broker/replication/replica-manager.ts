@@ -17,6 +17,7 @@ import type { IsrChanges } from './isr-changes.ts'
 import type { Leader } from './leader.ts'
 import { Partition } from './partition.ts'
 import type { ReplicaFetchers } from './replica-fetchers.ts'
+import type { ReplicaRepairs } from './replica-repairs.ts'
 import type { ReplicaContext } from './role.ts'
 
 export interface ReplicaManagerOptions {
@@ -28,6 +29,7 @@ export interface ReplicaManagerOptions {
   readonly placement: LogPlacement
   readonly fetchers: ReplicaFetchers
   readonly isrChanges: IsrChanges
+  readonly repairs: ReplicaRepairs
 }
 
 /** `isLeader` false: the broker has resigned, or the partition is gone. */
@@ -41,7 +43,7 @@ export class ReplicaManager {
   readonly fetchers: ReplicaFetchers
   readonly isrChanges: IsrChanges
   readonly leaderThrottle: ReplicationThrottle
-  /** Called when a log directory has failed and its partitions are closed, which the controller has to learn. */
+  /** Called when a log directory has failed, which the controller has to learn. */
   onDirectoryOffline: (() => void) | null = null
   /** The timeouts of the fetch and produce requests that wait on partitions. */
   readonly deadlines: Deadlines
@@ -81,6 +83,10 @@ export class ReplicaManager {
       },
       submit: (proposer) => isrChanges.submit(proposer),
       beforeTruncation: ({ topicId, index }) => placement.moves.restart(this.partitionById(topicId, index)!),
+      onDamaged: ({ topicId, index }) => {
+        const partition = this.partitionById(topicId, index)
+        if (partition !== undefined) options.repairs.consider(partition)
+      },
     }
     for (const directory of this.directories) directory.onOffline = this.#onDirectoryFailed
   }
@@ -138,6 +144,7 @@ export class ReplicaManager {
   async start(image: MetadataImage): Promise<void> {
     this.#image = image
     await this.#inBackground(this.#applyAll(image), new TimeBudget(this.#options.host))
+    await this.placement.whenLossesReported()
     if (this.#isStopped) return
     this.#isStarted = true
     // Coordinators load only now: their members' sessions would expire while no client can be served.
@@ -186,6 +193,7 @@ export class ReplicaManager {
     this.#lagCheck?.cancel()
     this.isrChanges.stop()
     this.fetchers.stop()
+    this.#options.repairs.stop()
     this.placement.stop()
   }
 
@@ -221,7 +229,9 @@ export class ReplicaManager {
       return
     }
     partition ??= yield* this.#open(topic, index)
-    if (partition !== undefined) this.#takeRole(partition, state)
+    if (partition === undefined || !this.placement.incomplete.admits(partition, state)) return
+    this.#takeRole(partition, state)
+    this.#options.repairs.consider(partition)
   }
 
   *#open(topic: TopicImage, index: number): Coroutine<Partition | undefined> {
@@ -287,14 +297,17 @@ export class ReplicaManager {
   /** With no directory left the partitions stay open, so that what they hold can still be read. */
   readonly #onDirectoryFailed = (directory: LogDirectory, error: Error): void => {
     this.#options.host.logger.error('a log directory has failed', { path: directory.path, error: error.message })
-    if (this.directories.every(({ isOffline }) => isOffline)) return
+    if (this.directories.some(({ isOffline }) => !isOffline)) this.#closeAllIn(directory)
+    this.onDirectoryOffline?.()
+  }
+
+  #closeAllIn(directory: LogDirectory): void {
     this.placement.moves.directoryFailed(directory)
     for (const partition of [...this.partitions()]) {
       if (directory.log(partition.topic, partition.index) !== partition.log) continue
       this.placement.markOffline(partition.topicId, partition.index)
       this.#close(partition, ErrorCode.KAFKA_STORAGE_ERROR)
     }
-    this.onDirectoryOffline?.()
   }
 
   #deleteTopic(topic: TopicImage): void {

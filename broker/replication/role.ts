@@ -38,4 +38,5 @@ export interface ReplicaContext {
   submit(proposer: IsrProposer): void
   /** A copy of the log that is being made in another log directory is void from here on. */
   beforeTruncation(replica: Replica): void
+  onDamaged(replica: Replica): void
 }

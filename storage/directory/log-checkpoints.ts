@@ -12,6 +12,7 @@ import {
 import type { Log } from '../log/log.ts'
 import type { LogOptions } from '../log/log-options.ts'
 import { DirectoryCheckpoint } from './directory-checkpoint.ts'
+import { LostRecords } from './lost-records.ts'
 
 type CheckpointedLog = Pick<
   LogOptions,
@@ -24,9 +25,7 @@ export class LogCheckpoints {
   readonly highWatermarks: DirectoryCheckpoint
   readonly cleanedOffsets: DirectoryCheckpoint
   readonly all: readonly DirectoryCheckpoint[]
-
-  /** The end offsets of logs whose directories are gone, by directory name. Kept until startup is complete. */
-  readonly #lostEndOffsets = new Map<string, number>()
+  readonly lost: LostRecords
 
   constructor(host: Host, directory: string, wasCleanShutdown: boolean) {
     const checkpoint = (name: string, offsetOf: (log: Log) => number | null): DirectoryCheckpoint =>
@@ -37,6 +36,7 @@ export class LogCheckpoints {
     this.highWatermarks = checkpoint(REPLICATION_OFFSET_CHECKPOINT, (log) => log.highWatermark)
     this.cleanedOffsets = checkpoint(CLEANER_OFFSET_CHECKPOINT, (log) => log.cleanedOffset)
     this.all = [this.logStartOffsets, this.recoveryPoints, this.highWatermarks, this.cleanedOffsets]
+    this.lost = new LostRecords(host, directory)
     if (wasCleanShutdown) this.#checkLogStartOffsets(host, directory)
   }
 
@@ -62,19 +62,19 @@ export class LogCheckpoints {
 
   /** The log's directory is gone. If the log is opened all the same, it reports what it has lost. */
   #noteLost(topic: string, partition: number): void {
-    const endOffset = this.#endOffset(topic, partition)
-    if (endOffset > 0) this.#lostEndOffsets.set(partitionDirectoryName(topic, partition), endOffset)
+    this.lost.add(partitionDirectoryName(topic, partition), this.#endOffset(topic, partition))
   }
 
-  /** Startup has opened all logs: a later log of the same name belongs to a new topic. */
-  forgetLost(): void {
-    this.#lostEndOffsets.clear()
+  /** Startup has opened all logs: a later log with the name of one that is not here belongs to a new topic. */
+  forgetLost(isHere: (name: string) => boolean): void {
+    for (const name of this.lost.names) if (!isHere(name)) this.lost.delete(name)
+    this.lost.write()
   }
 
   of(topic: string, partition: number): CheckpointedLog {
     const { recoveryPoints, cleanedOffsets } = this
     return {
-      lostEndOffset: this.#lostEndOffsets.get(partitionDirectoryName(topic, partition)) ?? 0,
+      lostEndOffset: this.lost.endOffsetOf(partitionDirectoryName(topic, partition)),
       recoveryPoint: recoveryPoints.offset(topic, partition),
       isRecoveryPointKnown: recoveryPoints.isSound,
       logStartOffset: this.logStartOffsets.offset(topic, partition),
@@ -87,6 +87,7 @@ export class LogCheckpoints {
     for (const [topic, partition] of [...this.recoveryPoints.entries(), ...this.highWatermarks.entries()]) {
       if (!hasDirectory(partitionDirectoryName(topic, partition))) this.#noteLost(topic, partition)
     }
+    this.lost.write()
     for (const each of this.all) each.retain(hasDirectory)
   }
 
@@ -97,6 +98,7 @@ export class LogCheckpoints {
 
   forget(topic: string, partition: number): void {
     for (const each of this.all) each.forget(topic, partition)
+    this.lost.delete(partitionDirectoryName(topic, partition))
   }
 
   /** Afterwards no background write is in flight, and none will replace the files. */

@@ -7,6 +7,7 @@
 //   log-start-offset-checkpoint       makes DeleteRecords survive a restart
 //   replication-offset-checkpoint     high watermarks
 //   cleaner-offset-checkpoint         how far each log is compacted
+//   .milena-lost-records              logs that have lost records, until the controller knows
 //   <topic>-<partition>/              logs
 //
 // A log is opened when the metadata assigns it to this broker, so that its configuration is known; a partition that is
@@ -152,6 +153,19 @@ export class LogDirectory {
     known: KnownLog = {},
   ): Coroutine<Log> {
     return this.#opener.open(topic, topicId, partition, config, known)
+  }
+
+  /** Whether the log was opened without records that it had on disk. It stays so across restarts until forgotten. */
+  hasLostRecords(topic: string, partition: number): boolean {
+    return this.#state.checkpoints.lost.endOffsetOf(partitionDirectoryName(topic, partition)) > 0
+  }
+
+  forgetLostRecords(topic: string, partition: number): void {
+    const state = this.#state
+    state.checkpoints.lost.delete(partitionDirectoryName(topic, partition))
+    state.environment.host.timers.endOfTurn(() => {
+      if (!state.isClosed) state.checkpoints.lost.write()
+    })
   }
 
   /** Resolves when everything recovered is durable. Until then clients must not see it. */

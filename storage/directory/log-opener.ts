@@ -79,9 +79,19 @@ export class LogOpener {
     }
     partitions.set(name, log)
     journal.opened(topicId, partition)
+    this.#noteLoss(name, log, Math.max(checkpointed.recoveryPoint ?? 0, checkpointed.lostEndOffset ?? 0))
     this.#isRecoveryPointAhead ||= log.logEndOffset < (checkpointed.recoveryPoint ?? 0)
     if (log.durableEndOffset < log.logEndOffset) this.#recovering.push(log)
     return log
+  }
+
+  #noteLoss(name: string, log: Log, formerEndOffset: number): void {
+    const { lost } = this.#state.checkpoints
+    if (log.logEndOffset >= formerEndOffset && !log.lacksStart) lost.delete(name)
+    else {
+      lost.add(name, Math.max(formerEndOffset, log.logEndOffset))
+      lost.write()
+    }
   }
 
   /**
@@ -117,7 +127,7 @@ export class LogOpener {
     }
     if (hasRecovered) this.removeLeftovers()
     if (this.#isRecoveryPointAhead) this.#checkpointWriter.writeAll(true)
-    state.checkpoints.forgetLost()
+    state.checkpoints.forgetLost((name) => state.partitions.has(name))
     // An offline log needs the journal for its next recovery.
     if (![...state.logs()].some((log) => log.isOffline)) state.journal.recovered()
   }

@@ -47,6 +47,7 @@ const NO_SEGMENTS: readonly PendingSegment[] = []
 export interface SyncOwner extends Pick<SyncedLog, 'onSynced' | 'onSyncFailed'> {
   readonly config: LogConfig
   readonly cleanedOffset: number | null
+  onDamaged(): void
 }
 
 export class LocalLog implements SyncedLog {
@@ -180,6 +181,10 @@ export class LocalLog implements SyncedLog {
     let size = 0
     for (const segment of this.segments) size += segment.size
     return size
+  }
+
+  onDamaged(): void {
+    this.#owner.onDamaged()
   }
 
   // For LogSync.

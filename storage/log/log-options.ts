@@ -58,6 +58,8 @@ export interface LogListener {
   onDurable(): void
   /** A write or fsync failed, and offsets from writtenEndOffset on are rolled back. The log may be offline. */
   onFailed(error: Error): void
+  /** A read has found damaged batches. */
+  onDamaged?(): void
 }
 
 export const IDLE_LISTENER: LogListener = { onWritten() {}, onDurable() {}, onFailed() {} }

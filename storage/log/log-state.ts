@@ -24,6 +24,7 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
   readonly environment: StorageEnvironment
   readonly topic: string
   readonly recoveryReport: RecoveryReport | null
+  readonly lacksStart: boolean
   readonly local: LocalLog
   readonly epochs: LeaderEpochCache
   readonly range: VisibleRange
@@ -46,6 +47,7 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
     this.environment = environment
     this.topic = options.topic
     this.recoveryReport = loaded.report
+    this.lacksStart = loaded.lacksStart ?? false
     this.directoryListener = options.directoryListener
     this.config = options.config
     this.cleanedOffset = options.cleanedOffset ?? null
@@ -72,6 +74,10 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
 
   get cipher(): LogCipher | null {
     return this.environment.ciphers?.of(this) ?? null
+  }
+
+  onDamaged(): void {
+    this.listener.onDamaged?.()
   }
 
   // Writes

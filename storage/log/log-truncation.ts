@@ -56,7 +56,7 @@ function* cutting(log: LogState, offset: number, beforeCut: () => void): Corouti
   }
   const { active } = local
   removeRecords(log, beforeCut, () => local.cutActive(offset))
-  yield* active.syncCut()
+  yield* active.syncFile()
 }
 
 function* restarting(log: LogState, offset: number, beforeCut: () => void): Coroutine {

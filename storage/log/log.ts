@@ -32,6 +32,7 @@ import { deleteRecordsBefore, restartingAt, truncatingTo } from './log-truncatio
 import type { PartitionProducers } from './partition-producers.ts'
 import { loadLog, type RecoveryReport } from './recovery.ts'
 import type { RetentionLimit } from './retention.ts'
+import { knownDamage, patchSegment, type SegmentDamage } from './segment-patch.ts'
 import { findByTimestamp, findMaxTimestamp, type OffsetAndTimestamp } from './time-search.ts'
 
 export class Log {
@@ -326,6 +327,23 @@ export class Log {
   deleteExpired(checkpointedStart: number | null = this.logStartOffset): Coroutine {
     if (checkpointedStart === null) return deleteWithoutCheckpoint(this.#state)
     return deleteExpired(this.#state, checkpointedStart)
+  }
+
+  // Damage
+
+  /** The log's files were gone at the start, and the journal had only its later records. */
+  get lacksStart(): boolean {
+    return this.#state.lacksStart
+  }
+
+  /** What reads and the recovery have found, in offset order. */
+  get damage(): SegmentDamage[] {
+    return knownDamage(this.#state)
+  }
+
+  /** Replaces the damage with another replica's batches. Resolves to false if they differ. Rejects with DiskError. */
+  patch(found: SegmentDamage, batches: Uint8Array): Promise<boolean> {
+    return new TimeBudget(this.#state.environment.host).run(patchSegment(this.#state, found, batches))
   }
 
   // Compaction

@@ -115,6 +115,8 @@ interface LoadedSegments {
   readonly durableEndOffset: number
   /** Segments that were scanned and may be in the page cache alone, or whose indexes were rebuilt. */
   readonly unsynced: readonly Segment[]
+  /** The log's files were gone, and the journal has only its later records. */
+  readonly lacksStart?: boolean
 }
 
 type Loaded = Omit<LoadedSegments, 'hasDirectory' | 'hasTopicId'>
@@ -275,12 +277,13 @@ function* recreateFromJournal(options: LoadOptions, hasTopicId: boolean): Corout
   const { environment, directory, journaled } = options
   environment.host.disk.makeDirectory(directory)
   const baseOffset = firstOffset(journaled) ?? options.logStartOffset
-  if (baseOffset > options.logStartOffset) {
+  const lacksStart = baseOffset > options.logStartOffset
+  if (lacksStart) {
     const fields = { log: directory, firstOffset: options.logStartOffset, lastOffset: baseOffset - 1 }
     environment.host.logger.error('records are missing from the start of a log', fields)
   }
   const segment = newSegment(environment, directory, baseOffset)
-  return { ...(yield* recover([segment], options)), hasDirectory: true, hasTopicId }
+  return { ...(yield* recover([segment], options)), hasDirectory: true, hasTopicId, lacksStart }
 }
 
 /**

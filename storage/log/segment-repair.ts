@@ -1,6 +1,6 @@
 // Repairs a segment of an open log after a read has found it at odds with its indexes. The whole file is scanned once:
 // the indexes are rebuilt from its sound batches, and damaged stretches are logged and remembered, so that reads behind
-// them work. The .log file is never changed, because sound records follow the damage.
+// them work. The .log file is not truncated, because sound records follow the damage; see segment-patch.ts.
 
 import { CANCELLED, type Coroutine, cancellable } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
@@ -23,6 +23,7 @@ export interface RepairedLog {
   readonly segments: readonly Segment[]
   readonly snapshots: ProducerSnapshots
   readonly writtenEndOffset: number
+  onDamaged(): void
 }
 
 interface IndexEntry {
@@ -129,6 +130,7 @@ function install(log: RepairedLog, segment: Segment, scan: SegmentScan, reason: 
   const path = segment.path(LOG_SUFFIX)
   for (const damage of scan.damage) reportDamage(logger, path, damage)
   if (scan.damage.length === 0) logger.warn('the indexes of a segment are rebuilt', { path, reason })
+  else log.onDamaged()
   // Not synced: an index that a crash damages again is found and rebuilt again.
   if (segment.unwrittenSize === 0) segment.flushIndexes(false)
 }

@@ -280,7 +280,7 @@ export class Segment {
 
   // Truncation and recovery
 
-  /** Removes whole batches with offsets from `offset` on, and returns the new end offset. `syncCut` must follow. */
+  /** Removes whole batches with offsets from `offset` on, and returns the new end offset. `syncFile` must follow. */
   truncateTo(offset: number): number {
     const start = Math.min(this.indexes.offset.lookup(offset - 1), this.size)
     const scanner = new SegmentScanner(this.file(), start, this.size)
@@ -311,7 +311,7 @@ export class Segment {
 
   /** Fsyncs at once: otherwise a crash could mix batches of the old end, with valid checksums, into later appends. */
   *#cut(): Coroutine {
-    if (this.#shortenFile()) yield* this.syncCut()
+    if (this.#shortenFile()) yield* this.syncFile()
   }
 
   /** Returns false if the file was not too long. */
@@ -323,8 +323,8 @@ export class Segment {
     return true
   }
 
-  /** Must end before any append. The file is looked up at each use, since it is closed when idle. */
-  *syncCut(): Coroutine {
+  /** The file is looked up at each use of the wait, since it is closed when idle. */
+  *syncFile(): Coroutine {
     yield { inLoop: () => this.file().syncSync(), inPool: (done) => this.file().sync(done) }
   }
 

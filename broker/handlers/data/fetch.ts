@@ -13,6 +13,7 @@ import type { FollowerIdentity } from '../../fetch/fetch-service.ts'
 import type { FetchContext } from '../../fetch/fetch-sessions.ts'
 import type { FetchTarget } from '../../fetch/fetch-target.ts'
 import { chooseNearestReplicas } from '../../fetch/nearest-replica.ts'
+import { REPAIRING_REPLICA } from '../../replication/read-replica.ts'
 import type { Services } from '../../services.ts'
 import { type Call, deferredHandler, NOT_THROTTLED } from '../handler.ts'
 import { currentLeader, leaderEndpoints } from './current-leader.ts'
@@ -36,7 +37,9 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
   const { targets } = context
   const { quotas } = services
   const follower = followerOf(request)
-  const mayRead = fetchAccess(services, call, follower !== null)
+  const isRepair = hasReplicaId(request, REPAIRING_REPLICA)
+  const isBroker = follower !== null || isRepair
+  const mayRead = fetchAccess(services, call, isBroker)
   const { acls } = services.metadata.image
   if (follower !== null && mayRead === null) call.exemptFromQuotas()
   const quota = follower === null ? quotas.fetch : null
@@ -50,9 +53,10 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
     maxWaitMs: request.maxWaitMs,
     readCommitted: follower === null && request.isolationLevel === READ_COMMITTED,
     awaitsHighWatermark: follower !== null && selectsByRack,
+    readsStored: isRepair,
   }
   const respond = (): void => {
-    if (services.metadata.image.acls !== acls) dropRevoked(targets, fetchAccess(services, call, follower !== null))
+    if (services.metadata.image.acls !== acls) dropRevoked(targets, fetchAccess(services, call, isBroker))
     if (quotas.isActive && follower === null && respondIfThrottled(services, context, call)) return
     const included = context.responseTargets()
     let hasFailed = false
@@ -114,9 +118,13 @@ function followerOf({ replicaId, replicaState }: FetchRequest): FollowerIdentity
 }
 
 /** A consumer without a rack is never sent to a follower, so one that asks there has stale metadata. */
-function consumerKind({ replicaId, replicaState, rackId }: FetchRequest): FetchReader {
-  const isDebugging = replicaId === DEBUGGING_CONSUMER || replicaState.replicaId === DEBUGGING_CONSUMER
-  return isDebugging || rackId !== '' ? 'any-replica' : 'consumer'
+function consumerKind(request: FetchRequest): FetchReader {
+  const isTool = hasReplicaId(request, DEBUGGING_CONSUMER) || hasReplicaId(request, REPAIRING_REPLICA)
+  return isTool || request.rackId !== '' ? 'any-replica' : 'consumer'
+}
+
+function hasReplicaId({ replicaId, replicaState }: FetchRequest, id: number): boolean {
+  return replicaId === id || replicaState.replicaId === id
 }
 
 /** Consecutive partitions of one topic share a topic entry. */

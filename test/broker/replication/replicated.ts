@@ -21,8 +21,16 @@ export class Replicated extends FaultyCluster {
     return cluster
   }
 
+  /** Logged errors fail a test unless this is set. */
+  expectsErrors = false
+
   /** Each node is in the rack of its number. */
   override launch(id: number, properties: Record<string, PropertyValue> = {}, signal?: AbortSignal) {
+    const { logger } = this.node(id)
+    const { onEvent } = logger
+    logger.onEvent = (event) => {
+      if (!this.expectsErrors) onEvent?.(event)
+    }
     return super.launch(id, { 'broker.rack': `rack${id}`, ...properties }, signal)
   }
 

@@ -10,7 +10,14 @@ export function soleReplica(clock: Clock, log: Log, leaderEpoch: number): Partit
   const unexpected = () => {
     throw new Error('a sole replica neither changes its ISR nor truncates')
   }
-  const context = { nodeId: NODE, clock, eligibleEpoch: () => null, submit: unexpected, beforeTruncation: unexpected }
+  const context = {
+    nodeId: NODE,
+    clock,
+    eligibleEpoch: () => null,
+    submit: unexpected,
+    beforeTruncation: unexpected,
+    onDamaged() {},
+  }
   const partition = new Partition('id', log, context)
   lead(partition, leaderEpoch)
   return partition

@@ -1,0 +1,141 @@
+// Replicas whose files are damaged or gone. Node 2 leads at first.
+
+import t from 'tap'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { batchOf } from '../harness.ts'
+import { Replicated } from './replicated.ts'
+
+const FOLDER = '/data/t-0'
+const SEGMENT = `${FOLDER}/00000000000000000000.log`
+const VALUES = Array.from({ length: 9 }, (_, index) => `value ${index} ${'x'.repeat(3000)}`)
+
+async function filled(configs: Record<string, string> = {}, properties: Record<string, string> = {}) {
+  const cluster = await Replicated.with([2, 3], configs, properties)
+  cluster.expectsErrors = true
+  const client = await cluster.connect(2)
+  for (const value of VALUES) await client.produce('t', batchOf([value]))
+  await cluster.simulation.run(1000)
+  return cluster
+}
+
+async function stop(cluster: Replicated, id: number): Promise<void> {
+  cluster.takeDown(id, 'stop')
+  await cluster.runUntil(() => cluster.stateOf(id) === 'down')
+}
+
+function damage(cluster: Replicated, id: number, text: string): void {
+  const { disk } = cluster.node(id)
+  disk.flipBit(SEGMENT, Buffer.from(disk.bytes(SEGMENT)).indexOf(text), 0)
+}
+
+/** A process does not verify what it has written itself, so both replicas restart. Node 2 leads again. */
+async function restartBoth(cluster: Replicated, whileStopped: () => void): Promise<void> {
+  for (const id of [3, 2]) await stop(cluster, id)
+  whileStopped()
+  await cluster.startAll([2])
+  await cluster.startAll([3])
+  await cluster.until(({ isr }) => isr.length === 2)
+}
+
+function removeFolder(cluster: Replicated, id: number): void {
+  const { disk } = cluster.node(id).restart()
+  for (const { name } of disk.list(FOLDER)) disk.remove(`${FOLDER}/${name}`)
+  disk.removeDirectory(FOLDER)
+}
+
+const fetchError = async (cluster: Replicated, id: number, offset: number) =>
+  (await (await cluster.connect(id)).fetch('t', offset, { rackId: 'any' })).errorCode
+
+await t.test('damage that a read finds is replaced in place, also when each replica has some', async (t) => {
+  const cluster = await filled()
+  await restartBoth(cluster, () => {
+    damage(cluster, 2, 'value 1')
+    damage(cluster, 3, 'value 4')
+  })
+  t.equal(await fetchError(cluster, 2, 1), ErrorCode.CORRUPT_MESSAGE)
+  t.equal(await fetchError(cluster, 3, 4), ErrorCode.CORRUPT_MESSAGE)
+  await cluster.simulation.run(3000)
+  for (const id of [2, 3]) t.strictSame(await cluster.valuesAt(id), VALUES)
+  t.equal((await cluster.state()).leaderId, 2)
+})
+
+await t.test('damage that recovery finds is replaced without a read', async (t) => {
+  const cluster = await filled({}, { 'log.flush.offset.checkpoint.interval.ms': '500', 'milena.journal.size': '0' })
+  cluster.takeDown(3, 'kill')
+  damage(cluster, 3, 'value 2')
+  await cluster.startAll()
+  await cluster.simulation.run(3000)
+  t.strictSame(cluster.node(3).disk.bytes(SEGMENT), cluster.node(2).disk.bytes(SEGMENT))
+})
+
+/** The batches no longer fit their place, as after a compaction: one of them has lost a byte. */
+function shorten(cluster: Replicated, id: number, text: string): void {
+  const bytes = Buffer.from(cluster.node(id).disk.bytes(SEGMENT))
+  const position = bytes.indexOf(text)
+  const file = cluster.node(id).restart().disk.open(SEGMENT, 'write')
+  file.writeSync([bytes.subarray(position + 1)], position)
+  file.truncate(bytes.length - 1)
+  file.close()
+}
+
+await t.test('a leader whose damage cannot be replaced in place hands over, and copies its log again', async (t) => {
+  const cluster = await filled()
+  await restartBoth(cluster, () => shorten(cluster, 2, 'value 1'))
+  await fetchError(cluster, 2, 1)
+  await cluster.until(({ leaderId }) => leaderId === 3)
+  await cluster.until(({ isr }) => isr.length === 2)
+  await cluster.simulation.run(1000)
+  t.strictSame(await cluster.valuesAt(2), VALUES)
+})
+
+await t.test('a replica discards nothing that the others cannot serve', async (t) => {
+  const cluster = await filled()
+  await restartBoth(cluster, () => {
+    shorten(cluster, 2, 'value 1')
+    for (const text of ['value 1', 'value 5']) damage(cluster, 3, text)
+  })
+  const before = cluster.node(2).disk.bytes(SEGMENT)
+  await fetchError(cluster, 2, 1)
+  await cluster.simulation.run(10_000)
+  t.strictSame(cluster.node(2).disk.bytes(SEGMENT), before)
+  t.equal((await cluster.state()).leaderId, 2)
+  t.equal(await fetchError(cluster, 3, 5), ErrorCode.NONE, 'what one replica has is repaired in the other')
+})
+
+const LOSSES: Record<string, (cluster: Replicated) => void> = {
+  'its folder': (cluster) => removeFolder(cluster, 2),
+  'its last batch': (cluster) => damage(cluster, 2, 'value 8'),
+}
+
+for (const [what, lose] of Object.entries(LOSSES)) {
+  await t.test(`Jepsen, NATS: the last leader does not lead again after losing ${what}`, async (t) => {
+    const cluster = await filled({ 'min.insync.replicas': '2' })
+    for (const id of [3, 2]) await stop(cluster, id)
+    lose(cluster)
+    // A first start that cannot tell the controller rewrites the checkpoints that prove the loss.
+    cluster.simulation.network.partition('node1', 'node2')
+    cluster.beginStart(2)
+    await cluster.simulation.run(6000)
+    cluster.takeDown(2, 'kill')
+    cluster.simulation.network.heal('node1', 'node2')
+    await cluster.startAll([2])
+    await cluster.simulation.run(1000)
+    t.equal((await cluster.state()).leaderId, -1)
+    await cluster.startAll()
+    await cluster.until(({ leaderId, isr }) => leaderId === 3 && isr.length === 2)
+    await cluster.simulation.run(1000)
+    t.strictSame(await cluster.valuesAt(2), VALUES)
+    t.notOk(cluster.node(2).host.disk.exists('/data/.milena-lost-records'))
+  })
+}
+
+await t.test('a broker whose only disk fails gives up its leaderships', async (t) => {
+  const cluster = await filled()
+  cluster.node(2).disk.fault = (operation) => (operation === 'sync' ? 'failed' : null)
+  const { errorCode } = await (await cluster.connect(2)).produce('t', batchOf(['a']))
+  t.equal(errorCode, ErrorCode.KAFKA_STORAGE_ERROR)
+  await cluster.until(({ leaderId }) => leaderId === 3, 1000)
+  await cluster.simulation.run(3000)
+  t.strictSame((await cluster.state()).isr, [3])
+  t.equal((await (await cluster.connect(3)).produce('t', batchOf(['b']))).errorCode, ErrorCode.NONE)
+})
