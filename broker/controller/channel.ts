@@ -40,7 +40,7 @@ export class LocalChannel implements ControllerChannel {
     request: RequestOf<Name>,
     options: ControllerSendOptions = {},
   ): Promise<ResponseInputOf<Name>> {
-    return this.#controller.send(name, request, options.mutations)
+    return this.#controller.send(name, request, options.mutations, options.client?.principal)
   }
 
   async fetch(position: LogPosition, _highWatermark: number, wait: boolean): Promise<FetchedMetadata> {

@@ -23,6 +23,12 @@ import { brokerHeartbeat, fenceStale, registerBroker, unregisterBroker } from '.
 import { alterClientQuotas } from './client-quotas.ts'
 import { alterConfigs, incrementalAlterConfigs } from './configs.ts'
 import type { ControllerState, Decision } from './decision.ts'
+import {
+  createDelegationToken,
+  expireDelegationToken,
+  removeExpiredTokens,
+  renewDelegationToken,
+} from './delegation-tokens.ts'
 import { assignReplicasToDirs } from './directories.ts'
 import { electLeaders, electMissingLeaders, electPreferredLeaders } from './elections.ts'
 import { updateFeatures } from './features.ts'
@@ -75,6 +81,9 @@ const deciders: { readonly [Name in ControllerApi]: Decide<Name> } = {
   CreateAcls: createAcls,
   DeleteAcls: deleteAcls,
   AlterUserScramCredentials: alterScramCredentials,
+  CreateDelegationToken: createDelegationToken,
+  RenewDelegationToken: renewDelegationToken,
+  ExpireDelegationToken: expireDelegationToken,
 }
 
 interface Waiting {
@@ -114,8 +123,8 @@ export class Controller {
   readonly #sessions: Sessions
   readonly #probes: Probes
   readonly #snapshotter: Snapshotter
-  /** When each kind of scheduled election last ran, on the monotonic clock. */
-  readonly #electedAtMs: { preferred: number; missing: number }
+  /** When each kind of scheduled work last ran, on the monotonic clock. */
+  readonly #ranAtMs: { preferred: number; missing: number; tokens: number }
   #replay: MetadataReplay
   /** The last committed image, followed by the image after each uncommitted append. */
   #images: MetadataImage[] = []
@@ -145,7 +154,7 @@ export class Controller {
       onRefused: (brokerId, epoch) => this.#fence(brokerId, epoch, 'broker is fenced: it refuses connections'),
     })
     const nowMs = options.host.clock.monotonic()
-    this.#electedAtMs = { preferred: nowMs, missing: nowMs }
+    this.#ranAtMs = { preferred: nowMs, missing: nowMs, tokens: nowMs }
     this.#replay = new MetadataReplay(MetadataImage.empty)
     this.quorum.listener = {
       onCommit: () => this.#committed(),
@@ -167,9 +176,10 @@ export class Controller {
     name: Name,
     request: RequestOf<Name>,
     mutations: Mutations = UNLIMITED,
+    principal = '',
   ): Promise<ResponseInputOf<Name>> {
     const decide: Decide<Name> = deciders[name]
-    return this.#run((state) => decide(state, request), mutations)
+    return this.#run((state) => decide({ ...state, principal }, request), mutations)
   }
 
   /** A broker fetches the metadata log from `offset`, and so has all records below it. */
@@ -212,7 +222,7 @@ export class Controller {
       this.#append(records, divisible ?? false)
       this.#probes.update(this.image.brokers)
       if (records.some((record) => record.type === 'ConfigRecord' && record.value.name === UNCLEAN_ELECTION)) {
-        this.#electedAtMs.missing = Number.NEGATIVE_INFINITY
+        this.#ranAtMs.missing = Number.NEGATIVE_INFINITY
       }
     }
     // A response without records waits too, because it may depend on uncommitted records of other requests. If there
@@ -232,6 +242,7 @@ export class Controller {
       quorum: this.quorum,
       observers: this.observers,
       mutations,
+      principal: '',
       now: this.#host.clock.now(),
       newUuid: () => randomUuid(this.#host.random),
       random: (below) => this.#host.random.below(below),
@@ -363,11 +374,12 @@ export class Controller {
       this.#fenceSilent(tickMs)
       if (this.#stopped !== null) return
       const config = this.#config
-      this.#electIfDue('missing', config.get('unclean.leader.election.interval.ms'), electMissingLeaders)
+      this.#runIfDue('missing', config.get('unclean.leader.election.interval.ms'), electMissingLeaders)
       if (config.get('auto.leader.rebalance.enable')) {
         const intervalMs = config.get('leader.imbalance.check.interval.seconds') * 1000
-        this.#electIfDue('preferred', intervalMs, electPreferredLeaders)
+        this.#runIfDue('preferred', intervalMs, electPreferredLeaders)
       }
+      this.#runIfDue('tokens', config.get('delegation.token.expiry.check.interval.ms'), removeExpiredTokens)
       if (this.#stopped === null) this.#scheduleTick()
     })
   }
@@ -412,17 +424,25 @@ export class Controller {
     })
   }
 
-  #electIfDue(kind: 'preferred' | 'missing', intervalMs: number, elect: typeof electMissingLeaders): void {
+  /** `decide` responds whether work is left for the next tick. */
+  #runIfDue(
+    kind: 'preferred' | 'missing' | 'tokens',
+    intervalMs: number,
+    decide: (state: ControllerState) => Decision<boolean>,
+  ): void {
     const nowMs = this.#host.clock.monotonic()
-    if (nowMs - this.#electedAtMs[kind] < intervalMs) return
-    this.#electedAtMs[kind] = nowMs
-    this.#run(elect).then(
+    if (nowMs - this.#ranAtMs[kind] < intervalMs) return
+    this.#ranAtMs[kind] = nowMs
+    this.#run(decide).then(
       (hasMore) => {
-        if (hasMore) this.#electedAtMs[kind] = Number.NEGATIVE_INFINITY
+        if (hasMore) this.#ranAtMs[kind] = Number.NEGATIVE_INFINITY
       },
       (error: unknown) => {
         if (!(error instanceof NotCommitted)) throw error
-        this.#host.logger.warn('scheduled leader elections failed', { kind, error: error.message })
+        this.#host.logger.warn(`scheduled ${kind === 'tokens' ? 'token expiry' : 'leader elections'} failed`, {
+          kind,
+          error: error.message,
+        })
       },
     )
   }

@@ -26,6 +26,8 @@ export interface ControllerState {
   readonly observers: Observers
   /** The client's quota for creating and deleting partitions. */
   readonly mutations: Mutations
+  /** The client's principal; empty for the requests of brokers and for the controller's own work. */
+  readonly principal: string
   /** Wall-clock time in milliseconds. */
   readonly now: number
   readonly newUuid: () => string

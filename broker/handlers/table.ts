@@ -5,6 +5,7 @@
 import type { ControlServices } from '../services.ts'
 import * as clusterGuards from './authorization/cluster.ts'
 import * as configGuards from './authorization/configs.ts'
+import * as tokenGuards from './authorization/delegation-tokens.ts'
 import * as groupAdminGuards from './authorization/group-admin.ts'
 import * as groupGuards from './authorization/groups.ts'
 import { onCluster } from './authorization/guard.ts'
@@ -58,6 +59,12 @@ import { describeProducers } from './replicas/describe-producers.ts'
 import { electLeaders } from './replicas/elect-leaders.ts'
 import { alterPartitionReassignments, listPartitionReassignments } from './replicas/partition-reassignments.ts'
 import { createAcls, createAclsError, deleteAcls, deleteAclsError, describeAcls } from './security/acls.ts'
+import {
+  createDelegationToken,
+  describeDelegationToken,
+  expireDelegationToken,
+  renewDelegationToken,
+} from './security/delegation-tokens.ts'
 import { saslAuthenticate, saslHandshake } from './security/sasl.ts'
 import { alterUserScramCredentials, describeUserScramCredentials } from './security/scram-credentials.ts'
 import { alterShareGroupOffsets } from './share/alter-share-group-offsets.ts'
@@ -112,6 +119,10 @@ const controllerAdminHandlers: readonly HandlerRow<ControlServices>[] = [
   authorized(deleteAcls, onCluster('alter', deleteAclsError)),
   authorized(describeUserScramCredentials, clusterGuards.describeUserScramCredentials),
   needsOnCluster('alter', alterUserScramCredentials),
+  authorized(createDelegationToken, tokenGuards.createDelegationToken),
+  authorized(renewDelegationToken, 'in handler'),
+  authorized(expireDelegationToken, 'in handler'),
+  authorized(describeDelegationToken, tokenGuards.describeDelegationToken),
 ]
 
 export const handlers: readonly HandlerRow[] = [

@@ -37,6 +37,9 @@ export type ControllerApi =
   | 'CreateAcls'
   | 'DeleteAcls'
   | 'AlterUserScramCredentials'
+  | 'CreateDelegationToken'
+  | 'RenewDelegationToken'
+  | 'ExpireDelegationToken'
 
 /** Requests that do no harm when they take effect twice, and are therefore sent again after a lost response. */
 export const IDEMPOTENT: ReadonlySet<ControllerApi> = new Set<ControllerApi>([

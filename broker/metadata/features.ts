@@ -19,6 +19,9 @@ export const PRODUCTION_METADATA_VERSION = 33
 /** From 3.5-IV2 on there are records of SCRAM credentials. */
 export const SCRAM_METADATA_VERSION = 11
 
+/** From 3.6-IV2 on there are records of delegation tokens. */
+export const TOKENS_METADATA_VERSION = 14
+
 /** From 3.7-IV2 on partition records have room for log directories. */
 export const DIRECTORIES_METADATA_VERSION = 17
 

@@ -2,6 +2,7 @@
 // nowhere: every node derives it from the id and delegation.token.secret.key.
 
 import { createHmac } from 'node:crypto'
+import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import type { DelegationTokenRecord } from '../../protocol/messages/metadata-log/security.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 
@@ -10,8 +11,15 @@ export function tokenSecretOf(config: BrokerConfig): string | null {
   return config.get('delegation.token.secret.key') || null
 }
 
-export function tokenHmac(secret: string, tokenId: string): Buffer {
-  return createHmac('sha512', secret).update(tokenId).digest()
+/** A request names a token by its HMAC alone, so finding it takes the HMAC of every token. */
+const hmacs = new WeakMap<DelegationTokenRecord, { readonly secret: string; readonly hmac: Buffer }>()
+
+export function hmacOf(secret: string, token: DelegationTokenRecord): Buffer {
+  const known = hmacs.get(token)
+  if (known?.secret === secret) return known.hmac
+  const hmac = createHmac('sha512', secret).update(token.tokenId).digest()
+  hmacs.set(token, { secret, hmac })
+  return hmac
 }
 
 /** `nowMs`: wall clock. */
@@ -19,9 +27,34 @@ export function hasExpired({ expirationTimestamp, maxTimestamp }: DelegationToke
   return Math.min(Number(expirationTimestamp), Number(maxTimestamp)) < nowMs
 }
 
-/** Whether the principal may renew, expire and describe the token without any ACL. */
-export function isPartyTo({ owner, requester, renewers }: DelegationTokenRecord, principal: string): boolean {
-  return principal === owner || principal === requester || renewers.includes(principal)
+/** The principals that may describe the token without any ACL. */
+export function partiesOf({ owner, requester, renewers }: DelegationTokenRecord): string[] {
+  return [owner, requester, ...renewers]
+}
+
+export function ownerOf(request: RequestOf<'CreateDelegationToken'>, requester: string): string {
+  return request.ownerPrincipalName ? `${request.ownerPrincipalType}:${request.ownerPrincipalName}` : requester
+}
+
+/** The response to CreateDelegationToken without a token. */
+export function uncreatedToken(
+  errorCode: number,
+  request: RequestOf<'CreateDelegationToken'>,
+  requester: string,
+): ResponseInputOf<'CreateDelegationToken'> {
+  const { principalType, principalName } = splitPrincipal(requester)
+  return {
+    errorCode,
+    ...splitPrincipal(ownerOf(request, requester)),
+    tokenRequesterPrincipalType: principalType,
+    tokenRequesterPrincipalName: principalName,
+    issueTimestampMs: -1n,
+    expiryTimestampMs: -1n,
+    maxTimestampMs: -1n,
+    tokenId: '',
+    hmac: new Uint8Array(0),
+    throttleTimeMs: 0,
+  }
 }
 
 /** `User:alice` as the two fields of a response. */

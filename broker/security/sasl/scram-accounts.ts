@@ -4,7 +4,7 @@ import type { Host } from '../../../host/host.ts'
 import type { DelegationTokenRecord } from '../../../protocol/messages/metadata-log/security.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { scramKey, tokenKey } from '../../metadata/kept.ts'
-import { hasExpired, tokenHmac } from '../delegation-tokens.ts'
+import { hasExpired, hmacOf } from '../delegation-tokens.ts'
 import { keysOf, MIN_ITERATIONS, type ScramCredential, type ScramHash, saltPassword } from '../scram-keys.ts'
 import { base64 } from './scram-messages.ts'
 import type { FindAccount } from './scram-server.ts'
@@ -14,10 +14,10 @@ export function scramAccounts(host: Host, image: () => MetadataImage, tokenSecre
   /** By mechanism id. A token's password is hashed at its first login, and the result goes with its record. */
   const derived = new WeakMap<DelegationTokenRecord, Promise<ScramCredential>[]>()
 
-  async function derive(hash: ScramHash, secret: string, tokenId: string): Promise<ScramCredential> {
+  async function derive(hash: ScramHash, secret: string, token: DelegationTokenRecord): Promise<ScramCredential> {
     // The id is random, so it serves as the salt, which then survives a renewal in the middle of a login.
-    const salting = { salt: Buffer.from(tokenId), iterations: MIN_ITERATIONS }
-    const saltedPassword = await saltPassword(host, hash, base64(tokenHmac(secret, tokenId)), salting)
+    const salting = { salt: Buffer.from(token.tokenId), iterations: MIN_ITERATIONS }
+    const saltedPassword = await saltPassword(host, hash, base64(hmacOf(secret, token)), salting)
     return { ...salting, ...keysOf(hash, saltedPassword) }
   }
 
@@ -31,7 +31,7 @@ export function scramAccounts(host: Host, image: () => MetadataImage, tokenSecre
     if (hasExpired(token, host.clock.now())) return null
     const credentials = derived.get(token) ?? []
     derived.set(token, credentials)
-    const credential = credentials[hash.id] ?? derive(hash, tokenSecret, name)
+    const credential = credentials[hash.id] ?? derive(hash, tokenSecret, token)
     credentials[hash.id] = credential
     const expiresAtMs = Number(token.expirationTimestamp)
     return {

@@ -25,7 +25,7 @@ const served: readonly ApiName[] = [
   'AlterUserScramCredentials',
 ]
 
-/** What only other nodes ask, or what security needs: test/conformance/accepted.md. */
+/** What only other nodes and authenticated clients ask: test/conformance/accepted.md. */
 const ofNodes: readonly ApiName[] = [
   ...(['Fetch', 'Vote', 'BeginQuorumEpoch', 'EndQuorumEpoch', 'AlterPartition', 'Envelope', 'FetchSnapshot'] as const),
   ...(['BrokerRegistration', 'BrokerHeartbeat', 'AllocateProducerIds', 'ControllerRegistration'] as const),

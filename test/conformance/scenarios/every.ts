@@ -15,16 +15,6 @@ const skipped: Partial<Record<ApiName, RegExp>> = { DescribeLogDirs: /^(the leas
 /** Kafka's controller must not be asked it: see configs.ts. */
 const HARMFUL = /^resources\.configs\.(value null|configOperation .*)$/
 
-/** Not served before there is security: test/conformance/accepted.md. */
-const later: ReadonlySet<string> = new Set([
-  'SaslHandshake',
-  'SaslAuthenticate',
-  'CreateDelegationToken',
-  'RenewDelegationToken',
-  'ExpireDelegationToken',
-  'DescribeDelegationToken',
-])
-
 /** Waits are short, and a request that is not answered tells nothing. */
 const anywhere: Readonly<Record<string, Value>> = {
   acks: -1,
@@ -133,9 +123,7 @@ async function coordinatorsAreThere(s: Session): Promise<void> {
   )
 }
 
-const served = Object.keys(apis).filter(
-  (name): name is ApiName => name in apis && name !== 'ListGroups' && !later.has(name),
-)
+const served = Object.keys(apis).filter((name): name is ApiName => name in apis && name !== 'ListGroups')
 
 /** What lists all groups asks while there are none: those that nobody could join are a broker's own affair. */
 export const firstScenarios: Readonly<Record<string, Scenario>> = {
