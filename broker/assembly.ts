@@ -225,7 +225,10 @@ function openStorage(
 }
 
 /** The controller and the registration need the bound addresses. Nothing is read before `serve`. */
-async function takePorts({ host, config, hostOf, budgets, shutdownHooks, sasl, tls }: Base, plan: ListenerPlan) {
+async function takePorts(
+  { host, config, hostOf, budgets, shutdownHooks, sasl, tls, logins }: Base,
+  plan: ListenerPlan,
+) {
   const quotas = new Quotas(host.clock, config)
   const { network, clock, timers, slabs, logger } = hostOf('network')
   const limits = serverLimits(config, { clock, network, logger })
@@ -251,7 +254,7 @@ async function takePorts({ host, config, hostOf, budgets, shutdownHooks, sasl, t
     const { port } = await server.listen(listen.name, listen, {
       protocol,
       maxLoginFrameSize,
-      ...tls?.securityOf(listen.name),
+      tls: tls?.securityOf(listen.name, logins),
     })
     const address = { ...listen, port }
     if (advertise === null) return { address, advertised: null }

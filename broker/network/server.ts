@@ -64,14 +64,17 @@ export interface ServerOptions {
   readonly admission: ConnectionAdmission
 }
 
-export type CertificateIdentity = { readonly principal: string } | { readonly refusal: string }
+export interface TlsSecurity {
+  /** Read for each handshake. A connection counts against all limits from before its handshake. */
+  readonly options: () => TlsServerOptions
+  /** Sets the peer's principal. False: the connection is closed. */
+  onHandshake(peer: Peer, certificate: Uint8Array | null): boolean
+  onHandshakeFailure(peer: Peer, reason: string): void
+}
 
 export interface ListenerSecurity {
   readonly protocol: SecurityProtocol
-  /** Read for each handshake. A connection counts against all limits from before its handshake. */
-  readonly tls?: () => TlsServerOptions
-  /** Names the client that has sent this certificate. Absent where certificates do not name clients. */
-  readonly identify?: (certificate: Uint8Array) => CertificateIdentity
+  readonly tls?: TlsSecurity | undefined
   /** On a SASL listener: the largest frame before the login, in bytes. */
   readonly maxLoginFrameSize?: number | undefined
 }
@@ -102,6 +105,8 @@ export class Server {
   readonly #pendingLogins: PendingLogins
   readonly #countByHost = new Map<string, number>()
   readonly #countByListener = new Map<string, number>()
+  /** By listener. */
+  readonly #tls = new Map<string, TlsSecurity | undefined>()
   readonly #listening: Listener[] = []
   #sweep: Timer | null = null
   #isClosing = false
@@ -125,11 +130,12 @@ export class Server {
    */
   async listen(listener: string, address: Address, security = PLAINTEXT): Promise<Address> {
     this.#countByListener.set(listener, 0)
+    this.#tls.set(listener, security.tls)
     if (SECURITY_PROTOCOLS[security.protocol].usesTls && security.tls === undefined) {
       throw new Error(`assertion: the ${security.protocol} listener ${listener} has no TLS options`)
     }
     const accept = (connection: Connection) => this.#accept({ connection, listener, security })
-    const listening = await this.#options.network.listen(address, accept, security.tls)
+    const listening = await this.#options.network.listen(address, accept, security.tls?.options)
     this.#listening.push(listening)
     return listening.address
   }
@@ -264,7 +270,12 @@ export class Server {
     const login = maxFrameSize === undefined ? null : { pending: this.#pendingLogins, maxFrameSize }
     const client = new ClientConnection(connection, peer, connectionOptions, login)
     this.#connections.add(client)
-    if (security.identify !== undefined) identifyAfterHandshake(connection, client, security.identify)
+    const { tls } = security
+    if (tls !== undefined) {
+      connection.onHandshake = () => {
+        if (!tls.onHandshake(peer, connection.peerCertificate ?? null)) client.close(null)
+      }
+    }
     client.start()
   }
 
@@ -276,9 +287,8 @@ export class Server {
     const from = `${host}:${port}`
     if (reason === IDLE) this.#log.write('info', 'idle connection closed', reason, { from, reason })
     else if (reason !== null) this.#log.write('warn', 'connection closed', reason, { from, reason })
-    else if (error?.code === HANDSHAKE_FAILED) {
-      this.#log.write('warn', 'TLS handshake failed', error.message, { from, listener, reason: error.message })
-    } else if (error !== null) this.#options.logger.debug('connection lost', { from, code: error.code })
+    else if (error?.code === HANDSHAKE_FAILED) this.#tls.get(listener)?.onHandshakeFailure(client.peer, error.message)
+    else if (error !== null) this.#options.logger.debug('connection lost', { from, code: error.code })
     if (this.#connections.size === 0) this.#onEmpty?.()
   }
 
@@ -329,19 +339,6 @@ export class Server {
     if (excess <= 0) return
     const idlestFirst = Array.from(this.#connections).sort((a, b) => a.lastActive - b.lastActive)
     for (const connection of idlestFirst.slice(0, excess)) connection.close('max.connections has been lowered')
-  }
-}
-
-function identifyAfterHandshake(
-  connection: Connection,
-  client: ClientConnection,
-  identify: (certificate: Uint8Array) => CertificateIdentity,
-): void {
-  connection.onHandshake = () => {
-    if (!connection.peerCertificate) return
-    const identity = identify(connection.peerCertificate)
-    if ('refusal' in identity) client.close(identity.refusal)
-    else client.peer.certificatePrincipal = identity.principal
   }
 }
 

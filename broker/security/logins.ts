@@ -1,4 +1,4 @@
-// The one place that learns of every SASL login, accepted or refused. It counts them for the metrics, logs the refused
+// The one place that learns of every login, by SASL or by certificate. It counts them for the metrics, logs the refused
 // ones, and tells its subscribers. No field of a login holds a secret.
 
 import type { Host } from '../../host/host.ts'

@@ -12,12 +12,15 @@ import { PeerClient } from '../../broker/peers/client.ts'
 import { PeerError } from '../../broker/peers/peer-error.ts'
 import { loadClientOptions } from '../../broker/security/tls/load-options.ts'
 import { underPrefix } from '../../broker/security/tls/settings.ts'
+import type { Connection, NetworkError } from '../../host/network.ts'
 import { realHost } from '../../host/real/host.ts'
+import { MAX_HANDSHAKES } from '../../host/real/tls/handshakes.ts'
+import { HANDSHAKE_FAILED } from '../../host/tls.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
 import { RULE_CASES, SUBJECT_CASES } from '../broker/security/tls/principal-cases.ts'
-import { Authority } from '../certificates.ts'
+import { Authority, clientOptions } from '../certificates.ts'
 import { freePorts } from './brokers.ts'
-import { Report, run, sleep } from './harness.ts'
+import { Report, run, sleep, until } from './harness.ts'
 import { jars, startKafka, toolJvm } from './java/kafka.ts'
 
 const PASSWORD = 'store-secret'
@@ -173,11 +176,42 @@ async function checkLazyLoading(): Promise<void> {
   assert.ok(!loaded.includes('NativeModule tls'))
 }
 
+/** Here rather than in `npm test`, because it waits for the handshake timeout. */
+async function checkHandshakeLimits(): Promise<void> {
+  const options = { ...clientOptions(authority, authority.issue('CN=node')), clientAuth: 'none' } as const
+  const errors: (NetworkError | null)[] = []
+  const events = { onBytes: () => {}, onDrain: () => {}, onClose: (error: NetworkError | null) => errors.push(error) }
+  const accepted: Connection[] = []
+  const listener = await host.network.listen(
+    { host: '127.0.0.1', port: 0 },
+    (one) => accepted.push(one),
+    () => options,
+  )
+  const clients: Connection[] = []
+  while (clients.length <= MAX_HANDSHAKES) clients.push(await host.network.connect(listener.address))
+  await until('all connections', () => accepted.length === clients.length)
+  // The start of a record keeps each handshake unfinished.
+  for (const client of clients) client.write([Buffer.of(22, 3, 1)])
+  for (const connection of accepted) connection.start(events)
+  await until('all handshakes to end', () => errors.length === accepted.length)
+  for (const client of clients) client.destroy()
+  await listener.close()
+  assert.deepEqual(
+    errors.map((error) => `${error?.code}: ${error?.message}`),
+    [
+      `${HANDSHAKE_FAILED}: it is the oldest of 2048 unfinished handshakes`,
+      ...Array.from({ length: MAX_HANDSHAKES }, () => `${HANDSHAKE_FAILED}: not finished within 10000 ms`),
+    ],
+  )
+}
+
 const hold = host.hold?.()
 try {
+  const limits = report.check('handshakes are bounded in number and time', checkHandshakeLimits)
   await report.check('a broker without TLS does not load node:tls', checkLazyLoading)
   await report.check("the expected subjects and user names are Kafka's", checkPrincipals)
   await makeStores()
+  await limits
   await checkStores()
   await report.check("a broker joins Kafka's controller, and replicates to and from Kafka", checkCluster)
 } finally {

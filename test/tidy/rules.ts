@@ -48,7 +48,13 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   'broker/security/scram-keys.ts': ['host'],
   'broker/security/delegation-tokens.ts': base,
   'broker/security/logins.ts': ['host', 'broker/network'],
-  'broker/security/tls': ['host', 'broker/config', 'broker/network', 'broker/network/listener-setup.ts'],
+  'broker/security/tls': [
+    'host',
+    'broker/security/logins.ts',
+    'broker/config',
+    'broker/network',
+    'broker/network/listener-setup.ts',
+  ],
   'broker/security/sasl': [
     ...base,
     ...credentials,

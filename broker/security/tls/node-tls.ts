@@ -9,8 +9,9 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import { dynamicConfigRow } from '../../config/listener-configs.ts'
 import type { ListenerSetup } from '../../network/listener-setup.ts'
 import { SECURITY_PROTOCOLS } from '../../network/security-protocol.ts'
-import type { CertificateIdentity, ListenerSecurity } from '../../network/server.ts'
-import { MalformedCertificate, subjectOf } from './distinguished-name.ts'
+import type { TlsSecurity } from '../../network/server.ts'
+import type { Logins } from '../logins.ts'
+import { certificateLogin } from './certificate-login.ts'
 import { ListenerTls } from './listener-tls.ts'
 import { type PrincipalRules, parsePrincipalRules } from './principal-rules.ts'
 import { choiceOf, listenerPrefix, TlsConfigError, type TlsSettings, underPrefix } from './settings.ts'
@@ -81,12 +82,13 @@ export class NodeTls {
     return underPrefix(lookUp, listenerPrefix(name), '')
   }
 
-  /** What the server needs to open a listener; nothing if it has no TLS. */
-  securityOf(name: string): Pick<ListenerSecurity, 'tls' | 'identify'> {
-    const tls = this.#listeners.get(name)?.current
-    if (tls === undefined) return {}
-    if (this.#setup.protocols.get(name) !== 'SSL') return { tls }
-    return { tls, identify: (certificate) => identify(certificate, this.#rules.get(name)!) }
+  /** What the server needs to open a listener; undefined if it has no TLS. */
+  securityOf(name: string, logins: Logins): TlsSecurity | undefined {
+    const listener = this.#listeners.get(name)
+    if (listener === undefined) return undefined
+    // Creates the listener's counters, so that its metrics start at 0.
+    logins.countsOf(name)
+    return certificateLogin(listener.current, this.#rules.get(name)!, logins)
   }
 
   /** For connections to the listener with this name on other nodes; undefined if it has no TLS. */
@@ -123,16 +125,5 @@ export class NodeTls {
 
   close(): void {
     this.#watch?.cancel()
-  }
-}
-
-function identify(certificate: Uint8Array, rules: PrincipalRules): CertificateIdentity {
-  try {
-    const subject = subjectOf(certificate)
-    const name = rules(subject)
-    return name === null ? { refusal: `no rule of ${RULES} matches ${subject}` } : { principal: `User:${name}` }
-  } catch (error) {
-    if (!(error instanceof MalformedCertificate)) throw error
-    return { refusal: `the subject of the client's certificate cannot be read: ${error.message}` }
   }
 }

@@ -74,9 +74,9 @@ t.test('ssl.client.auth decides which certificates are served, and as whom', asy
   const cases: [number, Credentials | undefined, boolean, RegExp][] = [
     [0, alice, true, /User:CN=Alice,OU=Users/],
     [0, indirect, true, /User:CN=Bob,OU=Users/],
-    [0, undefined, false, /TLS handshake failed .*listener=MUST .*did not return a certificate/],
-    [0, expired, false, /TLS handshake failed .*CERT_HAS_EXPIRED/],
-    [0, stranger, false, /TLS handshake failed .*UNABLE_TO_VERIFY_LEAF_SIGNATURE/],
+    [0, undefined, false, /authentication failed .*listener=MUST .*did not return a certificate/],
+    [0, expired, false, /TLS handshake failed: .*CERT_HAS_EXPIRED/],
+    [0, stranger, false, /TLS handshake failed: .*UNABLE_TO_VERIFY_LEAF_SIGNATURE/],
     [1, alice, true, /User:alice/],
     [1, undefined, true, /User:ANONYMOUS/],
     [1, expired, false, /listener=MAY .*CERT_HAS_EXPIRED/],
@@ -143,7 +143,7 @@ t.test('only the configured versions and cipher suites are negotiated', async (t
 t.test(`bytes that are no handshake close their connection, with few log lines (seed ${seed})`, async (t) => {
   const broker = await startBroker(t, { listeners: 'SSL://127.0.0.1:0,PLAINTEXT://127.0.0.1:0' })
   t.notOk(await broker.isServed(undefined))
-  await broker.logged(/TLS handshake failed .*the peer does not use TLS/)
+  await broker.logged(/TLS handshake failed: .*the peer does not use TLS/)
   await t.rejects(broker.isServed(clientOptions(authority), 1), /does its listener use TLS/)
   await broker.logged(/the client uses TLS, but this listener does not/)
   const random = new SeededRandom(seed)
