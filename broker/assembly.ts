@@ -8,7 +8,9 @@ import type { Host } from '../host/host.ts'
 import type { Address } from '../host/network.ts'
 import { LogCleaner } from '../storage/cleaner/log-cleaner.ts'
 import { createStorageEnvironment } from '../storage/environment.ts'
+import type { Audit } from './audit/audit.ts'
 import { NO_AUDIT } from './audit/audit.ts'
+import type { AuditLog } from './audit/audit-log.ts'
 import { Catalog } from './catalog/catalog.ts'
 import { BrokerConfig } from './config/broker-config.ts'
 import { cleanerSettings } from './config/cleaner-settings.ts'
@@ -92,9 +94,10 @@ export async function assemble(
   await checkHosts(host.network, plan)
   const home = await chooseHome(base)
   const storage = openStorage(base, home, await home.clusterIdForNewDirectories())
+  const audit = await openAudit(base, storage)
   const ports = await takePorts(base, plan)
   const control = await openControlPlane(base, home, storage, ports)
-  const controlServices = createControlServices(base, storage, ports, control)
+  const controlServices = createControlServices(base, storage, ports, control, audit ?? NO_AUDIT)
   const data = createReplicas(base, storage, control)
   await control.loadMetadata()
   await base.tls?.watch()
@@ -105,6 +108,7 @@ export async function assemble(
   await startReplicas(storage, control, data)
   const cleaner = startCleaner(base, storage)
   const services = createServices(base, controlServices, control, data, cataloged)
+  if (audit !== null) base.shutdownHooks.push(audit.ship({ ...services, createTopics: data.createTopics }))
   serve(base, ports, control, services)
   await control.unfence()
   const servers = ports.controller === null ? [ports.clients] : [ports.clients, ports.controller]
@@ -224,6 +228,21 @@ function openStorage(
   return { environment, directories: online, offlinePaths, first, metadata, clusterId: first.clusterId, life }
 }
 
+/** Before any listener opens. Records wait in a local file until the replicas run. */
+async function openAudit({ host, config, logins, shutdownHooks }: Base, storage: Storage): Promise<AuditLog | null> {
+  if (!config.get('milena.audit.enable')) return null
+  const loaded = await import('./audit/audit-log.ts')
+  const paths = storage.directories.map(({ path }) => path)
+  const audit = new loaded.AuditLog(host, config, paths)
+  shutdownHooks.push(() => audit.close())
+  logins.subscribe(
+    ({ isAccepted, peer: { host: clientHost, port: clientPort, listener }, user, mechanism, reason }) => {
+      if (!isAccepted) audit.loginFailed({ user, clientHost, clientPort, listener, mechanism, reason })
+    },
+  )
+  return audit
+}
+
 /** The controller and the registration need the bound addresses. Nothing is read before `serve`. */
 async function takePorts(
   { host, config, hostOf, budgets, shutdownHooks, sasl, tls, logins }: Base,
@@ -280,7 +299,13 @@ async function openControlPlane(base: Base, home: MetadataHome, storage: Storage
 }
 
 /** What the controller's listener needs, and the settings that follow the image. */
-function createControlServices(base: Base, storage: Storage, ports: Ports, control: Control): ControlServices {
+function createControlServices(
+  base: Base,
+  storage: Storage,
+  ports: Ports,
+  control: Control,
+  audit: Audit,
+): ControlServices {
   const { config, nodeId, loggers, hostOf, sasl, logins } = base
   const { environment, clusterId } = storage
   const { quotas, controllerListener } = ports
@@ -315,7 +340,7 @@ function createControlServices(base: Base, storage: Storage, ports: Ports, contr
     tls: base.tls,
     logins,
     authorizer: new Authorizer(config, metadata),
-    audit: NO_AUDIT,
+    audit,
     quotas,
     telemetry,
     requestMetrics: new RequestMetrics(),

@@ -33,13 +33,25 @@ export interface ClusterCommand {
   readonly serve: ServeCommand
 }
 
-export type Command = ServeCommand | ClusterCommand | { readonly name: 'help' } | { readonly name: 'version' }
+export interface AuditCommand {
+  readonly name: 'audit'
+  /** null: the standard input. */
+  readonly file: string | null
+}
+
+export type Command =
+  | AuditCommand
+  | ServeCommand
+  | ClusterCommand
+  | { readonly name: 'help' }
+  | { readonly name: 'version' }
 
 export const helpText = `Milena is a message broker compatible with Apache Kafka's protocol and data format.
 
 Usage:
   milena serve [options] [FILE] [key=value ...]
   milena cluster [options] [FILE] [key=value ...]
+  milena audit verify [FILE]
   milena --help
   milena --version
 
@@ -53,6 +65,8 @@ milena cluster runs several brokers on this machine, on consecutive ports from t
   --nodes N              Number of brokers. Default: 3, or as many as the directory has
   --data DIR             Holds a directory for each broker. Default: ./cluster-data
   --metadata KIND        etcd, or controller (one, in node 1). Default: etcd if it is installed
+
+milena audit verify checks the records of the topic __milena_audit, one a line, from FILE or the standard input.
 
 Environment:
   KAFKA_*, KAFKA_CFG_*   Broker properties, as in Kafka's container images:
@@ -78,6 +92,7 @@ export function parseArguments(words: readonly string[]): Command {
   const [command, ...rest] = positionals
   if (values.data?.trim() === '') throw new UsageError('--data: write a directory, for example --data ./data')
   if (command === 'cluster') return parseCluster(values, rest)
+  if (command === 'audit') return parseAudit(values, rest)
   if (command !== 'serve') {
     const what = command === undefined ? 'no command given' : `unknown command '${command}'`
     throw new UsageError(`${what}; run milena serve to start a broker, or see milena --help`)
@@ -90,6 +105,12 @@ export function parseArguments(words: readonly string[]): Command {
 type Values = ReturnType<typeof parseWords>['values']
 
 const isProperty = (word: string): boolean => word.includes('=')
+
+function parseAudit(values: Values, [action, file, ...further]: readonly string[]): AuditCommand {
+  if (action === 'verify' && further.length === 0 && Object.keys(values).length === 0)
+    return { name: 'audit', file: file ?? null }
+  throw new UsageError('write milena audit verify [FILE]; see milena --help')
+}
 
 function parseCluster({ nodes, metadata, data, ...values }: Values, rest: readonly string[]): ClusterCommand {
   // Plain words are kept free for subcommands, so a file's name needs a dot or a slash here.

@@ -24,14 +24,14 @@ export interface Denial {
 }
 
 export interface FailedLogin {
-  /** The identity that the client claimed; null if it claimed none. */
-  readonly principal: string | null
+  /** The name that the client gave, unverified; null if it gave none. */
+  readonly user: string | null
   readonly clientHost: string
   readonly clientPort: number
   readonly listener: string
-  /** A SASL mechanism, or SSL. */
-  readonly mechanism: string
-  readonly reason: string
+  /** A SASL mechanism, or SSL; null if the client failed before it chose one. */
+  readonly mechanism: string | null
+  readonly reason: string | null
 }
 
 /** One thing that an operation acts on, such as a topic or one of its settings. */

@@ -7,7 +7,8 @@
 
 import type { LogConfig } from '../../storage/log/log-config.ts'
 import { ConfigsImage, RESOURCE } from '../metadata/image.ts'
-import { CATALOG_TOPIC } from '../metadata/internal-topics.ts'
+import { AUDIT_TOPIC, CATALOG_TOPIC } from '../metadata/internal-topics.ts'
+import { auditLogConfig } from './audit-log-config.ts'
 import {
   type BrokerConfigName,
   type BrokerConfigValue,
@@ -145,7 +146,7 @@ export class BrokerConfig {
   /** The settings of a topic's logs. The object stays the same until a change. */
   logConfigFor(topic: string): LogConfig {
     const own = this.topicConfigs(topic)
-    if (own.size === 0) {
+    if (own.size === 0 && topic !== AUDIT_TOPIC) {
       this.#defaultLogConfig ??= this.#logConfigOf(own)
       return this.#defaultLogConfig
     }
@@ -154,6 +155,7 @@ export class BrokerConfig {
       config = this.#logConfigOf(own)
       // Kafka's controllers cannot store this setting, and a lost catalog entry may be the key to other data.
       if (topic === CATALOG_TOPIC) config = { ...config, flushOnAcksAll: true }
+      if (topic === AUDIT_TOPIC) config = auditLogConfig(config, this.get('milena.audit.retention.ms'))
       this.#logConfigs.set(topic, config)
     }
     return config

@@ -103,3 +103,20 @@ function matchesPattern({ patternType, resourceName }: AclBinding, filter: AclFi
   if (patternType === PATTERN_TYPE.prefixed) return name.startsWith(resourceName)
   return resourceName === name || resourceName === WILDCARD
 }
+
+type Described = { readonly [Field in keyof AclBinding]: AclBinding[Field] | null }
+
+/** An ACL or a filter, with names in place of its codes. */
+export function describeAcl(acl: Described) {
+  const named = (table: Readonly<Record<string, number>>, code: number | null) =>
+    nameOfCode({ ...table, any: ANY }, code ?? ANY) ?? code
+  return {
+    permission: named(PERMISSION, acl.permissionType),
+    principal: acl.principal,
+    host: acl.host,
+    operation: named(OPERATION, acl.operation),
+    resourceType: named(RESOURCE_TYPE, acl.resourceType),
+    patternType: named({ ...PATTERN_TYPE, match: MATCH }, acl.patternType),
+    resourceName: acl.resourceName,
+  }
+}

@@ -99,7 +99,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     'broker/dispatch.ts',
     'broker/etcd',
   ],
-  cli: ['host', 'storage', 'broker', 'broker/config', 'broker/network'],
+  cli: ['broker/audit', 'host', 'storage', 'broker', 'broker/config', 'broker/network'],
 }
 
 /**

@@ -69,6 +69,19 @@ export const milenaConfigs = {
   'milena.http.listeners': list(null, {
     doc: 'Where /metrics, /healthz and /readyz are served, as http://127.0.0.1:9644; nowhere by default.',
   }),
+  'milena.audit.enable': boolean(false, {
+    doc: 'Whether management operations, denials and failed logins are recorded in the topic __milena_audit.',
+  }),
+  'milena.audit.retention.ms': long(31_536_000_000, {
+    min: 86_400_000,
+    also: -1,
+    doc: 'How long this broker keeps the records of the audit topic; -1: for ever.',
+  }),
+  'milena.audit.spool.max.bytes': int(16_777_216, {
+    min: 65_536,
+    max: 268_435_456,
+    doc: 'Limit for the audit records that wait in a local file while the audit topic is unavailable.',
+  }),
   'milena.log.levels': list('', {
     check: startLevelsFault,
     doc: 'Levels of loggers from the start, as root:WARN,kafka.request.logger:DEBUG; the others inherit.',

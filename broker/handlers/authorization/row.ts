@@ -5,6 +5,8 @@ import type { ApiName, RequestOf } from '../../../protocol/apis.ts'
 import type { Operation } from '../../metadata/acl.ts'
 import { Access } from '../../security/acl/access.ts'
 import type { ControlServices } from '../../services.ts'
+import { audited } from '../auditing/audited.ts'
+import { MANAGEMENT_OPERATIONS } from '../auditing/operations.ts'
 import type { Handle, Handler, HandlerRow } from '../handler.ts'
 import type { ForwardedHandler } from '../topics/controller-request.ts'
 import { type Guard, onCluster } from './guard.ts'
@@ -31,14 +33,28 @@ export function authorized<Name extends ApiName, Parts extends ControlServices>(
   handler: Handler<Name, Parts>,
   authorization: NoInfer<Authorization<Name>>,
 ): HandlerRow<Parts> {
-  const { name, handle } = handler
-  if (typeof authorization === 'string') return { ...handler, authorization }
-  if (handle === undefined) throw new Error(`assertion: ${name} has a guard, but is handled on the data plane`)
+  const { name } = handler
+  if (handler.handle === undefined) {
+    if (typeof authorization === 'string') return { ...handler, authorization }
+    throw new Error(`assertion: ${name} has a guard, but is handled on the data plane`)
+  }
+  const handle = withAudit(name, handler.handle)
+  if (typeof authorization === 'string') return { ...handler, authorization, handle }
   return { ...handler, authorization: 'guard', handle: guarded(name, authorization, handle) }
 }
 
 export function needsOnCluster<Name extends ApiName>(operation: Operation, handler: ForwardedHandler<Name>) {
   return authorized(handler, onCluster(operation, handler.errorResponse))
+}
+
+/** Inside the guard: what that denies is audited as a denial, whose repetitions are only counted. */
+function withAudit<Name extends ApiName, Parts extends ControlServices>(
+  name: Name,
+  handle: Handle<Name, Parts>,
+): Handle<Name, Parts> {
+  if (MANAGEMENT_OPERATIONS[name] === undefined) return handle
+  return (services, request, context) =>
+    audited(services, context, name, request, () => handle(services, request, context))
 }
 
 function guarded<Name extends ApiName, Parts extends ControlServices>(

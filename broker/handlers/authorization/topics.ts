@@ -32,7 +32,7 @@ export const createTopics: Guard<'CreateTopics'> = async (access, request, next,
 
 /**
  * A broker asks a remote controller to create a reserved topic. A client that poses as a broker gains little: the
- * settings that could lose audit records are fixed by each broker (config/broker-config.ts).
+ * settings that could lose audit records are fixed by each broker (config/audit-log-config.ts).
  */
 function isBroker(access: Access, { clientId, isForwarded }: RequestContext): boolean {
   return !isForwarded && /^broker-\d+$/.test(clientId ?? '') && access.allowsCluster('clusterAction')

@@ -6,6 +6,7 @@ import type { ApiError } from '../../../protocol/api-error.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import type { TopicInfo } from '../../coordinator/group/streams/topology.ts'
 import type { Services } from '../../services.ts'
+import { audited } from '../auditing/audited.ts'
 import type { RequestContext } from '../handler.ts'
 import { askController, creatingClient, TIMED_OUT } from '../topics/controller-request.ts'
 
@@ -75,9 +76,10 @@ function create(
   const onNoResponse = (fault: ApiError) => {
     // After a timeout the topics may still exist by the next heartbeat.
     if (fault !== TIMED_OUT) for (const { name } of topics) fail(name, fault.errorMessage ?? errorName(fault.errorCode))
-    return { throttleTimeMs: 0, topics: [] }
+    return { throttleTimeMs: 0, topics: [], errorCode: fault.errorCode }
   }
-  askController(services, 'CreateTopics', request, onNoResponse, { client: creatingClient(context) })
+  const ask = () => askController(services, 'CreateTopics', request, onNoResponse, { client: creatingClient(context) })
+  Promise.resolve(audited(services, context, 'CreateTopics', request, ask))
     .then((response) => {
       for (const { name, errorCode, errorMessage } of response.topics) {
         if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) continue

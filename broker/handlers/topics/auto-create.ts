@@ -1,8 +1,10 @@
 // Topics created because someone asked for them by name. Source: AutoTopicCreationManager.
 
+import type { ApiError } from '../../../protocol/api-error.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { isInternalTopic } from '../../metadata/internal-topics.ts'
 import type { Services } from '../../services.ts'
+import { audited } from '../auditing/audited.ts'
 import type { RequestContext } from '../handler.ts'
 import { askController, creatingClient } from './controller-request.ts'
 
@@ -46,11 +48,10 @@ async function create(services: Services, names: readonly string[], context: Req
   // Its partitions count against the client that has named it, who is not told: it will ask again.
   const mutations = services.quotas.mutations?.forRequest(context.quotaClient, true)
   const request = { topics, timeoutMs: TIMEOUT_MS, validateOnly: false }
-  const onNoResponse = () => ({ throttleTimeMs: 0, topics: [] })
-  const response = await askController(services, 'CreateTopics', request, onNoResponse, {
-    client: creatingClient(context),
-    mutations,
-  })
+  const onNoResponse = ({ errorCode }: ApiError) => ({ throttleTimeMs: 0, topics: [], errorCode })
+  const response = await audited(services, context, 'CreateTopics', request, () =>
+    askController(services, 'CreateTopics', request, onNoResponse, { client: creatingClient(context), mutations }),
+  )
   const refused = response.topics.filter(
     ({ errorCode }) => errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS,
   )

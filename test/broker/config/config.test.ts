@@ -56,7 +56,8 @@ t.test('every key of Kafka 4.4 is there, with its type, default and visibility, 
     )
     const known = new Set(expected.map(({ name }) => name))
     const others = Object.keys(table).filter((name) => !known.has(name) && !name.startsWith('milena.'))
-    t.same(others, [], kind)
+    // Kafka's authorizer reads these from the broker's properties, though they are not among the broker's keys.
+    t.strictSame(others, kind === 'server' ? ['allow.everyone.if.no.acl.found', 'super.users'] : [], kind)
   }
   t.end()
 })

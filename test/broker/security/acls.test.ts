@@ -1,0 +1,214 @@
+// What the conformance run cannot show of ACLs: sessions, work on a client's behalf, clusters, and the reasons of
+// decisions. The response of each API to each permission is compared with Kafka's in test/conformance/acls/.
+
+import t, { type Test } from 'tap'
+import { NO_AUDIT } from '../../../broker/audit/audit.ts'
+import { BrokerConfig } from '../../../broker/config/broker-config.ts'
+import { checkProperties } from '../../../broker/config/properties.ts'
+import { controllerHandlers, handlers } from '../../../broker/handlers/table.ts'
+import { PERMISSION } from '../../../broker/metadata/acl.ts'
+import { matchesHost } from '../../../broker/metadata/acl-hosts.ts'
+import { MetadataDelta } from '../../../broker/metadata/delta.ts'
+import { MetadataImage, RESOURCE } from '../../../broker/metadata/image.ts'
+import { pause } from '../../../broker/metadata/pause.ts'
+import { newRecord } from '../../../broker/metadata/records.ts'
+import { Access } from '../../../broker/security/acl/access.ts'
+import { Authorizer } from '../../../broker/security/acl/authorizer.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { SimulatedCluster } from '../cluster.ts'
+import { batchOf, type Client, World } from '../harness.ts'
+import { logIn } from '../sasl-client.ts'
+import { allow, grant, revoke, SECURED, setConfig } from './secured.ts'
+
+const { NONE, TOPIC_AUTHORIZATION_FAILED: DENIED } = ErrorCode
+
+async function start(t: Test, properties = {}) {
+  const world = await World.start(t, { ...SECURED, ...properties })
+  t.teardown(() => world.stop())
+  const admin = await logIn(await world.connect(), 'admin')
+  const alice = await logIn(await world.connect(), 'alice')
+  const sleep = (ms: number) => world.simulation.complete(pause(world.node.host.timers, ms))
+  return { world, admin, alice, sleep }
+}
+
+async function topicNames(client: Client): Promise<string[]> {
+  const { topics } = await client.request('Metadata', 12, { topics: null })
+  return topics
+    .map(({ name }) => name ?? '')
+    .filter((name) => !name.startsWith('__'))
+    .sort()
+}
+
+t.test('the APIs that need no permission are the expected ones', async (t) => {
+  const open = (rows: typeof handlers) => rows.filter((row) => row.authorization === 'anyone').map(({ name }) => name)
+  const everywhere = ['ApiVersions', 'SaslAuthenticate', 'SaslHandshake']
+  const telemetry = ['GetTelemetrySubscriptions', 'PushTelemetry']
+  t.strictSame(open(handlers).sort(), [...everywhere, ...telemetry, 'DescribeCluster'].sort())
+  t.strictSame(open(controllerHandlers).sort(), everywhere)
+})
+
+t.test('mistakes in the properties of the authorizer stop the start', async (t) => {
+  t.strictSame(checkProperties({ 'super.users': 'User:CN=a,O=b; User:c' }), { errors: [], warnings: [] })
+  for (const value of ['admin', 'User:a,User:b', 'User:']) {
+    t.match(checkProperties({ 'super.users': value }).errors.join(), /separated by semicolons/, value)
+  }
+  t.match(checkProperties({ 'allow.everyone.if.no.acl.found': 'yes' }).errors.join(), /true or false/)
+  const zooKeeper = { 'authorizer.class.name': 'kafka.security.authorizer.AclAuthorizer' }
+  t.match(checkProperties(zooKeeper).errors.join(), /the only authorizer is/)
+})
+
+t.test('a decision names its reason and its ACL, and only super users pass before the ACLs are loaded', async (t) => {
+  const metadata = { image: MetadataImage.empty }
+  const config = new BrokerConfig({ ...SECURED, 'allow.everyone.if.no.acl.found': 'true' })
+  const services = { authorizer: new Authorizer(config, metadata), audit: NO_AUDIT, metadata }
+  const decide = (user: string, type: 'topic' | 'group', name: string) => {
+    const caller = { principal: `User:${user}`, clientHost: '127.0.0.1', clientPort: 1, listener: 'X', clientId: null }
+    const { isAllowed, reason, acl } = new Access(services, caller, 'test').decide('read', type, name)
+    return [isAllowed, reason, acl?.resourceName]
+  }
+  t.strictSame(decide('alice', 'topic', 'free'), [false, 'ACLs not loaded', undefined])
+  t.strictSame(decide('admin', 'topic', 'free'), [true, 'super user', undefined])
+  const delta = new MetadataDelta(metadata.image)
+  const deny = { ...allow('all', 'topic', 'orders-secret'), permissionType: PERMISSION.deny }
+  for (const [index, acl] of [allow('read', 'topic', 'orders*'), deny, allow('read', 'group', 'g')].entries()) {
+    const id = `${index}AAAAAAAAAAAAAAAAAAAAA`
+    delta.apply(newRecord('AccessControlEntryRecord', 33, { ...acl, patternType: acl.resourcePatternType, id }))
+  }
+  metadata.image = delta.finish(2, 0, 0)
+  t.strictSame(decide('alice', 'topic', 'free'), [true, 'resource without ACLs', undefined])
+  t.strictSame(decide('alice', 'topic', 'orders-1'), [true, 'ACL', 'orders'])
+  t.strictSame(decide('alice', 'topic', 'orders-secret'), [false, 'ACL', 'orders-secret'])
+  t.strictSame(decide('bob', 'topic', 'orders-1'), [false, 'no matching ACL', undefined])
+  t.strictSame(decide('bob', 'group', 'g#subscriber=x'), [false, 'no matching ACL', undefined])
+  t.strictSame(decide('admin', 'topic', '__milena_catalog'), [false, 'reserved topic', undefined])
+})
+
+t.test('a host matches in any spelling, and by CIDR block', async (t) => {
+  const cases = [
+    ['0:0:0:0:0:0:0:1', '::1', true],
+    ['2001:db8::/32', '2001:db8:1::5', true],
+    ['2001:db8::/32', '2001:db9::5', false],
+    ['fe80::/10', 'fe80::1%eth0', true],
+    ['10.16.0.0/12', '10.31.255.255', true],
+    ['10.16.0.0/12', '10.32.0.0', false],
+    ['0.0.0.0/0', '::1', false],
+    ['10.0.0.300/8', '10.0.0.1', false],
+    ['localhost', '127.0.0.1', false],
+  ] as const
+  for (const [pattern, host, expected] of cases) t.equal(matchesHost(pattern, host), expected, `${pattern} ${host}`)
+})
+
+t.test('a fetch and a share fetch that are waiting get no records after a revocation', async (t) => {
+  const { world, admin, alice, sleep } = await start(t)
+  const topicId = await admin.createTopic('orders')
+  await grant(admin, allow('read', 'topic', 'orders'), allow('read', 'group', 'g'))
+  await alice.request('FindCoordinator', 4, { coordinatorKeys: ['g'] })
+  await admin.request('FindCoordinator', 6, { keyType: 2, coordinatorKeys: [`g:${topicId}:0`] })
+  await sleep(1000)
+  const member = { groupId: 'g', memberId: 'm' }
+  await alice.request('ShareGroupHeartbeat', 1, { ...member, memberEpoch: 0, subscribedTopicNames: ['orders'] })
+  const partitions = [{ partition: 0, fetchOffset: 0n, partitionMaxBytes: 1000 }]
+  const wait = { maxWaitMs: 20_000, minBytes: 1 }
+  const fetching = alice.send('Fetch', 13, { ...wait, isolationLevel: 0, topics: [{ topicId, partitions }] })
+  const sharer = await logIn(await world.connect(), 'alice')
+  const topics = [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [] }] }]
+  const share = { ...member, ...wait, maxRecords: 10, batchSize: 10, forgottenTopicsData: [] }
+  const sharing = sharer.send('ShareFetch', 1, { ...share, shareSessionEpoch: 0, topics })
+  await sleep(1000)
+  await revoke(admin, 'orders')
+  await admin.produce('orders', batchOf(['secret']))
+  const next = () => sharer.request('ShareFetch', 1, { ...share, shareSessionEpoch: 1, topics: [] })
+  for (const response of [
+    await world.simulation.complete(fetching),
+    await world.simulation.complete(sharing),
+    await next(),
+  ]) {
+    const { errorCode, records } = response!.responses[0]!.partitions[0]!
+    t.strictSame([errorCode, records?.length], [DENIED, 0])
+  }
+})
+
+t.test('a regular expression matches only the topics that the member may describe', async (t) => {
+  const { admin, alice, sleep } = await start(t)
+  const visible = await admin.createTopic('a-visible')
+  await admin.createTopic('a-hidden')
+  await grant(admin, allow('read', 'topic', 'a-visible'), allow('read', 'group', 'g'))
+  await alice.request('FindCoordinator', 4, { coordinatorKeys: ['g'] })
+  const member = { groupId: 'g', memberId: 'm', rebalanceTimeoutMs: 60_000, subscribedTopicRegex: 'a-.*' }
+  let [memberEpoch, assigned] = [0, [] as string[]]
+  for (let round = 0; round < 20 && assigned.length === 0; round++) {
+    await sleep(1000)
+    const response = await alice.request('ConsumerGroupHeartbeat', 1, { ...member, memberEpoch, topicPartitions: [] })
+    memberEpoch = response.memberEpoch
+    assigned = response.assignment?.topicPartitions.map(({ topicId }) => topicId) ?? []
+  }
+  t.strictSame(assigned, [visible])
+})
+
+t.test('the broker creates and writes nothing on behalf of a client that could not do so itself', async (t) => {
+  const { world, admin, alice, sleep } = await start(t)
+  await admin.createTopic('input')
+  await grant(admin, allow('describe', 'topic', '*'), allow('all', 'group', 'app'))
+  await alice.request('FindCoordinator', 4, { coordinatorKeys: ['app'] })
+  await sleep(1000)
+  const changelog = { name: 'app-changelog', partitions: 0, replicationFactor: 0, topicConfigs: [] }
+  const none = { sourceTopicRegex: [], repartitionSinkTopics: [], repartitionSourceTopics: [], copartitionGroups: [] }
+  const subtopologies = [{ subtopologyId: '0', sourceTopics: ['input'], stateChangelogTopics: [changelog], ...none }]
+  const attempt = async () => {
+    const { status } = await alice.request('StreamsGroupHeartbeat', 0, {
+      ...{ groupId: 'app', memberId: 'm', memberEpoch: 0, rebalanceTimeoutMs: 60_000, processId: 'p' },
+      ...{ activeTasks: [], standbyTasks: [], warmupTasks: [], endpointInformationEpoch: 0 },
+      ...{ topology: { epoch: 0, subtopologies }, shutdownApplication: false },
+    })
+    await alice.request('Metadata', 4, { topics: [{ name: 'auto' }] })
+    const deadLetters = await setConfig(alice, RESOURCE.group, 'app', 'errors.deadletterqueue.topic.name', 'dlq.app')
+    await sleep(1000)
+    const isTold = status?.some(({ statusDetail }) => statusDetail.includes('Unauthorized to CREATE on topics app-'))
+    return [isTold, deadLetters, await topicNames(admin)]
+  }
+  t.strictSame(await attempt(), [true, DENIED, ['input']])
+  await grant(admin, allow('create', 'topic', '*'), allow('write', 'topic', 'dlq.*'))
+  t.strictSame(await attempt(), [false, NONE, ['app-changelog', 'auto', 'input']])
+  const posing = await logIn(await world.connect('__admin_client'), 'alice')
+  t.equal((await posing.produce('__consumer_offsets', batchOf(['x']))).errorCode, DENIED, 'the admin client id')
+})
+
+t.test('a cluster enforces ACLs on every node, replicates, and keeps them through a cold start', async (t) => {
+  const cluster = await SimulatedCluster.start(3, {
+    ...SECURED,
+    'listener.security.protocol.map': 'PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
+    'sasl.mechanism.controller.protocol': 'PLAIN',
+    'listener.name.controller.plain.sasl.jaas.config': SECURED['listener.name.plaintext.plain.sasl.jaas.config'],
+  })
+  const as = async (user: string, id: number) => logIn(await cluster.connect(id), user)
+  await grant(await as('admin', 2), allow('all', 'topic', 'alice-*'))
+  const assignments = [{ partitionIndex: 0, brokerIds: [2, 1, 3] }]
+  const topics = ['alice-1', 'other'].map((name) => {
+    return { name, numPartitions: -1, replicationFactor: -1, assignments, configs: [] }
+  })
+  const alice = await as('alice', 2)
+  const created = await alice.request('CreateTopics', 7, { topics, validateOnly: false })
+  t.strictSame(
+    created.topics.map(({ errorCode }) => errorCode),
+    [NONE, DENIED],
+  )
+  t.equal((await alice.produce('alice-1', batchOf(['x']))).errorCode, NONE)
+  const partitions = [{ partition: 0, fetchOffset: 0n, partitionMaxBytes: 1000 }]
+  const asFollower = { replicaId: 3, maxWaitMs: 0, minBytes: 0, isolationLevel: 0 }
+  const fetched = await alice.request('Fetch', 12, { ...asFollower, topics: [{ topic: 'alice-1', partitions }] })
+  t.equal(fetched.responses[0]?.partitions[0]?.errorCode, DENIED, 'Read does not make a follower')
+  await (await as('admin', 2)).createTopic('other')
+  for (const id of [1, 2, 3]) cluster.node(id).crash()
+  const brokers = await cluster.simulation.complete(Promise.all([3, 2, 1].map((id) => cluster.launch(id))))
+  for (const id of [1, 2, 3]) t.strictSame(await topicNames(await as('alice', id)), ['alice-1'], `node ${id}`)
+  for (const broker of brokers) await cluster.simulation.complete(broker.stop())
+})
+
+t.test('the controller checks the forwarded principal, even for a broker that has no authorizer', async (t) => {
+  const cluster = new SimulatedCluster({ ...SECURED, 'super.users': 'User:admin;User:ANONYMOUS' })
+  await cluster.start(1)
+  await cluster.start(2, { 'authorizer.class.name': '' })
+  await t.rejects((await logIn(await cluster.connect(2), 'alice')).createTopic('hers'), /hers: 29/)
+  await (await logIn(await cluster.connect(2), 'admin')).createTopic('his')
+  for (const id of [2, 1]) await cluster.stop(id)
+})
