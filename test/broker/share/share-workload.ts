@@ -62,7 +62,7 @@ export interface ShareWorkloadReport {
 export interface ShareWorkloadSize {
   readonly partitionCount: number
   readonly workerCount: number
-  /** Until `finish`, the workers take a few records at a time, at this pace. */
+  /** Until `drain`, the workers take a few records at a time, at this pace. */
   readonly pace?: Pace
 }
 
@@ -146,6 +146,11 @@ export class ShareWorkload {
 
   /** Waits until the group is done with all records, for as long as this; then what came of each. */
   async finish(patienceMs: number): Promise<ShareWorkloadReport> {
+    await this.drain(patienceMs)
+    return this.report(await this.#readLetters())
+  }
+
+  async drain(patienceMs: number): Promise<void> {
     this.#pace = undefined
     const giveUpAt = this.#host.clock.monotonic() + patienceMs
     let lag = await this.#lag()
@@ -156,7 +161,11 @@ export class ShareWorkload {
     if (lag !== 0) this.#faults.push(`the group is not done: its lag is ${lag}`)
     this.#isOver = true
     await Promise.all(this.#workers)
-    const letters = await this.#readLetters()
+  }
+
+  /** `deadLetters`: the values in the dead letter topic, after `drain`. */
+  report(deadLetters: readonly string[]): ShareWorkloadReport {
+    const letters = new Set(deadLetters)
     for (let index = 0; index < this.#recordCount; index++) this.#verify(`v${index}`, letters)
     return {
       records: this.#recordCount,
@@ -168,12 +177,12 @@ export class ShareWorkload {
     }
   }
 
-  #verify(value: string, letters: ReadonlyMap<string, number>): void {
+  #verify(value: string, letters: ReadonlySet<string>): void {
     if (this.#unanswered.has(value)) return
-    const [times, copies] = [this.#accepted.get(value) ?? 0, letters.get(value) ?? 0]
+    const times = this.#accepted.get(value) ?? 0
     if (times > 1) this.#faults.push(`${value} was accepted ${times} times`)
-    if (times + copies === 0) this.#faults.push(`${value} is lost`)
-    if (times > 0 && copies > 0) this.#faults.push(`${value} was accepted and is a dead letter`)
+    if (times === 0 && !letters.has(value)) this.#faults.push(`${value} is lost`)
+    if (times > 0 && letters.has(value)) this.#faults.push(`${value} was accepted and is a dead letter`)
   }
 
   async #work(): Promise<void> {
@@ -256,8 +265,8 @@ export class ShareWorkload {
     return lags.reduce((sum, lag) => sum + lag, 0)
   }
 
-  async #readLetters(): Promise<Map<string, number>> {
-    const letters = new Map<string, number>()
+  async #readLetters(): Promise<string[]> {
+    const letters: string[] = []
     await this.#withClient(async (client) => {
       for (let next = 0; ; ) {
         const partition = { partition: 0, fetchOffset: BigInt(next), partitionMaxBytes: 1 << 22 }
@@ -274,10 +283,7 @@ export class ShareWorkload {
         })
         const records = fetchedRecords(response?.responses[0]?.partitions[0]?.records)
         if (records.length === 0) return
-        for (const { value } of records) {
-          const text = String(value && Buffer.from(value))
-          letters.set(text, (letters.get(text) ?? 0) + 1)
-        }
+        for (const { value } of records) letters.push(String(value && Buffer.from(value)))
         next = records[records.length - 1]!.offset + 1
       }
     })

@@ -53,6 +53,8 @@ export interface CampaignOptions {
 }
 
 const SESSION_TIMEOUT_MS = 1000
+/** Enough for a few replicated writes. */
+const BURST_EVENTS = 120
 /** The virtual time that the cluster may take to recover once all faults have ended. */
 const RECOVERY_LIMIT_MS = 60_000
 
@@ -134,7 +136,7 @@ async function injectFaults(
   // Either the next step meets the reaction to this one, or the timeouts expire first.
   const wait = async () => {
     if (random.chance(0.5)) await simulation.run(SESSION_TIMEOUT_MS * (0.5 + 1.2 * random.fraction()))
-    await pace.burst(random.between(0, 120))
+    await pace.burst(random.between(0, workload.eventsPerOperation ?? BURST_EVENTS))
   }
   await pace.burst(random.between(0, 200))
   for (let left = random.between(3, 7); left > 0; left--) {

@@ -2,7 +2,8 @@
 // share state, the group and the dead letters change leaders independently.
 
 import { strict as assert } from 'node:assert'
-import { ShareWorkload } from '../../broker/share/share-workload.ts'
+import { DEAD_LETTERS, ShareWorkload } from '../../broker/share/share-workload.ts'
+import { fetchedRecords } from '../fetched.ts'
 import { createTopics, type Stage, type Workload } from './workload.ts'
 
 const RECORDS = 150
@@ -17,13 +18,15 @@ export async function startShareGroup(stage: Stage): Promise<Workload> {
   await cluster.runUntilSettled(group.start(placement))
   await cluster.runUntilSettled(group.produce(RECORDS))
   await cluster.runUntil(() => group.deliveries > 0)
-  let counts: Record<string, number> = {}
+  const check = () => assert.deepEqual(group.faults, [], 'share acknowledgements are kept')
   return {
-    check: () => assert.deepEqual(group.faults, [], 'share acknowledgements are kept'),
-    async drain() {
-      const { accepted, deadLetters } = await cluster.runUntilSettled(group.finish(DRAIN_LIMIT_MS))
-      counts = { accepted, deadLetters }
+    check,
+    drain: () => cluster.runUntilSettled(group.drain(DRAIN_LIMIT_MS)),
+    verify(logs) {
+      const letters = fetchedRecords(logs.get(`${DEAD_LETTERS}-0`)).map(({ value }) => String(Buffer.from(value ?? [])))
+      const { accepted, deadLetters } = group.report(letters)
+      check()
+      return { accepted, deadLetters }
     },
-    verify: () => counts,
   }
 }

@@ -11,6 +11,7 @@ export async function startTransactions(stage: Stage): Promise<Workload> {
   await cluster.runUntilSettled(chains.start(placement))
   await cluster.runUntil(() => chains.transactions > 0 || chains.isDone)
   return {
+    eventsPerOperation: 500,
     check: () => chains.check(),
     async drain() {
       chains.finish()

@@ -14,6 +14,8 @@ export interface Stage {
 }
 
 export interface Workload {
+  /** Simulation events that one operation takes, if more than a produce. Faults must be able to hit each of its steps. */
+  readonly eventsPerOperation?: number
   /** Throws what a client has found wrong so far. */
   check(): void
   /** The faults have ended. Runs the simulation until the clients have made progress and have nothing pending. */
