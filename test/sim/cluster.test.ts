@@ -1,4 +1,4 @@
-// One run of the cluster campaign for each workload. More of them: test/sim/crash.ts.
+// One run of the cluster campaign for each workload, every other one on etcd. More of them: test/sim/crash.ts.
 
 import { readFileSync } from 'node:fs'
 import t from 'tap'
@@ -20,7 +20,10 @@ for (const [index, [name, count]] of Object.entries(EVIDENCE).entries()) {
   await t.test(
     `a cluster under faults keeps its promises to the ${name} workload (seed ${seed + index})`,
     async (t) => {
-      const report = await runCampaign(seed + index, { workloads: { [name]: WORKLOADS[name]! } })
+      const report = await runCampaign(seed + index, {
+        homes: { home: [1, index % 2 === 0 ? 0 : 3] },
+        workloads: { [name]: WORKLOADS[name]! },
+      })
       t.ok(report[count]! > 0)
     },
   )

@@ -38,14 +38,14 @@ export class FaultyCluster extends SimulatedCluster {
     return [...this.#states.keys()]
   }
 
-  /** The nodes whose disk may be replaced: node 1 holds the only copy of the metadata log. */
+  /** The nodes whose disk may be replaced. Without etcd, node 1 holds the only copy of the metadata log. */
   get replaceableNodeIds(): number[] {
-    return this.nodeIds.filter((id) => id !== 1)
+    return this.nodeIds.filter((id) => this.etcd !== null || id !== 1)
   }
 
   /** The names of all machines but the clients'. */
   get machines(): string[] {
-    return this.nodeIds.map((id) => `node${id}`)
+    return [...this.nodeIds.map((id) => `node${id}`), ...(this.etcd?.members ?? [])]
   }
 
   get clientHost(): Host {

@@ -8,6 +8,7 @@ import { SeededRandom } from '../../../host/simulated/random.ts'
 import { WORKLOAD_PROPERTIES } from '../../broker/share/share-workload.ts'
 import { FaultyCluster, withCluster } from '../faulty-cluster.ts'
 import { rotatingPlacement } from '../placement.ts'
+import { etcdFull, etcdOutage, etcdTimeouts, leaseLoss } from './etcd-faults.ts'
 import * as faults from './faults.ts'
 import { startOffsets } from './offsets.ts'
 import { BurstPace } from './pace.ts'
@@ -19,6 +20,9 @@ import type { StartWorkload, Workload } from './workload.ts'
 
 /** A seed draws a row in proportion to its weight. */
 export type Choices<T> = Readonly<Record<string, readonly [weight: number, value: T]>>
+
+/** Where the metadata is, as the number of etcd members. */
+export const HOMES: Choices<number> = { oneController: [3, 0], oneEtcd: [1, 1], threeEtcds: [2, 3] }
 
 export const WORKLOADS: Choices<StartWorkload> = {
   records: [9, startRecords],
@@ -43,7 +47,16 @@ export const FAULTS: Choices<faults.Fault> = {
   preferredElection: [1, faults.preferredElection],
 }
 
+const FAULTS_WITH_ETCD: Choices<faults.Fault> = {
+  ...FAULTS,
+  etcdOutage: [2, etcdOutage],
+  etcdTimeouts: [3, etcdTimeouts],
+  leaseLoss: [3, leaseLoss],
+  etcdFull: [1, etcdFull],
+}
+
 export interface CampaignOptions {
+  readonly homes?: Choices<number>
   readonly workloads?: Choices<StartWorkload>
   readonly faults?: Choices<faults.Fault>
   /** Broker properties that override the campaign's own. */
@@ -61,7 +74,9 @@ const RECOVERY_LIMIT_MS = 60_000
 /** Returns counts of what happened. Throws if a check fails. */
 export function runCampaign(seed: number, options: CampaignOptions = {}): Promise<Record<string, number>> {
   const random = new SeededRandom(-seed)
-  const cluster = new FaultyCluster({ ...brokerProperties(random), ...options.properties }, seed)
+  const [home, etcdMembers] = draw(options.homes ?? HOMES, random)
+  const faultChoices = options.faults ?? (etcdMembers > 0 ? FAULTS_WITH_ETCD : FAULTS)
+  const cluster = new FaultyCluster({ ...brokerProperties(random), ...options.properties }, seed, { etcdMembers })
   return withCluster(cluster, options.onLog, async () => {
     const { simulation } = cluster
     simulation.network.latencyMs = [0.05, random.pick([0.3, 2, 15])]
@@ -70,18 +85,20 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
     const placement = rotatingPlacement(cluster.nodeIds, random.below(4), replicationFactor)
     const pace = new BurstPace(simulation)
     const [name, start] = draw(options.workloads ?? WORKLOADS, random)
-    cluster.note(`workload ${name}, replication factor ${replicationFactor}`)
+    cluster.note(`${home}, workload ${name}, replication factor ${replicationFactor}`)
     const workload = await start({ cluster, placement, pace })
     const partitions = await cluster.partitions()
     const audit = new ReplicaAudit(cluster, partitions, (topic) => workload.keptOffset?.(topic) ?? 0)
     const target = { cluster, random, partitions, mayDestroyCopy: replicationFactor > 1 }
     try {
-      const injected = await injectFaults(target, options.faults ?? FAULTS, pace, audit, workload)
+      const injected = await injectFaults(target, faultChoices, pace, audit, workload)
       await retry(cluster, async () => whyNotInSync(cluster))
-      await workload.drain()
+      await workload.drain().catch((cause: Error) => {
+        throw new Error(`the ${name} workload does not finish after the last fault: ${cause.message}`, { cause })
+      })
       const logs = await retry(cluster, async () => (await whyNotInSync(cluster)) ?? readAll(cluster, audit))
       const truncations = cluster.countLogged("log truncated to match the leader's")
-      return { ...injected, truncations, ...workload.verify(logs), events: simulation.eventCount }
+      return { [home]: 1, ...injected, truncations, ...workload.verify(logs), events: simulation.eventCount }
     } finally {
       // What a client has found says more than the timeout that it causes.
       workload.check()

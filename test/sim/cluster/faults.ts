@@ -38,7 +38,8 @@ export const outage: Fault = ({ cluster, random }) => {
 /** All machines lose power. */
 export const blackout: Fault = ({ cluster }) => {
   for (const id of cluster.nodeIds) cluster.takeDown(id, 'crash')
-  return undefined
+  cluster.etcd?.kill()
+  return () => cluster.etcd?.start()
 }
 
 export const pause: Fault = ({ cluster, random }) => {
@@ -51,9 +52,10 @@ export const pause: Fault = ({ cluster, random }) => {
   }
 }
 
-/** Cuts a machine off from some or all others, in one direction or both. Clients still reach it. */
+/** Cuts a node off from some or all other machines, in one direction or both. Clients still reach it. */
 export const partition: Fault = ({ cluster, random }) => {
-  const [one, ...others] = shuffled(cluster.machines, random) as [string, ...string[]]
+  const one = `node${random.pick(cluster.nodeIds)}`
+  const others = shuffled(cluster.machines, random).filter((name) => name !== one)
   const ways = random.pick(['both', 'both', 'in', 'out'])
   const links = others.slice(random.chance(0.5) ? 0 : random.below(others.length)).flatMap((other) => {
     const [outward, inward]: [Link, Link] = [

@@ -14,7 +14,7 @@ export interface Stage {
 }
 
 export interface Workload {
-  /** Simulation events that one operation takes, if more than a produce. Faults must be able to hit each of its steps. */
+  /** The events that an operation takes, if more than a produce does. Faults must be able to hit each step. */
   readonly eventsPerOperation?: number
   /** Throws what a client has found wrong so far. */
   check(): void
