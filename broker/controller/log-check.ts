@@ -196,12 +196,12 @@ function hasLeaderChange(disk: Disk, segments: readonly SegmentFile[], fault: Fa
 function isLostWrite(bytes: Uint8Array, from: number, to: number, offset: number): boolean {
   let start = from
   while (start < to) {
-    const end = Math.min(start - (start % SECTOR_SIZE) + SECTOR_SIZE, to)
+    // The sector may reach past `to`: a batch whose offset's leading zeros lie in a lost sector is still valid.
+    const end = Math.min(start - (start % SECTOR_SIZE) + SECTOR_SIZE, bytes.length)
     const size = end - start
-    const isWhole = end % SECTOR_SIZE === 0 || end === bytes.length
     // The first bytes of a batch are zeros anyway: the high bytes of its offset.
     const isSignificant = start > from || size > OFFSET_SIZE || offset >= 2 ** (8 * (OFFSET_SIZE - size))
-    if (isWhole && isSignificant && bytes.subarray(start, end).every((byte) => byte === 0)) return true
+    if (isSignificant && bytes.subarray(start, end).every((byte) => byte === 0)) return true
     start = end
   }
   return false
