@@ -100,7 +100,7 @@ export class EtcdChannel implements ControllerChannel {
         problem = error.message
         if (!(error instanceof NotDelivered) && !IDEMPOTENT.has(name)) break
       }
-      if (target === this.#target) await this.#whenChanged(RETRY_MS)
+      await this.#beforeRetry(target, deadline)
     }
     throw new ControllerUnavailable(this.fault ?? problem)
   }
@@ -124,7 +124,7 @@ export class EtcdChannel implements ControllerChannel {
       if (host.clock.monotonic() >= deadline) {
         throw new ControllerUnavailable(target === null || problem === null ? this.#noController : problem)
       }
-      if (target === this.#target) await this.#whenChanged(RETRY_MS)
+      await this.#beforeRetry(target, deadline)
     }
     throw new ControllerUnavailable(this.fault)
   }
@@ -150,8 +150,11 @@ export class EtcdChannel implements ControllerChannel {
     for (const wake of [...this.#waiting]) wake()
   }
 
-  #whenChanged(limitMs: number): Promise<void> {
-    return new Promise((resolve) => {
+  /** Waits for another controller than `tried`; but only briefly if there is one to try again. */
+  async #beforeRetry(tried: ControllerChannel | null, deadline: number): Promise<void> {
+    if (tried !== this.#target || this.fault !== null) return
+    const limitMs = tried === null ? deadline - this.#options.host.clock.monotonic() : RETRY_MS
+    await new Promise<void>((resolve) => {
       const wake = () => {
         timer.cancel()
         this.#waiting.delete(wake)
