@@ -20,23 +20,24 @@ interface Connected {
   readonly store: LogStore
 }
 
-export function etcdHome(node: NodeContext): MetadataHome {
+export async function etcdHome(node: NodeContext): Promise<MetadataHome> {
   const { host, config, shutdownHooks } = node
-  const client = new EtcdClient(host, etcdEndpoints(config.get('milena.etcd.endpoints')), securityOf(node))
+  const endpoints = etcdEndpoints(config.get('milena.etcd.endpoints'))
+  const tls = endpoints.some(({ isTls }) => isTls) ? await (await import('./etcd-tls.ts')).openEtcdTls(node) : undefined
+  const client = new EtcdClient(host, endpoints, { tls, login: loginOf(node) })
   shutdownHooks.push(() => client.close())
   const store = new LogStore(client, config.get('milena.cluster.name'))
   const join = new EtcdJoin(node, store)
   return {
     isLocal: hasOwnMetadata(host.disk, config),
     clusterIdForNewDirectories: async () => (hasClusterId(host.disk, config) ? null : join.clusterId()),
-    open: async (storage, endpoints) =>
-      open(node, { client, store }, storage, endpoints, await join.admit(storage, endpoints)),
+    open: async (storage, own) => open(node, { client, store }, storage, own, await join.admit(storage, own)),
   }
 }
 
-function securityOf({ config }: NodeContext) {
+function loginOf({ config }: NodeContext) {
   const [name, password] = [config.get('milena.etcd.user'), config.get('milena.etcd.password')]
-  return { login: name === null || password === null ? undefined : { name, password } }
+  return name === null || password === null ? undefined : { name, password }
 }
 
 function open(

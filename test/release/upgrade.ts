@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { Report, refuse } from '../clients/harness.ts'
 import { assertServed } from '../clients/served.ts'
+import { RealEtcd } from '../etcd/real-etcd.ts'
 import { build, buildRelease, CURRENT, serve, stop } from './builds.ts'
 import { Client } from './client.ts'
 import { assertWritten, read, resume, write } from './workload.ts'
@@ -39,6 +40,7 @@ const folder = mkdtempSync(join(tmpdir(), 'milena-upgrade-'))
 try {
   const [release] = await Promise.all([buildRelease(folder), build(CURRENT)])
   for (const ending of ENDINGS) await report.check(`after ${ending.name}`, () => upgrade(release, ending))
+  await report.check('into a cluster on etcd, after kill -9', () => importIntoEtcd(release))
 } finally {
   rmSync(folder, { recursive: true, force: true })
 }
@@ -61,13 +63,34 @@ async function upgrade(release: string, { signal, afterwards }: ShutdownHook): P
   await withBroker(CURRENT, data, 'SIGTERM', async (client) => assertServed(await read(client), resumed))
 }
 
+async function importIntoEtcd(release: string): Promise<void> {
+  const data = mkdtempSync(join(folder, 'data-'))
+  const { sessions, written } = await withBroker(release, data, 'SIGKILL', async (client) => {
+    return { sessions: await write(client), written: await read(client) }
+  })
+  const etcd = await RealEtcd.start()
+  try {
+    const check = async (client: Client) => {
+      assertServed(await read(client), written)
+      await resume(client, sessions)
+    }
+    await withBroker(CURRENT, data, 'SIGTERM', check, [`milena.etcd.endpoints=${etcd.endpoints}`])
+  } finally {
+    await etcd.stop()
+  }
+  const args = ['--listen', '127.0.0.1:0', '--data', data]
+  await assert.rejects(serve(CURRENT, args, folder), /metadata is kept in etcd/)
+  await assert.rejects(serve(release, args, folder), /__cluster_metadata-0/)
+}
+
 async function withBroker<T>(
   checkout: string,
   data: string,
   signal: NodeJS.Signals,
   use: (client: Client) => Promise<T>,
+  settings: readonly string[] = [],
 ): Promise<T> {
-  const broker = await serve(checkout, ['--listen', '127.0.0.1:0', '--data', data, ...SETTINGS], folder)
+  const broker = await serve(checkout, ['--listen', '127.0.0.1:0', '--data', data, ...SETTINGS, ...settings], folder)
   try {
     const result = await use(await Client.connect(broker.port))
     const exitCode = await stop(broker, signal)

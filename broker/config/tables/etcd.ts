@@ -2,6 +2,8 @@
 
 import { list, long, password, string } from '../config-row.ts'
 
+const asKafka = (name: string) => ({ doc: `For https endpoints of etcd; as ssl.${name}.` })
+
 export const etcdConfigs = {
   'milena.etcd.endpoints': list('', {
     doc: "Client URLs of etcd's members, as http://HOST:PORT or https://HOST:PORT. If set, the metadata is kept there.",
@@ -12,6 +14,19 @@ export const etcdConfigs = {
   }),
   'milena.etcd.user': string(null, { doc: 'User name for an etcd that has authentication enabled.' }),
   'milena.etcd.password': password(null, { doc: 'Password of milena.etcd.user.' }),
+  'milena.etcd.ssl.cipher.suites': list('', asKafka('cipher.suites')),
+  'milena.etcd.ssl.enabled.protocols': list('TLSv1.2,TLSv1.3', asKafka('enabled.protocols')),
+  'milena.etcd.ssl.endpoint.identification.algorithm': string('https', asKafka('endpoint.identification.algorithm')),
+  'milena.etcd.ssl.key.password': password(null, asKafka('key.password')),
+  'milena.etcd.ssl.keystore.certificate.chain': password(null, asKafka('keystore.certificate.chain')),
+  'milena.etcd.ssl.keystore.key': password(null, asKafka('keystore.key')),
+  'milena.etcd.ssl.keystore.location': string(null, asKafka('keystore.location')),
+  'milena.etcd.ssl.keystore.password': password(null, asKafka('keystore.password')),
+  'milena.etcd.ssl.keystore.type': string('JKS', asKafka('keystore.type')),
+  'milena.etcd.ssl.truststore.certificates': password(null, asKafka('truststore.certificates')),
+  'milena.etcd.ssl.truststore.location': string(null, asKafka('truststore.location')),
+  'milena.etcd.ssl.truststore.password': password(null, asKafka('truststore.password')),
+  'milena.etcd.ssl.truststore.type': string('JKS', asKafka('truststore.type')),
   'milena.etcd.restore.offset': long(null, {
     min: 1,
     doc: "If etcd has lost metadata and this node's copy ends at this offset, the start writes the copy to etcd.",
