@@ -310,7 +310,7 @@ function createControlServices(
   const { environment, clusterId } = storage
   const { quotas, controllerListener } = ports
   const { metadata, lifecycle } = control
-  if (sasl !== null) sasl.image = () => metadata.image
+  if (sasl !== null) metadata.subscribe((image, delta) => sasl.apply(image, delta))
   const telemetry = new ClientTelemetry(hostOf('handlers'), {
     maxSize: () => config.get('telemetry.max.bytes'),
     areMetricsServed: (config.get('milena.http.listeners') ?? []).length > 0,

@@ -11,13 +11,20 @@ const MAX_HELD_SIZE = 16 * 1024 * 1024
 const OWN_SIZE = 8 * 1024
 
 interface PendingConnection {
-  close(reason: string): void
+  /** A non-null reason is logged. */
+  close(reason: string | null): void
+}
+
+interface PendingLogin {
+  readonly sinceMs: number
+  heldSize: number
+  isSilent: boolean
 }
 
 export class PendingLogins {
   readonly #now: () => number
   /** Oldest first. */
-  readonly #pending = new Map<PendingConnection, { readonly sinceMs: number; heldSize: number }>()
+  readonly #pending = new Map<PendingConnection, PendingLogin>()
   #heldSize = 0
 
   /** `now`: monotonic milliseconds. */
@@ -27,7 +34,7 @@ export class PendingLogins {
 
   add(connection: PendingConnection): void {
     if (this.#pending.has(connection)) return
-    this.#pending.set(connection, { sinceMs: this.#now(), heldSize: 0 })
+    this.#pending.set(connection, { sinceMs: this.#now(), heldSize: 0, isSilent: true })
     if (this.#pending.size <= MAX_PENDING) return
     const [oldest] = this.#pending.keys()
     this.#close(oldest!, `more than ${MAX_PENDING} connections have not logged in`)
@@ -44,6 +51,7 @@ export class PendingLogins {
     if (login === undefined) return
     this.#heldSize += size - login.heldSize
     login.heldSize = size
+    login.isSilent = false
     if (size > OWN_SIZE && this.#heldSize > MAX_HELD_SIZE) {
       this.#close(connection, 'connections that have not logged in hold too much memory')
     }
@@ -52,13 +60,14 @@ export class PendingLogins {
   /** Called periodically. */
   closeOverdue(): void {
     const nowMs = this.#now()
-    for (const [connection, { sinceMs }] of this.#pending) {
+    for (const [connection, { sinceMs, isSilent }] of this.#pending) {
       if (nowMs - sinceMs < LOGIN_TIMEOUT_MS) return
-      this.#close(connection, `no SASL login within ${LOGIN_TIMEOUT_MS} ms`)
+      // Health checks and the controller's probes connect and send nothing.
+      this.#close(connection, isSilent ? null : `no SASL login within ${LOGIN_TIMEOUT_MS} ms`)
     }
   }
 
-  #close(connection: PendingConnection, reason: string): void {
+  #close(connection: PendingConnection, reason: string | null): void {
     this.delete(connection)
     connection.close(reason)
   }

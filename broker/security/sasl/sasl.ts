@@ -3,7 +3,8 @@
 
 import type { Host } from '../../../host/host.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { MetadataImage } from '../../metadata/image.ts'
+import type { MetadataDelta } from '../../metadata/delta.ts'
+import { MetadataImage, RESOURCE } from '../../metadata/image.ts'
 import type { Peer } from '../../network/dispatcher.ts'
 import type { ListenerSetup } from '../../network/listener-setup.ts'
 import { ListenerError } from '../../network/listeners.ts'
@@ -14,6 +15,7 @@ import type { Logins } from '../logins.ts'
 import { SCRAM_HASHES } from '../scram-keys.ts'
 import { type Authenticated, Authenticator, type SaslListener } from './authenticator.ts'
 import { configuredClient } from './client.ts'
+import { ignoredSettings } from './ignored-settings.ts'
 import type { ServerExchange, ServerMechanism } from './mechanism.ts'
 import { oauthBearerServer } from './oauthbearer-server.ts'
 import { plainServer, plainUsers } from './plain.ts'
@@ -31,8 +33,9 @@ export interface SaslOptions {
 }
 
 export class Sasl {
-  /** Where SCRAM users and delegation tokens are looked up. The assembly sets it once there is a control plane. */
-  image: () => MetadataImage = () => MetadataImage.empty
+  /** Where SCRAM users and delegation tokens are looked up. No listener serves before the first one is loaded. */
+  #image = MetadataImage.empty
+  #warnings: readonly string[] = []
   readonly #options: SaslOptions
   readonly #findAccount: FindAccount
   /** Both by listener name. */
@@ -52,7 +55,17 @@ export class Sasl {
 
   private constructor(options: SaslOptions) {
     this.#options = options
-    this.#findAccount = scramAccounts(options.host, () => this.image(), tokenSecretOf(options.config))
+    this.#findAccount = scramAccounts(options.host, () => this.#image, tokenSecretOf(options.config))
+  }
+
+  apply(image: MetadataImage, { changedConfigs }: MetadataDelta): void {
+    const { host, config } = this.#options
+    const isFirst = this.#image === MetadataImage.empty
+    this.#image = image
+    if (!isFirst && !changedConfigs.some(({ type }) => type === RESOURCE.broker)) return
+    const warnings = ignoredSettings(config, image)
+    for (const warning of warnings) if (!this.#warnings.includes(warning)) host.logger.warn(warning)
+    this.#warnings = warnings
   }
 
   /** For a new connection; null if its listener does not use SASL. */

@@ -1,6 +1,7 @@
 // Logins at a simulated broker: states, limits, PLAIN, SCRAM, re-authentication, settings, and logins between brokers.
 
 import t from 'tap'
+import { PendingLogins } from '../../../../broker/network/pending-logins.ts'
 import { plainClient, scramClient } from '../../../../broker/security/sasl/client.ts'
 import { SCRAM_HASHES, saltPasswordSync } from '../../../../broker/security/scram-keys.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -153,6 +154,27 @@ t.test('a connection that has not logged in is bounded in frame size, memory and
   t.strictSame([silent.isClosed, loggedIn.isClosed], [true, false])
 })
 
+t.test('beyond 4096 connections that have not logged in, the oldest is closed', async (t) => {
+  const pending = new PendingLogins(() => 0)
+  const closed: number[] = []
+  for (let index = 0; index < 4098; index++) pending.add({ close: () => closed.push(index) })
+  t.strictSame(closed, [0, 1])
+})
+
+t.test("a user's quota applies to that user's sessions", async (t) => {
+  const world = await World.start(t, SECURED)
+  const [alice, bob] = [await logIn(await world.connect(), 'alice'), await logIn(await world.connect(), 'bob')]
+  await alice.createTopic('t')
+  const ops = [{ key: 'producer_byte_rate', value: 1000, remove: false }]
+  const entries = [{ entity: [{ entityType: 'user', entityName: 'bob' }], ops }]
+  await alice.request('AlterClientQuotas', 1, { entries, validateOnly: false })
+  const isThrottled = async (client: Client) => {
+    const topicData = [{ name: 't', partitionData: [{ index: 0, records: batchOf(['x'.repeat(50_000)]) }] }]
+    return (await client.request('Produce', 9, { acks: 1, timeoutMs: 1000, topicData })).throttleTimeMs > 0
+  }
+  t.strictSame([await isThrottled(alice), await isThrottled(bob)], [false, true])
+})
+
 t.test('SCRAM users are those of the first start, as changed since', async (t) => {
   const world = await World.start(t, SECURED)
   const outcome = async (hash: typeof SHA_256, user: string, password: string) =>
@@ -166,9 +188,21 @@ t.test('SCRAM users are those of the first start, as changed since', async (t) =
   })
   await world.stop()
   await world.restart()
+  t.match(world.logLines(), /there is no SCRAM-SHA-512 user a=b: .* only at a cluster's first start/)
   t.equal(await outcome(SHA_256, 'carol', 'new'), ErrorCode.NONE)
   t.equal(await outcome(SHA_256, 'carol', 'carol-secret'), ErrorCode.SASL_AUTHENTICATION_FAILED)
   t.equal(await outcome(SHA_512, 'a=b', 'x'), ErrorCode.SASL_AUTHENTICATION_FAILED)
+})
+
+t.test('a dynamic SASL setting is reported as ignored', async (t) => {
+  const world = await World.start(t, SECURED)
+  const name = 'listener.name.plaintext.plain.sasl.jaas.config'
+  const configs = [{ name, configOperation: 0, value: `${PLAIN_MODULE} user_dan="dan-secret";` }]
+  const resources = [{ resourceType: 4, resourceName: '1', configs }]
+  const admin = await logIn(await world.connect(), 'alice')
+  await admin.request('IncrementalAlterConfigs', 1, { resources, validateOnly: false })
+  t.match(world.logLines(), `the dynamic value of ${name} is ignored`)
+  t.notMatch(world.logLines(), 'dan-secret')
 })
 
 t.test('a session ends after connections.max.reauth.ms unless the same principal logs in again', async (t) => {
@@ -231,6 +265,7 @@ t.test('what is not supported stops the start by name, and no error quotes a sec
     ],
     [{ [jaas]: 'com.sun.security.auth.module.Krb5LoginModule required;' }, 'Krb5LoginModule'],
     [{ [jaas]: `${PLAIN_MODULE} user_a="a-secret" b-secret;` }, `${jaas} cannot be read: expected '=' near line 1`],
+    [{ 'principal.builder.class': 'com.example.Names' }, 'principal.builder.class=com.example.Names'],
     [{ [jaas]: '' }, 'PLAIN needs a PlainLoginModule'],
     [
       { 'sasl.enabled.mechanisms': 'SCRAM-SHA-256', 'milena.sasl.jaas.file': '/none' },
@@ -245,18 +280,41 @@ t.test('what is not supported stops the start by name, and no error quotes a sec
   }
 })
 
+const own = (password: string) => ({ 'sasl.jaas.config': `${SCRAM_MODULE} username=admin password=${password};` })
+const SCRAM_CLUSTER = {
+  ...own('admin-secret'),
+  'listener.security.protocol.map': 'PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
+  'sasl.enabled.mechanisms': 'SCRAM-SHA-512',
+  'sasl.mechanism.inter.broker.protocol': 'SCRAM-SHA-512',
+  'sasl.mechanism.controller.protocol': 'SCRAM-SHA-512',
+  'milena.scram.bootstrap.users': 'SCRAM-SHA-512=[name=admin,password=admin-secret]',
+  'connections.max.reauth.ms': '3000',
+  'min.insync.replicas': '2',
+}
+
+t.test('a cluster on etcd with SCRAM between its nodes starts from cold, twice, and changes controller', async (t) => {
+  const cluster = new SimulatedCluster(SCRAM_CLUSTER, undefined, { etcdMembers: 1 })
+  const ids = [1, 2, 3]
+  const startAll = () => cluster.simulation.complete(Promise.all(ids.map((id) => cluster.launch(id))))
+  const createTopicAt = async (id: number, name: string) => {
+    const client = await cluster.connect(id)
+    await authenticate(client, scramClient(cluster.node(id).host, SHA_512, { user: 'admin', password: 'admin-secret' }))
+    return client.createTopic(name)
+  }
+  const other = () => ids.find((id) => id !== cluster.controllerId)!
+  await startAll()
+  t.ok(await createTopicAt(other(), 'first'))
+  for (const id of ids) cluster.node(id).kill()
+  await startAll()
+  const survivor = other()
+  cluster.node(cluster.controllerId!).kill()
+  await cluster.simulation.run(15_000)
+  t.ok(await createTopicAt(survivor, 'second'))
+  t.notMatch(ids.flatMap((id) => cluster.logLines(id)).join('\n'), /authentication failed/)
+})
+
 t.test('a cluster with SCRAM between all nodes starts from cold, and replicates past its sessions', async (t) => {
-  const own = (password: string) => ({ 'sasl.jaas.config': `${SCRAM_MODULE} username=admin password=${password};` })
-  const cluster = await SimulatedCluster.start(2, {
-    ...own('admin-secret'),
-    'listener.security.protocol.map': 'PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
-    'sasl.enabled.mechanisms': 'SCRAM-SHA-512',
-    'sasl.mechanism.inter.broker.protocol': 'SCRAM-SHA-512',
-    'sasl.mechanism.controller.protocol': 'SCRAM-SHA-512',
-    'milena.scram.bootstrap.users': 'SCRAM-SHA-512=[name=admin,password=admin-secret]',
-    'connections.max.reauth.ms': '3000',
-    'min.insync.replicas': '2',
-  })
+  const cluster = await SimulatedCluster.start(2, SCRAM_CLUSTER)
   const sasl = scramClient(cluster.node(1).host, SHA_512, { user: 'admin', password: 'admin-secret' })
   const connect = async (id: number) => {
     const client = await cluster.connect(id)
@@ -266,9 +324,9 @@ t.test('a cluster with SCRAM between all nodes starts from cold, and replicates 
   const assignments = [{ partitionIndex: 0, brokerIds: [1, 2] }]
   const topics = [{ name: 't', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }]
   await (await connect(2)).request('CreateTopics', 7, { topics, timeoutMs: 10_000, validateOnly: false })
-  await cluster.simulation.run(8000)
+  await cluster.simulation.run(35_000)
   t.equal((await (await connect(1)).produce('t', batchOf(['x']))).errorCode, 0)
-  t.notMatch([...cluster.logLines(1), ...cluster.logLines(2)].join('\n'), /expired|authentication failed/)
+  t.notMatch([...cluster.logLines(1), ...cluster.logLines(2)].join('\n'), /expired|authentication failed|no SASL login/)
 
   const abort = new AbortController()
   const stranger = cluster.launch(3, own('bad-secret'), abort.signal)
