@@ -31,6 +31,7 @@ import { FetchSessions } from './fetch/fetch-sessions.ts'
 import { servedApis } from './handlers/handler.ts'
 import { clientHandlers, controllerHandlers, privateHandlers } from './handlers/table.ts'
 import { OperatorHttp } from './http/operator-http.ts'
+import { Leases } from './leases/leases.ts'
 import { openLogDirs } from './log-dirs/open-log-dirs.ts'
 import { RequestMetrics } from './metrics/request-metrics.ts'
 import type { MetricSources } from './metrics/sources.ts'
@@ -452,6 +453,10 @@ function createServices(
   })
   const followerMemory = new MemoryBudget(FOLLOWER_FETCH_MEMORY)
   shutdownHooks.push(() => shares.close())
+  const calls = cataloged.privateCalls
+  const { nodeId } = controlServices
+  const leases = new Leases({ host, nodeId, metadata, replicas, responseMemory: consumerMemory, calls, shares })
+  shutdownHooks.push(() => leases.close())
   return {
     ...controlServices,
     ...producing,
@@ -462,6 +467,7 @@ function createServices(
     ...cataloged,
     shares,
     servedApis: servedApis(clientHandlers(control.sharedListener)),
+    leases,
   }
 }
 

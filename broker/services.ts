@@ -20,6 +20,7 @@ import type { Encryption } from './encryption/encryption.ts'
 import type { FetchMemory } from './fetch/delayed-fetch.ts'
 import type { FetchService } from './fetch/fetch-service.ts'
 import type { FetchSessions } from './fetch/fetch-sessions.ts'
+import type { Leases } from './leases/leases.ts'
 import type { ControllerChannel } from './metadata/controller-channel.ts'
 import type { MetadataLoader } from './metadata/loader.ts'
 import type { RequestMetrics } from './metrics/request-metrics.ts'
@@ -80,6 +81,8 @@ export interface Services {
   readonly shareCoordinator: ShareCoordinator
   /** The in-flight records of share groups, for the partitions that this broker leads. */
   readonly shares: SharePartitions
+  /** Receives and acknowledges in share groups without a session, wherever the partitions are led. */
+  readonly leases: Leases
   readonly coordinators: CoordinatorFinder
   /** null if no listener uses SASL. */
   readonly sasl: Sasl | null

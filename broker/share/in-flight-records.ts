@@ -226,14 +226,13 @@ export class InFlightRecords {
     return acquired
   }
 
-  /** Acquires one given record, out of order. False if it is not available. The offset must be readable. */
-  claim(offset: number, ask: Lock): boolean {
+  /** Acquires one given record, out of order. Returns its delivery count, or 0 if it is not available. */
+  claim(offset: number, ask: Lock): number {
     this.#extendTo(offset)
     const index = this.#runs.indexFrom(offset)
     const run = this.#runs.runs[index]
-    if (run === undefined || run.first > offset || !isAvailable(run)) return false
-    this.#acquireRange(index, offset, offset, ask)
-    return true
+    if (run === undefined || run.first > offset || !isAvailable(run)) return 0
+    return this.#runs.runs[this.#acquireRange(index, offset, offset, ask)]!.deliveryCount
   }
 
   /** Adds the offsets that were never fetched as available records. */

@@ -37,12 +37,12 @@ export class SourceRecords {
     return offset >= this.#from && offset < this.#end
   }
 
-  /** Undefined if the record was deleted or cannot be read. */
+  /** Undefined if the record was deleted or cannot be parsed. */
   get(offset: number): LogRecord | undefined {
     return this.#records.get(offset)
   }
 
-  /** Reads the chunk that starts at this offset. */
+  /** Reads the chunk that starts at this offset. Rejects if the disk or a key fails. */
   async read(offset: number): Promise<void> {
     this.#records = new Map()
     const { log } = this.#partition
@@ -52,8 +52,8 @@ export class SourceRecords {
       log.read(from, READ_SIZE, log.highWatermark, true, (errorCode, slices, _size, nextOffset) => {
         isOvertaken = nextOffset === STALE_READ
         try {
-          if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR && log.cipher !== null) {
-            throw new Error('the encrypted source records cannot be read')
+          if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR) {
+            throw new Error('the source records cannot be read')
           }
           resolve(errorCode === ErrorCode.NONE ? this.#collect(slices, from) : from)
         } catch (error) {

@@ -18,7 +18,7 @@ const NO_NAME = apiError(ErrorCode.INVALID_GROUP_ID, 'The group id must not be e
 
 export const alterShareGroupOffsets = handler('AlterShareGroupOffsets', async (services, request) => {
   if (!hasShareGroups(services)) return { ...NO_SHARE_GROUPS, responses: [] }
-  const { groups, shareState, shares, metadata } = services
+  const { groups, shareState, leases, metadata } = services
   const { groupId } = request
   if (groupId === '') return { ...NO_NAME, responses: [] }
   // A snapshot: a topic created or recreated during the request is not one that the client asked for.
@@ -42,8 +42,7 @@ export const alterShareGroupOffsets = handler('AlterShareGroupOffsets', async (s
     ...topic,
     partitions: topic.partitions.filter((partition) => codeOf(topic.topicId, partition) === ErrorCode.NONE),
   }))
-  for (const { topicId, partitions } of done)
-    for (const partition of partitions) shares.onStateReplaced(groupId, topicId, partition)
+  await Promise.all(done.map(({ topicId, partitions }) => leases.onStateReplaced({ groupId, topicId }, partitions)))
   await groups.run<number>(
     groupId,
     (machine, reply) => stateInitialized(machine, groupId, topics, done, reply),

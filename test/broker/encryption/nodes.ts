@@ -68,10 +68,10 @@ export class Nodes {
     await this.simulation.complete(shutDown(host, hooks))
   }
 
-  async connect(id: number): Promise<Client> {
+  async connect(id: number, clientId = 'test'): Promise<Client> {
     const { network } = this.simulation.node('client').host
     const connection = await this.simulation.complete(network.connect({ host: `node${id}`, port: 9092 }))
-    return new Client(this.simulation, connection, 'test')
+    return new Client(this.simulation, connection, clientId)
   }
 
   writeFile(id: number, path: string, text: string): void {
