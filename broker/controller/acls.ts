@@ -23,6 +23,8 @@ import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './de
 
 const invalid = (message: string): ApiError => apiError(ErrorCode.INVALID_REQUEST, message)
 
+const CREATED = apiError(ErrorCode.NONE, '')
+
 export const INVALID_FILTER = invalid('The filter has an unknown resource type, pattern type, operation or permission.')
 
 export function createAcls(
@@ -41,7 +43,7 @@ export function createAcls(
     if (!exists(image, binding)) {
       records.set(JSON.stringify(binding), make('AccessControlEntryRecord', { id: newUuid(), ...binding }))
     }
-    return NO_ERROR
+    return CREATED
   })
   return { records: [...records.values()], response: { throttleTimeMs: 0, results } }
 }

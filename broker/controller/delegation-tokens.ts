@@ -1,12 +1,18 @@
 // Creates, renews and expires delegation tokens (KIP-48, KIP-373). Source: DelegationTokenControlManager.
 
-import { timingSafeEqual } from 'node:crypto'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { DelegationTokenRecord } from '../../protocol/messages/metadata-log/security.ts'
 import { TOKENS_METADATA_VERSION } from '../metadata/features.ts'
 import { tokensOf } from '../metadata/kept.ts'
-import { hasExpired, hmacOf, ownerOf, tokenSecretOf, uncreatedToken } from '../security/delegation-tokens.ts'
+import {
+  hasExpired,
+  hmacOf,
+  ownerOf,
+  tokenSecretOf,
+  tokenWithHmac,
+  uncreatedToken,
+} from '../security/delegation-tokens.ts'
 import { type ControllerState, type Decision, recordMaker } from './decision.ts'
 
 /** Every node keeps all tokens in memory, and any authenticated user may create one. */
@@ -80,8 +86,7 @@ function find({ config, image }: ControllerState, hmac: Uint8Array): DelegationT
   const secret = tokenSecretOf(config)
   if (secret === null) return ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED
   if (image.metadataVersion < TOKENS_METADATA_VERSION) return ErrorCode.UNSUPPORTED_VERSION
-  const matches = (own: Uint8Array) => own.length === hmac.length && timingSafeEqual(own, hmac)
-  return tokensOf(image).find((token) => matches(hmacOf(secret, token))) ?? ErrorCode.DELEGATION_TOKEN_NOT_FOUND
+  return tokenWithHmac(image, secret, hmac) ?? ErrorCode.DELEGATION_TOKEN_NOT_FOUND
 }
 
 const mayRenew = ({ owner, renewers }: DelegationTokenRecord, principal: string): boolean =>

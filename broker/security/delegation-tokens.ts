@@ -1,10 +1,12 @@
 // Delegation tokens (KIP-48). The metadata log holds a token's id, owner and times. Its password, the HMAC, is stored
 // nowhere: every node derives it from the id and delegation.token.secret.key.
 
-import { createHmac } from 'node:crypto'
+import { createHmac, timingSafeEqual } from 'node:crypto'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import type { DelegationTokenRecord } from '../../protocol/messages/metadata-log/security.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
+import type { MetadataImage } from '../metadata/image.ts'
+import { tokensOf } from '../metadata/kept.ts'
 
 /** null: delegation tokens are off. */
 export function tokenSecretOf(config: BrokerConfig): string | null {
@@ -20,6 +22,15 @@ export function hmacOf(secret: string, token: DelegationTokenRecord): Buffer {
   const hmac = createHmac('sha512', secret).update(token.tokenId).digest()
   hmacs.set(token, { secret, hmac })
   return hmac
+}
+
+export function tokenWithHmac(
+  image: MetadataImage,
+  secret: string,
+  hmac: Uint8Array,
+): DelegationTokenRecord | undefined {
+  const matches = (own: Uint8Array) => own.length === hmac.length && timingSafeEqual(own, hmac)
+  return tokensOf(image).find((token) => matches(hmacOf(secret, token)))
 }
 
 /** `nowMs`: wall clock. */

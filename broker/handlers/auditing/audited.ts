@@ -2,22 +2,24 @@
 
 import type { ApiName, RequestOf } from '../../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
-import type { AuditedResource, Caller, Outcome } from '../../audit/audit.ts'
+import type { AuditedResource, Outcome } from '../../audit/audit.ts'
 import type { ControlServices } from '../../services.ts'
+import type { RequestContext } from '../handler.ts'
 import { MANAGEMENT_OPERATIONS } from './operations.ts'
 
 /** The fields by which the results in responses name their resources. */
 const NAMING_FIELDS = ['name', 'topic', 'topicName', 'resourceName', 'groupId', 'user', 'feature', 'partitionIndex']
 
 export function audited<Name extends ApiName, Response extends object>(
-  { audit, metadata }: ControlServices,
-  caller: Caller,
+  services: ControlServices,
+  caller: RequestContext,
   api: Name,
   request: RequestOf<Name>,
   run: () => Response | Promise<Response>,
 ): Response | Promise<Response> {
+  const { audit } = services
   if (!audit.isEnabled || ('validateOnly' in request && request.validateOnly)) return run()
-  const resources = MANAGEMENT_OPERATIONS[api]?.(request, metadata.image) ?? []
+  const resources = MANAGEMENT_OPERATIONS[api]?.(request, services, caller) ?? []
   if (resources.length === 0) return run()
   copyByteFields(request)
   return audit.operation(caller, { api, resources }, run, outcomeOf)

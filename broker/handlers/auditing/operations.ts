@@ -9,12 +9,17 @@ import { dynamicConfigRow } from '../../config/listener-configs.ts'
 import { topicConfigRow } from '../../config/log-configs.ts'
 import { ALTER } from '../../controller/configs.ts'
 import { describeAcl, nameOfCode } from '../../metadata/acl.ts'
-import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
+import { RESOURCE } from '../../metadata/image.ts'
+import { tokenSecretOf, tokenWithHmac } from '../../security/delegation-tokens.ts'
+import type { ControlServices } from '../../services.ts'
 import type { AlteredResource } from '../configs/resources.ts'
+import type { RequestContext } from '../handler.ts'
+import { mayUseTokenApis } from '../security/delegation-tokens.ts'
 
 export type DescribeOperation<Name extends ApiName> = (
   request: RequestOf<Name>,
-  image: MetadataImage,
+  services: ControlServices,
+  caller: RequestContext,
 ) => AuditedResource[]
 
 const SCRAM_MECHANISMS = { 'SCRAM-SHA-256': 1, 'SCRAM-SHA-512': 2 }
@@ -26,10 +31,10 @@ export const MANAGEMENT_OPERATIONS: { readonly [Name in ApiName]?: DescribeOpera
       { topic, partitions: assignments.length || numPartitions, replicationFactor },
       ...configs.map(({ name, value }) => ({ topic, config: name, value: shownValue(RESOURCE.topic, name, value) })),
     ]),
-  DeleteTopics: ({ topics, topicNames }, image) => [
+  DeleteTopics: ({ topics, topicNames }, { metadata }) => [
     ...topicNames.map((topic) => ({ topic })),
     ...topics.map(({ name, topicId }) => ({
-      topic: name ?? image.topics.byId(topicId)?.name ?? null,
+      topic: name ?? metadata.image.topics.byId(topicId)?.name ?? null,
       ...(topicId === ZERO_UUID ? {} : { topicId }),
     })),
   ],
@@ -66,15 +71,18 @@ export const MANAGEMENT_OPERATIONS: { readonly [Name in ApiName]?: DescribeOpera
     ...deletions.map((one) => credential('delete', one)),
     ...upsertions.map((one) => credential('set', one)),
   ],
-  CreateDelegationToken: ({ ownerPrincipalType, ownerPrincipalName, renewers, maxLifetimeMs }) => [
-    {
-      owner: ownerPrincipalName ? `${ownerPrincipalType}:${ownerPrincipalName}` : null,
-      renewers: renewers.map(({ principalType, principalName }) => `${principalType}:${principalName}`).join(';'),
-      maxLifetimeMs: Number(maxLifetimeMs),
-    },
-  ],
-  RenewDelegationToken: ({ renewPeriodMs }) => [{ renewPeriodMs: Number(renewPeriodMs) }],
-  ExpireDelegationToken: ({ expiryTimePeriodMs }) => [{ expiryTimePeriodMs: Number(expiryTimePeriodMs) }],
+  CreateDelegationToken: ({ ownerPrincipalType, ownerPrincipalName, renewers, maxLifetimeMs }, _services, caller) =>
+    !mayUseTokenApis(caller)
+      ? []
+      : [
+          {
+            owner: ownerPrincipalName ? `${ownerPrincipalType}:${ownerPrincipalName}` : null,
+            renewers: renewers.map(({ principalType, principalName }) => `${principalType}:${principalName}`).join(';'),
+            maxLifetimeMs: Number(maxLifetimeMs),
+          },
+        ],
+  RenewDelegationToken: ({ hmac, renewPeriodMs }, services) => tokenChange(services, hmac, renewPeriodMs),
+  ExpireDelegationToken: ({ hmac, expiryTimePeriodMs }, services) => tokenChange(services, hmac, expiryTimePeriodMs),
   DeleteGroups: ({ groupsNames }) => groupsNames.map((group) => ({ group })),
   OffsetDelete: ({ groupId, topics }) =>
     topics.flatMap(({ name, partitions }) =>
@@ -111,6 +119,13 @@ export const MANAGEMENT_OPERATIONS: { readonly [Name in ApiName]?: DescribeOpera
   UnregisterController: ({ controllerId }) => [{ node: controllerId }],
   AddRaftVoter: ({ voterId }) => [{ node: voterId }],
   RemoveRaftVoter: ({ voterId }) => [{ node: voterId }],
+}
+
+/** These requests need no permission, so one that names no token must not be able to fill the log. */
+function tokenChange({ config, metadata }: ControlServices, hmac: Uint8Array, periodMs: bigint): AuditedResource[] {
+  const secret = tokenSecretOf(config)
+  const token = secret === null ? undefined : tokenWithHmac(metadata.image, secret, hmac)
+  return token === undefined ? [] : [{ tokenId: token.tokenId, owner: token.owner, periodMs: Number(periodMs) }]
 }
 
 function credential(action: string, { name, mechanism }: { readonly name: string; readonly mechanism: number }) {

@@ -4,6 +4,7 @@ import type { Guard } from './guard.ts'
 import { CLUSTER_DENIED, onCluster } from './guard.ts'
 
 const { errorCode } = CLUSTER_DENIED
+const WITHOUT_MESSAGE = { errorCode, errorMessage: null }
 
 /** Kafka requires Alter. ClusterAction suffices too, because a starting broker asks for the cluster id. */
 export const describeControllers: Guard<'DescribeCluster'> = (access, request, next) =>
@@ -28,13 +29,13 @@ export const alterReplicaLogDirs = onCluster<'AlterReplicaLogDirs'>('alter', ({ 
 }))
 
 export const describeClientQuotas = onCluster<'DescribeClientQuotas'>('describeConfigs', () => ({
-  ...CLUSTER_DENIED,
+  ...WITHOUT_MESSAGE,
   entries: null,
 }))
 
 export const describeAcls = onCluster<'DescribeAcls'>('describe', () => ({ ...CLUSTER_DENIED, resources: [] }))
 
 export const describeUserScramCredentials = onCluster<'DescribeUserScramCredentials'>('describe', ({ users }) => ({
-  ...CLUSTER_DENIED,
-  results: (users ?? []).map(() => ({ user: '', ...CLUSTER_DENIED, credentialInfos: [] })),
+  ...WITHOUT_MESSAGE,
+  results: (users ?? []).map(() => ({ user: '', ...WITHOUT_MESSAGE, credentialInfos: [] })),
 }))

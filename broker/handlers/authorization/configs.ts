@@ -11,6 +11,7 @@ import { CLUSTER_DENIED, GROUP_DENIED, type Guard, TOPIC_DENIED } from './guard.
 type Resource = Pick<AlteredResource, 'resourceType' | 'resourceName'>
 type AlterResponse = Unthrottled<ResponseInputOf<'AlterConfigs'>>
 
+const OF_BROKERS: readonly number[] = [RESOURCE.broker, RESOURCE.brokerLogger]
 const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
 /** kafka-reassign-partitions sets these on every topic that it moves, also on a reserved one. */
 const THROTTLE_KEYS: ReadonlySet<string> = new Set([
@@ -64,6 +65,8 @@ function resourceError(access: Access, operation: 'describeConfigs' | 'alterConf
 
 function alterError(access: Access, resource: AlteredResource): ApiError | null {
   const error = resourceError(access, 'alterConfigs', resource)
+  // Kafka gives no message for the resources of a broker.
+  if (error !== null && OF_BROKERS.includes(resource.resourceType)) return { ...error, errorMessage: null }
   if (error !== null || resource.resourceType !== RESOURCE.group || !access.isRestricted) return error
   const topics = resource.configs.flatMap(({ name, value }) => (name === DEAD_LETTER_TOPIC && value?.trim()) || [])
   return topics.every((topic) => checkDeadLetterTopic(access, topic)) ? null : TOPIC_DENIED

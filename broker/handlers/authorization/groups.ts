@@ -24,7 +24,8 @@ export const findCoordinator: Guard<'FindCoordinator'> = async (access, request,
   }
   const [coordinatorKeys, denied] = split(request.coordinatorKeys, (key) => checkKey(access, keyType, key))
   const { coordinators = [] } = await next({ ...request, coordinatorKeys })
-  return { coordinators: [...coordinators, ...denied.map((key) => ({ key, ...error, errorMessage: '' }))] }
+  const errorMessage = error.errorCode === CLUSTER_DENIED.errorCode ? CLUSTER_DENIED.errorMessage : ''
+  return { coordinators: [...coordinators, ...denied.map((key) => ({ key, ...error, errorMessage }))] }
 }
 
 /** Only brokers look for a share coordinator. */

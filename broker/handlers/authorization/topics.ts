@@ -15,6 +15,7 @@ type Deleted = ResponseInputOf<'DeleteTopics'>['responses'][number]
 
 const NO_DETAILS = { numPartitions: -1, replicationFactor: -1, configs: [] }
 const NO_SUCH_TOPIC = apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'The topic does not exist.')
+const NAME_OR_ID = apiError(ErrorCode.INVALID_REQUEST, 'A topic needs either a name or an id.')
 const NO_SUCH_ID = apiError(ErrorCode.UNKNOWN_TOPIC_ID, 'No topic has this id.')
 
 export const createTopics: Guard<'CreateTopics'> = async (access, request, next, context) => {
@@ -55,8 +56,9 @@ export const deleteTopics: Guard<'DeleteTopics'> = async (access, request, next)
 function deletionRefusal(access: Access, asked: ToDelete): Deleted | null {
   const { topicId } = asked
   const { topics } = access.image
-  // The controller rejects an entry with both a name and an id, or with neither.
-  if ((asked.name === null) === (topicId === ZERO_UUID)) return null
+  if ((asked.name === null) === (topicId === ZERO_UUID)) {
+    return access.allowsCluster('delete') ? null : { name: asked.name, topicId, ...NAME_OR_ID }
+  }
   const name = asked.name ?? topics.byId(topicId)?.name
   // The controller may know an id that this broker cannot check yet.
   if (name === undefined) return access.allowsCluster('delete') ? null : { name: null, topicId, ...NO_SUCH_ID }

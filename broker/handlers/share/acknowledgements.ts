@@ -6,7 +6,6 @@ import type { Access } from '../../security/acl/access.ts'
 import type { Acknowledgement } from '../../share/in-flight-records.ts'
 import { GAP, REJECT, RENEW } from '../../share/record-state.ts'
 import type { SharePartitions } from '../../share/share-partitions.ts'
-import { TOPIC_DENIED } from '../authorization/guard.ts'
 
 /** The version of ShareFetch and of ShareAcknowledge from which on a lock can be renewed (KIP-1222). */
 export const RENEWAL_SINCE = 2
@@ -81,7 +80,7 @@ export function acknowledgeAll(
       const share = shares.find(member.groupId, topicId, partitionIndex)
       if (topic === undefined) response(ErrorCode.UNKNOWN_TOPIC_ID)
       else if (acknowledgements === null) response(ErrorCode.INVALID_REQUEST)
-      else if (!access.check('read', 'topic', topic.name)) response(TOPIC_DENIED.errorCode, TOPIC_DENIED.errorMessage)
+      else if (!access.check('read', 'topic', topic.name)) response(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
       else if (share === undefined) response(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
       else {
         open++

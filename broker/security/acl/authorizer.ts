@@ -16,7 +16,6 @@ import {
   PERMISSION,
   RESOURCE_TYPE,
   type ResourceType,
-  WILDCARD,
 } from '../../metadata/acl.ts'
 import { matchesHost } from '../../metadata/acl-hosts.ts'
 import type { AclsImage, PatternAcls } from '../../metadata/acls-image.ts'
@@ -107,7 +106,7 @@ export class Authorizer {
     if (this.decide(identity, 'write', 'topic', '').isAllowed) return true
     for (const pattern of this.#metadata.image.acls.patterns()) {
       for (const acl of [...(pattern.get(identity.principal) ?? []), ...(pattern.get(EVERY_USER) ?? [])]) {
-        if (acl.resourceType !== RESOURCE_TYPE.topic || acl.resourceName === WILDCARD) continue
+        if (acl.resourceType !== RESOURCE_TYPE.topic) continue
         // A name that extends the prefix escapes literal ACLs, as some topic name would.
         const name = acl.patternType === PATTERN_TYPE.prefixed ? `${acl.resourceName}\0` : acl.resourceName
         if (this.decide(identity, 'write', 'topic', name).acl?.permissionType === PERMISSION.allow) return true
