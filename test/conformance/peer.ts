@@ -20,15 +20,20 @@ const silenceMs = 120_000
 /** A disk that takes longer to take a byte has held up the broker, too. */
 const DISK_MS = 250
 
+export const passwordOf = (user: string): string => `${user}-secret`
+
 export class Peer {
   readonly #host: string
   readonly #port: number
+  readonly #user: string | undefined
   #socket: Socket | undefined
   #received = Buffer.alloc(0)
   #correlationId = 0
   #wake: () => void = () => {}
 
-  constructor(bootstrap: string) {
+  /** With a `user`, `request` logs in by SASL/PLAIN on each new connection. */
+  constructor(bootstrap: string, user?: string) {
+    this.#user = user
     const [host, port] = bootstrap.split(':')
     this.#host = host!
     this.#port = Number(port)
@@ -39,9 +44,18 @@ export class Peer {
     this.#socket = undefined
   }
 
-  request<N extends ApiName>(name: N, version: number, body: RequestInputOf<N>): Promise<Answer<ResponseOf<N>>> {
+  async request<N extends ApiName>(name: N, version: number, body: RequestInputOf<N>): Promise<Answer<ResponseOf<N>>> {
     const api: Api = apis[name]
+    if (this.#user !== undefined && this.#socket === undefined) await this.#logIn(this.#user)
     return this.requestSpelt(name, version, api.request.encodeBytes(body, version))
+  }
+
+  async #logIn(user: string): Promise<void> {
+    await this.#open()
+    await this.request('SaslHandshake', 1, { mechanism: 'PLAIN' })
+    const authBytes = Buffer.from(`\0${user}\0${passwordOf(user)}`)
+    const response = await this.request('SaslAuthenticate', 2, { authBytes })
+    if (response.kind !== 'body' || response.body.errorCode !== 0) throw new Error(`${user} cannot log in`)
   }
 
   /** With a body that is bytes already, be they right or wrong. */

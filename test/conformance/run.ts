@@ -9,6 +9,8 @@
 import { parseArgs } from 'node:util'
 import { type Broker, runningBroker, startBroker } from '../clients/brokers.ts'
 import { Accepted } from './accepted.ts'
+import { ADMIN, securedSettings } from './acls/principals.ts'
+import { aclScenarios } from './acls/scenarios.ts'
 import { differences } from './normalise.ts'
 import { Peer } from './peer.ts'
 import { WALK, walkScenarios } from './random/scenarios.ts'
@@ -68,7 +70,7 @@ const ofBrokers: Readonly<Record<string, Scenario>> = {
 const walks = new Set(Object.values(walkScenarios))
 
 /** Names are the same for broker and controller: each round has brokers of its own. */
-const rounds = [ofBrokers, controllerScenarios, walkScenarios]
+const rounds = [ofBrokers, controllerScenarios, aclScenarios, walkScenarios]
 
 // On both. Fewer partitions than by default, so that the internal topic is there soon; sessions may be short, so that
 // one can be seen to end.
@@ -132,7 +134,9 @@ function named(name: string, all: readonly string[]): readonly string[] {
 }
 
 async function runRound(scenarios: Readonly<Record<string, Scenario>>, names: readonly string[]): Promise<void> {
-  const more = scenarios === walkScenarios ? runBlocking : []
+  const isSecured = scenarios === aclScenarios
+  const more = isSecured ? securedSettings : scenarios === walkScenarios ? runBlocking : []
+  const user = isSecured ? ADMIN : undefined
   const kafka = await broker(process.env['KAFKA'], 'kafka', more)
   const ours = await broker(process.env['MILENA_BOOTSTRAP'], values.on === 'kafka' ? 'kafka' : 'milena', more).catch(
     async (error) => {
@@ -141,7 +145,7 @@ async function runRound(scenarios: Readonly<Record<string, Scenario>>, names: re
     },
   )
   try {
-    const [theirEnds, ownEnds] = await Promise.all([endpointsOf(kafka), endpointsOf(ours)])
+    const [theirEnds, ownEnds] = await Promise.all([endpointsOf(kafka, user), endpointsOf(ours, user)])
     const run = (name: string) => runScenario(name, scenarios[name]!, theirEnds, ownEnds)
     for (const name of names) if (!(name in shareAcknowledgingScenarios)) await run(name)
     // A minute each, most of it waiting, with topics and groups that no other knows.
@@ -153,18 +157,18 @@ async function runRound(scenarios: Readonly<Record<string, Scenario>>, names: re
 
 function broker(bootstrap: string | undefined, kind: 'kafka' | 'milena', more: readonly string[]): Promise<Broker> {
   if (bootstrap) return Promise.resolve(runningBroker(bootstrap))
-  return startBroker(kind, [...settings, ...more, ...(kind === 'kafka' ? [] : listening)])
+  return startBroker(kind, [...settings, ...(kind === 'kafka' ? [] : listening), ...more])
 }
 
 /** Where its controller is, a broker knows. */
-async function endpointsOf({ bootstrap, dataDir }: Broker): Promise<Endpoints> {
-  const peer = new Peer(bootstrap)
+async function endpointsOf({ bootstrap, dataDir }: Broker, user: string | undefined): Promise<Endpoints> {
+  const peer = new Peer(bootstrap, user)
   const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
   const response = await peer.request('DescribeQuorum', 2, { topics })
   peer.close()
   const listener = response.kind === 'body' ? response.body.nodes[0]?.listeners[0] : undefined
   if (listener === undefined) throw new Error(`${bootstrap} has no listener for its controller`)
-  return { bootstrap, controller: `${listener.host}:${listener.port}`, dataDir }
+  return { bootstrap, controller: `${listener.host}:${listener.port}`, dataDir, user }
 }
 
 async function runScenario(name: string, scenario: Scenario, kafka: Endpoints, ours: Endpoints): Promise<void> {

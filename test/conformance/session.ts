@@ -15,6 +15,8 @@ export interface Endpoints {
   readonly controller: string
   /** Its log directory, where it can be read. */
   readonly dataDir: string | undefined
+  /** Who logs in, if the listeners use SASL. */
+  readonly user: string | undefined
 }
 
 export interface Entry {
@@ -38,8 +40,8 @@ export class Session {
 
   constructor(endpoints: Endpoints, ofWalk = false) {
     this.#endpoints = endpoints
-    this.#broker = new Peer(endpoints.bootstrap)
-    this.#controller = new Peer(endpoints.controller)
+    this.#broker = new Peer(endpoints.bootstrap, endpoints.user)
+    this.#controller = new Peer(endpoints.controller, endpoints.user)
     this.#normaliser = new Normaliser(endpoints.bootstrap, endpoints.dataDir, ofWalk)
   }
 
@@ -65,6 +67,14 @@ export class Session {
     const peer = new Peer(this.asksController ? this.#endpoints.controller : this.#endpoints.bootstrap)
     this.#others.push(peer)
     return peer
+  }
+
+  /** New connections on which another user logs in. */
+  connectionsOf(user: string): { readonly broker: Peer; readonly controller: Peer } {
+    const broker = new Peer(this.#endpoints.bootstrap, user)
+    const controller = new Peer(this.#endpoints.controller, user)
+    this.#others.push(broker, controller)
+    return { broker, controller }
   }
 
   /** Undefined when the broker did not answer with a body; that is kept, too. */
