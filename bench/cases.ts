@@ -6,6 +6,7 @@
 //   raw-consume/SIZE/PARTITIONS/CODEC              1 GB read again and again; from the page cache
 //   tail-consume/SIZE/PARTITIONS/CODEC             what was appended last, read again and again
 //   encrypted/SIZE/PARTITIONS                      produce and consume on an encrypted topic, beside a clear one
+//   acls/COUNT                                     produce and consume under so many ACLs, beside no authorizer
 //   groups/COUNT                                   consumer groups at the end of one log
 //   lat/RATE/SIZE/ACKS/PARTITIONS                  open loop; sync-lat/RATE/SIZE/PARTITIONS with flush.messages=1
 //   lat-beside/RATE/SIZE/MB                        acks=all, while MB a second go to other partitions with acks=1
@@ -22,6 +23,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { CODECS, type Codec } from '../protocol/records/layout.ts'
 import { Authority } from '../test/certificates.ts'
+import { authorizerSettings, createAcls } from './load/acls.ts'
 import { Admin } from './load/admin.ts'
 import { type BrokerOptions, BrokerProcess, type Kind, type Subject } from './load/broker.ts'
 import * as clients from './load/clients.ts'
@@ -39,7 +41,7 @@ import { retention, watchful } from './load/retention.ts'
 import { stallsDuring } from './load/stalls.ts'
 import { again, cold, firstMessage } from './load/startup.ts'
 import { type Load, measured } from './sampler.ts'
-import type { Figures } from './statistics.ts'
+import { type Figures, median } from './statistics.ts'
 
 /** Of times and sizes: 1, or less for a quick look. */
 export type Scale = number
@@ -82,6 +84,13 @@ const families: Readonly<Record<string, Family>> = {
     return consuming(subject, scale, { ...common, codec: codecOf(codec), maxBytes: 4e6 * common.partitions })
   },
   encrypted: (_subject, scale, [size, partitions]) => encrypted(scale, shape(scale / 2, size, partitions)),
+  acls: (_subject, scale, [count]) =>
+    withBroker('milena', {}, (plain) =>
+      withBroker('milena', { settings: authorizerSettings }, async (secured) => {
+        await createAcls(secured.subject.bootstrap, Number(count))
+        return besideNoAcls(plain.subject, secured.subject, scale)
+      }),
+    ),
   groups: (subject, scale, [count]) =>
     withTopic(subject, 12, {}, (topic) =>
       groups(subject.bootstrap, { topic, partitions: 12, groups: Number(count), pace: 5e6, seconds: 10 * scale }),
@@ -270,6 +279,29 @@ async function encrypted(scale: Scale, common: Common): Promise<Figures> {
     })
   } finally {
     rmSync(directory, { recursive: true, force: true })
+  }
+  return figures
+}
+
+/** Medians of alternating rounds. Produce requests are small, so that the cost of authorizing them shows. */
+async function besideNoAcls(plain: Subject, secured: Subject, scale: Scale): Promise<Figures> {
+  const common = { ...shape(scale, '100', 'p12'), seconds: 2 * scale }
+  const produced = { ...common, acks: 1, batchSize: known(batchSizes, 'b1k') }
+  const loads = {
+    produce: (subject: Subject) => producing(subject, produced),
+    consume: (subject: Subject) => consuming(subject, scale * 0.4, { ...common, maxBytes: 2e7 * scale }),
+  }
+  const figures: Figures = {}
+  for (const [name, load] of Object.entries(loads)) {
+    const rounds: [none: Figures, acls: Figures][] = []
+    // The first round warms up.
+    for (let round = 0; round < 4; round++) rounds.push([await load(plain), await load(secured)])
+    const middle = (side: 0 | 1, figure: string) => median(rounds.slice(1).map((round) => round[side][figure]!))
+    for (const figure of ['MB/s', 'CPU s/GB']) {
+      figures[`${name} without ACLs ${figure}`] = middle(0, figure)
+      figures[`${name} with ACLs ${figure}`] = middle(1, figure)
+    }
+    figures[`${name} with ÷ without`] = middle(1, 'MB/s') / middle(0, 'MB/s')
   }
   return figures
 }
