@@ -30,6 +30,7 @@ export async function jars(set: (typeof JAR_SETS)[number]): Promise<string> {
 export const toolJvm = ['-Xmx256M', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Djava.awt.headless=true']
 
 const mainClasses: Readonly<Record<string, string>> = {
+  'kafka-acls': 'org.apache.kafka.tools.AclCommand',
   'kafka-client-metrics': 'org.apache.kafka.tools.ClientMetricsCommand',
   'kafka-leader-election': 'org.apache.kafka.tools.LeaderElectionCommand',
   'kafka-metadata-quorum': 'org.apache.kafka.tools.MetadataQuorumCommand',
@@ -80,6 +81,11 @@ export class KafkaTools {
     const main = mainClasses[tool]
     if (main === undefined) throw new Error(`no main class for ${tool}`)
     return [...toolJvm, '-cp', this.#classPath, main, ...args]
+  }
+
+  /** For a shell script: the words before the tool's own arguments. */
+  commandLine(tool: string): string[] {
+    return ['java', ...this.#arguments(tool, [])]
   }
 
   run(tool: string, args: readonly string[], options?: RunOptions): Promise<string> {
