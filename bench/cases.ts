@@ -256,7 +256,8 @@ async function encrypted(scale: Scale, common: Common): Promise<Figures> {
   const directory = mkdtempSync(join(tmpdir(), 'milena-bench-key-'))
   const keyFile = join(directory, 'master.key')
   writeFileSync(keyFile, randomBytes(32).toString('base64'))
-  const produced = { ...common, acks: -1, batchSize: known(batchSizes, 'b16k') }
+  // With acks=all the fsync would hide the cost of sealing.
+  const produced = { ...common, acks: 1, batchSize: known(batchSizes, 'b16k') }
   const consumed = { ...common, maxBytes: 5e8 * scale }
   const figures: Figures = {}
   try {

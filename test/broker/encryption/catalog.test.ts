@@ -40,6 +40,9 @@ t.test('one node: created by the first write, conditional, atomic, and kept by a
   await t.rejects(catalog.write([put(USERS, 'big', { role: 'x'.repeat(1 << 20) }, ABSENT)]), RangeError)
   await t.rejects(catalog.write([put(USERS, '\ud800', { role: '' }, ABSENT)]), RangeError)
 
+  const client = await nodes.connect(1)
+  t.not((await client.fetch(CATALOG_TOPIC, 0)).errorCode, ErrorCode.NONE, 'clients cannot read it')
+
   nodes.node(1).crash()
   await nodes.start(1, properties)
   const restarted = nodes.services(1).catalog

@@ -7,10 +7,12 @@ import { batchSize, computeCrc, viewOf } from '../../../protocol/records/batch.t
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import * as at from '../../../protocol/records/layout.ts'
 import * as sealed from '../../../protocol/records/sealed.ts'
+import { seed } from '../../host/implementations.ts'
+import { SimulatedCluster } from '../cluster.ts'
 import { batchOf, type Client } from '../harness.ts'
 import { batch, joined, prepareGroup, ShareMember } from '../share/harness.ts'
 import * as transactions from '../transactional-client.ts'
-import { createReplicated, KEY_PATH, masterKey, Nodes, setConfig, WITH_KEY } from './nodes.ts'
+import { createReplicated, KEY_PATH, masterKey, Nodes, setConfig, WITH_KEY, writeFile } from './nodes.ts'
 
 const ENABLE = 'milena.encryption.enable'
 const ENCRYPTED = { [ENABLE]: 'true' }
@@ -87,6 +89,25 @@ t.test('no disk of a cluster holds a record in the clear, and a new leader serve
   await nodes.simulation.run(1_000)
   const refused = await successor.produce('secret', marked('HIDDEN'))
   t.match(refused, { errorCode: KAFKA_STORAGE_ERROR, errorMessage: /replica on broker 2 is not a Milena/ })
+})
+
+t.test('a cluster on etcd reads its records after a power failure of all nodes', async (t) => {
+  const cluster = new SimulatedCluster({ ...WITH_KEY, ...ENCRYPTED }, seed, { etcdMembers: 1 })
+  const { simulation } = cluster
+  const ids = [1, 2, 3]
+  for (const id of ids) writeFile(cluster.node(id), KEY_PATH, masterKey(1))
+  await simulation.complete(Promise.all(ids.map((id) => cluster.launch(id))))
+  let client = await cluster.connect(2)
+  await createReplicated(client, 'secret', [2, 3, 1])
+  t.equal((await client.produce('secret', batchOf(['a']))).errorCode, NONE)
+  for (const id of ids) cluster.node(id).crash()
+  await simulation.complete(Promise.all(ids.map((id) => cluster.launch(id))))
+  await simulation.run(5_000)
+  const { topics } = await (await cluster.connect(1)).request('Metadata', 9, { topics: [{ name: 'secret' }] })
+  client = await cluster.connect(topics[0]!.partitions[0]!.leaderId)
+  t.equal((await client.produce('secret', batchOf(['b']))).errorCode, NONE)
+  t.strictSame(await valuesOf(client, 'secret'), ['a', 'b'])
+  for (const id of ids) t.strictSame(keyVersions(cluster.node(id).disk.bytes(segmentOf('secret'))), [1, 1])
 })
 
 t.test('clients get the bytes, limits, offsets and duplicates that a clear topic gives', async (t) => {

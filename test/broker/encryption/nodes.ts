@@ -75,13 +75,7 @@ export class Nodes {
   }
 
   writeFile(id: number, path: string, text: string): void {
-    const { disk } = this.node(id).host
-    const file = disk.open(path, 'write')
-    file.truncate(0)
-    file.writeSync([Buffer.from(text)], 0)
-    file.syncSync()
-    file.close()
-    disk.syncDirectory('/')
+    writeFile(this.node(id), path, text)
   }
 
   /** The files under `directory` that contain `text`. */
@@ -97,6 +91,15 @@ export class Nodes {
   log(id: number): string {
     return this.node(id).logger.lines().join('\n')
   }
+}
+
+export function writeFile({ host: { disk } }: SimulatedNode, path: string, text: string): void {
+  const file = disk.open(path, 'write')
+  file.truncate(0)
+  file.writeSync([Buffer.from(text)], 0)
+  file.syncSync()
+  file.close()
+  disk.syncDirectory('/')
 }
 
 export async function createReplicated(client: Client, name: string, brokerIds: number[], configs = {}) {
