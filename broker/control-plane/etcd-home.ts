@@ -2,6 +2,7 @@
 
 import { BrokerConfig } from '../config/broker-config.ts'
 import { etcdEndpoints } from '../config/etcd.ts'
+import { sessionTimeoutMs } from '../config/session-timing.ts'
 import { Controller } from '../controller/controller.ts'
 import { EtcdChannel } from '../etcd/channel.ts'
 import { EtcdClient } from '../etcd/client.ts'
@@ -70,6 +71,7 @@ function open(
     nodeId,
     directoryId: first.directoryId,
     endpoint,
+    leaseMs: sessionTimeoutMs(config, 0),
     createController: (quorum, tenure) =>
       new Controller({ host, quorum, clusterId, config: new BrokerConfig(properties), tenure }),
     applied: () => metadata!.mark,

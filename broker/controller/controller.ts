@@ -48,8 +48,6 @@ const TICK_MS = 100
 const SINGLE_NODE_TICK_MS = 500
 /** For the previous controller's broker to make contact. It has usually been silent for a whole lease already. */
 const PREDECESSOR_GRACE_MS = 600
-/** Several heartbeats. */
-const SILENT_MS = 1000
 const UNCLEAN_ELECTION = 'unclean.leader.election.enable'
 
 type Decide<Name extends ControllerApi> = (
@@ -397,7 +395,8 @@ export class Controller {
     }
     // A controller that most brokers cannot reach is more likely cut off than they are.
     const activeCount = [...this.image.brokers.values()].filter(({ fenced }) => !fenced).length
-    if (2 * this.#sessions.silentCount(SILENT_MS) > activeCount && tenure?.stepDown()) return
+    const silentCount = this.#sessions.silentCount(sessionTimeoutMs(this.#config, 0) / 2)
+    if (2 * silentCount > activeCount && tenure?.stepDown()) return
     for (const { brokerId, epoch } of expired)
       this.#fence(brokerId, epoch, 'broker is fenced: its session has timed out')
   }

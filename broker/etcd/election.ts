@@ -40,6 +40,8 @@ export interface ElectionOptions {
   readonly directoryId: string
   /** Where other nodes reach this one as the controller. */
   readonly endpoint: Address & { readonly name: string }
+  /** For how long a silent controller keeps its role. */
+  readonly leaseMs: number
   readonly createController: (quorum: EtcdQuorum, tenure: Tenure) => Controller
   /** How far this node has applied the log. */
   readonly applied: () => LogPosition
@@ -64,6 +66,8 @@ export class Election {
   #holder: { readonly leader: LeaderRecord; readonly probe: Probe; isDead: boolean } | null = null
   #vacantSinceMs: number | null = null
   #abstainUntilMs = 0
+  /** How long the last controller took to replay the log. No lease is renewed meanwhile. */
+  #replayMs = 0
   #steppedDownMs = Number.NEGATIVE_INFINITY
   #timer: Timer | null = null
   #isPolling = false
@@ -175,7 +179,7 @@ export class Election {
     const { host, client, store, nodeId, directoryId, endpoint } = this.#options
     const claim = { nodeId, directoryId, host: endpoint.host, port: endpoint.port, writer: randomUuid(host.random) }
     const onLost = (reason: string) => void this.#resign(leadership, reason)
-    const lease = new Lease(host, client, await Lease.grant(client), onLost)
+    const lease = await Lease.grant(host, client, Math.max(this.#options.leaseMs, 3 * this.#replayMs), onLost)
     const leadership: Leadership = { claim: { ...claim, epoch: 0 }, lease, active: null }
     this.#leadership = leadership
     try {
@@ -199,11 +203,13 @@ export class Election {
 
   #activate(leadership: Leadership, quorum: EtcdQuorum): void {
     const { host, channel, createController } = this.#options
+    const startMs = host.clock.monotonic()
     const controller = createController(quorum, {
       predecessorId: this.#holder?.leader.nodeId ?? null,
       isReachable: () => this.isReachable,
       stepDown: () => this.#stepDown(leadership),
     })
+    this.#replayMs = host.clock.monotonic() - startMs
     leadership.active = { quorum, controller }
     this.#watch(null)
     this.#outage.succeeded()

@@ -5,34 +5,36 @@ import type { EtcdClient } from './client.ts'
 import { EtcdError } from './etcd-error.ts'
 
 /** The shortest that etcd grants with its default election timeout. */
-const TTL_SECONDS = 2
+const MIN_TTL_SECONDS = 2
 const RENEW_MS = 500
 const RETRY_MS = 100
-/** Longer than the TTL: an election in etcd stalls renewals for up to two seconds and then renews all leases. */
-const OUT_OF_TOUCH_MS = 4000
+/** Beyond the TTL: an election in etcd stalls renewals for up to two seconds, and then renews all leases. */
+const OUT_OF_TOUCH_MS = 2000
 
 export class Lease {
   readonly id: string
   readonly #host: Host
   readonly #client: EtcdClient
+  readonly #ttlMs: number
   readonly #onLost: (reason: string) => void
   #renewal: Timer | null = null
   #expiry: Timer | null = null
   #problem = 'etcd does not respond'
   #isReleased = false
 
-  /** `onLost` may be called until the lease is released. */
-  constructor(host: Host, client: EtcdClient, id: string, onLost: (reason: string) => void) {
+  /** `onLost` may be called until the lease is released. @throws {EtcdError} */
+  static async grant(host: Host, client: EtcdClient, ttlMs: number, onLost: (reason: string) => void): Promise<Lease> {
+    const ttlSeconds = Math.max(MIN_TTL_SECONDS, Math.ceil(ttlMs / 1000))
+    return new Lease(host, client, await client.grant(ttlSeconds), ttlSeconds * 1000, onLost)
+  }
+
+  private constructor(host: Host, client: EtcdClient, id: string, ttlMs: number, onLost: (reason: string) => void) {
     this.#host = host
     this.#client = client
     this.id = id
+    this.#ttlMs = ttlMs
     this.#onLost = onLost
     this.#onRenewed()
-  }
-
-  /** @throws {EtcdError} */
-  static grant(client: EtcdClient): Promise<string> {
-    return client.grant(TTL_SECONDS)
   }
 
   /** Resolves when etcd has deleted the lease, or after a second. */
@@ -49,7 +51,9 @@ export class Lease {
   #onRenewed(): void {
     const { timers } = this.#host
     this.#expiry?.cancel()
-    this.#expiry = timers.after(OUT_OF_TOUCH_MS, () => this.#onLost(`its lease cannot be renewed: ${this.#problem}`))
+    this.#expiry = timers.after(this.#ttlMs + OUT_OF_TOUCH_MS, () =>
+      this.#onLost(`its lease cannot be renewed: ${this.#problem}`),
+    )
     this.#renewal = timers.after(RENEW_MS, () => void this.#renew())
   }
 

@@ -7,7 +7,7 @@
 // A log that was restored from a backup may have grown again to the same offset and epoch. So after each interruption
 // the last replayed batch is fetched again, and its CRC is compared.
 
-import { batchLeaderEpoch, computeCrc, viewOf } from '../../protocol/records/batch.ts'
+import { batchCrc, batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import {
   type ControllerChannel,
@@ -102,7 +102,7 @@ export class MetadataObserver {
         throw new ControllerUnavailable(`the controller does not serve offset ${mark.endOffset - 1} yet`)
       }
       const isSame = cursor.lastOffset + 1 === mark.endOffset && batchLeaderEpoch(cursor.view, 0) === mark.epoch
-      if (!isSame || computeCrc(cursor.bytes, cursor.view, 0) !== mark.batch.crc) throw new MetadataLost(mark)
+      if (!isSame || batchCrc(cursor.view, 0) !== mark.batch.crc) throw new MetadataLost(mark)
     }
     this.#verified = leadershipOf(fetched)
   }
@@ -163,7 +163,7 @@ export class MetadataObserver {
       if (endOffset > this.#highWatermark) break
       this.#replay.addBatches(bytes)
       const before = { endOffset: this.#committed.endOffset, epoch: this.#committed.epoch }
-      this.#committed = { endOffset, epoch, batch: { before, crc: computeCrc(bytes, viewOf(bytes), 0) } }
+      this.#committed = { endOffset, epoch, batch: { before, crc: batchCrc(viewOf(bytes), 0) } }
     }
     this.#held = this.#held.filter(({ endOffset }) => endOffset > this.#highWatermark)
     if (this.#held.reduce((size, { bytes }) => size + bytes.length, 0) <= MAX_HELD_BYTES) return

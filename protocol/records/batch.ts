@@ -45,7 +45,7 @@ export function batchLeaderEpoch(view: DataView, position: number): number {
   return view.getInt32(position + at.LEADER_EPOCH)
 }
 
-function batchCrc(view: DataView, position: number): number {
+export function batchCrc(view: DataView, position: number): number {
   return view.getUint32(position + at.CRC)
 }
 

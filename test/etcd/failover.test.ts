@@ -3,10 +3,12 @@
 import t from 'tap'
 import { etcdEndpoints } from '../../broker/config/etcd.ts'
 import { EtcdClient } from '../../broker/etcd/client.ts'
+import { fetchRequest } from '../../broker/metadata/fetch-messages.ts'
 import { pause } from '../../broker/metadata/pause.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { createTopicsRequest, topicOf } from '../broker/controller/harness.ts'
+import { Authority, pemProperties } from '../certificates.ts'
 import { seed } from '../host/implementations.ts'
 import { EtcdCluster, NODES } from './etcd-cluster.ts'
 import { EtcdModel } from './model.ts'
@@ -79,6 +81,15 @@ t.test('a frozen controller is replaced and fenced, and decides nothing when it 
   t.strictSame([cluster.controllerId, (await cluster.describe(frozen)).brokers], [next, NODES])
 })
 
+t.test('a longer broker.session.timeout.ms also lets the controller stand still for longer', async (t) => {
+  const cluster = new EtcdCluster({ 'broker.session.timeout.ms': '6000' })
+  for (const id of [1, 2]) await cluster.start(id)
+  cluster.node(1).pause()
+  await cluster.simulation.run(5000)
+  t.equal(cluster.controllerId, 1)
+  t.equal(await cluster.successorOf(1, 2500), 2)
+})
+
 t.test('a controller that only etcd can reach steps down instead of fencing the others', async (t) => {
   const cluster = await EtcdCluster.withTopic()
   const [isolated, others] = [cluster.controllerId!, cluster.standbys]
@@ -90,7 +101,10 @@ t.test('a controller that only etcd can reach steps down instead of fencing the 
 })
 
 t.test('while etcd is down for two minutes, partitions are served and metadata changes are refused', async (t) => {
-  const cluster = await EtcdCluster.withTopic({ 'broker.heartbeat.interval.ms': '1000' })
+  const cluster = await EtcdCluster.withTopic({
+    'broker.heartbeat.interval.ms': '1000',
+    'replica.fetch.wait.max.ms': '9000',
+  })
   cluster.etcd.kill()
   await cluster.simulation.run(120_000)
   await cluster.write('during')
@@ -156,6 +170,32 @@ t.test('only the inter-broker or the controller listener takes requests for the 
   for (const id of [1, 2]) await cluster.start(id, { listeners: listenersOf(id, 'CONTROLLER') })
   await t.rejects(ask(9092), /the connection was closed/)
   t.equal(await cluster.create('two', 2, 2), ErrorCode.NONE)
+})
+
+t.test('on the shared listener the metadata log is for brokers only', async (t) => {
+  const cluster = new EtcdCluster({
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  })
+  await cluster.start(1)
+  const fetcher = { nodeId: 2, clusterId: null, leaderEpoch: 1, maxBytes: 1000 }
+  const request = fetchRequest(fetcher, { endOffset: 0, epoch: 0 }, -1, 0)
+  const { errorCode, responses } = await (await cluster.connect(1)).request('Fetch', 18, request)
+  t.strictSame([errorCode, responses], [ErrorCode.CLUSTER_AUTHORIZATION_FAILED, []])
+})
+
+t.test('nodes with TLS between them fail over, and their probes cause no warnings', async (t) => {
+  const credentials = new Authority().issue('CN=node', { hosts: NODES.map((id) => `node${id}`) })
+  const cluster = new EtcdCluster({ 'listener.security.protocol.map': 'PLAINTEXT:SSL', ...pemProperties(credentials) })
+  await cluster.startAll()
+  await cluster.simulation.run(11_000)
+  t.strictSame(
+    NODES.flatMap((id) => cluster.logLines(id).filter((line) => !line.includes(' INFO '))),
+    [],
+  )
+  const previous = cluster.controllerId!
+  cluster.node(previous).kill()
+  await cluster.successorOf(previous, 300)
+  await t.resolves(cluster.start(previous))
 })
 
 t.test('DescribeQuorum shows the controller as the leader and the others as observers', async (t) => {

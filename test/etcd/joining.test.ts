@@ -39,6 +39,19 @@ t.test('a single node grows into a cluster, and its directory no longer starts a
   await t.rejects(cluster.start(1, WITHOUT_ETCD), { message })
 })
 
+t.test('a cluster with one controller moves to etcd, the controller first', async (t) => {
+  const cluster = new EtcdCluster()
+  await cluster.start(1, { ...WITHOUT_ETCD, listeners: 'PLAINTEXT://node1:9092,CONTROLLER://node1:9093' })
+  await cluster.start(2, { ...WITHOUT_ETCD, 'process.roles': 'broker', 'controller.quorum.voters': '1@node1:9093' })
+  await cluster.create('t', 1, 2)
+  await cluster.write('first')
+  await cluster.stopAll()
+  await t.rejects(cluster.start(2), /etcd has no cluster .* start a node that has it first/)
+  for (const id of [1, 2]) await cluster.start(id)
+  await cluster.write('second', 2)
+  t.strictSame(await cluster.read(2), ['first', 'second'])
+})
+
 t.test('an import survives a power failure before and after each of its writes', async (t) => {
   for (const [step, isLost] of [
     ['snapshot-parts', false],

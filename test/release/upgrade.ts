@@ -70,8 +70,10 @@ async function importIntoEtcd(release: string): Promise<void> {
   })
   const etcd = await RealEtcd.start()
   try {
+    // A log in etcd has no KRaft voters, which is all that this feature is about.
+    const { 'kraft.version': _, ...features } = written.features
     const check = async (client: Client) => {
-      assertServed(await read(client), written)
+      assertServed(await read(client), { ...written, features })
       await resume(client, sessions)
     }
     await withBroker(CURRENT, data, 'SIGTERM', check, [`milena.etcd.endpoints=${etcd.endpoints}`])

@@ -89,3 +89,14 @@ t.test('a controller that lacks committed records is not followed', async (t) =>
   await t.rejects(respond({ isDiverged: true }), { name: 'MetadataLost' })
   await t.rejects(respond({ snapshot: { endOffset: 1, epoch: 1 } }), { name: 'MetadataLost' })
 })
+
+t.test('after an interruption, a log with another batch at the same offset and epoch is not followed', async (t) => {
+  const { respond, positions } = scripted()
+  const interrupt = () => t.rejects(respond({ batches: [batch(9, 1, 'gap')] }), { name: 'ControllerUnavailable' })
+  await respond({ batches: [batch(0, 1, 'a'), batch(1, 1, 'b')], highWatermark: 2 })
+  await interrupt()
+  t.strictSame((await respond({ batches: [batch(1, 1, 'b')], highWatermark: 2 })).names, ['a', 'b'])
+  await interrupt()
+  await t.rejects(respond({ batches: [batch(1, 1, 'regrown')], highWatermark: 2 }), { name: 'MetadataLost' })
+  t.strictSame(positions, ['0/0', '2/1', '1/1', '2/1', '2/1', '1/1'])
+})
