@@ -31,13 +31,11 @@ t.test('KAFKA-18659, KAFKA-17011: every version of ApiVersions is answered with 
   await world.stop()
 })
 
-/** Served when there is security. */
-const OF_SECURITY = new Set([17, 36, 38, 39, 40, 41])
 /** Requests between the voters of a quorum. */
 const OF_CLUSTERS = new Set([52, 53, 54, 70, 82])
 
 t.test(
-  'what Apache Kafka 4.4.0 advertises on either listener is advertised, but for security and other nodes',
+  'what Apache Kafka 4.4.0 advertises on either listener is advertised, but for the requests between voters',
   async (t) => {
     const listeners = 'PLAINTEXT://broker:9092,CONTROLLER://broker:9093'
     const world = await World.start(t, { ...WITH_TELEMETRY, listeners })
@@ -49,7 +47,7 @@ t.test(
       const connection = await world.simulation.complete(network.connect({ host: 'broker', port }))
       const client = new WireClient(connection, 'test')
       const response = await world.simulation.complete(client.send('ApiVersions', 4, software))
-      const left = listener === 'BROKER' ? OF_SECURITY : new Set([...OF_SECURITY, ...OF_CLUSTERS])
+      const left = listener === 'BROKER' ? new Set<number>() : OF_CLUSTERS
       const expected = advertisedByKafka(listener).filter(({ apiKey }) => !left.has(apiKey))
       t.ok(expected.length > 20)
       t.same(
