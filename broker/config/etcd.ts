@@ -2,7 +2,8 @@
 //
 //   milena.etcd.endpoints=http://HOST:PORT,https://HOST:PORT,…
 
-import { splitList } from './config-row.ts'
+import { type ConfigTable, splitList } from './config-row.ts'
+import { etcdConfigs } from './tables/etcd.ts'
 
 const ENDPOINTS = 'milena.etcd.endpoints'
 const ENDPOINT = /^(https?):\/\/(\[[0-9a-fA-F:.]+\]|[\w.-]+):(\d{1,5})\/?$/
@@ -32,10 +33,12 @@ function parse(url: string): EtcdEndpoint | null {
 /** One line for each etcd property that is wrong or contradicts another. */
 export function* etcdErrors(properties: Texts): Iterable<string> {
   const isSet = (name: string) => (properties[name] ?? '').trim() !== ''
-  const names = Object.keys(properties).filter(isSet)
+  const rows: ConfigTable = etcdConfigs
+  const names = Object.keys(rows).filter(
+    (name) => name !== ENDPOINTS && isSet(name) && properties[name]!.trim() !== rows[name]!.default,
+  )
   if (!usesEtcd(properties)) {
-    const stray = names.find((name) => name.startsWith('milena.etcd.') || name === 'milena.cluster.name')
-    if (stray !== undefined) yield `${stray} is set, but ${ENDPOINTS} names no etcd`
+    if (names.length > 0) yield `${names[0]} is set, but ${ENDPOINTS} names no etcd`
     return
   }
   const urls = entries(properties[ENDPOINTS])

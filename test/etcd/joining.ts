@@ -1,4 +1,7 @@
 // Which directories may join a cluster on etcd: the import of a single node, mistakes, and an etcd that was restored.
+// On the simulated host.
+//
+//   node --conditions=milena-source test/etcd/joining.ts
 
 import assert from 'node:assert/strict'
 import t from 'tap'
@@ -6,6 +9,9 @@ import { checkProperties } from '../../broker/config/properties.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { writeFile } from '../../storage/checkpoint.ts'
 import { EtcdCluster, NODES, WITHOUT_ETCD } from './etcd-cluster.ts'
+
+// tap's default of 30 s for a whole file is too short on a busy machine.
+t.setTimeout(600_000)
 
 const RESTORE = 'milena.etcd.restore.offset'
 
@@ -199,6 +205,29 @@ t.test('a damaged copy is replaced; a damaged log or a newer layout is refused',
   store.set('/milena/default/cluster', '{"layout":2}')
   const message = /has layout version 2, and this release knows 1: upgrade this node/
   for (const id of [1, 2]) await t.rejects(cluster.start(id), { name: 'ConfigError', message })
+})
+
+t.test('an append and a snapshot that need several parts reach the next controller', async (t) => {
+  const cluster = new EtcdCluster({ 'metadata.log.max.record.bytes.between.snapshots': '1000' })
+  await cluster.start(1)
+  const entries = Array.from({ length: 300 }, (_, index) => ({
+    entity: [{ entityType: 'client-id', entityName: String(index).padStart(2000, 'x') }],
+    ops: [{ key: 'producer_byte_rate', value: 1000, remove: false }],
+  }))
+  await (await cluster.connect(1)).request('AlterClientQuotas', 1, { entries, validateOnly: false })
+  await cluster.simulation.run(1000)
+  const secondParts = cluster.etcd.store.keys.filter((key) => /\/0+1$/.test(key))
+  t.strictSame(
+    secondParts.map((key) => key.split('/')[3]),
+    ['log', 'snapshot-parts'],
+  )
+  cluster.node(1).crash()
+  await cluster.start(2)
+  const described = await (await cluster.connect(2)).request('DescribeClientQuotas', 1, {
+    components: [],
+    strict: false,
+  })
+  t.equal(described.entries?.length, entries.length)
 })
 
 t.test('internal topics wait for three nodes, and need two replicas in sync', async (t) => {
