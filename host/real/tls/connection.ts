@@ -80,6 +80,7 @@ export class TlsConnection implements Connection, OutboxOwner {
     if (this.#isPaused) socket.pause()
     socket.on('data', (bytes: Buffer) => {
       if (!this.#isDestroyed) events.onBytes(bytes)
+      free(bytes)
     })
   }
 
@@ -178,4 +179,12 @@ export class TlsConnection implements Connection, OutboxOwner {
     this.#hasEmittedClose = true
     this.#events.onClose(this.#error)
   }
+}
+
+/**
+ * Node allocates a buffer for each TLS record. Left to the garbage collector they add up to fresh pages all the time;
+ * freed at once, the next record reuses the memory.
+ */
+function free({ buffer, length }: Buffer): void {
+  if (buffer instanceof ArrayBuffer && length === buffer.byteLength) buffer.transfer(0)
 }
