@@ -31,6 +31,8 @@ const warning = (message: string): Finding => ({ isError: false, message })
 
 /** `properties`: only what the user has set, without defaults, because a typo is tolerated beside the right key. */
 export function checkProperties(properties: Properties, exists: Exists = () => false): PropertiesReport {
+  const misplaced = misplacedPem(properties)
+  if (misplaced !== null) return { errors: [misplaced], warnings: [] }
   const findings = [
     ...keysAndValues(properties),
     ...directories(properties, exists),
@@ -40,6 +42,18 @@ export function checkProperties(properties: Properties, exists: Exists = () => f
   const lines = (isError: boolean) =>
     findings.filter((one) => one.isError === isError).map(({ message }) => printable(message))
   return { errors: lines(true).slice(0, MAX_ERRORS), warnings: lines(false) }
+}
+
+/** Reported alone, because other findings would quote the lines of a private key as unknown keys or invalid values. */
+function misplacedPem(properties: Properties): string | null {
+  for (const [name, value] of Object.entries(properties)) {
+    if (/^-----(BEGIN|END)/.test(name)) return 'PEM text spans several lines: end each but the last with a backslash'
+    const row = brokerConfigRow(baseOfListener(name) ?? name)
+    if (row !== undefined && row.type !== 'PASSWORD' && value.includes('PRIVATE KEY-----')) {
+      return `${printable(name)} holds a private key; PEM text belongs in ssl.keystore.key`
+    }
+  }
+  return null
 }
 
 /** Shows control characters and invisible ones as \uXXXX, which also keeps a message on one line. */

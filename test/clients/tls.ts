@@ -1,5 +1,5 @@
-// TLS against Java: the stores that keytool writes, the principals that Kafka's classes compute, and a cluster of a
-// Kafka node and a Milena broker with the same TLS properties.
+// TLS against Java: the stores that keytool writes, the principals that Kafka's classes compute, and clusters on
+// real sockets: three Milena nodes, and a Kafka node with a Milena broker that has the same TLS properties.
 //
 //   node --conditions=milena-source test/clients/tls.ts
 
@@ -12,7 +12,7 @@ import { PeerClient } from '../../broker/peers/client.ts'
 import { PeerError } from '../../broker/peers/peer-error.ts'
 import { loadClientOptions } from '../../broker/security/tls/load-options.ts'
 import { underPrefix } from '../../broker/security/tls/settings.ts'
-import type { Connection, NetworkError } from '../../host/network.ts'
+import type { Address, Connection, NetworkError } from '../../host/network.ts'
 import { realHost } from '../../host/real/host.ts'
 import { MAX_HANDSHAKES } from '../../host/real/tls/handshakes.ts'
 import { HANDSHAKE_FAILED } from '../../host/tls.ts'
@@ -106,58 +106,68 @@ async function untilAccepted(what: string, send: () => Promise<number | undefine
   assert.fail(`${what}: ${last}`)
 }
 
-async function checkCluster(): Promise<void> {
-  const [port = 0, controllerPort = 0] = await freePorts(2)
-  const common = {
-    ...storeProperties('node.jks', 'trust-new.p12'),
-    'listener.security.protocol.map': 'SSL:SSL,CONTROLLER:SSL',
-    'inter.broker.listener.name': 'SSL',
-    'controller.quorum.bootstrap.servers': `127.0.0.1:${controllerPort}`,
-    'min.insync.replicas': '2',
-    // Each node is allowed only what it does under the name that the other one gives its certificate.
-    'ssl.principal.mapping.rules': 'RULE:^CN=(.*)$/$1/U',
-    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-    'super.users': 'User:NODE',
+const clusterProperties = (controllerPort: number, nodeCount: number) => ({
+  ...storeProperties('node.jks', 'trust-node.jks'),
+  'listener.security.protocol.map': 'SSL:SSL,CONTROLLER:SSL',
+  'inter.broker.listener.name': 'SSL',
+  'controller.quorum.bootstrap.servers': `127.0.0.1:${controllerPort}`,
+  'min.insync.replicas': String(nodeCount),
+  // A node may join and fetch only under the name that these rules give its certificate.
+  'ssl.principal.mapping.rules': 'RULE:^CN=(.*)$/$1/U',
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'super.users': 'User:NODE',
+})
+
+function startBroker(id: number, properties: Record<string, string>): Promise<Broker> {
+  const own = { 'node.id': id, 'process.roles': 'broker', listeners: 'SSL://127.0.0.1:0' }
+  return Broker.start({ properties: { ...own, ...properties }, signal: AbortSignal.timeout(WAIT_MS) })
+}
+
+/** Each node leads a partition, and accepts a batch only when all others have fetched it. Node ids count from 1. */
+async function checkReplication(addresses: readonly Address[]): Promise<void> {
+  const options = await loadClientOptions(host, underPrefix(storeProperties('node.jks', 'trust-node.jks'), ''))
+  const clients = addresses.map((address) => new PeerClient(host, address, 'tls', { tls: () => options }))
+  const last = clients.at(-1)!
+  // Replicas on a fenced broker would start outside the ISR.
+  const countMissing = async () => clients.length - (await last.send('Metadata', { topics: [] })).brokers.length
+  await untilAccepted('all brokers', countMissing)
+  const assignments = clients.map((_, partitionIndex) => ({
+    partitionIndex,
+    brokerIds: clients.map((_, rank) => ((partitionIndex + rank) % clients.length) + 1),
+  }))
+  const topics = [{ name: 'orders', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }]
+  assert.equal((await last.send('CreateTopics', { topics, timeoutMs: WAIT_MS })).topics[0]?.errorCode, 0)
+  for (const [index, client] of clients.entries()) {
+    const records = buildBatch({ timestamp: Date.now(), records: [{ key: null, value: Buffer.alloc(500_000) }] })
+    const topicData = [{ name: 'orders', partitionData: [{ index, records }] }]
+    await untilAccepted(`acks=all on node ${index + 1}`, async () => {
+      const { responses } = await client.send('Produce', { acks: -1, timeoutMs: 20_000, topicData }, { maxVersion: 12 })
+      return responses[0]?.partitionResponses[0]?.errorCode
+    })
   }
+  for (const client of clients) client.close()
+}
+
+async function checkOwnCluster(): Promise<void> {
+  const [controllerPort = 0] = await freePorts(1)
+  const properties = clusterProperties(controllerPort, 3)
+  const listeners = `SSL://127.0.0.1:0,CONTROLLER://127.0.0.1:${controllerPort}`
+  await using first = await startBroker(1, { ...properties, 'process.roles': 'broker,controller', listeners })
+  await using second = await startBroker(2, properties)
+  await using third = await startBroker(3, properties)
+  await checkReplication([first, second, third].map((broker) => broker.listeners[0]!.address))
+}
+
+async function checkMixedCluster(): Promise<void> {
+  const [port = 0, controllerPort = 0] = await freePorts(2)
+  const properties = clusterProperties(controllerPort, 2)
   const listeners = `SSL://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort}`
-  const settings = Object.entries({ ...common, listeners, 'advertised.listeners': listeners })
-  const kafka = await startKafka(
-    root,
-    port,
-    controllerPort,
-    settings.map((entry) => entry.join('=')),
-    toolJvm,
-  )
-  const own = { 'node.id': 2, 'process.roles': 'broker', listeners: 'SSL://127.0.0.1:0' }
+  const settings = Object.entries({ ...properties, listeners, 'advertised.listeners': listeners })
+  const lines = settings.map((entry) => entry.join('='))
+  const kafka = await startKafka(root, port, controllerPort, lines, toolJvm)
   try {
-    await using broker = await Broker.start({ properties: { ...common, ...own }, signal: AbortSignal.timeout(WAIT_MS) })
-    const options = await loadClientOptions(host, underPrefix(common, ''))
-    const addresses = [{ host: '127.0.0.1', port }, broker.listeners[0]!.address]
-    const clients = addresses.map((address) => new PeerClient(host, address, 'tls', { tls: () => options }))
-    // Replicas on a fenced broker would start outside the ISR.
-    await untilAccepted(
-      'both brokers',
-      async () => (await clients[1]!.send('Metadata', { topics: [] })).brokers.length - 2,
-    )
-    const assignments = [
-      [1, 2],
-      [2, 1],
-    ].map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }))
-    const topics = [{ name: 'orders', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }]
-    assert.equal((await clients[1]!.send('CreateTopics', { topics, timeoutMs: WAIT_MS })).topics[0]?.errorCode, 0)
-    for (const [index, client] of clients.entries()) {
-      const records = buildBatch({ timestamp: Date.now(), records: [{ key: null, value: Buffer.alloc(500_000) }] })
-      const request = {
-        acks: -1,
-        timeoutMs: 20_000,
-        topicData: [{ name: 'orders', partitionData: [{ index, records }] }],
-      }
-      await untilAccepted(`acks=all on node ${index + 1}`, async () => {
-        const { responses } = await client.send('Produce', request, { maxVersion: 12 })
-        return responses[0]?.partitionResponses[0]?.errorCode
-      })
-    }
-    for (const client of clients) client.close()
+    await using broker = await startBroker(2, properties)
+    await checkReplication([{ host: '127.0.0.1', port }, broker.listeners[0]!.address])
   } finally {
     kafka.kill('SIGKILL')
     await kafka.exited()
@@ -213,7 +223,8 @@ try {
   await makeStores()
   await limits
   await checkStores()
-  await report.check("a broker joins Kafka's controller, and replicates to and from Kafka", checkCluster)
+  await report.check('three nodes replicate over TLS', checkOwnCluster)
+  await report.check("a broker joins Kafka's controller, and replicates to and from Kafka", checkMixedCluster)
 } finally {
   hold?.cancel()
   rmSync(root, { recursive: true, force: true })

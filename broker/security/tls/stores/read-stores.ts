@@ -4,6 +4,7 @@
 import { type ConfigFileHost, readConfigFile } from '../../../../host/config-file.ts'
 import { DiskError } from '../../../../host/disk.ts'
 import type { TlsIdentity } from '../../../../host/tls.ts'
+import { subjectOf } from '../distinguished-name.ts'
 import { choiceOf, TlsConfigError, type TlsSettings } from '../settings.ts'
 import { type KeyEntry, StoreError, type StoreFormat } from './format.ts'
 import { jks } from './jks.ts'
@@ -64,6 +65,10 @@ export function identitiesOf(store: Store, settings: TlsSettings): TlsIdentity[]
 function identityOf({ key, chain }: KeyEntry): TlsIdentity {
   if (chain[0] === undefined) throw new StoreError('it has no certificate for its private key')
   if (!chain[0].checkPrivateKey(key)) throw new StoreError('its first certificate does not belong to its private key')
+  // OpenSSL accepts certificates whose subject or dates the checks of a renewal could not read.
+  const { raw, validFromDate, validToDate } = chain[0]
+  subjectOf(raw)
+  if (Number.isNaN(validToDate.getTime() - validFromDate.getTime())) throw new StoreError('its certificate is damaged')
   return { key: String(key.export({ format: 'pem', type: 'pkcs8' })), chain: chain.map(String) }
 }
 

@@ -2,6 +2,7 @@
 
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import t from 'tap'
+import { checkProperties } from '../../../../broker/config/properties.ts'
 import { MalformedCertificate, subjectOf } from '../../../../broker/security/tls/distinguished-name.ts'
 import { readOptions } from '../../../../broker/security/tls/load-options.ts'
 import { parsePrincipalRules } from '../../../../broker/security/tls/principal-rules.ts'
@@ -83,6 +84,21 @@ t.test('a mistake is one line that names its property and no secret', async (t) 
     const error = t.throws(run, { constructor: TlsConfigError, message })
     t.notMatch(Object(error).message, new RegExp(`${SECRET}|PRIVATE|\n`))
   }
+})
+
+t.test('a private key in the wrong place is not quoted', async (t) => {
+  const [first = '', ...lines] = own.key.trim().split('\n')
+  const unjoined = {
+    'ssl.keystore.key': first,
+    ...Object.fromEntries(lines.map((line) => [line.split(/[ =]/)[0], ''])),
+  }
+  t.strictSame(checkProperties(unjoined), {
+    errors: ['PEM text spans several lines: end each but the last with a backslash'],
+    warnings: [],
+  })
+  t.strictSame(checkProperties({ 'ssl.keystore.location': own.key }).errors, [
+    'ssl.keystore.location holds a private key; PEM text belongs in ssl.keystore.key',
+  ])
 })
 
 t.test('versions follow ssl.enabled.protocols and the cipher suites', async (t) => {
