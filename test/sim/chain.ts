@@ -172,6 +172,7 @@ export class LastingChain extends LastingClient {
       ...{ forgottenTopicsData: [], rackId: '', topics: [{ topic: INPUT, partitions }] },
     })
     const result = response.responses[0]?.partitions[0]
+    if (this.isInCluster && result?.errorCode === ErrorCode.CORRUPT_MESSAGE) throw new Setback('a repair is pending')
     this.#check('Fetch', result?.errorCode)
     const read = fetchedRecords(result?.records).filter((record) => record.offset >= offset)
     return read.map(({ value }) => Buffer.from(value ?? []).toString())

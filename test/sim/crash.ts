@@ -4,12 +4,13 @@
 //   node --conditions=milena-source test/sim/crash.ts --seeds 500 --from 1001
 //   node --conditions=milena-source test/sim/crash.ts --seed 42                one again, with what the broker logged
 //   … --kind log | compaction | broker | txn | …                               only one of `kinds`
+//   … --only share,rot,blackout                  only these workloads and faults of the cluster campaign
 //   … --verbose                                  a line for each seed that passes, too
 //   … --faults all                               writes fail on any file of a broker, not on the logs of topics alone
 
 import { parseArgs } from 'node:util'
 import { runBrokerCrash } from './broker-crash.ts'
-import { runCampaign } from './cluster/campaign.ts'
+import { onlyRows, runCampaign } from './cluster/campaign.ts'
 import { runCompactionCrash } from './compaction-crash.ts'
 import { runLogCrash } from './log-crash.ts'
 import { runTransactionCrash } from './transaction-crash.ts'
@@ -20,6 +21,7 @@ const { values } = parseArgs({
     from: { type: 'string', default: '1' },
     seed: { type: 'string' },
     kind: { type: 'string' },
+    only: { type: 'string' },
     verbose: { type: 'boolean', default: false },
     faults: { type: 'string', default: 'logs' },
   },
@@ -31,12 +33,13 @@ const maxShown = 5
 const print = (line: string) => process.stdout.write(`${line}\n`)
 type Run = (seed: number, onLog?: (line: string) => void) => Promise<object>
 const faults = values.faults === 'all' ? 'all' : 'logs'
+const clusterRows = onlyRows(values.only?.split(',') ?? [])
 const kinds: Record<string, Run> = {
   log: runLogCrash,
   compaction: runCompactionCrash,
   broker: (seed, onLog) => runBrokerCrash(seed, onLog, faults),
   txn: runTransactionCrash,
-  cluster: (seed, onLog) => runCampaign(seed, { onLog }),
+  cluster: (seed, onLog) => runCampaign(seed, { onLog, ...clusterRows }),
 }
 const first = Number(values.seed ?? values.from)
 const seedCount = values.seed === undefined ? Number(values.seeds) : 1

@@ -4,7 +4,7 @@
 import { strict as assert } from 'node:assert'
 import type { Broker } from '../../broker/broker.ts'
 import type { Disk } from '../../host/disk.ts'
-import type { Host } from '../../host/host.ts'
+import type { Host, LogFields } from '../../host/host.ts'
 import { logLine } from '../../host/logging/log-line.ts'
 import type { Address } from '../../host/network.ts'
 import type { LogEvent } from '../../host/simulated/logger.ts'
@@ -25,7 +25,7 @@ interface LogEntry {
   readonly event: LogEvent
 }
 
-const NO_SPACE = /no space left|the disk is full/
+const NO_SPACE = /no space left|the (disk|database) is full/
 /** The dead letter topic has been unavailable for a while, which faults can cause. */
 const DEAD_LETTER_REFUSED = /dead letters cannot be written.*(STORAGE_ERROR|NOT_LEADER|NOT_ENOUGH_REPLICAS|TIMED_OUT)/
 
@@ -33,6 +33,7 @@ export class FaultyCluster extends SimulatedCluster {
   readonly #states = new Map<number, 'starting' | 'running' | 'stopping' | 'down'>()
   readonly #failures: unknown[] = []
   readonly #log: LogEntry[] = []
+  readonly #expectedErrors = new Map<number, RegExp>()
 
   get nodeIds(): number[] {
     return [...this.#states.keys()]
@@ -134,9 +135,14 @@ export class FaultyCluster extends SimulatedCluster {
     if (this.#failures.length > 0) throw this.#failures[0]
   }
 
-  note(event: string): void {
+  note(event: string, fields: LogFields = {}): void {
     const timeMs = this.simulation.nowMs
-    this.#log.push({ source: 'simulation', event: { timeMs, level: 'info', message: event, fields: {} } })
+    this.#log.push({ source: 'simulation', event: { timeMs, level: 'info', message: event, fields } })
+  }
+
+  /** From now on a fault explains these errors in the log of this node. */
+  expectErrors(id: number, pattern: RegExp): void {
+    this.#expectedErrors.set(id, pattern)
   }
 
   countLogged(message: string): number {
@@ -154,7 +160,7 @@ export class FaultyCluster extends SimulatedCluster {
     this.#log.push(entry)
     if (event.level !== 'error' && !event.message.startsWith('log truncated below its high watermark')) return
     const line = lineOf(entry)
-    if (NO_SPACE.test(line) || DEAD_LETTER_REFUSED.test(line)) return
+    if (NO_SPACE.test(line) || DEAD_LETTER_REFUSED.test(line) || this.#expectedErrors.get(id)?.test(line)) return
     this.#fail(new assert.AssertionError({ message: `a broker logs: ${line}` }))
   }
 

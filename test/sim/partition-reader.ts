@@ -48,7 +48,8 @@ export abstract class PartitionReader extends LastingClient {
       if (fetched === undefined) return this.reconnect(client)
       if (fetched.errorCode !== ErrorCode.NONE) {
         const what = `${this.name}: fetch at ${this.nextOffset} answers ${fetched.errorCode}`
-        assert.ok(isRetriable(fetched.errorCode), what)
+        const awaitsRepair = this.isInCluster && fetched.errorCode === ErrorCode.CORRUPT_MESSAGE
+        assert.ok(isRetriable(fetched.errorCode) || awaitsRepair, what)
         return this.later(() => this.#fetch(client))
       }
       // After a change of leader, the high watermark of a replica may lag behind what another one has served.

@@ -26,12 +26,11 @@ async function firstFailure({ mutation, isBroken, firstSeed, lastSeed }: Search)
       return { ...loaded, source: mutate(Buffer.from(loaded.source as Uint8Array).toString(), mutation) }
     },
   })
-  const { FAULTS, runCampaign, WORKLOADS } = await import('./campaign.ts')
-  const workloads = Object.fromEntries(mutation.workloads.map((name) => [name, WORKLOADS[name]!]))
-  const faults = Object.fromEntries(mutation.faults.map((name) => [name, FAULTS[name]!]))
+  const { onlyRows, runCampaign } = await import('./campaign.ts')
+  const rows = onlyRows([...mutation.workloads, ...mutation.faults])
   for (let seed = firstSeed; seed <= lastSeed; seed++) {
     try {
-      await runCampaign(seed, { workloads, faults })
+      await runCampaign(seed, rows)
     } catch (error) {
       return { seed, message: String(error).split('\n')[0]! }
     }

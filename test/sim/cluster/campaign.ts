@@ -14,6 +14,7 @@ import { startOffsets } from './offsets.ts'
 import { BurstPace } from './pace.ts'
 import { startRecords, startTrimmedRecords } from './records.ts'
 import { type CommittedLogs, ReplicaAudit } from './replica-audit.ts'
+import { BIT_FLIPPED, rot } from './rot.ts'
 import { startShareGroup } from './share.ts'
 import { startTransactions } from './transactions.ts'
 import type { StartWorkload, Workload } from './workload.ts'
@@ -43,6 +44,7 @@ export const FAULTS: Choices<faults.Fault> = {
   fullDisk: [2, faults.fullDisk],
   slowDisk: [2, faults.slowDisk],
   wipe: [1, faults.wipe],
+  rot: [2, rot],
   reassignment: [2, faults.reassignment],
   preferredElection: [1, faults.preferredElection],
 }
@@ -56,13 +58,26 @@ const FAULTS_WITH_ETCD: Choices<faults.Fault> = {
 }
 
 export interface CampaignOptions {
-  readonly homes?: Choices<number>
-  readonly workloads?: Choices<StartWorkload>
-  readonly faults?: Choices<faults.Fault>
+  readonly homes?: Choices<number> | undefined
+  readonly workloads?: Choices<StartWorkload> | undefined
+  readonly faults?: Choices<faults.Fault> | undefined
   /** Broker properties that override the campaign's own. */
   readonly properties?: Readonly<Record<string, string>>
   /** Gets the log of all nodes and the injected faults if the run fails. */
   readonly onLog?: ((line: string) => void) | undefined
+}
+
+/** Narrows each table of which a row is named. */
+export function onlyRows(names: readonly string[]): CampaignOptions {
+  const unknown = names.filter((name) => !(name in HOMES || name in WORKLOADS || name in FAULTS_WITH_ETCD))
+  if (unknown.length > 0) throw new Error(`the campaign has no home, workload or fault named ${unknown}`)
+  const narrowed = <T>(choices: Choices<T>) => {
+    const rows = Object.entries(choices).filter(([name]) => names.includes(name))
+    return rows.length > 0 ? Object.fromEntries(rows) : undefined
+  }
+  const needsEtcd = names.some((name) => name in FAULTS_WITH_ETCD && !(name in FAULTS))
+  const homes = narrowed(HOMES) ?? (needsEtcd ? { threeEtcds: HOMES['threeEtcds']! } : undefined)
+  return { homes, workloads: narrowed(WORKLOADS), faults: narrowed(FAULTS_WITH_ETCD) }
 }
 
 const SESSION_TIMEOUT_MS = 1000
@@ -98,7 +113,8 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
       })
       const logs = await retry(cluster, async () => (await whyNotInSync(cluster)) ?? readAll(cluster, audit))
       const truncations = cluster.countLogged("log truncated to match the leader's")
-      return { [home]: 1, ...injected, truncations, ...workload.verify(logs), events: simulation.eventCount }
+      const bitFlips = cluster.countLogged(BIT_FLIPPED)
+      return { [home]: 1, ...injected, bitFlips, truncations, ...workload.verify(logs), events: simulation.eventCount }
     } finally {
       // What a client has found says more than the timeout that it causes.
       workload.check()
@@ -120,7 +136,7 @@ function brokerProperties(random: SeededRandom): Record<string, string> {
     'replica.lag.time.max.ms': random.pick(['700', '700', '2000']),
     'replica.socket.timeout.ms': random.pick(['1000', '5000']),
     'replica.fetch.max.bytes': random.pick(['1', '1048576', '1048576']),
-    'replica.high.watermark.checkpoint.interval.ms': random.pick(['700', '5000']),
+    'replica.high.watermark.checkpoint.interval.ms': random.pick(['300', '700', '5000']),
     'log.flush.offset.checkpoint.interval.ms': random.pick(['900', '60000']),
     'log.message.timestamp.after.max.ms': String(3 * faults.MAX_CLOCK_SKEW_MS),
     // Replicas are compared byte for byte, and each would compact at a time of its own.
