@@ -231,6 +231,7 @@ export class ReplicaMove implements LogListener {
     this.#isOver = true
     this.#source.deleteLog(log)
     this.#source.syncDeletions()
+    this.#source.cancelJournalEntries(log)
     partition.replaceLog(moved)
     const from = this.#source.path
     this.#host.logger.info('a log has moved', {

@@ -9,8 +9,7 @@ export class CheckpointWriter {
   readonly #state: DirectoryState
   readonly #syncNewLogs: () => Promise<DiskError | null>
   #isLogStartScheduled = false
-  /** The write of the recovery points that the truncations of this event-loop turn share. */
-  #lowering: Promise<unknown> | null = null
+  readonly #scheduled = new Map<DirectoryCheckpoint, Promise<DiskError | null>>()
 
   /** `syncNewLogs` makes the directories of new logs durable: a checkpoint line without a directory is dropped. */
   constructor(state: DirectoryState, syncNewLogs: () => Promise<DiskError | null>) {
@@ -59,23 +58,47 @@ export class CheckpointWriter {
 
   /** See DirectoryListener. A failure is reported, and does not stop the truncation, which may free a full disk. */
   lowerRecoveryPoint(topic: string, partition: number, offset: number): IoWait | null {
-    const { checkpoints, environment } = this.#state
-    if (!checkpoints.recoveryPoints.mayExceed(topic, partition, offset)) return null
+    const { recoveryPoints } = this.#state.checkpoints
+    return recoveryPoints.mayExceed(topic, partition, offset) ? this.#writeOf(recoveryPoints) : null
+  }
+
+  /** As `lowerRecoveryPoint`. */
+  lowerHighWatermark(): IoWait {
+    return this.#writeOf(this.#state.checkpoints.highWatermarks)
+  }
+
+  /** A partition that returns after a crash would take the lines of its deleted log for proof of lost records. */
+  dropDeletedEndOffsets(): void {
+    const { recoveryPoints, highWatermarks } = this.#state.checkpoints
+    for (const checkpoint of [recoveryPoints, highWatermarks]) void this.#persistAfterTurn(checkpoint)
+  }
+
+  persistRecoveryPoints(): Promise<DiskError | null> {
+    return this.#persist(this.#state.checkpoints.recoveryPoints)
+  }
+
+  #writeOf(checkpoint: DirectoryCheckpoint): IoWait {
     return {
-      inLoop: () => void this.write(checkpoints.recoveryPoints),
-      inPool: (done) => {
-        this.#lowering ??= new Promise<void>((resolve) => environment.host.timers.endOfTurn(resolve)).then(() => {
-          this.#lowering = null
-          return this.persistRecoveryPoints()
-        })
-        void this.#lowering.then(() => done(null))
-      },
+      inLoop: () => void this.write(checkpoint),
+      inPool: (done) => void this.#persistAfterTurn(checkpoint).then(() => done(null)),
     }
   }
 
-  async persistRecoveryPoints(): Promise<DiskError | null> {
+  /** One write covers all calls of an event-loop turn. */
+  #persistAfterTurn(checkpoint: DirectoryCheckpoint): Promise<DiskError | null> {
+    const { timers } = this.#state.environment.host
+    let persisted = this.#scheduled.get(checkpoint)
+    persisted ??= new Promise<void>((resolve) => timers.endOfTurn(resolve)).then(() => {
+      this.#scheduled.delete(checkpoint)
+      return this.#persist(checkpoint)
+    })
+    this.#scheduled.set(checkpoint, persisted)
+    return persisted
+  }
+
+  async #persist(checkpoint: DirectoryCheckpoint): Promise<DiskError | null> {
     const state = this.#state
-    const error = await state.checkpoints.recoveryPoints.persist(state.logs())
+    const error = await checkpoint.persist(state.logs())
     if (error !== null) state.reportFailure('checkpoint', error)
     return error
   }

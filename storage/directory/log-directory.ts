@@ -180,6 +180,7 @@ export class LogDirectory {
    */
   deleteLog(log: Log, mayReturn = false): void {
     this.#directories.delete(log, mayReturn)
+    if (mayReturn) this.#checkpointWriter.dropDeletedEndOffsets()
   }
 
   /** For a deleted log that had to stay complete until its deletion was durable, and whose partition may return. */

@@ -38,6 +38,7 @@ export class LogOpener {
     this.#listener = {
       onRecordsDeleted: () => checkpointWriter.scheduleLogStartOffsets(),
       lowerRecoveryPoint: (topic, partition, offset) => checkpointWriter.lowerRecoveryPoint(topic, partition, offset),
+      lowerHighWatermark: () => checkpointWriter.lowerHighWatermark(),
       onDiskFailed: (error) => state.goOffline(error),
     }
   }
@@ -79,7 +80,9 @@ export class LogOpener {
     }
     partitions.set(name, log)
     journal.opened(topicId, partition)
-    this.#noteLoss(name, log, Math.max(checkpointed.recoveryPoint ?? 0, checkpointed.lostEndOffset ?? 0))
+    // Another replica has fsynced everything below such a high watermark, and can lead in place of this one.
+    const replicated = config.flushOnAcksAll && config.minInsyncReplicas > 1 ? (checkpointed.highWatermark ?? 0) : 0
+    this.#noteLoss(name, log, Math.max(checkpointed.recoveryPoint ?? 0, checkpointed.lostEndOffset ?? 0, replicated))
     this.#isRecoveryPointAhead ||= log.logEndOffset < (checkpointed.recoveryPoint ?? 0)
     if (log.durableEndOffset < log.logEndOffset) this.#recovering.push(log)
     return log

@@ -46,6 +46,8 @@ export interface DirectoryListener {
   onRecordsDeleted(): void
   /** The write that brings the log's checkpointed recovery point down to `offset`; null if it is not above. */
   lowerRecoveryPoint(topic: string, partition: number, offset: number): IoWait | null
+  /** The write that checkpoints the high watermark of a log whose truncation is about to lower it. */
+  lowerHighWatermark(): IoWait
   /** A write or fsync failed, and not for lack of space: the other logs on that disk are in doubt too. */
   onDiskFailed(error: DiskError): void
 }

@@ -30,8 +30,9 @@ function* truncating(log: LogState, fromOffset: number, removal: Coroutine): Cor
   const { local } = log
   local.sync.truncatingFrom = fromOffset
   try {
-    // A recovery point beyond the log's end would make the next start report lost records.
+    // A checkpoint beyond the log's end would make the next start report lost records.
     yield* lowerRecoveryPoint(log)
+    if (fromOffset < log.range.highWatermark && log.directoryListener) yield log.directoryListener.lowerHighWatermark()
     yield* local.sync.cancelJournalEntries(fromOffset)
     yield* removal
   } finally {

@@ -203,6 +203,11 @@ export class Log {
     return this.#local.sync.recoveryPoint
   }
 
+  /** The offset for the high watermark checkpoint, which must not be above what a truncation in progress leaves. */
+  get highWatermarkToCheckpoint(): number {
+    return Math.min(this.highWatermark, this.#local.sync.truncatingFrom)
+  }
+
   /** The directory fsyncs of a new log, whose directory is durable only in the journal. */
   get directoryEntries(): Pick<
     LocalLog['sync'],

@@ -129,6 +129,20 @@ for (const [what, lose] of Object.entries(LOSSES)) {
   })
 }
 
+await t.test('after a blackout the last leader is not elected if its last committed batch has rotted', async (t) => {
+  const properties = { 'replica.high.watermark.checkpoint.interval.ms': '300', 'milena.journal.size': '0' }
+  const cluster = await filled({ 'min.insync.replicas': '2' }, properties)
+  cluster.takeDown(3, 'kill')
+  await cluster.until(({ isr }) => isr.length === 1)
+  cluster.takeDown(2, 'crash')
+  await cluster.startAll([3])
+  damage(cluster, 2, 'value 8')
+  await cluster.startAll()
+  await cluster.until(({ isr }) => isr.length === 2)
+  await cluster.simulation.run(1000)
+  for (const id of [2, 3]) t.strictSame(await cluster.valuesAt(id), VALUES)
+})
+
 await t.test('a broker whose only disk fails gives up its leaderships', async (t) => {
   const cluster = await filled()
   cluster.node(2).disk.fault = (operation) => (operation === 'sync' ? 'failed' : null)
