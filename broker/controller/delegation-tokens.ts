@@ -68,7 +68,7 @@ export function expireDelegationToken(state: ControllerState, request: RequestOf
   if (typeof token === 'number') return unchanged(token)
   if (!mayRenew(token, state.principal)) return unchanged(ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH)
   if (request.expiryTimePeriodMs < 0n) {
-    const response = { errorCode: ErrorCode.NONE, expiryTimestampMs: request.expiryTimePeriodMs, throttleTimeMs: 0 }
+    const response = { errorCode: ErrorCode.NONE, expiryTimestampMs: BigInt(state.now), throttleTimeMs: 0 }
     return { records: [removal(state, token)], response }
   }
   if (hasExpired(token, state.now)) return unchanged(ErrorCode.DELEGATION_TOKEN_EXPIRED)
