@@ -73,13 +73,26 @@ export class AuditLog implements Audit {
     const { api, operation, resourceType, resourceName, reason, acl } = denial
     const source = { event: 'denial', principal: caller.principal, clientHost: caller.clientHost }
     const key = `${api} ${operation} ${resourceType} ${resourceName.slice(0, MAX_KEY_LENGTH)}`
-    const what = { api, action: operation, resourceType, resourceName, reason, acl: acl && describeAcl(acl) }
-    this.#repeats.add(source, key, { ...callerFields(caller), ...what })
+    this.#repeats.add(source, key, () => ({
+      ...callerFields(caller),
+      api,
+      action: operation,
+      resourceType,
+      resourceName,
+      reason,
+      acl: acl && describeAcl(acl),
+    }))
   }
 
   loginFailed({ user, clientHost, clientPort, listener, mechanism, reason }: FailedLogin): void {
     const key = `${listener} ${mechanism} ${user?.slice(0, MAX_KEY_LENGTH)}`
-    this.#repeats.add({ event: 'login-failure', clientHost }, key, { clientPort, listener, mechanism, user, reason })
+    this.#repeats.add({ event: 'login-failure', clientHost }, key, () => ({
+      clientPort,
+      listener,
+      mechanism,
+      user,
+      reason,
+    }))
   }
 
   /** Starts to write to the topic. Returns the shutdown hook, which has to run while the replicas still work. */

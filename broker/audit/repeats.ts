@@ -28,14 +28,14 @@ export class Repeats {
   }
 
   /** `source` says who caused the event, and is all that is kept of it when there are too many different ones. */
-  add(source: { readonly event: string; readonly [field: string]: unknown }, key: string, details: object): void {
+  add(source: { readonly event: string; readonly [field: string]: unknown }, key: string, details: () => object): void {
     this.#timer ??= this.#timers.after(WINDOW_MS, () => this.flush())
     const sourceKey = JSON.stringify(source)
     const known = this.#events.get(sourceKey + key)
     const ofSource = this.#countBySource.get(sourceKey) ?? 0
     if (known !== undefined) known.count++
     else if (this.#events.size < MAX_DISTINCT && ofSource < MAX_DISTINCT_PER_SOURCE) {
-      const fields = { ...source, ...details }
+      const fields = { ...source, ...details() }
       this.#events.set(sourceKey + key, { fields, count: 0 })
       this.#countBySource.set(sourceKey, ofSource + 1)
       this.#write({ ...fields, count: 1 })

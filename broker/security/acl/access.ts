@@ -5,7 +5,7 @@
 import type { Audit, Caller } from '../../audit/audit.ts'
 import { owningGroup } from '../../coordinator/share/subscribers.ts'
 import { CLUSTER_NAME, OPERATION, type Operation, type ResourceType } from '../../metadata/acl.ts'
-import type { MetadataImage } from '../../metadata/image.ts'
+import { collisionKey, type MetadataImage } from '../../metadata/image.ts'
 import { CATALOG_TOPIC, isReservedTopic } from '../../metadata/internal-topics.ts'
 import type { AccessDecision, Authorizer } from './authorizer.ts'
 
@@ -78,7 +78,7 @@ export class Access {
 
   /** Create on the cluster covers every topic that is not reserved. */
   checkTopicCreation(name: string): boolean {
-    return (!isReservedTopic(name) && this.allowsCluster('create')) || this.check('create', 'topic', name)
+    return (!isReservedOperation('create', name) && this.allowsCluster('create')) || this.check('create', 'topic', name)
   }
 
   checkIdempotentWrite(): boolean {
@@ -107,6 +107,8 @@ export class Access {
 
 /** Only brokers change a reserved topic. Reading the audit log is left to the ACLs; no client reads the catalog. */
 function isReservedOperation(operation: Operation, topic: string): boolean {
+  // A topic such as __milena.audit would collide with the reserved one, and prevent its creation.
+  if (operation === 'create') return isReservedTopic(collisionKey(topic))
   if (!isReservedTopic(topic) || operation === 'describe' || operation === 'describeConfigs') return false
   return operation !== 'read' || topic === CATALOG_TOPIC
 }

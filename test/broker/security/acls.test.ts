@@ -10,6 +10,7 @@ import { PERMISSION } from '../../../broker/metadata/acl.ts'
 import { matchesHost } from '../../../broker/metadata/acl-hosts.ts'
 import { MetadataDelta } from '../../../broker/metadata/delta.ts'
 import { MetadataImage, RESOURCE } from '../../../broker/metadata/image.ts'
+import { METADATA_TOPIC_ID } from '../../../broker/metadata/internal-topics.ts'
 import { pause } from '../../../broker/metadata/pause.ts'
 import { newRecord } from '../../../broker/metadata/records.ts'
 import { Access } from '../../../broker/security/acl/access.ts'
@@ -211,4 +212,25 @@ t.test('the controller checks the forwarded principal, even for a broker that ha
   await t.rejects((await logIn(await cluster.connect(2), 'alice')).createTopic('hers'), /hers: 29/)
   await (await logIn(await cluster.connect(2), 'admin')).createTopic('his')
   for (const id of [2, 1]) await cluster.stop(id)
+})
+
+t.test('on etcd, controller requests on the shared listener need ClusterAction, also after a cold start', async (t) => {
+  const cluster = new SimulatedCluster(SECURED, undefined, { etcdMembers: 1 })
+  const startAll = () => cluster.simulation.complete(Promise.all([1, 2].map((id) => cluster.launch(id))))
+  await startAll()
+  await grant(await logIn(await cluster.connect(1), 'admin'), allow('all', 'topic', '*'))
+  for (const id of [1, 2]) cluster.node(id).crash()
+  const brokers = await startAll()
+  const alice = await logIn(await cluster.connect(cluster.controllerId!), 'alice')
+  await alice.createTopic('hers')
+  const bytes = new Uint8Array(4)
+  const partitions = [{ partition: 0, fetchOffset: 0n, partitionMaxBytes: 1000 }]
+  const topics = [{ topicId: METADATA_TOPIC_ID, partitions }]
+  const responses = [
+    await alice.request('Envelope', 0, { requestData: bytes, requestPrincipal: null, clientHostAddress: bytes }),
+    await alice.request('AllocateProducerIds', 0, { brokerId: 1 }),
+    await alice.request('Fetch', 13, { maxWaitMs: 0, minBytes: 0, isolationLevel: 0, topics }),
+  ]
+  for (const { errorCode } of responses) t.equal(errorCode, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+  for (const broker of brokers) await cluster.simulation.complete(broker.stop())
 })

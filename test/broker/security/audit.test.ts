@@ -2,6 +2,7 @@ import { Readable } from 'node:stream'
 import t, { type Test } from 'tap'
 import { formatRecord, parseRecord } from '../../../broker/audit/record.ts'
 import { WINDOW_MS } from '../../../broker/audit/repeats.ts'
+import { SPOOL_FILE } from '../../../broker/audit/spool.ts'
 import { verifyAuditLog } from '../../../broker/audit/verify.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
 import { AUDIT_TOPIC, CATALOG_TOPIC } from '../../../broker/metadata/internal-topics.ts'
@@ -150,7 +151,7 @@ for (const [who, properties] of Object.entries({ 'a super user': SECURED, 'a cli
       const text = JSON.stringify(response, (_key, value) => (typeof value === 'bigint' ? 0 : value))
       t.match(text, new RegExp(`rrorCode":${DENIED}\\b`), `request ${index}`)
     }
-    await t.rejects(client.createTopic(CATALOG_TOPIC), /: 29/)
+    for (const reserved of [CATALOG_TOPIC, '__milena.catalog']) await t.rejects(client.createTopic(reserved), /: 29/)
     const defaults = {
       'log.retention.ms': '1',
       'log.retention.bytes': '1',
@@ -186,6 +187,24 @@ t.test('the chain continues through crashes, and no operation takes effect unrec
     created.filter(({ name }) => !recorded.includes(name)),
     [],
   )
+  const { problems, chains } = await verifyAuditLog(lines)
+  t.strictSame([problems, chains.length], [[], 1])
+})
+
+t.test('operations go on while the spool file cannot be written, and their records are kept', async (t) => {
+  const world = await start(t)
+  const client = await world.connect()
+  world.node.disk.fault = (_operation, path) => (path.includes(SPOOL_FILE) ? 'failed' : null)
+  await client.createTopic('during')
+  t.match(world.logLines(), /the audit spool file cannot be written/)
+  world.node.disk.fault = null
+  await client.createTopic('after')
+  world.node.crash()
+  await world.restart()
+  await sleep(world.simulation, 1000)
+  const lines = await readLines(await world.connect())
+  const recorded = recordsOf(lines, 'operation').map(({ resources }) => resources[0].topic)
+  t.strictSame([...new Set(recorded)], ['during', 'after'])
   const { problems, chains } = await verifyAuditLog(lines)
   t.strictSame([problems, chains.length], [[], 1])
 })
