@@ -47,6 +47,7 @@ import { Router } from './peers/router.ts'
 import { ValidationQueue } from './produce/validation-queue.ts'
 import { Quotas } from './quotas/quotas.ts'
 import { createReplicaManager } from './replication/create-replicas.ts'
+import { watchIsolation } from './replication/isolation.ts'
 import { Authorizer } from './security/acl/authorizer.ts'
 import { Logins } from './security/logins.ts'
 import { openTls } from './security/tls/open-tls.ts'
@@ -112,6 +113,7 @@ export async function assemble(
   if (audit !== null) base.shutdownHooks.push(audit.ship({ ...services, createTopics: data.createTopics }))
   serve(base, ports, control, services)
   await control.unfence()
+  sendClientsAwayWhenIsolated(base, ports, control, data)
   const servers = ports.controller === null ? [ports.clients] : [ports.clients, ports.controller]
   const settingProblems = () => unusableSettings(base.config, control.metadata.image)
   logSettingProblems(base, settingProblems, control.isAlone && ports.controller === null)
@@ -475,6 +477,17 @@ function createServices(
 function serve({ shutdownHooks }: Base, { clients }: Ports, { sharedListener }: Control, services: Services): void {
   clients.serve(new Dispatch(services, [...clientHandlers(sharedListener), ...privateHandlers]))
   shutdownHooks.push(() => clients.close())
+}
+
+function sendClientsAwayWhenIsolated(base: Base, { clients }: Ports, { lifecycle }: Control, { replicas }: Data): void {
+  const timer = watchIsolation({
+    host: base.hostOf('replicas'),
+    reachesController: () => lifecycle.problem === null,
+    partitions: () => replicas.partitions(),
+    fetchWaitMs: base.config.get('replica.fetch.wait.max.ms'),
+    disconnectClients: () => clients.disconnectAll(),
+  })
+  base.shutdownHooks.push(() => timer.cancel())
 }
 
 /** Brokers that start together do not warn of each other's absence. */

@@ -165,6 +165,11 @@ export class Server {
     return this.#countByListener
   }
 
+  /** Closes every connection, without waiting for responses. The listeners stay open. */
+  disconnectAll(): void {
+    for (const connection of this.#connections) connection.close(null)
+  }
+
   /**
    * Stops accepting and reading, waits up to STOP_MS for the responses in flight, and closes every connection. The wait
    * saves a producer from resending a batch that is written but not acknowledged.

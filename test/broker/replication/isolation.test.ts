@@ -1,0 +1,26 @@
+// A leader that is cut off from the cluster sends its clients away, and no other does.
+
+import t from 'tap'
+import { Replicated } from './replicated.ts'
+
+await t.test('only a leader that has lost both its controller and all followers disconnects clients', async (t) => {
+  const cluster = await Replicated.with([2, 3])
+  const { simulation } = cluster
+  const client = await cluster.connect(2)
+  simulation.network.partition('node1', 'node2')
+  simulation.network.partition('node1', 'node3')
+  await simulation.run(60_000)
+  t.notOk(client.isClosed, 'without a controller, an idle follower is proof enough of the network')
+
+  simulation.network.partition('node2', 'node3')
+  await simulation.run(10_000)
+  t.ok(client.isClosed, 'cut off from both')
+  const { errorCode } = await (await cluster.connect(2)).fetch('t', 0)
+  t.equal(errorCode, 0, 'a client that returns is served')
+
+  simulation.network.heal('node1', 'node2')
+  await simulation.run(30_000)
+  const later = await cluster.connect(2)
+  await simulation.run(60_000)
+  t.notOk(later.isClosed, 'with a controller, a silent follower is no reason')
+})
