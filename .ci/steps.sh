@@ -30,6 +30,9 @@ install_clients() {
   { command -v etcd && command -v etcdctl; } >/dev/null ||
     step 'etcd packages' sh -c 'apt-get -qq update &&
       apt-get -qq install -y --no-install-recommends etcd-server etcd-client >/dev/null'
+  command -v ip >/dev/null ||
+    step 'iproute2 package' sh -c 'apt-get -qq update &&
+      apt-get -qq install -y --no-install-recommends iproute2 >/dev/null'
   step 'Kafka jars' node_modules/.bin/node test/clients/java/install.ts
 }
 

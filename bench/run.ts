@@ -11,6 +11,7 @@ import { markdown, type Table } from './table.ts'
 const usage = `npm run bench                        codec, records, append, and some cases on a fresh broker
 npm run bench -- codec records       some of them; \`broker\` are the cases
 npm run bench -- compare …           beside Apache Kafka: --cases GLOB,GLOB --rounds N --quick --continue
+npm run bench -- cluster …           three nodes beside three of Kafka: --cases GLOB,GLOB --rounds N --quick
 npm run bench -- growth [PATTERN …]  CPU and memory at N and 10 N, of workloads and of each request array: --scale X
 npm run bench -- limits              what the machine itself can do
 npm run bench -- profile CASE …      where the broker's CPU goes, beside those limits
@@ -91,6 +92,7 @@ async function all(names: readonly string[]): Promise<void> {
 async function main([command = '', ...args]: readonly string[]): Promise<void> {
   if (command === '--help' || args.includes('--help')) print(usage)
   else if (command === 'compare') await compare(args)
+  else if (command === 'cluster') await (await import('./cluster/run.ts')).cluster(args)
   else if (command === 'growth') await (await import('./growth/run.ts')).growth(args)
   else if (command === 'limits') await (await import('./limits.ts')).limits()
   else if (command === 'profile') await (await import('./profile.ts')).profile(args)

@@ -39,7 +39,7 @@ const stopLimitMs = 300_000
 /** From the server.properties that Apache distributes: a first member does not wait 3 s for others. */
 const distributed = ['group.initial.rebalance.delay.ms=0']
 /** As kafka-server-start.sh starts it. */
-const kafkaJvm = [
+export const kafkaJvm = [
   '-Xms1G',
   '-Xmx1G',
   '-server',

@@ -27,7 +27,8 @@ export interface ProduceOptions {
 
 export const usual = { codec: 'none', shape: 'one partition', inFlight: 5, seconds: 8, maxBytes: 1.5e9 } as const
 
-export async function produce(bootstrap: string, options: ProduceOptions): Promise<Load> {
+/** With several addresses, connection N goes to address N, which must lead the partitions P with P % connections = N. */
+export async function produce(bootstrap: string | readonly string[], options: ProduceOptions): Promise<Load> {
   const { recordSize, batchSize, codec, shape, partitions, connections } = options
   const count = recordsPerBatch(batchSize, recordSize)
   const records = readyBatch({ recordSize, count, codec })
@@ -40,7 +41,7 @@ export async function produce(bootstrap: string, options: ProduceOptions): Promi
     const batches = mine.map((index) => ({ index, records }))
     const requests = shape === 'each partition' ? [batches] : batches.map((batch) => [batch])
     return runLane(
-      bootstrap,
+      typeof bootstrap === 'string' ? bootstrap : bootstrap[lane]!,
       requests.map((each) => produceFrame(options, each)),
       options,
       latencies,

@@ -1,7 +1,7 @@
 // The brokers that suites run on: Milena as `npm start` starts it, Apache Kafka, or one that somebody else runs.
 
 import { mkdtempSync, rmSync } from 'node:fs'
-import { connect, createServer } from 'node:net'
+import { connect, createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { milenaCommand } from './built.ts'
@@ -115,6 +115,25 @@ export async function freePorts(count: number): Promise<number[]> {
   )
   await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))))
   return ports
+}
+
+/**
+ * The first of up to ten consecutive free ports, for servers that are restarted. They lie below the ephemeral range, so
+ * no other socket gets one meanwhile, and an eleventh port stays bound to keep other tests off them.
+ */
+export async function reservePorts(count: number): Promise<number> {
+  const bind = (port: number) =>
+    new Promise<Server | null>((resolve) => {
+      const server = createServer().unref()
+      server.on('error', () => resolve(null)).listen(port, '127.0.0.1', () => resolve(server))
+    })
+  for (let first = 25_000; first < 32_000; first += 20) {
+    if ((await bind(first + 10)) === null) continue
+    const probes = await Promise.all(Array.from({ length: count }, (_, index) => bind(first + index)))
+    await Promise.all(probes.map((server) => server && new Promise((resolve) => server.close(resolve))))
+    if (!probes.includes(null)) return first
+  }
+  throw new Error('no free ports')
 }
 
 function accepts(port: number): Promise<boolean> {

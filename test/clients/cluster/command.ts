@@ -1,6 +1,6 @@
 // `milena cluster` as an operator runs it, with etcd and with one controller. Needs etcd on the PATH.
 //
-//   node --conditions=milena-source test/clients/cluster-command.ts
+//   node --conditions=milena-source test/clients/cluster/command.ts
 
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -8,25 +8,15 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
-import { checkPorts } from '../../cli/cluster-nodes.ts'
-import { milenaCommand } from './built.ts'
-import { Child, expect, Report, until } from './harness.ts'
+import { reservePorts } from '../brokers.ts'
+import { milenaCommand } from '../built.ts'
+import { Child, expect, Report, until } from '../harness.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'milena-command-'))
-const milena = milenaCommand(join(import.meta.dirname, '..', '..'))
+const milena = milenaCommand(join(import.meta.dirname, '..', '..', '..'))
 const report = new Report('cluster-command')
-const port = await consecutivePorts(4)
+const port = await reservePorts(4)
 const listen = ['--listen', `127.0.0.1:${port}`]
-
-/** Below the ephemeral range, where no outgoing connection takes a port between two starts. */
-async function consecutivePorts(count: number): Promise<number> {
-  for (let first = 24_000 + (process.pid % 500) * 10; first < 32_000; first += count) {
-    const nodes = Array.from({ length: count }, (_, index) => ({ listeners: `A://127.0.0.1:${first + index}` }))
-    const [{ status }] = await Promise.allSettled([checkPorts(nodes)])
-    if (status === 'fulfilled') return first
-  }
-  throw new Error('no free ports')
-}
 
 function spawn(hasEtcd: boolean, words: readonly string[]): Child {
   const path = hasEtcd ? [] : [`PATH=${root}`]

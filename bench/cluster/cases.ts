@@ -1,0 +1,153 @@
+// The cases of the cluster benchmark, in the order in which they run on one cluster. The processes of the first case
+// are fresh; the last one leaves the cluster with a node down.
+
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { eventually } from '../../test/clients/cluster/servers.ts'
+import { Child, run, until } from '../../test/clients/harness.ts'
+import { jars, toolJvm } from '../../test/clients/java/kafka.ts'
+import { produce } from '../load/produce.ts'
+import { cpuSeconds, resetPeak, residentSize } from '../sampler.ts'
+import type { Figures } from '../statistics.ts'
+import { NODE_IDS, SLOW_LIMIT_MS, type ThreeNodes } from './three-nodes.ts'
+
+export interface Sizes {
+  /** Of each throughput measurement, and of the warm-up before it. */
+  readonly seconds: number
+  readonly partitions: number
+}
+
+export type Case = (cluster: ThreeNodes, sizes: Sizes) => Promise<Figures>
+
+const SHORT_TIMEOUTS = [
+  'request.timeout.ms',
+  'socket.connection.setup.timeout.ms',
+  'socket.connection.setup.timeout.max.ms',
+].map((name) => `${name}=350`)
+/** A second of the producer's load. */
+const STEADY_ACKNOWLEDGEMENTS = 100
+const POLL_MS = 50
+/** Three JVMs on two cores take long to compile their hot paths. */
+const FIRST_WARM_UP_FACTOR = 4
+const warmClusters = new WeakSet<ThreeNodes>()
+
+const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0)
+const clusterCpuSeconds = ({ pids }: ThreeNodes) => sum(pids.map((pid) => cpuSeconds(pid)))
+
+/** As one producer would: a connection to each leader, five requests in flight, a 16 KiB batch for each partition. */
+function throughput(isSynced: boolean): Case {
+  return async (cluster, { seconds }) => {
+    const topic = isSynced ? 'synced' : 'cached'
+    const ofKafka: Record<string, string> = isSynced ? { 'flush.messages': '1' } : {}
+    const ofMilena: Record<string, string> = isSynced ? {} : { 'milena.flush.on.acks.all': 'false' }
+    await cluster.createTopic(topic, 12, cluster.kind === 'kafka' ? ofKafka : ofMilena)
+    const shape = { partitions: 12, acks: -1, recordSize: 1024, batchSize: 16_384, connections: 3, inFlight: 5 }
+    const load = (seconds: number) =>
+      produce(cluster.addresses, { ...shape, topic, codec: 'none', shape: 'each partition', seconds, maxBytes: 2e9 })
+    await load(warmClusters.has(cluster) ? seconds : FIRST_WARM_UP_FACTOR * seconds)
+    warmClusters.add(cluster)
+    for (const pid of cluster.pids) resetPeak(pid)
+    const cpuBefore = clusterCpuSeconds(cluster)
+    const { bytes = 0, figures } = await load(seconds)
+    const result = {
+      'MB/s': figures['MB/s']!,
+      'CPU s/GB': ((clusterCpuSeconds(cluster) - cpuBefore) * 1e9) / bytes,
+      'peak MB': sum(cluster.pids.map((pid) => residentSize(pid, 'VmHWM'))) / 1e6,
+    }
+    // The write-back of this case's pages would slow the next case's fsyncs.
+    await run('sync', ['--file-system', cluster.root])
+    return result
+  }
+}
+
+/** The longest gap between two acknowledgements of one partition. Each node leads one, and follows the other two. */
+function gap(signal: 'SIGKILL' | 'SIGTERM' | 'SIGSTOP', victim: 'broker' | 'controller'): Case {
+  return async (cluster) => {
+    const topic = `${signal}-${victim}`
+    await cluster.createTopic(topic, 3)
+    const program = ['-cp', `${await jars('streams')}/*`, join(import.meta.dirname, 'Acknowledgements.java')]
+    const settings = signal === 'SIGSTOP' ? SHORT_TIMEOUTS : []
+    const producer = new Child('java', [...toolJvm, ...program, cluster.addresses.join(','), topic, ...settings])
+    const counts = [0, 0, 0]
+    let longestMs = 0
+    producer.onLine = (line) => {
+      const [word, partition, gapMs] = line.split(' ')
+      if (word !== 'ack') return
+      counts[Number(partition)]!++
+      longestMs = Math.max(longestMs, Number(gapMs))
+    }
+    const untilSteady = async () => {
+      const wanted = counts.map((count) => count + STEADY_ACKNOWLEDGEMENTS)
+      const isSteady = () => counts.every((count, partition) => count >= wanted[partition]!)
+      await until('acknowledgements', () => isSteady() || !producer.running)
+      if (!producer.running) throw new Error(`the producer has ended:\n${producer.lines.slice(-10).join('\n')}`)
+    }
+    try {
+      await untilSteady()
+      await untilSteady()
+      const node = cluster.nodes[await chooseVictim(cluster, victim)]!
+      longestMs = 0
+      if (signal === 'SIGSTOP') node.suspend()
+      else await node.kill(signal)
+      await untilSteady()
+      return { 'gap s': longestMs / 1000 }
+    } finally {
+      producer.kill('SIGKILL')
+    }
+  }
+}
+
+async function chooseVictim(cluster: ThreeNodes, victim: 'broker' | 'controller'): Promise<number> {
+  const controllerId = await cluster.controllerId()
+  return victim === 'controller' ? controllerId : (controllerId + 1) % 3
+}
+
+/** From kill -9 of a node that is not the controller, until the others serve every partition. */
+const manyPartitions: Case = async (cluster, { partitions: count }) => {
+  const topic = 'many'
+  await cluster.createTopic(topic, count)
+  const hasAllReplicas = (directory: string) =>
+    readdirSync(directory).filter((name) => name.startsWith(`${topic}-`)).length === count
+  await eventually(
+    'all replicas exist',
+    async () => cluster.nodes.every(({ directory }) => hasAllReplicas(directory)),
+    SLOW_LIMIT_MS,
+  )
+  await settle(cluster)
+  await cluster.start()
+  const victim = await chooseVictim(cluster, 'broker')
+  const all = Array.from({ length: count }, (_, partition) => partition)
+  const orphans = new Set(await cluster.ledBy(victim, topic, all))
+  const startedAt = performance.now()
+  await cluster.nodes[victim]!.kill()
+  while (orphans.size > 0) {
+    if (performance.now() - startedAt > SLOW_LIMIT_MS) throw new Error(`${orphans.size} partitions have no leader`)
+    await sleep(POLL_MS)
+    const survivors = NODE_IDS.filter((id) => id !== victim)
+    const led = await Promise.all(survivors.map((id) => cluster.ledBy(id, topic, [...orphans])))
+    for (const partition of led.flat()) orphans.delete(partition)
+  }
+  return { 'leaders s': (performance.now() - startedAt) / 1000 }
+}
+
+/** Waits, for 20 s at most, for a second in which the cluster uses less than half a core. */
+async function settle(cluster: ThreeNodes): Promise<void> {
+  for (let second = 0; second < 20; second++) {
+    const before = clusterCpuSeconds(cluster)
+    await sleep(1000)
+    if (clusterCpuSeconds(cluster) - before < 0.5) return
+  }
+}
+
+export const cases: Readonly<Record<string, Case>> = {
+  'produce/no-fsync': throughput(false),
+  'produce/fsync': throughput(true),
+  'sigstop/broker': gap('SIGSTOP', 'broker'),
+  'sigstop/controller': gap('SIGSTOP', 'controller'),
+  'kill9/broker': gap('SIGKILL', 'broker'),
+  'kill9/controller': gap('SIGKILL', 'controller'),
+  'stop/broker': gap('SIGTERM', 'broker'),
+  'stop/controller': gap('SIGTERM', 'controller'),
+  partitions: manyPartitions,
+}

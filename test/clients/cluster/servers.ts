@@ -1,0 +1,200 @@
+// The processes of a test cluster: Milena nodes and etcd members, each on its machine and through all its restarts.
+
+import { appendFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { replicationDefaults } from '../../../broker/config/local-cluster.ts'
+import { Child, sleep, until } from '../harness.ts'
+import type { Machine } from './network.ts'
+
+export interface ServerOptions {
+  readonly name: string
+  /** Holds the server's data in NAME/, and its output in NAME.log. */
+  readonly root: string
+  readonly machine: Machine
+  readonly command: readonly string[]
+  /** null: `start` does not wait. */
+  readonly readyLine: RegExp | null
+}
+
+export class Server {
+  /** A line for each end that the test did not cause. */
+  readonly unexpectedEnds: string[] = []
+  readonly name: string
+  readonly machine: Machine
+  readonly directory: string
+  readonly logPath: string
+  readonly #options: ServerOptions
+  #child: Child | null = null
+  #isReady = false
+
+  constructor(options: ServerOptions) {
+    this.name = options.name
+    this.machine = options.machine
+    this.directory = join(options.root, options.name)
+    this.logPath = `${this.directory}.log`
+    this.#options = options
+  }
+
+  get pid(): number | undefined {
+    return this.#child?.pid
+  }
+
+  /** Starts the process unless it runs, lets it continue if it is suspended, and resolves when it serves. */
+  async start(): Promise<void> {
+    const child = this.#child ?? this.#spawn()
+    child.kill('SIGCONT')
+    await until(`${this.name} serves`, () => this.#isReady || !child.running)
+    if (child.running) return
+    await child.exited()
+    throw new Error(`${this.name} has ended by itself:\n${child.lines.slice(-15).join('\n')}`)
+  }
+
+  suspend(): void {
+    this.#child?.kill('SIGSTOP')
+  }
+
+  async kill(signal: 'SIGKILL' | 'SIGTERM' = 'SIGKILL'): Promise<void> {
+    const child = this.#child
+    this.#child = null
+    if (child === null) return
+    if (!child.running)
+      this.unexpectedEnds.push(`${this.name} has ended by itself:\n${child.lines.slice(-15).join('\n')}`)
+    child.kill(signal)
+    await child.exited()
+  }
+
+  #spawn(): Child {
+    const [command, ...args] = [...this.machine.prefix, ...this.#options.command]
+    const child = new Child(command!, args)
+    this.#child = child
+    this.#isReady = this.#options.readyLine === null
+    child.onLine = (line) => {
+      appendFileSync(this.logPath, `${line}\n`)
+      if (this.#options.readyLine?.test(line)) this.#isReady = true
+    }
+    return child
+  }
+}
+
+export interface EtcdPlace {
+  readonly machine: Machine
+  readonly clientPort: number
+  readonly peerPort: number
+}
+
+export function etcdMembers(root: string, places: readonly EtcdPlace[]): { members: Server[]; endpoints: string } {
+  const urls = places.map(({ machine: { address }, clientPort, peerPort }, index) => ({
+    name: `etcd${index + 1}`,
+    client: `http://${address}:${clientPort}`,
+    peer: `http://${address}:${peerPort}`,
+  }))
+  const members = urls.map(({ name, client, peer }, index) => {
+    const command = [
+      'etcd',
+      `--name=${name}`,
+      `--data-dir=${join(root, name)}`,
+      `--listen-client-urls=${client}`,
+      `--advertise-client-urls=${client}`,
+      `--listen-peer-urls=${peer}`,
+      `--initial-advertise-peer-urls=${peer}`,
+      `--initial-cluster=${urls.map((other) => `${other.name}=${other.peer}`).join(',')}`,
+    ]
+    const readyLine = /serving (insecure )?client (requests|traffic)/
+    return new Server({ name, root, machine: places[index]!.machine, command, readyLine })
+  })
+  return { members, endpoints: urls.map(({ client }) => client).join(',') }
+}
+
+export interface NodeOptions {
+  /** Node's arguments that run the milena command. */
+  readonly milena: readonly string[]
+  readonly root: string
+  readonly id: number
+  readonly machine: Machine
+  readonly port: number
+  readonly httpPort: number
+  readonly protocol?: string
+  readonly properties: readonly string[]
+}
+
+/** Three replicas, few partitions of internal topics, and groups that react within seconds. Kafka takes them too. */
+export const TEST_PROPERTIES: readonly string[] = [
+  ...Object.entries(replicationDefaults(3)).map(([name, value]) => `${name}=${value}`),
+  'offsets.topic.num.partitions=3',
+  'transaction.state.log.num.partitions=3',
+  'share.coordinator.state.topic.num.partitions=3',
+  'group.initial.rebalance.delay.ms=0',
+  'group.consumer.min.heartbeat.interval.ms=500',
+  'group.consumer.heartbeat.interval.ms=1000',
+  'group.share.min.heartbeat.interval.ms=500',
+  'group.share.heartbeat.interval.ms=1000',
+  'group.share.min.record.lock.duration.ms=1000',
+  'group.share.record.lock.duration.ms=10000',
+  'log.segment.bytes=1048576',
+]
+
+export class MilenaNode extends Server {
+  readonly id: number
+  readonly address: string
+  readonly #metricsUrl: string
+
+  constructor({ milena, root, id, machine, port, httpPort, protocol = 'PLAINTEXT', properties }: NodeOptions) {
+    const name = `node${id}`
+    const http = `http://${machine.address}:${httpPort}`
+    const own = [`listeners=${protocol}://${machine.address}:${port}`, `milena.http.listeners=${http}`]
+    const serve = ['serve', '--data', join(root, name), `node.id=${id}`, ...own, ...TEST_PROPERTIES, ...properties]
+    super({ name, root, machine, command: [process.execPath, ...milena, ...serve], readyLine: /^milena .* ready in / })
+    this.id = id
+    this.address = `${machine.address}:${port}`
+    this.#metricsUrl = `${http}/metrics`
+  }
+
+  /** The metrics without labels, by the last part of their names. Empty if the node does not respond. */
+  async metrics(): Promise<ReadonlyMap<string, number>> {
+    const [scrape] = await Promise.allSettled([
+      fetch(this.#metricsUrl, { signal: AbortSignal.timeout(5000) }).then((response) => response.text()),
+    ])
+    const lines = scrape.status === 'fulfilled' ? [...scrape.value.matchAll(/^kafka_\w+_([a-z]+) (\S+)$/gm)] : []
+    return new Map(lines.map(([, name, value]) => [name!, Number(value)]))
+  }
+}
+
+/** Polls an asynchronous condition. Its rejections count as "not yet", and the last one is reported. */
+export async function eventually<Result>(
+  what: string,
+  attempt: () => Promise<Result | false | undefined>,
+  limitMs = 180_000,
+): Promise<Result> {
+  let cause = ''
+  for (const deadline = performance.now() + limitMs; performance.now() < deadline; await sleep(250)) {
+    try {
+      const result = await attempt()
+      if (result !== false && result !== undefined) return result
+    } catch (error) {
+      cause = `; last error: ${error}`
+    }
+  }
+  throw new Error(`${what}: not within ${limitMs / 1000} s${cause}`)
+}
+
+export function activeController(nodes: readonly MilenaNode[]): Promise<MilenaNode> {
+  return eventually('one node is the controller', async () => {
+    const metrics = await Promise.all(nodes.map((node) => node.metrics()))
+    const active = nodes.filter((_, index) => metrics[index]!.get('activecontrollercount') === 1)
+    return active.length === 1 && active[0]
+  })
+}
+
+/** Resolves when every node sees all nodes unfenced, and every partition with a leader and a full ISR. */
+export async function untilInSync(nodes: readonly MilenaNode[]): Promise<void> {
+  await eventually('every replica is in sync', async () => {
+    for (const node of nodes) {
+      const metrics = await node.metrics()
+      const expected = { activebrokercount: nodes.length, offlinepartitionscount: 0, underreplicatedpartitions: 0 }
+      for (const [name, value] of Object.entries(expected)) {
+        if (metrics.get(name) !== value) throw new Error(`${node.name} has ${name} ${metrics.get(name)}`)
+      }
+    }
+    return true
+  })
+}
