@@ -33,8 +33,7 @@ export async function buildClients(): Promise<void> {
   await python()
   const goOptions = { cwd: join(import.meta.dirname, '..', 'go'), timeoutMs: 600_000 }
   await run('go', ['build', '-o', join(built, 'franz-go'), './load'], goOptions)
-  const source = join(import.meta.dirname, 'Load.java')
-  await run('javac', ['-J-XX:TieredStopAtLevel=1', '-cp', `${await jars('streams')}/*`, '-d', built, source])
+  await jars('streams')
 }
 
 interface LoadClient {
@@ -58,7 +57,7 @@ export class Load {
       }),
     )
     const programs = {
-      java: ['java', ...toolJvm, '-cp', `${built}:${await jars('streams')}/*`, 'Load'],
+      java: ['java', ...toolJvm, '-cp', `${await jars('streams')}/*`, join(import.meta.dirname, 'Load.java')],
       librdkafka: [await python(), '-u', join(import.meta.dirname, 'load.py')],
       'franz-go': [join(built, 'franz-go')],
       kafkajs: [process.execPath, '--no-warnings', join(import.meta.dirname, 'kafkajs-load.ts')],
