@@ -1,7 +1,7 @@
 // Three Milenas on etcd beside three Apache Kafka nodes: npm run bench -- cluster [options]
 //
 //   --cases GLOB,GLOB   of cases.ts, such as 'kill9/*,produce/*'; all by default
-//   --rounds N          3 by default. Each round starts a fresh cluster of each kind, and they take turns at being first
+//   --rounds N          3 by default. A round starts a fresh cluster of each kind; they take turns at being first
 //   --quick             one round, and shorter throughput runs
 //   --only KIND         kafka or milena
 //   --seconds N, --partitions N   the length of a throughput run, and the size of the `partitions` case
@@ -31,9 +31,10 @@ const print = (line: string) => process.stdout.write(`${line}\n`)
 export async function cluster(args: readonly string[]): Promise<void> {
   const { names, rounds, chosenKinds, sizes } = readOptions(args)
   const file = resultFile(args.length === 0 ? 'cluster.md' : 'partial-cluster.md')
-  const head = `${describe(machine())}; Apache Kafka 4.4.0. Medians of ${rounds} round(s), with ${sizes.seconds} s of load`
+  const head = `${describe(machine())}; Apache Kafka 4.4.0. Medians of ${rounds} round(s)`
   const results: Result[] = []
-  const page = () => `# Cluster\n\n${head} and ${sizes.partitions} partitions.\n\n${table(names, results)}`
+  const size = `${sizes.seconds} s of load and ${sizes.partitions} partitions`
+  const page = () => `# Cluster\n\n${head}, with ${size}.\n\n${table(names, results)}`
   for (let round = 0; round < rounds; round++) {
     for (const kind of round % 2 === 0 ? chosenKinds : chosenKinds.toReversed()) {
       const nodes = await ThreeNodes.create(kind)

@@ -27,7 +27,7 @@ export interface ProduceOptions {
 
 export const usual = { codec: 'none', shape: 'one partition', inFlight: 5, seconds: 8, maxBytes: 1.5e9 } as const
 
-/** With several addresses, connection N goes to address N, which must lead the partitions P with P % connections = N. */
+/** With several addresses, connection N goes to address N, which must lead partitions P % connections = N. */
 export async function produce(bootstrap: string | readonly string[], options: ProduceOptions): Promise<Load> {
   const { recordSize, batchSize, codec, shape, partitions, connections } = options
   const count = recordsPerBatch(batchSize, recordSize)
