@@ -3,7 +3,6 @@
 import t from 'tap'
 import { Isr } from '../../../broker/replication/isr.ts'
 import { Partition } from '../../../broker/replication/partition.ts'
-import type { IsrProposer } from '../../../broker/replication/role.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { viewOf } from '../../../protocol/records/batch.ts'
@@ -24,8 +23,7 @@ function replica() {
   const { host } = simulation.node('broker')
   const environment = createStorageEnvironment(host)
   const log = Log.open({ environment, directory: '/data/t-0', topic: 't', partition: 0, config: defaultLogConfig })
-  const proposers: IsrProposer[] = []
-  const submit = (proposer: IsrProposer) => proposers.push(proposer)
+  const submit = () => {}
   const context = { nodeId: SELF, clock: host.clock, eligibleEpoch: () => 0n, submit, beforeTruncation: () => {} }
   const partition = new Partition('id', log, context)
   const elect = (leader: number, leaderEpoch: number) => {
@@ -40,7 +38,7 @@ function replica() {
     await simulation.complete(new Promise((resolve) => follower.whenSettled(resolve)))
     return follower
   }
-  return { simulation, log, partition, proposers, elect, follow }
+  return { simulation, log, partition, elect, follow }
 }
 
 function storedBatch(baseOffset: number, leaderEpoch: number): Uint8Array {
@@ -64,7 +62,7 @@ await t.test('KIP-279: a follower truncates again until both logs know its last 
   const ends = [follower.fetchOffset]
   for (let round = 0; round < 3; round++) {
     const { epoch, endOffset } = leader.log.endOffsetForEpoch(follower.lastFetchedEpoch)
-    await forked.simulation.complete(Promise.resolve(follower.truncateToEpochEnd(epoch, endOffset)))
+    await forked.simulation.complete(follower.truncateTo(follower.commonEnd(epoch, endOffset)))
     ends.push(follower.fetchOffset)
   }
   t.strictSame(ends, [4, 3, 1, 1])
@@ -98,15 +96,15 @@ await t.test("KAFKA-14704, KAFKA-9491: a follower's high watermark stays within 
   const follower = await follow(1, [0, 0, 0])
   follower.followOffsets(100, 0)
   t.equal(log.highWatermark, 3)
-  await simulation.complete(Promise.resolve(follower.truncateTo(1)))
+  await simulation.complete(follower.truncateTo(1))
   await follow(1, [1])
   t.equal(log.highWatermark, 1, 'the value from before the truncation does not cover the new record')
-  await simulation.complete(Promise.resolve(follower.restartAt(50)))
+  await simulation.complete(follower.restartAt(50))
   t.strictSame([log.logStartOffset, log.highWatermark, log.logEndOffset], [50, 50, 50])
 })
 
 await t.test('KAFKA-13091: a write that waits for a lagging follower completes when the ISR shrinks', async (t) => {
-  const { simulation, partition, proposers, elect } = replica()
+  const { simulation, partition, elect } = replica()
   elect(SELF, 0)
   const results: number[] = []
   partition.appendAsLeader(batchOf(['v']), 'client')
@@ -114,7 +112,7 @@ await t.test('KAFKA-13091: a write that waits for a lagging follower completes w
   await simulation.run(1000)
   partition.leader!.checkLag(simulation.nowMs, 500)
   t.strictSame(results, [])
-  proposers[0]!.onProposalAccepted(proposers[0]!.proposal!, [SELF], 1)
+  partition.apply({ leader: SELF, leaderEpoch: 0, partitionEpoch: 1, replicas: [SELF, OTHER], isr: [SELF] })
   t.strictSame(results, [ErrorCode.NONE])
 })
 
