@@ -86,10 +86,16 @@ function hasEffect(name: string, row: ConfigRow, value: string): boolean {
 function valueFault(name: string, row: ConfigRow, value: string): string | null {
   const fault = configFault(name, row, value)
   // A secret may have any character, and must not be quoted.
-  if (row.type === 'PASSWORD') return fault
+  if (row.type === 'PASSWORD') return fault ?? placeholderFault(name, row, value)
   if (DIRECTORY_PROPERTIES.includes(name) || (fault === null && row.doc === undefined)) return fault
   const mistake = valueMistake(value)
   return mistake === null ? fault : `Invalid value ${value.trim()} for configuration ${name}: ${mistake}`
+}
+
+/** Taken literally, a config provider's placeholder would be a secret that anybody can guess. */
+function placeholderFault(name: string, row: ConfigRow, value: string): string | null {
+  if (row.doc === undefined || !/\$\{[\w.-]+:[^}]*\}/.test(value)) return null
+  return `${name} has an unresolved placeholder; milena serve resolves those of config.providers`
 }
 
 /** A directory with an odd name is served if it exists: it may hold data, or have been created on purpose. */

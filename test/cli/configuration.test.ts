@@ -180,5 +180,7 @@ t.test('config providers resolve placeholders, and what they cannot resolve is r
   t.throws(() => rack(`\${file:${site}/link:rack}`, onlySite), refusal(/allowed\.paths excludes/))
   t.throws(() => rack('${vault:a:b}'), refusal(/config\.providers\.vault\.class must be/))
   t.throws(() => load('log.dirs=${env:ZONE}', { ZONE: 'a' }), refusal(/add env to config\.providers/))
-  t.equal(load('ssl.key.password=${vault:a:b}').warnings.length, 1, 'a property without effect stops nothing')
+  const jaas = 'listener.name.a.plain.sasl.jaas.config=M required user_a="${env:A}";'
+  t.throws(() => load(jaas), refusal(/jaas.config has an unresolved placeholder/))
+  t.equal(load('sasl.kerberos.service.name=${vault:a:b}').warnings.length, 1, 'a property without effect stops nothing')
 })
