@@ -90,7 +90,7 @@ t.test('settings that cannot work are refused', async (t) => {
     [{ 'controller.quorum.bootstrap.servers': 'node1' }, /'node1' is not HOST:PORT/],
     [{ 'controller.quorum.voters': '2@node1:9093' }, /node\.id 2 belongs to the controller/],
     [{ listeners: 'PLAINTEXT://node2:9092,CONTROLLER://node2:9093' }, /has the controller listener CONTROLLER/],
-    [{ 'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:SSL' }, /CONTROLLER asks for SSL/],
+    [{ 'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:TLS' }, /TLS is none of PLAINTEXT/],
   ]
   for (const [properties, message] of cases) await t.rejects(cluster.start(2, properties), message)
 })
