@@ -141,6 +141,7 @@ t.test('a restored etcd is not followed, and the copy of a node brings back what
   t.strictSame(await cluster.read(), ['first', 'during'])
   await cluster.create('newest')
   await cluster.start(1, { [RESTORE]: String(highest) })
+  await cluster.simulation.run(1000)
   t.strictSame((await cluster.describe(3)).topics, ['newer', 'newest', 't'], 'the property acts only once')
 })
 
