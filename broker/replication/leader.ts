@@ -138,7 +138,8 @@ export class Leader implements LogListener, IsrProposer {
   checkLag(nowMs: number, maxLagMs: number): void {
     const { log, broker } = this.#replica
     if (this.#isr.checkLag(log.writtenEndOffset, nowMs, maxLagMs)) broker.submit(this)
-    this.#advance()
+    // A follower that was about to join may no longer be waited for. Most of thousands of leaders are idle.
+    if (log.highWatermark < log.writtenEndOffset) this.#advance()
   }
 
   get proposal(): IsrProposal | null {
