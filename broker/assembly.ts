@@ -32,6 +32,7 @@ import { servedApis } from './handlers/handler.ts'
 import { clientHandlers, controllerHandlers, privateHandlers } from './handlers/table.ts'
 import { OperatorHttp } from './http/operator-http.ts'
 import { Leases } from './leases/leases.ts'
+import { LocalClient } from './local-client/local-client.ts'
 import { openLogDirs } from './log-dirs/open-log-dirs.ts'
 import { RequestMetrics } from './metrics/request-metrics.ts'
 import type { MetricSources } from './metrics/sources.ts'
@@ -79,6 +80,8 @@ export interface BrokerFacts {
   readonly logDirs: readonly string[]
   /** @internal For tests. Left out of the published types, which would otherwise include the whole broker. */
   readonly services?: Services
+  /** @internal For tests. */
+  readonly localClient?: LocalClient
   /** Resolves if the broker has to be stopped, with the reason. */
   readonly failure: Promise<Error>
 }
@@ -111,6 +114,7 @@ export async function assemble(
   const cleaner = startCleaner(base, storage)
   const services = createServices(base, controlServices, control, data, cataloged)
   if (audit !== null) base.shutdownHooks.push(audit.ship({ ...services, createTopics: data.createTopics }))
+  const localClient = new LocalClient(services)
   serve(base, ports, control, services)
   await control.unfence()
   sendClientsAwayWhenIsolated(base, ports, control, data)
@@ -126,6 +130,7 @@ export async function assemble(
     httpListeners,
     logDirs,
     services,
+    localClient,
     failure: control.failure,
   }
 }

@@ -90,7 +90,9 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   'broker/handlers': [...served, 'broker/services.ts'],
   'broker/served-call.ts': [...requestPath, 'broker/metrics', 'broker/quotas', 'broker/security/sasl'],
   'broker/dispatch.ts': [...requestPath, 'broker/served-call.ts'],
+  'broker/local-client': [...served, ...requestPath, 'broker/dispatch.ts'],
   broker: [
+    'broker/local-client',
     ...served,
     ...requestPath,
     'broker/log-dirs/open-log-dirs.ts',

@@ -82,6 +82,9 @@ export const milenaConfigs = {
     max: 268_435_456,
     doc: 'Limit for the audit records that wait in a local file while the audit topic is unavailable.',
   }),
+  'milena.queues.max.per.project': int(30, { min: 0, max: 500, doc: 'Queues that one project may have.' }),
+  'milena.queues.max.groups': int(3, { min: 1, max: 10, doc: 'Consumer groups that one queue may have.' }),
+  'milena.queues.partitions': int(3, { min: 1, max: 100, doc: 'Partitions of a new queue, unless it is FIFO.' }),
   'milena.log.levels': list('', {
     check: startLevelsFault,
     doc: 'Levels of loggers from the start, as root:WARN,kafka.request.logger:DEBUG; the others inherit.',

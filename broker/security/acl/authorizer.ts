@@ -10,6 +10,7 @@ import { parseSuperUsers } from '../../config/authorizer-settings.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import {
   type Acl,
+  BROKER_PRINCIPAL,
   OPERATION,
   type Operation,
   PATTERN_TYPE,
@@ -71,7 +72,7 @@ export class Authorizer {
   constructor(config: BrokerConfig, metadata: { readonly image: MetadataImage }) {
     this.isEnabled = config.get('authorizer.class.name') !== ''
     this.#metadata = metadata
-    this.#superUsers = new Set(parseSuperUsers(config.get('super.users')))
+    this.#superUsers = new Set([BROKER_PRINCIPAL, ...parseSuperUsers(config.get('super.users'))])
     const isAllowed = config.get('allow.everyone.if.no.acl.found')
     this.#withoutAcls = { isAllowed, reason: 'resource without ACLs', acl: null }
   }

@@ -1,0 +1,126 @@
+// A Kafka client inside the broker. It sends any request in the name of a caller that this node has authenticated, or
+// of the broker itself, through the same handlers, authorizer and audit log as a request from a listener.
+//
+//   await client.send(BROKER, 'DeleteTopics', request)                        this node, which asks the controller
+//   await client.toLeader(caller, topic, 0, 'ListOffsets', request)
+//   await client.toGroupCoordinator(caller, groupId, 'DeleteGroups', request)
+//
+// Requests use the highest version that this node serves. Each has a connection of its own, so fetch and share sessions
+// do not outlive it. Nothing is retried: null means that no response arrived, and the request may have taken effect.
+
+import { DiskError } from '../../host/disk.ts'
+import { type Api, type ApiName, apis, type RequestInputOf, type ResponseOf } from '../../protocol/apis.ts'
+import { RequestHeader, ResponseHeader } from '../../protocol/messages/headers.ts'
+import { Reader } from '../../protocol/reader.ts'
+import { bytes, int32, string, versions } from '../../protocol/schema.ts'
+import { Writer } from '../../protocol/writer.ts'
+import type { Caller } from '../audit/audit.ts'
+import { Dispatch } from '../dispatch.ts'
+import { servedVersions } from '../handlers/handler.ts'
+import { handlers } from '../handlers/table.ts'
+import { BROKER_PRINCIPAL } from '../metadata/acl.ts'
+import { GROUP_TOPIC } from '../metadata/internal-topics.ts'
+import { type Body, privateCall } from '../peers/private-calls.ts'
+import type { Services } from '../services.ts'
+import { dispatchInProcess } from './in-process.ts'
+
+/** The broker as a caller. ACLs do not restrict it. */
+export const BROKER: Caller = {
+  principal: BROKER_PRINCIPAL,
+  clientHost: '127.0.0.1',
+  clientPort: 0,
+  listener: 'INTERNAL',
+  clientId: 'milena',
+}
+
+const forwarded = { principal: string(), host: string(), port: int32(), listener: string(), frame: bytes() }
+const ForwardRequest = privateCall('ForwardRequest', versions(0, 0, { flexible: 0 }), forwarded, {
+  frame: bytes({ nullable: true }),
+})
+
+const TIMEOUT_MS = 30_000
+
+export class LocalClient {
+  readonly #services: Services
+  #dispatch: Dispatch<Services> | null = null
+  /** Negative, so that they differ from those of the listeners' connections. */
+  #lastConnectionId = -1
+
+  /** One for each node: it also handles what the clients of other nodes send here. */
+  constructor(services: Services) {
+    this.#services = services
+    services.privateCalls.serve(ForwardRequest, (request) => this.#handle(request))
+  }
+
+  /** For requests that any node can handle. Responses name the endpoints of `caller.listener`. */
+  send<Name extends ApiName>(caller: Caller, name: Name, request: RequestInputOf<Name>) {
+    return this.toBroker(caller, this.#services.nodeId, name, request)
+  }
+
+  toLeader<Name extends ApiName>(
+    caller: Caller,
+    topic: string,
+    index: number,
+    name: Name,
+    request: RequestInputOf<Name>,
+  ) {
+    return this.toBroker(caller, this.#services.router.leaderOf(topic, index), name, request)
+  }
+
+  /** Creates the coordinators' topic if it does not exist. */
+  async toGroupCoordinator<Name extends ApiName>(
+    caller: Caller,
+    groupId: string,
+    name: Name,
+    request: RequestInputOf<Name>,
+  ): Promise<ResponseOf<Name> | null> {
+    const { groups, coordinators, metadata } = this.#services
+    if (groups.partitionOf(groupId) === undefined) {
+      await coordinators.createTopic(GROUP_TOPIC)
+      await metadata.catchUp(TIMEOUT_MS)
+    }
+    const index = groups.partitionOf(groupId)
+    return index === undefined ? null : await this.toLeader(caller, GROUP_TOPIC, index, name, request)
+  }
+
+  async toBroker<Name extends ApiName>(
+    { principal, clientHost: host, clientPort: port, listener, clientId }: Caller,
+    brokerId: number,
+    name: Name,
+    request: RequestInputOf<Name>,
+  ): Promise<ResponseOf<Name> | null> {
+    const api: Api = apis[name]
+    const row = handlers.find((one) => one.name === name)
+    if (row === undefined) throw new Error(`assertion: ${name} is not served to clients`)
+    const version = servedVersions(row).maxVersion
+    const writer = new Writer()
+    const header = { requestApiKey: api.key, requestApiVersion: version, correlationId: 0, clientId }
+    RequestHeader.encodeTo(writer, header, api.requestHeaderVersion(version))
+    // `Api` has lost the link between a name and its messages, hence the casts.
+    api.request.encodeTo(writer, request as never, version)
+    const body = { principal, host, port, listener, frame: writer.toBytes() }
+    const reply = await this.#services.privateCalls.toBroker(brokerId, ForwardRequest, body, TIMEOUT_MS)
+    if (reply?.frame == null) return null
+    const reader = new Reader(reply.frame)
+    ResponseHeader.decode(reader, api.responseHeaderVersion(version))
+    return api.response.decode(reader, version) as ResponseOf<Name>
+  }
+
+  async #handle({ principal, frame, ...address }: Body<typeof forwarded>) {
+    this.#dispatch ??= new Dispatch(this.#services, handlers)
+    // A connection without SASL takes its principal from the certificate.
+    const peer = {
+      ...address,
+      connectionId: --this.#lastConnectionId,
+      securityProtocol: 'PLAINTEXT' as const,
+      certificatePrincipal: principal,
+    }
+    try {
+      return { frame: await dispatchInProcess(this.#dispatch, peer, new Uint8Array(frame)) }
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      this.#services.host.logger.warn('the records of a response cannot be read', { error: error.message })
+      return { frame: null }
+    }
+  }
+}
