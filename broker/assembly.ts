@@ -23,6 +23,7 @@ import type { MetadataHome } from './control-plane/home.ts'
 import { Startup } from './control-plane/startup.ts'
 import { createCoordinators } from './coordinator/coordinators.ts'
 import type { CreateTopics } from './coordinator/runtime/internal-topic.ts'
+import { Delay } from './delay/delay.ts'
 import { Dispatch } from './dispatch.ts'
 import { Encryption } from './encryption/encryption.ts'
 import { MasterKey } from './encryption/master-key.ts'
@@ -45,6 +46,7 @@ import { requestMemory, serverLimits } from './network/server-limits.ts'
 import type { PeerSecurity } from './peers/peer-security.ts'
 import { PrivateCalls } from './peers/private-calls.ts'
 import { Router } from './peers/router.ts'
+import { BrokerProducer } from './produce/broker-producer.ts'
 import { ValidationQueue } from './produce/validation-queue.ts'
 import { Quotas } from './quotas/quotas.ts'
 import { createReplicaManager } from './replication/create-replicas.ts'
@@ -464,6 +466,10 @@ function createServices(
   const { nodeId } = controlServices
   const leases = new Leases({ host, nodeId, metadata, replicas, responseMemory: consumerMemory, calls, shares })
   shutdownHooks.push(() => leases.close())
+  const { producerIds } = coordinators
+  const producer = new BrokerProducer({ ...producing, host, config, metadata, producerIds })
+  shutdownHooks.push(() => producer.close())
+  const delay = new Delay({ host, metadata, calls })
   return {
     ...controlServices,
     ...producing,
@@ -475,6 +481,8 @@ function createServices(
     shares,
     servedApis: servedApis(clientHandlers(control.sharedListener)),
     leases,
+    producer,
+    delay,
   }
 }
 

@@ -16,6 +16,7 @@ import type { MarkerWriter } from './coordinator/transaction/marker-writer.ts'
 import type { ProducerIds } from './coordinator/transaction/producer-ids.ts'
 import type { TransactionCoordinator } from './coordinator/transaction/transaction-coordinator.ts'
 import type { TransactionVerifier } from './coordinator/transaction/verifier.ts'
+import type { Delay } from './delay/delay.ts'
 import type { Encryption } from './encryption/encryption.ts'
 import type { FetchMemory } from './fetch/delayed-fetch.ts'
 import type { FetchService } from './fetch/fetch-service.ts'
@@ -26,6 +27,7 @@ import type { MetadataLoader } from './metadata/loader.ts'
 import type { RequestMetrics } from './metrics/request-metrics.ts'
 import type { PrivateCalls } from './peers/private-calls.ts'
 import type { Router } from './peers/router.ts'
+import type { BrokerProducer } from './produce/broker-producer.ts'
 import type { ValidationQueue } from './produce/validation-queue.ts'
 import type { Quotas } from './quotas/quotas.ts'
 import type { ReplicaManager } from './replication/replica-manager.ts'
@@ -83,6 +85,9 @@ export interface Services {
   readonly shares: SharePartitions
   /** Receives and acknowledges in share groups without a session, wherever the partitions are led. */
   readonly leases: Leases
+  /** Writes records that did not come in a Produce request. */
+  readonly producer: BrokerProducer
+  readonly delay: Delay
   readonly coordinators: CoordinatorFinder
   /** null if no listener uses SASL. */
   readonly sasl: Sasl | null

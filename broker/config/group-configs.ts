@@ -44,7 +44,7 @@ export const groupConfigs = {
     doc: 'The share group gets no record of a partition while an earlier one is locked.',
   }),
   'milena.labels': list('', {
-    check: (text) => (splitList(text).length > MAX_LABELS ? `At most ${MAX_LABELS} labels are allowed` : null),
+    check: labelsFault,
     doc: 'The share group gets only records with these labels (`dms.tag` headers).',
   }),
   'milena.labels.match': string('or', {
@@ -135,4 +135,8 @@ export const groupConfigs = {
     internal: true,
     doc: 'Interval at which members report their task offsets.',
   }),
+}
+
+export function labelsFault(text: string): string | null {
+  return splitList(text).length > MAX_LABELS ? `At most ${MAX_LABELS} labels are allowed` : null
 }

@@ -2,6 +2,7 @@
 // A row with `doc` acts in Milena. Milena's own are named `milena.*`, and are listed only where they are set.
 
 import { boolean, double, int, list, long, string, throttledReplicas, UNLIMITED } from './config-row.ts'
+import { labelsFault } from './group-configs.ts'
 
 export const topicConfigs = {
   'cleanup.policy': list('delete', {
@@ -100,6 +101,14 @@ export const topicConfigs = {
     values: ['CreateTime', 'LogAppendTime'],
     doc: 'Whether a record carries the time it was created or the time it was appended.',
   }),
+  'milena.delay.enable': boolean(false, {
+    doc: 'Whether records can be delayed by producing them to the inlet TOPIC.delayed, which this creates.',
+  }),
+  'milena.delay.max.bytes': long(10_737_418_240, {
+    min: 1,
+    doc: 'Size of a partition of the inlet, from its oldest waiting record on, at which it refuses records.',
+  }),
+  'milena.delay.target.id': string(null, { doc: 'Set by the controller on an inlet: the id of its topic.' }),
   'milena.encryption.enable': boolean(false, {
     server: 'milena.encryption.enable',
     doc: 'Whether new records are encrypted on disk. Once a topic has a data key, it stays encrypted.',
@@ -117,6 +126,16 @@ export const topicConfigs = {
     server: 'milena.flush.on.acks.all',
     doc: 'Whether acks=all waits for the fsync on every in-sync replica; false trusts the page cache, as Kafka does.',
   }),
+  'milena.view.labels': list('', {
+    check: labelsFault,
+    doc: 'A view gets only records with these labels (`dms.tag` headers).',
+  }),
+  'milena.view.labels.match': string('or', {
+    values: ['and', 'or'],
+    doc: 'Whether a record needs all of `milena.view.labels` or any of them.',
+  }),
+  'milena.view.source': string(null, { doc: 'Makes a new topic a view: the broker fills it from this topic.' }),
+  'milena.view.source.id': string(null, { doc: 'Set by the controller on a view: the id of its source.' }),
   'min.cleanable.dirty.ratio': double(0.5, {
     server: 'log.cleaner.min.cleanable.ratio',
     min: 0,

@@ -13,6 +13,7 @@ import type { MetadataRecord } from '../metadata/records.ts'
 import { ELR_VERSION } from './bootstrap.ts'
 import { resourceConfigError } from './config-validation.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
+import { derivedOnAlter, isFixedConfig } from './derived-topics.ts'
 import { clearElr } from './partition-change.ts'
 
 /** Operations of IncrementalAlterConfigs. */
@@ -39,7 +40,7 @@ export function alterConfigs(
   return alter(state, request.resources, request.validateOnly, (resource) => {
     const changes = new Map<string, string | null>(resource.configs.map(({ name, value }) => [name, value]))
     for (const name of state.image.configs.of(resource.resourceType, resource.resourceName).keys()) {
-      if (!changes.has(name)) changes.set(name, null)
+      if (!changes.has(name) && !isFixedConfig(name)) changes.set(name, null)
     }
     return changes
   })
@@ -58,8 +59,9 @@ function alter<R extends { readonly resourceType: number; readonly resourceName:
     const { resourceType, resourceName } = resource
     const changes = changesOf(resource)
     const error = 'errorCode' in changes ? changes : changesError(state, resourceType, resourceName, changes)
-    responses.push({ resourceType, resourceName, ...(error ?? NO_ERROR) })
-    if (error !== null || validateOnly || 'errorCode' in changes) continue
+    const derived = 'errorCode' in changes ? changes : (error ?? derivedRecords(state, resource, changes))
+    responses.push({ resourceType, resourceName, ...('errorCode' in derived ? derived : NO_ERROR) })
+    if ('errorCode' in derived || validateOnly || 'errorCode' in changes) continue
     const current = state.image.configs.of(resourceType, resourceName)
     for (const [name, value] of changes) {
       // An unchanged broker config still gets a record: setting it again makes the broker reload the file it names.
@@ -70,8 +72,20 @@ function alter<R extends { readonly resourceType: number; readonly resourceName:
         for (const record of clearElr(state.image, resourceName)) records.push(record)
       }
     }
+    for (const record of derived) records.push(record)
   }
   return { records, response: { throttleTimeMs: 0, responses } }
+}
+
+function derivedRecords(
+  state: ControllerState,
+  { resourceType, resourceName }: Pick<Resource, 'resourceType' | 'resourceName'>,
+  changes: Changes,
+): MetadataRecord[] | ApiError {
+  if (resourceType !== RESOURCE.topic) return []
+  const current = state.image.configs.of(resourceType, resourceName)
+  const differing = [...changes].filter(([name, value]) => (current.get(name) ?? null) !== value)
+  return derivedOnAlter(state, resourceName, new Map(differing))
 }
 
 /** Kafka's controller knows the types of topic and broker configs only, so no other config counts as a list. */

@@ -3,7 +3,8 @@
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type BrokerImage, DIRECTORY, type MetadataImage } from '../metadata/image.ts'
-import { isActive } from './decision.ts'
+import type { MetadataRecord } from '../metadata/records.ts'
+import { type ControllerState, isActive, recordMaker } from './decision.ts'
 
 /**
  * The replica lists of `count` partitions. Leaders go round robin over the active brokers. Each follower goes to the
@@ -72,4 +73,25 @@ function unplaced(replicationFactor: number, reason: string): ApiError {
 export function directoryFor(broker: BrokerImage | undefined): string {
   const open = broker?.logDirs.filter((directory) => !(broker.cordonedLogDirs ?? []).includes(directory)) ?? []
   return open.length === 1 ? open[0]! : DIRECTORY.unassigned
+}
+
+export function newPartition(
+  { image }: ControllerState,
+  topicId: string,
+  partitionId: number,
+  replicas: readonly number[],
+): MetadataRecord {
+  const isr = replicas.filter((id) => isActive(image.brokers.get(id)))
+  return recordMaker(image)('PartitionRecord', {
+    partitionId,
+    topicId,
+    replicas,
+    isr,
+    removingReplicas: [],
+    addingReplicas: [],
+    leader: isr[0]!,
+    leaderEpoch: 0,
+    partitionEpoch: 0,
+    directories: replicas.map((id) => directoryFor(image.brokers.get(id))),
+  })
 }

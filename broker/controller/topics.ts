@@ -7,13 +7,14 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
 import { JOURNAL_NAME } from '../../storage/durability/journal/journal-layout.ts'
 import { describeTopicValues } from '../config/describe.ts'
-import type { MetadataImage } from '../metadata/image.ts'
-import { RESOURCE, type TopicImage } from '../metadata/image.ts'
+import { DELAY_ENABLE, enablesDelay, inletName } from '../metadata/derived-topics.ts'
+import { collisionKey, type MetadataImage, RESOURCE, type TopicImage } from '../metadata/image.ts'
 import { METADATA_TOPIC } from '../metadata/internal-topics.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { nullConfigs, topicConfigError } from './config-validation.ts'
 import { type ControllerState, type Decision, isActive, NO_ERROR, QUOTA_EXCEEDED, recordMaker } from './decision.ts'
-import { directoryFor, placeReplicas } from './placement.ts'
+import { derivedOnCreate, inletError, inletIdOf } from './derived-topics.ts'
+import { newPartition, placeReplicas } from './placement.ts'
 import { MAX_TOPIC_NAME_LENGTH, topicNameError } from './topic-names.ts'
 
 type CreatableTopic = RequestOf<'CreateTopics'>['topics'][number]
@@ -47,9 +48,11 @@ export function createTopics(
     return { records, response: { throttleTimeMs: state.mutations.throttleTimeMs, topics } }
   }
   let left = MAX_PARTITIONS_PER_REQUEST
+  const inlets = new Set(wanted.filter(isDelayed).map(({ name }) => collisionKey(inletName(name))))
   for (const topic of request.topics) {
     if (duplicates.has(topic.name)) continue
-    const outcome = checkNewName(state.image, topic.name) ?? createTopic(state, topic, left)
+    const nameError = inlets.has(collisionKey(topic.name)) ? NAME_OF_INLET : checkNewName(state.image, topic.name)
+    const outcome = nameError ?? createTopic(state, topic, left)
     if ('errorCode' in outcome) {
       results.push(refusal(topic.name, outcome))
       continue
@@ -59,6 +62,12 @@ export function createTopics(
     results.push(outcome.result)
   }
   return { records, response: { throttleTimeMs: state.mutations.throttleTimeMs, topics: results } }
+}
+
+const NAME_OF_INLET = apiError(ErrorCode.INVALID_REQUEST, 'Another topic of the request needs this name for its inlet.')
+
+function isDelayed({ configs }: CreatableTopic): boolean {
+  return configs.some(({ name, value }) => name === DELAY_ENABLE && enablesDelay(value))
 }
 
 function partitionCountOf({ config }: ControllerState, { assignments, numPartitions }: CreatableTopic): number {
@@ -107,7 +116,8 @@ function createTopic(state: ControllerState, topic: CreatableTopic, partitionsLe
   const replicas =
     topic.assignments.length > 0 ? givenReplicas(state, topic) : placedReplicas(state, topic, partitionsLeft)
   if ('errorCode' in replicas) return replicas
-  if (replicas.length > partitionsLeft) return tooMany()
+  const partitionCount = replicas.length * (isDelayed(topic) ? 2 : 1)
+  if (partitionCount > partitionsLeft) return tooMany()
   if (!state.mutations.admit(replicas.length)) return QUOTA_EXCEEDED
   const make = recordMaker(state.image)
   const topicId = state.newUuid()
@@ -116,6 +126,9 @@ function createTopic(state: ControllerState, topic: CreatableTopic, partitionsLe
     records.push(make('ConfigRecord', { resourceType: RESOURCE.topic, resourceName: topic.name, name, value }))
   }
   for (const [index, nodes] of replicas.entries()) records.push(newPartition(state, topicId, index, nodes))
+  const derived = derivedOnCreate(state, { name: topic.name, id: topicId, configs, replicas })
+  if ('errorCode' in derived) return derived
+  records.push(...derived)
   const own = new Map([...configs].filter((entry): entry is [string, string] => entry[1] !== null))
   const result = {
     ...NO_ERROR,
@@ -126,7 +139,7 @@ function createTopic(state: ControllerState, topic: CreatableTopic, partitionsLe
     // Requested values are returned as the client spelt them.
     configs: describeTopicValues(state.config, own).map((one) => ({ ...one, value: own.get(one.name) ?? one.value })),
   }
-  return { records, partitionCount: replicas.length, result }
+  return { records, partitionCount, result }
 }
 
 function tooMany(): ApiError {
@@ -203,27 +216,6 @@ export function assignmentError(
   return null
 }
 
-function newPartition(
-  { image }: ControllerState,
-  topicId: string,
-  partitionId: number,
-  replicas: readonly number[],
-): MetadataRecord {
-  const isr = replicas.filter((id) => isActive(image.brokers.get(id)))
-  return recordMaker(image)('PartitionRecord', {
-    partitionId,
-    topicId,
-    replicas,
-    isr,
-    removingReplicas: [],
-    addingReplicas: [],
-    leader: isr[0]!,
-    leaderEpoch: 0,
-    partitionEpoch: 0,
-    directories: replicas.map((id) => directoryFor(image.brokers.get(id))),
-  })
-}
-
 export function createPartitions(
   state: ControllerState,
   request: RequestOf<'CreatePartitions'>,
@@ -260,6 +252,9 @@ function addPartitions(
   if (existing === undefined) {
     return { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, errorMessage: null }
   }
+  const ofInlet = inletError(image, topic.name, 'grow')
+  if (ofInlet !== null) return ofInlet
+  const inletId = inletIdOf(image, topic.name)
   const before = existing.partitions.length
   if (topic.count === before) return apiError(ErrorCode.INVALID_PARTITIONS, `Topic already has ${before} partition(s).`)
   if (topic.count < before) {
@@ -267,7 +262,7 @@ function addPartitions(
     return apiError(ErrorCode.INVALID_PARTITIONS, `${now}; ${topic.count} would not be an increase.`)
   }
   const count = topic.count - before
-  if (count > left) return tooMany()
+  if (count * (inletId === undefined ? 1 : 2) > left) return tooMany()
   if (topic.assignments !== null && topic.assignments.length !== count) {
     const given = `only ${topic.assignments.length} assignment(s) were specified.`
     const message = `Attempted to add ${count} additional partition(s), but ${given}`
@@ -287,6 +282,7 @@ function addPartitions(
       return allFenced(before + index)
     }
     records.push(newPartition(state, existing.id, before + index, nodes))
+    if (inletId !== undefined) records.push(newPartition(state, inletId, before + index, nodes))
   }
   if (!state.mutations.admit(records.length)) return QUOTA_EXCEEDED
   return records
@@ -307,6 +303,7 @@ export function deleteTopics(
     const refused = Array.from(requestedTopics(request), ({ name, topicId }) => ({ name, topicId, ...disabled }))
     return { records, response: { throttleTimeMs: 0, responses: refused } }
   }
+  const removedIds = new Set<string>()
   const twice = duplicateRequests(state, request)
   twice.report((name, topicId, error) => responses.push({ name, topicId, ...error }))
   for (const requested of requestedTopics(request)) {
@@ -318,10 +315,11 @@ export function deleteTopics(
     } else if (!state.mutations.admit(topic.partitions.length)) {
       responses.push({ name, topicId, ...QUOTA_EXCEEDED })
     } else {
-      records.push(make('RemoveTopicRecord', { topicId: topic.id }))
+      removedIds.add(topic.id).add(inletIdOf(state.image, topic.name) ?? topic.id)
       responses.push({ name: topic.name, topicId: topic.id, ...NO_ERROR })
     }
   }
+  for (const topicId of removedIds) records.push(make('RemoveTopicRecord', { topicId }))
   return { records, response: { throttleTimeMs: state.mutations.throttleTimeMs, responses } }
 }
 
@@ -377,5 +375,5 @@ function topicToDelete(state: ControllerState, { name, topicId }: Requested): To
   if (topic === undefined) {
     return apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'This server does not host this topic-partition.')
   }
-  return topic
+  return inletError(state.image, topic.name, 'delete') ?? topic
 }

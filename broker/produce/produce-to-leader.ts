@@ -17,17 +17,32 @@ export interface ProduceRoute extends ProduceContext {
   readonly metadata: { readonly image: MetadataImage }
 }
 
+export interface Appended {
+  readonly errorCode: number
+  readonly errorMessage: string | null
+  readonly baseOffset: number
+}
+
 /** Resolves to an error code. After an error the batch may have been appended all the same. */
-export async function produceToLeader(route: ProduceRoute, name: string, index: number, records: Uint8Array) {
-  const topicId = route.metadata.image.topics.byName(name)?.id ?? ZERO_UUID
+export async function produceToLeader(route: ProduceRoute, topic: string, index: number, records: Uint8Array) {
+  const topicId = route.metadata.image.topics.byName(topic)?.id ?? ZERO_UUID
+  return (await appendAtLeader(route, { topic, topicId, index }, records, TIMEOUT_MS)).errorCode
+}
+
+export async function appendAtLeader(
+  route: ProduceRoute,
+  { topic: name, topicId, index }: { readonly topic: string; readonly topicId: string; readonly index: number },
+  records: Uint8Array,
+  timeoutMs: number,
+): Promise<Appended> {
   const topicData = [{ name, topicId, partitionData: [{ index, records }] }]
-  const request = { transactionalId: null, acks: ACKS_ALL, timeoutMs: TIMEOUT_MS, topicData }
+  const request = { transactionalId: null, acks: ACKS_ALL, timeoutMs, topicData }
   return route.router.toLeader(name, index, {
     api: 'Produce',
-    local: () => new Promise<number>((resolve) => new LocalProduce(route, resolve).start(request)),
+    local: () => new Promise<Appended>((resolve) => new LocalProduce(route, resolve).start(request)),
     request: () => ({ ...request, transactionalId: proofFor(route, name) }),
-    result: errorCodeOf,
-    unavailable: () => ErrorCode.NOT_LEADER_OR_FOLLOWER,
+    result: resultOf,
+    unavailable: () => failure(ErrorCode.NOT_LEADER_OR_FOLLOWER),
   })
 }
 
@@ -37,9 +52,9 @@ function proofFor({ metadata, router }: ProduceRoute, topic: string): string | n
 }
 
 class LocalProduce extends Produce {
-  readonly #done: (errorCode: number) => void
+  readonly #done: (result: Appended) => void
 
-  constructor(context: ProduceContext, done: (errorCode: number) => void) {
+  constructor(context: ProduceContext, done: (result: Appended) => void) {
     super(context, ACKS_ALL, apis.Produce.maxVersion)
     this.#done = done
   }
@@ -49,18 +64,27 @@ class LocalProduce extends Produce {
   }
 
   protected override onDone(): void {
-    this.#done(errorCodeOf(this))
+    this.#done(resultOf(this))
   }
 
   protected override onBug(): void {
-    this.#done(ErrorCode.UNKNOWN_SERVER_ERROR)
+    this.#done(failure(ErrorCode.UNKNOWN_SERVER_ERROR))
   }
 }
 
-interface Results {
-  readonly responses: readonly { readonly partitionResponses: readonly { readonly errorCode: number }[] }[]
+interface PartitionResult {
+  readonly errorCode: number
+  readonly errorMessage: string | null
+  readonly baseOffset: number | bigint
 }
 
-function errorCodeOf({ responses }: Results): number {
-  return responses[0]?.partitionResponses[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR
+function resultOf(response: { readonly responses: readonly { partitionResponses: readonly PartitionResult[] }[] }) {
+  const result = response.responses[0]?.partitionResponses[0]
+  if (result === undefined) return failure(ErrorCode.UNKNOWN_SERVER_ERROR)
+  const { errorCode, errorMessage } = result
+  return { errorCode, errorMessage, baseOffset: errorCode === ErrorCode.NONE ? Number(result.baseOffset) : -1 }
+}
+
+function failure(errorCode: number): Appended {
+  return { errorCode, errorMessage: null, baseOffset: -1 }
 }

@@ -11,3 +11,9 @@ export const CAUSE_HEADER = 'dms.cause'
 export function isDeadLetterHeader(name: string): boolean {
   return name === ONLY_GROUP_HEADER || name === CAUSE_HEADER || name.startsWith('__dlq.errors.')
 }
+
+/** For a record in an inlet: milliseconds from its append until it is released, in decimal. */
+export const DELAY_HEADER = 'dms.delay.ms'
+/** Instead of DELAY_HEADER: the time of release in milliseconds since the Unix epoch, in decimal. */
+export const DELIVER_AT_HEADER = 'dms.deliver.at'
+export const MAX_DELAY_MS = 7 * 24 * 60 * 60 * 1000

@@ -1,0 +1,36 @@
+// Topics that belong to another one (docs/DELAY.md): the inlet in which a topic's delayed records wait, and views,
+// which hold a source topic's matching records. Only the controller writes the configs that link them, and each link is
+// a topic id, so a topic that is created later under the same name is not linked.
+
+import { type ConfigsImage, RESOURCE } from './image.ts'
+
+export const DELAY_ENABLE = 'milena.delay.enable'
+export const DELAY_TARGET_ID = 'milena.delay.target.id'
+export const VIEW_SOURCE = 'milena.view.source'
+export const VIEW_SOURCE_ID = 'milena.view.source.id'
+
+const INLET_SUFFIX = '.delayed'
+
+export function inletName(topic: string): string {
+  return topic + INLET_SUFFIX
+}
+
+/** The topic into which an inlet releases its records; null if `name` is not an inlet. */
+export function delayTargetOf(configs: ConfigsImage, name: string): string | null {
+  const isInlet = name.endsWith(INLET_SUFFIX) && configs.of(RESOURCE.topic, name).has(DELAY_TARGET_ID)
+  return isInlet ? name.slice(0, -INLET_SUFFIX.length) : null
+}
+
+export function hasInlet(configs: ConfigsImage, topic: string): boolean {
+  return delayTargetOf(configs, inletName(topic)) !== null
+}
+
+/** null if `name` is not a view. */
+export function viewSourceOf(configs: ConfigsImage, name: string): string | null {
+  return configs.of(RESOURCE.topic, name).get(VIEW_SOURCE)?.trim() ?? null
+}
+
+/** Whether a value of DELAY_ENABLE, as a client spelt it, means true. */
+export function enablesDelay(value: string | null | undefined): boolean {
+  return value?.trim().toLowerCase() === 'true'
+}
