@@ -43,6 +43,12 @@ def produce():
 
 
 def consume():
+    while True:
+        consume_until_stuck()
+
+
+def consume_until_stuck():
+    """librdkafka gives up on its partitions if the coordinator moves several times during one OffsetFetch."""
     group = {"group.id": topic, "auto.offset.reset": "earliest", "enable.auto.commit": False}
     consumer = Consumer(common | group | {"session.timeout.ms": 10_000, "heartbeat.interval.ms": 1000})
     consumer.subscribe([topic])
@@ -51,6 +57,8 @@ def consume():
         for message in messages:
             if message.error():
                 say(f"error: {message.error()}")
+                if "Failed to fetch committed offset" in message.error().str():
+                    return consumer.close()
             else:
                 say(f"read {message.partition()} {message.offset()} {message.value().decode()}")
         try:
