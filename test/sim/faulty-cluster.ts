@@ -26,8 +26,14 @@ interface LogEntry {
 }
 
 const NO_SPACE = /no space left|the (disk|database) is full/
-/** The dead letter topic has been unavailable for a while, which faults can cause. */
-const DEAD_LETTER_REFUSED = /dead letters cannot be written.*(STORAGE_ERROR|NOT_LEADER|NOT_ENOUGH_REPLICAS|TIMED_OUT)/
+/** The errors that injected faults explain. */
+const EXPLAINED = [
+  NO_SPACE,
+  // The dead letter topic has been unavailable for a while.
+  /dead letters cannot be written.*(STORAGE_ERROR|NOT_LEADER|NOT_ENOUGH_REPLICAS|TIMED_OUT)/,
+  // A controller learns from a refused write that it has been replaced.
+  /metadata log cannot be written .*another node has taken over/,
+]
 
 export class FaultyCluster extends SimulatedCluster {
   readonly #states = new Map<number, 'starting' | 'running' | 'stopping' | 'down'>()
@@ -160,7 +166,7 @@ export class FaultyCluster extends SimulatedCluster {
     this.#log.push(entry)
     if (event.level !== 'error' && !event.message.startsWith('log truncated below its high watermark')) return
     const line = lineOf(entry)
-    if (NO_SPACE.test(line) || DEAD_LETTER_REFUSED.test(line) || this.#expectedErrors.get(id)?.test(line)) return
+    if (EXPLAINED.some((pattern) => pattern.test(line)) || this.#expectedErrors.get(id)?.test(line)) return
     this.#fail(new assert.AssertionError({ message: `a broker logs: ${line}` }))
   }
 

@@ -2,7 +2,7 @@
 
 import { strict as assert } from 'node:assert'
 import type { ResponseOf } from '../../protocol/apis.ts'
-import { ErrorCode } from '../../protocol/error-codes.ts'
+import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { isRetriable } from './fetched.ts'
 import { type ClientSetting, LastingClient } from './lasting-client.ts'
 import type { Requester } from './routing-client.ts'
@@ -47,7 +47,7 @@ export abstract class PartitionReader extends LastingClient {
       const fetched = response?.responses[0]?.partitions[0]
       if (fetched === undefined) return this.reconnect(client)
       if (fetched.errorCode !== ErrorCode.NONE) {
-        const what = `${this.name}: fetch at ${this.nextOffset} answers ${fetched.errorCode}`
+        const what = `${this.name}: fetch at ${this.nextOffset} fails with ${errorName(fetched.errorCode)}`
         const awaitsRepair = this.isInCluster && fetched.errorCode === ErrorCode.CORRUPT_MESSAGE
         assert.ok(isRetriable(fetched.errorCode) || awaitsRepair, what)
         return this.later(() => this.#fetch(client))

@@ -1,7 +1,7 @@
 // Breaks one safety rule at a time (mutations.ts), and runs the cluster campaign until a seed fails. That seed must
 // pass with the rule intact. A module hook changes the source as it loads, so no file is written.
 //
-//   node --conditions=milena-source test/sim/cluster/break-rules.ts [--seeds 1000] [words of a rule …]
+//   node --conditions=milena-source test/sim/cluster/break-rules.ts [--seeds 3000] [words of a rule …]
 
 import { registerHooks } from 'node:module'
 import { parseArgs } from 'node:util'
@@ -55,7 +55,7 @@ async function verdictOn(mutation: Mutation, lastSeed: number): Promise<{ isCaug
 }
 
 if (isMainThread) {
-  const options = { seeds: { type: 'string', default: '1000' } } as const
+  const options = { seeds: { type: 'string', default: '3000' } } as const
   const { values, positionals } = parseArgs({ options, allowPositionals: true })
   const counts = { passed: 0, failed: 0 }
   for (const [rule, mutation] of Object.entries(MUTATIONS)) {

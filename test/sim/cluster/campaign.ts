@@ -109,7 +109,7 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
       const injected = await injectFaults(target, faultChoices, pace, audit, workload)
       await retry(cluster, async () => whyNotInSync(cluster))
       await workload.drain().catch((cause: Error) => {
-        throw new Error(`the ${name} workload does not finish after the last fault: ${cause.message}`, { cause })
+        throw new Error(`finishing the ${name} workload after the last fault: ${cause.message}`, { cause })
       })
       const logs = await retry(cluster, async () => (await whyNotInSync(cluster)) ?? readAll(cluster, audit))
       const truncations = cluster.countLogged("log truncated to match the leader's")
