@@ -6,8 +6,8 @@
 // of the file, and a created, renamed or removed entry only after an fsync of its directory.
 
 export interface Disk {
-  /** `read`: must exist. `write`: read and write, created when missing. */
-  open(path: string, mode: 'read' | 'write'): DiskFile
+  /** `read`: must exist. `write`: read and write, created when missing. `private`: the same, with mode 0600. */
+  open(path: string, mode: 'read' | 'write' | 'private'): DiskFile
   /** Also true when an I/O or permission error leaves it unknown: using the path then fails with that error. */
   exists(path: string): boolean
   /** Creates missing parents too; no error when it exists. */

@@ -1,10 +1,14 @@
 // HTTP servers and outgoing requests. The host parses and frames messages; the broker sees one call per request.
 
 import type { Address } from './network.ts'
+import type { TlsServerOptions } from './tls.ts'
 
 export interface Http {
-  /** Port 0 binds a free port, which the listener's address reports. Rejects with NetworkError. */
-  listen(address: Address, service: HttpService): Promise<HttpListener>
+  /**
+   * Port 0 binds a free port, which the listener's address reports. With `tls`, each new connection uses the options
+   * that it returns then. Rejects with NetworkError.
+   */
+  listen(address: Address, service: HttpService, tls?: () => TlsServerOptions): Promise<HttpListener>
   /** Follows no redirect. Rejects with NetworkError. */
   send(request: OutgoingRequest): Promise<HttpReply>
 }
@@ -40,9 +44,9 @@ export interface HttpService {
   onDropped(from: Address | null, reason: string): void
 }
 
-/** The limits of one listener. Each connection carries one request. */
+/** The limits of one listener. */
 export interface HttpLimits {
-  /** One more connection replaces the oldest that has sent no request yet, or else is closed. */
+  /** One more connection replaces the oldest that has no complete request, or else is closed. */
   readonly maxConnections: number
   /** Bytes of the request line and the headers. */
   readonly maxHeaderSize: number
@@ -50,13 +54,35 @@ export interface HttpLimits {
   readonly requestTimeoutMs: number
   /** From the end of the headers to the last byte of the response. */
   readonly responseTimeoutMs: number
+  /** Without these, each connection carries one request. */
+  readonly keepAlive?: KeepAliveLimits
 }
+
+export interface KeepAliveLimits {
+  /** From the end of a response to the end of the next request's headers. */
+  readonly idleTimeoutMs: number
+  /** For a request's body to arrive, and again for a response to be read. */
+  readonly transferTimeoutMs: number
+  /** Bytes of request bodies over all connections, and again bytes of responses that wait for their clients. */
+  readonly maxBufferedSize: number
+}
+
+/** `busy`: the listener's memory for bodies is used up. `aborted`: the connection is lost. */
+export type BodyProblem = 'too-large' | 'busy' | 'aborted'
 
 export interface HttpRequest {
   readonly method: string
   /** Without the query, and not percent-decoded. */
   readonly path: string
   readonly query: URLSearchParams
+  /** By name in lower case. Each character of a value stands for one byte. */
+  readonly headers: Readonly<Record<string, string | undefined>>
+  readonly peer: Address
+  readonly usesTls: boolean
+  /** Aborts if the connection is lost before the response is sent. */
+  readonly signal: AbortSignal
+  /** At most once. A body that is not read is discarded. */
+  readBody(maxSize: number): Promise<Uint8Array | BodyProblem>
   /** Resolves when the response is sent or the connection is lost: the response's memory is then released. */
   readonly finished: Promise<void>
 }

@@ -115,10 +115,10 @@ export class RealDisk implements Disk {
     this.#failedCloses = new FailedCloses(logger)
   }
 
-  open(path: string, mode: 'read' | 'write'): DiskFile {
+  open(path: string, mode: 'read' | 'write' | 'private'): DiskFile {
     // None of Node's flag strings opens for reading and writing, creates, and neither truncates nor appends.
     const flags = mode === 'read' ? constants.O_RDONLY : constants.O_RDWR | constants.O_CREAT
-    const descriptor = attemptOpening(path, () => openSync(path, flags))
+    const descriptor = attemptOpening(path, () => openSync(path, flags, mode === 'private' ? 0o600 : 0o666))
     descriptors.opened('file')
     try {
       return new RealFile(path, descriptor, this.#failedCloses)

@@ -1,59 +1,60 @@
 // HTTP/1.1, through node:http. The first `listen` loads that module: a broker without HTTP listeners never pays for it.
 
-import type { IncomingMessage, Server, ServerResponse } from 'node:http'
+import type { IncomingMessage, Server, ServerOptions, ServerResponse } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
-import type { Timer } from '../host.ts'
-import {
-  bodySize,
-  type Http,
-  type HttpListener,
-  type HttpResponse,
-  type HttpService,
-  parseTarget,
-  textResponse,
-} from '../http.ts'
+import type { Http, HttpListener, HttpService } from '../http.ts'
 import { type Address, NetworkError } from '../network.ts'
 import { descriptors } from './descriptors.ts'
 import { sendHttp } from './http-client.ts'
+import { type ConnectionOwner, HttpConnection } from './http-connection.ts'
 import { hostToBind } from './network.ts'
-import { realTimers } from './time.ts'
 
 export const realHttp: Http = {
-  async listen(address, service) {
-    const listener = new RealHttpListener(address, service)
+  async listen(address, service, tls) {
+    // Node's own timeouts are off: the deadline of each connection covers them, and reports what it closes.
+    const timeouts = { requestTimeout: 0, headersTimeout: 0, keepAliveTimeout: 0 }
+    const options: ServerOptions = { maxHeaderSize: service.limits.maxHeaderSize, ...timeouts }
+    // Not import(), which evaluates every export of the module and thereby loads Node's WebSocket client.
+    const server =
+      tls === undefined
+        ? process.getBuiltinModule('node:http').createServer(options)
+        : (await import('./tls/https-server.ts')).createHttpsServer(options, tls, service)
+    const listener = new RealHttpListener(address, service, server, tls !== undefined)
     await listener.open()
     return listener
   },
   send: sendHttp,
 }
 
-interface OpenConnection {
-  readonly from: Address
-  hasRequest: boolean
-  deadline: Timer
-}
-
-class RealHttpListener implements HttpListener {
+class RealHttpListener implements HttpListener, ConnectionOwner {
   address: Address
-  readonly #service: HttpService
+  readonly service: HttpService
+  readonly usesTls: boolean
+  readonly bodyMemory: { freeSize: number }
   readonly #server: Server
-  /** Oldest first. */
-  readonly #connections = new Map<Socket, OpenConnection>()
+  /** By TCP socket, oldest first. */
+  readonly #connections = new Map<Socket, HttpConnection>()
+  /** The sizes of the responses that wait for their clients, oldest first. */
+  readonly #unsent = new Map<HttpConnection, number>()
+  #unsentSize = 0
 
-  constructor(address: Address, service: HttpService) {
+  constructor(address: Address, service: HttpService, server: Server, usesTls: boolean) {
+    const { keepAlive } = service.limits
     this.address = address
-    this.#service = service
-    // Not import(), which evaluates every export of the module and thereby loads Node's WebSocket client.
-    const { createServer } = process.getBuiltinModule('node:http')
-    // Node's own timeouts are off: the deadline of each connection covers them, and reports what it closes.
-    const options = { maxHeaderSize: service.limits.maxHeaderSize, requestTimeout: 0, headersTimeout: 0 }
-    this.#server = createServer(options, (request, response) => void this.#serve(request, response))
-    this.#server.maxRequestsPerSocket = 1
-    // Without this undocumented property, Node aborts the response to a client that has closed its sending half.
-    Object.assign(this.#server, { httpAllowHalfOpen: true })
-    this.#server.on('connection', (socket) => this.#accept(socket))
+    this.service = service
+    this.usesTls = usesTls
+    this.bodyMemory = { freeSize: keepAlive?.maxBufferedSize ?? 0 }
+    this.#server = server
+    if (keepAlive === undefined) {
+      server.maxRequestsPerSocket = 1
+      // Without this undocumented property, Node aborts the response to a client that has closed its sending half.
+      // Keep-alive listeners want that: it is how a long poll learns that its client is gone.
+      Object.assign(server, { httpAllowHalfOpen: true })
+    } else server.on('checkContinue', (request, response) => this.#onRequest(request, response))
+    server.on('request', (request, response) => this.#onRequest(request, response))
+    server.on('connection', (socket) => this.#accept(socket))
     // Node hands the socket of a CONNECT request over, without an error listener, or else closes it with no response.
-    this.#server.on('connect', (_request, socket) => {
+    server.on('connect', (_request, socket) => {
       socket.on('error', () => socket.destroy())
       socket.end('HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n', () => socket.destroy())
     })
@@ -66,7 +67,7 @@ class RealHttpListener implements HttpListener {
     const bindHost = host === '0.0.0.0' ? host : await hostToBind(host)
     return new Promise((resolve, reject) => {
       server.on('error', (error: NodeJS.ErrnoException) => {
-        if (server.listening) this.#service.onDropped(null, error.message)
+        if (server.listening) this.service.onDropped(null, error.message)
         else reject(new NetworkError(error.code ?? 'UNKNOWN', error.message))
       })
       server.listen({ host: bindHost, port }, () => {
@@ -79,68 +80,52 @@ class RealHttpListener implements HttpListener {
   close(): Promise<void> {
     return new Promise((resolve) => {
       this.#server.close(() => resolve())
-      for (const socket of this.#connections.keys()) socket.destroy()
+      for (const connection of this.#connections.values()) connection.close(null)
     })
   }
 
+  onUnsent(connection: HttpConnection, size: number): void {
+    this.#unsentSize += size - (this.#unsent.get(connection) ?? 0)
+    if (size === 0) {
+      this.#unsent.delete(connection)
+      return
+    }
+    const maxSize = this.service.limits.keepAlive?.maxBufferedSize ?? Number.POSITIVE_INFINITY
+    for (const slowest of this.#unsent.keys()) {
+      if (this.#unsentSize <= maxSize) break
+      slowest.close(`more than ${maxSize} bytes of responses wait for their clients`)
+    }
+    this.#unsent.set(connection, size)
+  }
+
+  onClosed(socket: Socket): void {
+    this.#connections.delete(socket)
+  }
+
   #accept(socket: Socket): void {
-    const { maxConnections, requestTimeoutMs } = this.#service.limits
-    this.#connections.set(socket, {
-      from: { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 },
-      hasRequest: false,
-      deadline: this.#dropAfter(requestTimeoutMs, socket, 'no complete request arrived in time'),
-    })
-    descriptors.opened('probe')
-    socket.on('close', () => descriptors.closed('probe'))
-    socket.on('close', () => this.#forget(socket))
-    if (this.#connections.size <= maxConnections) return
-    // Finds the new connection itself when all others have a request.
-    for (const [candidate, { hasRequest }] of this.#connections) {
-      if (hasRequest) continue
-      this.#drop(candidate, `more than ${maxConnections} connections are open`)
+    const { maxConnections, keepAlive } = this.service.limits
+    const connection = new HttpConnection(socket, this)
+    this.#connections.set(socket, connection)
+    // Connections that stay open must not take the descriptors that are reserved for files.
+    const use = keepAlive === undefined ? 'probe' : 'connection'
+    descriptors.opened(use)
+    socket.on('close', () => descriptors.closed(use))
+    if (use === 'connection' && descriptors.hasTooManyConnections) this.#makeRoom('too many files are open')
+    else if (this.#connections.size > maxConnections) this.#makeRoom(`more than ${maxConnections} connections are open`)
+  }
+
+  /** Closes the new connection itself when all others have a request. */
+  #makeRoom(reason: string): void {
+    for (const connection of this.#connections.values()) {
+      if (connection.hasCompleteRequest) continue
+      connection.close(reason)
       return
     }
   }
 
-  async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { socket } = request
-    const connection = this.#connections.get(socket)
-    if (connection === undefined) return
-    connection.hasRequest = true
-    connection.deadline.cancel()
-    const { responseTimeoutMs } = this.#service.limits
-    connection.deadline = this.#dropAfter(responseTimeoutMs, socket, 'the response was not read in time')
-    send(await this.#respondTo(request), response)
+  #onRequest(request: IncomingMessage, response: ServerResponse): void {
+    // A TLS socket has no public property for the TCP socket beneath it.
+    const socket = this.usesTls ? (request.socket as unknown as { _parent: Socket })._parent : request.socket
+    this.#connections.get(socket)?.onRequest(request, response)
   }
-
-  async #respondTo({ method = '', url = '', headersDistinct, socket }: IncomingMessage): Promise<HttpResponse> {
-    // RFC 9112, 3.2. Node rejects a missing Host header, but not a repeated one.
-    if ((headersDistinct['host']?.length ?? 0) > 1) return textResponse(400, 'more than one Host header\n')
-    const target = parseTarget(url)
-    if (target === null) return textResponse(400, 'the request target is neither a path nor an HTTP URL\n')
-    const finished = new Promise<void>((resolve) => socket.once('close', () => resolve()))
-    return this.#service.handle({ method, ...target, finished })
-  }
-
-  #dropAfter(delayMs: number, socket: Socket, reason: string): Timer {
-    return realTimers.after(delayMs, () => this.#drop(socket, reason))
-  }
-
-  #drop(socket: Socket, reason: string): void {
-    this.#service.onDropped(this.#connections.get(socket)?.from ?? null, reason)
-    this.#forget(socket)
-    socket.destroy()
-  }
-
-  #forget(socket: Socket): void {
-    this.#connections.get(socket)?.deadline.cancel()
-    this.#connections.delete(socket)
-  }
-}
-
-function send(response: HttpResponse, to: ServerResponse): void {
-  to.writeHead(response.status, { ...response.headers, 'Content-Length': bodySize(response), Connection: 'close' })
-  // The body is in memory already and the socket queues it by reference, so waiting for 'drain' would save nothing.
-  for (const chunk of response.body) to.write(chunk)
-  to.end()
 }

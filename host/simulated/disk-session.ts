@@ -46,7 +46,7 @@ export class Session implements Disk, FileSession {
     this.#hasEnded = true
   }
 
-  open(path: string, mode: 'read' | 'write'): DiskFile {
+  open(path: string, mode: 'read' | 'write' | 'private'): DiskFile {
     this.check('open', path)
     const node = find(this.#root, path)
     if (node instanceof Directory) throw diskError('denied', path)

@@ -1,0 +1,67 @@
+// The errors of the REST API, and their response bodies.
+
+import { jsonResponse } from './json-response.ts'
+
+/** The DMS error codes that do not belong to one resource. */
+export const DMS_ERROR = {
+  invalidProjectId: 10240005,
+  bodyNotJson: 10240009,
+  quotaExceeded: 10240020,
+  invalidField: 10540001,
+  requestFormat: 10540010,
+  tooLarge: 10540011,
+  invalidUrlParameter: 10540014,
+  invalidToken: 10240101,
+  expiredToken: 10240102,
+  missingToken: 10240103,
+  otherProject: 10240104,
+  denied: 10240309,
+  readOnly: 10240310,
+  role: 10240311,
+  unknownUrl: 10240406,
+  flowControl: 10240407,
+  internal: 10250002,
+  unavailable: 10250003,
+} as const
+
+/** Thrown by a handler to respond with an error. The client sees the message, so it must hold no secret. */
+export class ApiFailure extends Error {
+  override readonly name = 'ApiFailure'
+  readonly status: number
+  /** Printed with eight digits or more: 404022 is `DMS.00404022`. */
+  readonly code: number
+  readonly headers: Readonly<Record<string, string>>
+
+  constructor(status: number, code: number, message: string, headers: Readonly<Record<string, string>> = {}) {
+    super(message)
+    this.status = status
+    this.code = code
+    this.headers = headers
+  }
+}
+
+/** For a condition that passes, such as a leader election. */
+export const unavailable = (message: string): ApiFailure =>
+  new ApiFailure(503, DMS_ERROR.unavailable, message, { 'Retry-After': '1' })
+
+const TITLES: Readonly<Record<number, string>> = {
+  400: 'Bad Request',
+  401: 'Unauthorized',
+  403: 'Forbidden',
+  404: 'Not Found',
+  405: 'Method Not Allowed',
+  409: 'Conflict',
+  413: 'Content Too Large',
+  429: 'Too Many Requests',
+  500: 'Internal Server Error',
+  503: 'Service Unavailable',
+}
+
+/** Under /v3 the body is Keystone's; elsewhere it has the members of both generations of the DMS API. */
+export function failureResponse({ status, code, message, headers }: ApiFailure, path: string) {
+  const vendor = { error_code: `DMS.${String(code).padStart(8, '0')}`, error_msg: message }
+  const body = path.startsWith('/v3')
+    ? { error: { code: status, title: TITLES[status] ?? 'Error', message }, ...vendor }
+    : { code, message, ...vendor }
+  return jsonResponse(status, body, headers)
+}

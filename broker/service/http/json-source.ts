@@ -1,0 +1,91 @@
+// The source text of the values in a JSON document. JSON.parse rounds large integers and forgets how a value was
+// written, but a message has to come back exactly as it was sent.
+
+const [QUOTE, COMMA, BACKSLASH] = [0x22, 0x2c, 0x5c]
+const [OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 0x7d]
+/** Outside strings, valid JSON has nothing but white space up to this code. */
+const SPACE = 0x20
+
+/** One value of a document that JSON.parse has accepted. Each call scans the value's text once. */
+export class JsonSource {
+  /** Without the white space around the value. */
+  readonly text: string
+
+  constructor(text: string) {
+    this.text = text.trim()
+  }
+
+  /** Empty unless the value is an object. Of members with one name the last counts, as in JSON.parse. */
+  members(): Map<string, JsonSource> {
+    const { text } = this
+    const members = new Map<string, JsonSource>()
+    if (text.charCodeAt(0) !== OPEN_OBJECT) return members
+    for (let at = skipSpace(text, 1); at < text.length - 1; ) {
+      const nameEnd = stringEnd(text, at)
+      const start = text.indexOf(':', nameEnd) + 1
+      const end = valueEnd(text, start)
+      const name = text.slice(at + 1, nameEnd - 1)
+      members.set(name.includes('\\') ? JSON.parse(`"${name}"`) : name, new JsonSource(text.slice(start, end)))
+      at = skipSpace(text, end + 1)
+    }
+    return members
+  }
+
+  member(name: string): JsonSource | undefined {
+    return this.members().get(name)
+  }
+
+  /** Empty unless the value is an array. */
+  items(): JsonSource[] {
+    const { text } = this
+    const items: JsonSource[] = []
+    if (text.charCodeAt(0) !== OPEN_ARRAY) return items
+    for (let at = skipSpace(text, 1); at < text.length - 1; ) {
+      const end = valueEnd(text, at)
+      items.push(new JsonSource(text.slice(at, end)))
+      at = end + 1
+    }
+    return items
+  }
+}
+
+/** Whether arrays and objects are nested more than `maxDepth` deep. The text need not be valid JSON. */
+export function isNestedDeeperThan(text: string, maxDepth: number): boolean {
+  let depth = 0
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at)
+    if (code === QUOTE) at = stringEnd(text, at) - 1
+    else if (code === CLOSE_ARRAY || code === CLOSE_OBJECT) depth--
+    else if ((code === OPEN_ARRAY || code === OPEN_OBJECT) && ++depth > maxDepth) return true
+  }
+  return false
+}
+
+function skipSpace(text: string, start: number): number {
+  let at = start
+  while (text.charCodeAt(at) <= SPACE) at++
+  return at
+}
+
+/** The index after the closing quote of the string that opens at `start`. */
+function stringEnd(text: string, start: number): number {
+  for (let quote = text.indexOf('"', start + 1); quote !== -1; quote = text.indexOf('"', quote + 1)) {
+    let backslashCount = 0
+    while (text.charCodeAt(quote - 1 - backslashCount) === BACKSLASH) backslashCount++
+    if (backslashCount % 2 === 0) return quote + 1
+  }
+  return text.length
+}
+
+/** The index of the comma or the closing bracket that follows the value at `start`. */
+function valueEnd(text: string, start: number): number {
+  let depth = 0
+  for (let at = start; at < text.length; at++) {
+    const code = text.charCodeAt(at)
+    if (code === QUOTE) at = stringEnd(text, at) - 1
+    else if (code === OPEN_ARRAY || code === OPEN_OBJECT) depth++
+    else if (code === COMMA && depth === 0) return at
+    else if ((code === CLOSE_ARRAY || code === CLOSE_OBJECT) && depth-- === 0) return at
+  }
+  return text.length
+}

@@ -1,0 +1,122 @@
+// A row of the route table. Routing, authentication, validation, auditing and /openapi.json are derived from the rows.
+//
+//   route({
+//     method: 'POST',
+//     paths: ['/v2/{project_id}/things'],
+//     summary: 'Creates a thing',
+//     access: 'full',
+//     body: Type.Object({ name: Type.String({ maxLength: 64, ...failsWith(10240007, { maxLength: 10240011 }) }) }),
+//     responses: { 201: Type.Object({ id: Type.String() }) },
+//     audit: { name: 'createThing', resources: ({ body }) => [{ type: 'thing', name: body.name }] },
+//     handle: async ({ caller, body }) => jsonResponse(201, { id: await create(caller.project.id, body.name) }),
+//   })
+
+import type { Static, TObject, TSchema } from 'typebox'
+import type { HttpRequest, HttpResponse } from '../../../host/http.ts'
+import type { Caller as AuditCaller, AuditedResource } from '../../audit/audit.ts'
+import type { JsonSource } from './json-source.ts'
+
+/** Each role includes those before it. `admin` exists only for the whole service, not for one project. */
+export const ROLES = ['read-only', 'user', 'full', 'admin'] as const
+export type Role = (typeof ROLES)[number]
+
+export const includesRole = (held: Role | null, needed: Role): boolean =>
+  held !== null && ROLES.indexOf(held) >= ROLES.indexOf(needed)
+
+export interface Named {
+  readonly id: string
+  readonly name: string
+}
+
+/** An authenticated user. The inherited members are what the authorizer and the audit log need. */
+export interface Caller extends AuditCaller {
+  readonly user: Named
+  /** null: the credentials are not scoped to a project. */
+  readonly project: Named | null
+  /** The highest role that the user has in that scope. */
+  readonly role: Role | null
+}
+
+export interface ProjectCaller extends Caller {
+  readonly project: Named
+  readonly role: Role
+}
+
+/**
+ * Who may call a route: anybody, any user, or a user with at least this role. Wherever a path has `{project_id}`, the
+ * credentials have to be for that project.
+ */
+export type RouteAccess = 'public' | 'authenticated' | Role
+
+type CallerOf<Access extends RouteAccess> = Access extends 'public'
+  ? null
+  : Access extends 'authenticated' | 'admin'
+    ? Caller
+    : ProjectCaller
+
+export interface Call<Who = Caller | null, Params = unknown, Query = unknown, Body = unknown> {
+  readonly caller: Who
+  /** Percent-decoded. */
+  readonly params: Params
+  readonly query: Query
+  readonly body: Body
+  /** The body as it was written. */
+  readonly source: JsonSource
+  readonly rawBody: Uint8Array
+  /** Headers, the peer, and `signal`, which aborts when the client is gone or the node stops. */
+  readonly request: HttpRequest
+}
+
+interface RouteOf<Access, Params, Query, Body, TypedCall> {
+  readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
+  /** With parameters as `{name}`. A final `*` matches the rest of the path, as the parameter `*`. */
+  readonly paths: readonly string[]
+  readonly summary: string
+  readonly access: Access
+  /** All strings. Without a schema the parameters are not validated, and have no type. */
+  readonly params?: Params
+  /** Strings, numbers, booleans in any letter case, and arrays for repeated names. An empty value counts as absent. */
+  readonly query?: Query
+  /** An empty body counts as `{}`. Without a schema the body is not parsed. */
+  readonly body?: Body
+  /** Bytes; 64 KiB by default. */
+  readonly maxBodySize?: number
+  /** The successful responses by status: a JSON schema, the name of another media type, or null for no body. */
+  readonly responses: Readonly<Record<number, TSchema | string | null>>
+  /** How the audit log records a management operation; null for reads and for messages. Must name no secret. */
+  readonly audit: { readonly name: string; resources(call: TypedCall): readonly AuditedResource[] } | null
+  /** Throws ApiFailure. CatalogUnavailable and KeyUnavailable become a 503; anything else is a bug, and a 500. */
+  handle(call: TypedCall): HttpResponse | Promise<HttpResponse>
+}
+
+export type Route = RouteOf<RouteAccess, TObject, TObject, TSchema, Call>
+
+type ValueOf<Schema> = Schema extends TSchema ? Static<Schema> : unknown
+
+export function route<
+  Access extends RouteAccess,
+  Params extends TObject | undefined = undefined,
+  Query extends TObject | undefined = undefined,
+  Body extends TSchema | undefined = undefined,
+>(
+  row: RouteOf<
+    Access,
+    Params,
+    Query,
+    Body,
+    NoInfer<Call<CallerOf<Access>, ValueOf<Params>, ValueOf<Query>, ValueOf<Body>>>
+  >,
+): Route {
+  // The dispatcher validates each call against the row's schemas, which is what the erased types stood for.
+  return row as Route
+}
+
+export const ERROR_CODES = 'x-error-codes'
+
+/**
+ * Schema options that give the DMS code of the 400 for an invalid value, and other codes for single keywords such as
+ * `maxLength` or `required`. A value without them has the code of the nearest value around it.
+ */
+export function failsWith(code: number, byKeyword: Readonly<Record<string, number>> = {}) {
+  return { [ERROR_CODES]: { default: code, ...byKeyword } }
+}

@@ -1,0 +1,19 @@
+// Secrets that the service has to read back from the catalog: sealed where a master key is configured, else clear.
+
+import type { Services } from '../../services.ts'
+
+const CLEAR = 'clear:'
+
+type SecretServices = Pick<Services, 'config' | 'encryption'>
+
+/** `context` names the secret's entry. Rejects with KeyUnavailable. */
+export async function storeSecret({ config, encryption }: SecretServices, secret: string, context: string) {
+  const hasMasterKey =
+    (config.get('milena.encryption.key.file') ?? config.get('milena.encryption.transit.url')) !== null
+  return hasMasterKey ? encryption.secrets.seal(secret, context) : CLEAR + secret
+}
+
+/** Rejects with KeyUnavailable. */
+export async function readSecret({ encryption }: SecretServices, stored: string, context: string): Promise<string> {
+  return stored.startsWith(CLEAR) ? stored.slice(CLEAR.length) : encryption.secrets.open(stored, context)
+}

@@ -1,0 +1,123 @@
+// One connection of an HTTP listener. It serves its requests one at a time, and always has a deadline:
+//
+//   accept ─▶ headers ─▶ (body) ─▶ handler ─▶ response is read ─▶ idle, with keep-alive ─▶ headers …
+
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import type { Timer } from '../host.ts'
+import { bodySize, type HttpResponse, type HttpService, parseTarget, textResponse } from '../http.ts'
+import type { Address } from '../network.ts'
+import { RealHttpRequest, type RequestOwner } from './http-request.ts'
+import { realTimers } from './time.ts'
+
+/** Node parses pipelined requests without a limit while the first has no response. */
+const MAX_PIPELINED = 16
+const NOT_READ = 'the response was not read in time'
+
+export interface ConnectionOwner {
+  readonly service: HttpService
+  readonly usesTls: boolean
+  readonly bodyMemory: { freeSize: number }
+  /** The connection holds `size` bytes of a response until its client has read them; 0 once it has. */
+  onUnsent(connection: HttpConnection, size: number): void
+  onClosed(socket: Socket): void
+}
+
+export class HttpConnection implements RequestOwner {
+  readonly peer: Address
+  readonly usesTls: boolean
+  readonly bodyMemory: { freeSize: number }
+  readonly #socket: Socket
+  readonly #owner: ConnectionOwner
+  /** The first is being served. */
+  readonly #exchanges: (readonly [IncomingMessage, ServerResponse])[] = []
+  #request: RealHttpRequest | null = null
+  #deadline: Timer | null = null
+  #isClosed = false
+
+  /** `socket` is the TCP socket, also under TLS. */
+  constructor(socket: Socket, owner: ConnectionOwner) {
+    this.peer = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 }
+    this.usesTls = owner.usesTls
+    this.bodyMemory = owner.bodyMemory
+    this.#socket = socket
+    this.#owner = owner
+    this.#closeAfter(owner.service.limits.requestTimeoutMs, 'no complete request arrived in time')
+    socket.on('close', () => this.close(null))
+  }
+
+  get hasCompleteRequest(): boolean {
+    return this.#exchanges[0]?.[0].complete === true
+  }
+
+  onRequest(message: IncomingMessage, response: ServerResponse): void {
+    const count = this.#exchanges.push([message, response])
+    if (count === 1) void this.#serve(message, response)
+    else if (count > MAX_PIPELINED) this.close(`more than ${MAX_PIPELINED} requests are pipelined`)
+  }
+
+  onBodyWait(isWaiting: boolean): void {
+    const { keepAlive, requestTimeoutMs, responseTimeoutMs } = this.#owner.service.limits
+    if (isWaiting) this.#closeAfter(keepAlive?.transferTimeoutMs ?? requestTimeoutMs, 'the body did not arrive in time')
+    else this.#closeAfter(responseTimeoutMs, NOT_READ)
+  }
+
+  /** Idempotent. A reason is reported to the service. */
+  close(reason: string | null): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    if (reason !== null) this.#owner.service.onDropped(this.peer, reason)
+    this.#deadline?.cancel()
+    this.#owner.onUnsent(this, 0)
+    this.#owner.onClosed(this.#socket)
+    this.#socket.destroy()
+    this.#request?.end('lost')
+  }
+
+  async #serve(message: IncomingMessage, to: ServerResponse): Promise<void> {
+    const { keepAlive, responseTimeoutMs } = this.#owner.service.limits
+    this.#closeAfter(responseTimeoutMs, NOT_READ)
+    const response = await this.#respondTo(message, to)
+    this.#request?.releaseBody()
+    if (this.#isClosed) return
+    const size = bodySize(response)
+    to.writeHead(response.status, {
+      ...response.headers,
+      ...(response.status !== 204 && { 'Content-Length': size }),
+      ...(keepAlive === undefined && { Connection: 'close' }),
+    })
+    // The body is in memory already and the socket queues it by reference, so waiting for 'drain' would save nothing.
+    for (const chunk of response.body) to.write(chunk)
+    to.end()
+    if (keepAlive === undefined) return
+    to.on('finish', () => this.#onSent(keepAlive.idleTimeoutMs))
+    if (to.writableLength === 0) return
+    this.#closeAfter(keepAlive.transferTimeoutMs, NOT_READ)
+    this.#owner.onUnsent(this, size)
+  }
+
+  #respondTo(message: IncomingMessage, to: ServerResponse): HttpResponse | Promise<HttpResponse> {
+    // RFC 9112, 3.2. Node rejects a missing Host header, but not a repeated one.
+    if ((message.headersDistinct['host']?.length ?? 0) > 1) return textResponse(400, 'more than one Host header\n')
+    const target = parseTarget(message.url ?? '')
+    if (target === null) return textResponse(400, 'the request target is neither a path nor an HTTP URL\n')
+    this.#request = new RealHttpRequest(message, to, target, this)
+    return this.#owner.service.handle(this.#request)
+  }
+
+  #onSent(idleTimeoutMs: number): void {
+    if (this.#isClosed) return
+    this.#owner.onUnsent(this, 0)
+    this.#request?.end('sent')
+    this.#request = null
+    this.#exchanges.shift()
+    const [next] = this.#exchanges
+    if (next === undefined) this.#closeAfter(idleTimeoutMs, null)
+    else void this.#serve(...next)
+  }
+
+  #closeAfter(delayMs: number, reason: string | null): void {
+    this.#deadline?.cancel()
+    this.#deadline = realTimers.after(delayMs, () => this.close(reason))
+  }
+}
