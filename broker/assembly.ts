@@ -108,6 +108,7 @@ export async function assemble(
   const data = createReplicas(base, storage, control)
   await control.loadMetadata()
   await base.tls?.watch()
+  await base.sasl?.applyDynamicSettings()
   ports.controller?.serve(new Dispatch(controlServices, controllerHandlers))
   if (isControllerOnly(base)) return asController(base, storage, ports, control)
   await register(storage, control, data)

@@ -88,7 +88,7 @@ function valuesFault({ configs }: AlteredResource): ApiError | null {
 
 export function kindProblem(
   resource: AlteredResource,
-  { config, nodeId, tls }: ControlServices,
+  { config, nodeId, tls, sasl }: ControlServices,
   { isForwarded }: RequestContext,
 ): ApiError | null {
   const { resourceType, resourceName } = resource
@@ -106,7 +106,8 @@ export function kindProblem(
         lockoutFault(resource, config) ??
         threadsFault(resource, config) ??
         cordonedFault(resource, config) ??
-        tlsFault(resource, config, tls)
+        tlsFault(resource, config, tls) ??
+        saslFault(resource, config, sasl)
       )
     default:
       return invalidRequest(`Unknown resource type ${resourceType}`)
@@ -163,18 +164,38 @@ function tlsFault(
   tls: ControlServices['tls'],
 ): ApiError | null {
   if (tls === null || resourceName === '') return null
-  const own = new Map(config.dynamicValues())
-  for (const { name, value, configOperation } of configs) {
-    const isAdded = configOperation === ALTER.append
-    if (value === null || configOperation === ALTER.delete) own.delete(name)
-    else if (!isAdded && configOperation !== ALTER.subtract) own.set(name, value)
-    else own.set(name, changedList(own.get(name) ?? dynamicConfigRow(name)?.default ?? '', value, isAdded))
-  }
+  const own = valuesAfter(config.dynamicValues(), configs)
   const problem = tls.problemWith(
     configs.map(({ name }) => name),
     (key) => own.get(key),
   )
   return problem === null ? null : invalidRequest(`The TLS settings cannot be changed: ${problem}`)
+}
+
+/** SASL settings take effect at the next start, when a mistake would lock everybody out. */
+function saslFault(
+  { resourceName, configs }: AlteredResource,
+  config: ControlServices['config'],
+  sasl: ControlServices['sasl'],
+): ApiError | null {
+  if (sasl === null || !configs.some(({ name }) => /(^|\.)(sasl|reauth)\./.test(name))) return null
+  const [own, defaults] = [config.dynamicValues(), config.dynamicDefaults()]
+  const problem =
+    resourceName === ''
+      ? sasl.problemWith(own, valuesAfter(defaults, configs))
+      : sasl.problemWith(valuesAfter(own, configs), defaults)
+  return problem === null ? null : invalidRequest(`The SASL settings cannot be changed: ${problem}`)
+}
+
+function valuesAfter(before: ReadonlyMap<string, string>, configs: AlteredResource['configs']): Map<string, string> {
+  const values = new Map(before)
+  for (const { name, value, configOperation } of configs) {
+    const isAdded = configOperation === ALTER.append
+    if (value === null || configOperation === ALTER.delete) values.delete(name)
+    else if (!isAdded && configOperation !== ALTER.subtract) values.set(name, value)
+    else values.set(name, changedList(values.get(name) ?? dynamicConfigRow(name)?.default ?? '', value, isAdded))
+  }
+  return values
 }
 
 export function nodeFault(name: string, nodeId: number): ApiError | null {

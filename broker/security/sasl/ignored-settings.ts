@@ -1,18 +1,23 @@
 // SASL settings that have no effect, where an operator would expect one. Only the metadata shows them.
 
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { saslRowOfListener } from '../../config/listener-configs.ts'
 import { parseBootstrapUsers, SCRAM_BOOTSTRAP_USERS } from '../../config/scram-bootstrap.ts'
 import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
 import { scramKey } from '../../metadata/kept.ts'
 import { SCRAM_HASHES } from '../scram-keys.ts'
+import { dynamicSaslValues } from './dynamic-settings.ts'
 
-/** One line for each. */
-export function ignoredSettings(config: BrokerConfig, image: MetadataImage): string[] {
-  const dynamic = [String(config.nodeId), ''].flatMap((name) => [...image.configs.of(RESOURCE.broker, name).keys()])
-  const lines = dynamic
-    .filter((key) => key.startsWith('sasl.') || saslRowOfListener(key) !== undefined)
-    .map((key) => `the dynamic value of ${key} is ignored: SASL settings are read from the properties, at the start`)
+/** One line for each. `applied`: the dynamic settings that the node started with. */
+export function ignoredSettings(
+  config: BrokerConfig,
+  image: MetadataImage,
+  applied: ReadonlyMap<string, string>,
+): string[] {
+  const valuesOf = (name: string) => image.configs.of(RESOURCE.broker, name)
+  const stored = dynamicSaslValues(valuesOf(String(config.nodeId)), valuesOf(''))
+  const lines = [...new Set([...stored.keys(), ...applied.keys()])]
+    .filter((key) => stored.get(key) !== applied.get(key))
+    .map((key) => `the change of ${key} takes effect at the next start`)
   const users = parseBootstrapUsers(config.get(SCRAM_BOOTSTRAP_USERS) ?? '')
   for (const { mechanism, name } of typeof users === 'string' ? [] : users) {
     const { id } = SCRAM_HASHES.find((hash) => hash.name === mechanism)!

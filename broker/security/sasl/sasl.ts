@@ -15,7 +15,10 @@ import type { Logins } from '../logins.ts'
 import { SCRAM_HASHES } from '../scram-keys.ts'
 import { type Authenticated, Authenticator, type SaslListener } from './authenticator.ts'
 import { configuredClient } from './client.ts'
+import { dynamicSaslValues, withDynamicValues } from './dynamic-settings.ts'
+import { Endpoint } from './endpoint.ts'
 import { ignoredSettings } from './ignored-settings.ts'
+import type { JaasEntry } from './jaas.ts'
 import type { ServerExchange, ServerMechanism } from './mechanism.ts'
 import { oauthBearerServer } from './oauthbearer-server.ts'
 import { plainServer, plainUsers } from './plain.ts'
@@ -32,10 +35,14 @@ export interface SaslOptions {
   readonly shutdownHooks: (() => void | Promise<void>)[]
 }
 
+type Values = ReadonlyMap<string, string>
+
 export class Sasl {
   /** Where SCRAM users and delegation tokens are looked up. No listener serves before the first one is loaded. */
   #image = MetadataImage.empty
   #warnings: readonly string[] = []
+  /** The dynamic settings in force; null until the metadata is loaded. */
+  #dynamic: Values | null = null
   readonly #options: SaslOptions
   readonly #findAccount: FindAccount
   /** Both by listener name. */
@@ -45,9 +52,8 @@ export class Sasl {
   /** Rejects with ListenerError for a setting that cannot work. */
   static async open(options: SaslOptions): Promise<Sasl> {
     const sasl = new Sasl(options)
-    const { clients, controller, interBroker, toControllers } = options.listeners
-    for (const { listen } of controller === null ? clients : [...clients, controller])
-      await sasl.#addServer(listen.name)
+    const { interBroker, toControllers } = options.listeners
+    for (const listener of sasl.#openedListeners()) await sasl.#addServer(listener)
     sasl.#addClient(interBroker, 'sasl.mechanism.inter.broker.protocol')
     if (toControllers !== null) sasl.#addClient(toControllers, 'sasl.mechanism.controller.protocol')
     return sasl
@@ -59,11 +65,52 @@ export class Sasl {
   }
 
   apply(image: MetadataImage, { changedConfigs }: MetadataDelta): void {
-    const { host, config } = this.#options
-    const isFirst = this.#image === MetadataImage.empty
     this.#image = image
-    if (!isFirst && !changedConfigs.some(({ type }) => type === RESOURCE.broker)) return
-    const warnings = ignoredSettings(config, image)
+    if (changedConfigs.some(({ type }) => type === RESOURCE.broker)) this.#warnOfIgnoredSettings()
+  }
+
+  /**
+   * Called once the metadata is loaded, and before a listener serves. A listener whose dynamic settings cannot work
+   * refuses all logins. The node still starts, so that they can be corrected through another listener.
+   */
+  async applyDynamicSettings(): Promise<void> {
+    const { host, config, listeners } = this.#options
+    this.#dynamic = dynamicSaslValues(config.dynamicValues(), config.dynamicDefaults())
+    this.#warnOfIgnoredSettings()
+    if (this.#dynamic.size === 0) return
+    for (const [listener, server] of [...this.#servers]) {
+      try {
+        await this.#addServer(listener)
+        if (listener === listeners.interBroker) this.#addClient(listener, 'sasl.mechanism.inter.broker.protocol')
+      } catch (error) {
+        if (!(error instanceof ListenerError)) throw error
+        host.logger.error('the dynamic SASL settings cannot be used; all logins are refused', { reason: error.message })
+        this.#servers.set(listener, { ...server, mechanisms: [] })
+      }
+    }
+  }
+
+  /** Why a listener could not start with these dynamic values of the broker and of the cluster; null if all could. */
+  problemWith(own: Values, defaults: Values): string | null {
+    const { host } = this.#options
+    try {
+      for (const listener of this.#servers.keys()) {
+        for (const settings of mechanismsOf(this.#settingsOf(listener, dynamicSaslValues(own, defaults))!)) {
+          serverEntries(host, settings)
+          if (settings.mechanism === 'OAUTHBEARER') new Endpoint(host, settings, 'sasl.oauthbearer.jwks.endpoint.url')
+        }
+      }
+      return null
+    } catch (error) {
+      if (!(error instanceof ListenerError)) throw error
+      return error.message
+    }
+  }
+
+  #warnOfIgnoredSettings(): void {
+    const { host, config } = this.#options
+    if (this.#dynamic === null) return
+    const warnings = ignoredSettings(config, this.#image, this.#dynamic)
     for (const warning of warnings) if (!this.#warnings.includes(warning)) host.logger.warn(warning)
     this.#warnings = warnings
   }
@@ -83,14 +130,28 @@ export class Sasl {
 
   /** How this node logs in at that listener of other nodes; undefined if it does not use SASL. */
   clientFor(listener: string): SaslClient | undefined {
-    return this.#clients.get(listener)
+    if (!this.#clients.has(listener)) return undefined
+    // The caller keeps the result, while dynamic settings may replace the client.
+    const current = () => this.#clients.get(listener)!
+    return {
+      get mechanism() {
+        return current().mechanism
+      },
+      begin: () => current().begin(),
+    }
+  }
+
+  #openedListeners(): string[] {
+    const { clients, controller } = this.#options.listeners
+    return (controller === null ? clients : [...clients, controller]).map(({ listen }) => listen.name)
   }
 
   /** null if the listener does not use SASL. */
-  #settingsOf(listener: string): SaslSettings | null {
+  #settingsOf(listener: string, dynamic: Values = this.#dynamic ?? new Map()): SaslSettings | null {
     const { config, listeners } = this.#options
     const protocol = listeners.protocols.get(listener)
-    return protocol && SECURITY_PROTOCOLS[protocol].usesSasl ? new SaslSettings(config.staticValues, listener) : null
+    if (protocol === undefined || !SECURITY_PROTOCOLS[protocol].usesSasl) return null
+    return new SaslSettings(withDynamicValues(config.staticValues, dynamic, listener), listener)
   }
 
   async #addServer(listener: string): Promise<void> {
@@ -98,11 +159,10 @@ export class Sasl {
     const settings = this.#settingsOf(listener)
     if (settings === null) return
     const mechanisms: ServerMechanism[] = []
-    for (const name of settings.get('sasl.enabled.mechanisms')) {
-      const own = settings.of(name, 'sasl.enabled.mechanisms')
-      mechanisms.push({ name, maxSessionMs: own.get('connections.max.reauth.ms'), begin: await this.#serverOf(own) })
+    for (const own of mechanismsOf(settings)) {
+      const maxSessionMs = own.get('connections.max.reauth.ms')
+      mechanisms.push({ name: own.mechanism, maxSessionMs, begin: await this.#serverOf(own) })
     }
-    if (mechanisms.length === 0) throw settings.error(`${settings.keyOf('sasl.enabled.mechanisms')} is empty`)
     const failureDelayMs = config.get('connection.failed.authentication.delay.ms')
     const maxFrameSize = settings.get('sasl.server.max.receive.size')
     logins.countsOf(listener)
@@ -111,13 +171,10 @@ export class Sasl {
 
   async #serverOf(settings: SaslSettings): Promise<() => ServerExchange> {
     const { host, shutdownHooks } = this.#options
-    // Read for every mechanism, so that a login module that is not supported is always refused.
-    const entries = settings.jaasEntries(host)
+    const entries = serverEntries(host, settings)
     const hash = SCRAM_HASHES.find(({ name }) => name === settings.mechanism)
     if (hash !== undefined) return () => scramServer(hash, this.#findAccount, newNonce(host))
     if (settings.mechanism === 'PLAIN') {
-      const key = settings.fullKeyOf('sasl.jaas.config')
-      if (entries.length === 0) throw settings.error(`PLAIN needs a PlainLoginModule in ${key} or in a JAAS file`)
       const exchange = plainServer(plainUsers(entries))
       return () => exchange
     }
@@ -129,12 +186,12 @@ export class Sasl {
   }
 
   #addClient(listener: string, key: `sasl.mechanism.${'inter.broker' | 'controller'}.protocol`): void {
-    const { host, config, listeners } = this.#options
+    const { host, listeners } = this.#options
     const settings = this.#settingsOf(listener)
     if (settings === null) return
     // A node that is its own controller may never meet another. It reports missing credentials when it does.
     const isNeeded = listeners.toControllers !== null
-    const isChosen = config.staticValues.has(settings.keyOf(key))
+    const isChosen = settings.has(key)
     const mechanism = settings.get(key)
     if (isChosen) settings.of(mechanism, key)
     try {
@@ -148,4 +205,18 @@ export class Sasl {
       this.#clients.set(listener, { mechanism, begin })
     }
   }
+}
+
+/** The settings of each mechanism that a listener enables. @throws {ListenerError} */
+function mechanismsOf(settings: SaslSettings): SaslSettings[] {
+  const names = settings.get('sasl.enabled.mechanisms')
+  if (names.length === 0) throw settings.error(`${settings.keyOf('sasl.enabled.mechanisms')} is empty`)
+  return names.map((name) => settings.of(name, 'sasl.enabled.mechanisms'))
+}
+
+/** Read for every mechanism, so that a login module that is not supported is always refused. @throws {ListenerError} */
+function serverEntries(host: Host, settings: SaslSettings): JaasEntry[] {
+  const entries = settings.jaasEntries(host)
+  if (entries.length > 0 || settings.mechanism !== 'PLAIN') return entries
+  throw settings.error(`PLAIN needs a PlainLoginModule in ${settings.fullKeyOf('sasl.jaas.config')} or in a JAAS file`)
 }

@@ -85,6 +85,10 @@ export class SaslSettings {
     return (text === null ? null : parseConfig(row, text)) as BrokerConfigValue<Name>
   }
 
+  has(name: BrokerConfigName): boolean {
+    return this.#properties.has(this.keyOf(name))
+  }
+
   /** The property that gives the setting its value. */
   keyOf(name: BrokerConfigName): string {
     return this.#prefixes.map((prefix) => prefix + name).find((key) => this.#properties.has(key)) ?? name

@@ -1,6 +1,9 @@
 // Logins at a simulated broker: states, limits, PLAIN, SCRAM, re-authentication, settings, and logins between brokers.
 
 import t from 'tap'
+import { RESOURCE } from '../../../../broker/metadata/image.ts'
+// A simulation does not wait for a module to load.
+import '../../../../broker/security/sasl/jwt-validator.ts'
 import { PendingLogins } from '../../../../broker/network/pending-logins.ts'
 import { plainClient, scramClient } from '../../../../broker/security/sasl/client.ts'
 import { SCRAM_HASHES, saltPasswordSync } from '../../../../broker/security/scram-keys.ts'
@@ -8,6 +11,7 @@ import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { SimulatedCluster } from '../../cluster.ts'
 import { batchOf, type Client, World } from '../../harness.ts'
 import { authenticate, logIn, PLAIN_MODULE, plainListener, SCRAM_MODULE } from '../../sasl-client.ts'
+import { setConfig } from '../secured.ts'
 
 const [SHA_256, SHA_512] = [SCRAM_HASHES[0]!, SCRAM_HASHES[1]!]
 const SECURED = {
@@ -194,14 +198,31 @@ t.test('SCRAM users are those of the first start, as changed since', async (t) =
   t.equal(await outcome(SHA_512, 'a=b', 'x'), ErrorCode.SASL_AUTHENTICATION_FAILED)
 })
 
-t.test('a dynamic SASL setting is reported as ignored', async (t) => {
+t.test('dynamic SASL settings replace the properties at the next start, or refuse every login', async (t) => {
   const world = await World.start(t, SECURED)
   const name = 'listener.name.plaintext.plain.sasl.jaas.config'
-  const configs = [{ name, configOperation: 0, value: `${PLAIN_MODULE} user_dan="dan-secret";` }]
-  const resources = [{ resourceType: 4, resourceName: '1', configs }]
   const admin = await logIn(await world.connect(), 'alice')
-  await admin.request('IncrementalAlterConfigs', 1, { resources, validateOnly: false })
-  t.match(world.logLines(), `the dynamic value of ${name} is ignored`)
+  for (const [key, value] of [
+    [name, 'no JAAS entry'],
+    ['sasl.enabled.mechanisms', 'GSSAPI'],
+    ['listener.name.plaintext.plain.connections.max.reauth.ms', 'soon'],
+  ] as const) {
+    t.equal(await setConfig(admin, RESOURCE.broker, '1', key, value), ErrorCode.INVALID_REQUEST, key)
+  }
+  t.equal(await setConfig(admin, RESOURCE.broker, '1', name, `${PLAIN_MODULE} user_dan="dan-secret";`), ErrorCode.NONE)
+  t.match(world.logLines(), `the change of ${name} takes effect at the next start`)
+  await world.stop()
+  await world.restart()
+  await t.rejects(logIn(await world.connect(), 'bob'), 'a user who is only in the properties is revoked')
+  const dan = await logIn(await world.connect(), 'dan')
+
+  // The issuer and the audience are missing, which shows only at the start.
+  await setConfig(dan, RESOURCE.broker, '1', 'listener.name.plaintext.sasl.oauthbearer.jwks.endpoint.url', 'file:///k')
+  t.equal(await setConfig(dan, RESOURCE.broker, '1', 'sasl.enabled.mechanisms', 'PLAIN,OAUTHBEARER'), ErrorCode.NONE)
+  await world.stop()
+  await world.restart()
+  for (const user of ['bob', 'dan']) await t.rejects(logIn(await world.connect(), user))
+  t.match(world.logLines(), 'all logins are refused')
   t.notMatch(world.logLines(), 'dan-secret')
 })
 
