@@ -16,7 +16,7 @@ import { Repeats } from './repeats.ts'
 import { type AuditRoute, Shipper } from './shipper.ts'
 import { SPOOL_FILE, Spool } from './spool.ts'
 
-/** A longer list of resources continues in further records, and what exceeds the last of them is only counted. */
+/** A longer list of resources continues in further records, and an operation that exceeds them is refused. */
 const MAX_PART_LENGTH = 64 * 1024
 const MAX_PARTS = 64
 const MAX_ERRORS = 50
@@ -54,18 +54,26 @@ export class AuditLog implements Audit {
   ): Promise<Result> {
     const who = { ...callerFields(caller), api }
     const [first, ...further] = inParts(resources)
+    // Requests that fill the spool faster than it is shipped must not make an operation go unrecorded.
+    while (this.#spool.pendingSize >= this.#maxSpoolSize && this.#shipper?.progress) await this.#shipper.progress
     const operation = this.#record({ event: 'operation', ...who, ...first })
-    for (const part of further) this.#record({ event: 'operation-continued', operation, ...part })
+    const maxSpoolSize = operation === null ? this.#maxSpoolSize : Number.POSITIVE_INFINITY
+    for (const part of further) this.#record({ event: 'operation-continued', operation, ...part }, maxSpoolSize)
     await this.#spool.sync()
     let ending: Outcome = { outcome: 'unknown', errors: [] }
     try {
+      // Padding must not push the resource that matters out of the record.
+      if (further.at(-1)?.omitted !== undefined) {
+        ending = { outcome: 'failure', errors: [] }
+        throw new Error(`${api} names too many resources for the audit log, and is refused; split the request`)
+      }
       const result = await run()
       ending = outcomeOf(result)
       return result
     } finally {
       const { outcome, errors } = ending
       const listed = { errorCount: errors.length, errors: errors.slice(0, MAX_ERRORS) }
-      this.#record({ event: 'outcome', ...who, operation, outcome, ...listed })
+      this.#record({ event: 'outcome', ...who, operation, outcome, ...listed }, maxSpoolSize)
     }
   }
 

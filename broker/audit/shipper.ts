@@ -8,6 +8,7 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import { type CreateTopics, InternalTopic } from '../coordinator/runtime/internal-topic.ts'
 import { AUDIT_TOPIC } from '../metadata/internal-topics.ts'
 import { OutageLog } from '../metadata/outage-log.ts'
+import { AUDIT_CONFIGS } from '../metadata/reserved-topic-configs.ts'
 import { type ProduceRoute, produceToLeader } from '../produce/produce-to-leader.ts'
 import type { Spool } from './spool.ts'
 
@@ -43,19 +44,18 @@ export class Shipper {
     const settings = () => ({
       partitionCount: 1,
       replicationFactor: config.get('offsets.topic.replication.factor'),
-      // Milena's brokers override retention (config/audit-log-config.ts); a Kafka broker must not delete anything.
-      configs: {
-        'cleanup.policy': 'delete',
-        'retention.ms': '-1',
-        'retention.bytes': '-1',
-        'unclean.leader.election.enable': 'false',
-      },
+      configs: AUDIT_CONFIGS,
     })
     this.#topic = new InternalTopic(AUDIT_TOPIC, host.logger, settings, createTopics)
     this.#outage = new OutageLog(host, {
       failing: 'the audit topic cannot be written; records wait in the spool file',
       recovered: 'the audit topic is written again',
     })
+  }
+
+  /** Resolves when the batch in flight has ended. Null if there is none, or if the previous one failed. */
+  get progress(): Promise<void> | null {
+    return this.#retryMs === FIRST_RETRY_MS ? this.#shipping : null
   }
 
   /** The spool has new records. */

@@ -17,11 +17,12 @@ import type { MetadataImage } from '../metadata/image.ts'
 import { CATALOG_TOPIC } from '../metadata/internal-topics.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
 import { pause } from '../metadata/pause.ts'
+import { catalogConfigs } from '../metadata/reserved-topic-configs.ts'
 import type { PrivateCalls } from '../peers/private-calls.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 import { ReadCatalog, WriteCatalog } from './calls.ts'
 import { ANY_REVISION, CatalogUnavailable, type Change, type Entry, type Kind } from './entries.ts'
-import { CatalogFollower, TOMBSTONE_RETENTION_MS } from './follower.ts'
+import { CatalogFollower } from './follower.ts'
 import { encodeWrite, MAX_WRITE_SIZE } from './format.ts'
 import { CatalogLeader } from './leader.ts'
 import type { EntryName } from './view.ts'
@@ -230,16 +231,6 @@ function topicConfig(config: BrokerConfig, image: MetadataImage): InternalTopicC
     partitionCount: 1,
     replicationFactor,
     ...(isMixed && { brokerIds: own.slice(0, replicationFactor).map(({ id }) => id) }),
-    configs: {
-      'cleanup.policy': 'compact',
-      'compression.type': 'producer',
-      'delete.retention.ms': String(TOMBSTONE_RETENTION_MS),
-      'max.message.bytes': String(MAX_WRITE_SIZE),
-      'min.insync.replicas': replicationFactor >= WANTED_REPLICAS ? '2' : '1',
-      'unclean.leader.election.enable': 'false',
-      'segment.bytes': String(16 * MAX_WRITE_SIZE),
-      // Replaced and removed entries, such as keys, leave the segments a day after the next write.
-      'max.compaction.lag.ms': '86400000',
-    },
+    configs: catalogConfigs(replicationFactor >= WANTED_REPLICAS ? 2 : 1),
   }
 }

@@ -12,14 +12,13 @@ import { readRecords } from '../../protocol/records/record.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { CATALOG_TOPIC } from '../metadata/internal-topics.ts'
 import { pause } from '../metadata/pause.ts'
+import { CATALOG_TOMBSTONE_RETENTION_MS } from '../metadata/reserved-topic-configs.ts'
 import type { PrivateCalls } from '../peers/private-calls.ts'
 import { ReadCatalog } from './calls.ts'
 import { type CatalogRecord, decodeRecord, UnreadableCatalog } from './format.ts'
 import { CatalogView, type EntryName } from './view.ts'
 
-/** The topic's delete.retention.ms. */
-export const TOMBSTONE_RETENTION_MS = 86_400_000
-const RELOAD_AFTER_MS = TOMBSTONE_RETENTION_MS / 4
+const RELOAD_AFTER_MS = CATALOG_TOMBSTONE_RETENTION_MS / 4
 const POLL_MS = 10_000
 /** For a response, beyond the time that the leader is asked to wait. */
 const RESPONSE_TIMEOUT_MS = 5_000

@@ -7,11 +7,12 @@
 
 import { buildBatch } from '../../protocol/records/builder.ts'
 import type { LogRecord } from '../../protocol/records/log-record.ts'
+import { CATALOG_MAX_BATCH_SIZE } from '../metadata/reserved-topic-configs.ts'
 import type { Change } from './entries.ts'
 
 export const CATALOG_FORMAT = 1
 /** The limit for all records of one write. */
-export const MAX_WRITE_SIZE = 1024 * 1024
+export const MAX_WRITE_SIZE = CATALOG_MAX_BATCH_SIZE
 
 const FORMAT_HEADER = 'milena.format'
 const WRITE_HEADER = 'milena.write'

@@ -5,6 +5,7 @@ import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
 import { isReservedTopic } from '../../metadata/internal-topics.ts'
+import { areReservedConfigs } from '../../metadata/reserved-topic-configs.ts'
 import type { Access } from '../../security/acl/access.ts'
 import type { RequestContext } from '../handler.ts'
 import { type Guard, split, TOPIC_DENIED } from './guard.ts'
@@ -19,8 +20,8 @@ const NAME_OR_ID = apiError(ErrorCode.INVALID_REQUEST, 'A topic needs either a n
 const NO_SUCH_ID = apiError(ErrorCode.UNKNOWN_TOPIC_ID, 'No topic has this id.')
 
 export const createTopics: Guard<'CreateTopics'> = async (access, request, next, context) => {
-  const [topics, denied] = split(request.topics, ({ name }) =>
-    isReservedTopic(name) && isBroker(access, context) ? true : access.checkTopicCreation(name),
+  const [topics, denied] = split(request.topics, (topic) =>
+    isAsBrokersCreateIt(topic) && isBroker(access, context) ? true : access.checkTopicCreation(topic.name),
   )
   const response = await next({ ...request, topics })
   const visible = (topic: Created): Created =>
@@ -31,10 +32,16 @@ export const createTopics: Guard<'CreateTopics'> = async (access, request, next,
   return { ...response, topics: [...response.topics.map(visible), ...refused] }
 }
 
-/**
- * A broker asks a remote controller to create a reserved topic. A client that poses as a broker gains little: the
- * settings that could lose audit records are fixed by each broker (config/audit-log-config.ts).
- */
+function isAsBrokersCreateIt({
+  name,
+  numPartitions,
+  assignments,
+  configs,
+}: RequestOf<'CreateTopics'>['topics'][number]) {
+  return isReservedTopic(name) && (assignments.length || numPartitions) === 1 && areReservedConfigs(name, configs)
+}
+
+/** A broker asks a remote controller to create a reserved topic. A client that poses as one chooses only the replicas. */
 function isBroker(access: Access, { clientId, isForwarded }: RequestContext): boolean {
   return !isForwarded && /^broker-\d+$/.test(clientId ?? '') && access.allowsCluster('clusterAction')
 }

@@ -7,6 +7,7 @@ import { verifyAuditLog } from '../../../broker/audit/verify.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
 import { AUDIT_TOPIC, CATALOG_TOPIC } from '../../../broker/metadata/internal-topics.ts'
 import { pause } from '../../../broker/metadata/pause.ts'
+import { catalogConfigs } from '../../../broker/metadata/reserved-topic-configs.ts'
 import type { Simulation } from '../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { SimulatedCluster } from '../cluster.ts'
@@ -256,4 +257,32 @@ t.test('verification finds changed, removed, reordered and replaced records, and
   ])
   t.strictSame(await problems(a, b, recordAfter(a, 'x')), ['line 3: node 1 has two different records 1'])
   t.strictSame(await problems('{}'), ['line 1: it is not an audit record'])
+})
+
+t.test('a client that poses as a broker cannot create the catalog with configs that lose its entries', async (t) => {
+  const impostor = await (await start(t)).connect('broker-1')
+  for (const configs of [{}, { ...catalogConfigs(1), 'cleanup.policy': 'delete' }]) {
+    await t.rejects(impostor.createTopic(CATALOG_TOPIC, 1, configs), new RegExp(`: ${DENIED} `))
+  }
+})
+
+t.test('neither padding nor a flood of requests keeps an operation out of the log', async (t) => {
+  const world = await start(t, { 'milena.audit.spool.max.bytes': 65_536 })
+  const names = (count: number) => Array.from({ length: count }, (_, index) => `${index}${'x'.repeat(990)}`)
+  const client = await world.connect()
+  await client.createTopic('orders')
+  const deletion = async (topicNames: string[]) => {
+    const sender = await world.connect()
+    return () => sender.send('DeleteTopics', 5, { topicNames, timeoutMs: 10_000 })
+  }
+  t.equal(await world.simulation.complete((await deletion([...names(4500), 'orders']))()), null)
+  t.equal((await client.fetch('orders', 0)).errorCode, ErrorCode.NONE, 'the padded request was not run')
+
+  const flood = [await deletion(names(100)), await deletion(names(100)), await deletion(['orders'])]
+  await world.simulation.complete(Promise.all(flood.map((send) => send())))
+  await sleep(world.simulation, 1000)
+  const lines = await readLines(client)
+  const deletions = recordsOf(lines, 'operation').filter(({ api }) => api === 'DeleteTopics')
+  t.equal(deletions.filter(({ resources }) => resources[0].topic === 'orders').length, 1)
+  t.strictSame([deletions.length, recordsOf(lines, 'records-dropped')], [4, []])
 })
