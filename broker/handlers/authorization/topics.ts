@@ -41,7 +41,7 @@ function isAsBrokersCreateIt({
   return isReservedTopic(name) && (assignments.length || numPartitions) === 1 && areReservedConfigs(name, configs)
 }
 
-/** A broker asks a remote controller to create a reserved topic. A client that poses as one chooses only the replicas. */
+/** A broker asks a remote controller to create a reserved topic. An impostor chooses only the replicas. */
 function isBroker(access: Access, { clientId, isForwarded }: RequestContext): boolean {
   return !isForwarded && /^broker-\d+$/.test(clientId ?? '') && access.allowsCluster('clusterAction')
 }

@@ -214,7 +214,7 @@ function mechanismsOf(settings: SaslSettings): SaslSettings[] {
   return names.map((name) => settings.of(name, 'sasl.enabled.mechanisms'))
 }
 
-/** Read for every mechanism, so that a login module that is not supported is always refused. @throws {ListenerError} */
+/** Read for every mechanism, so that an unsupported login module is always refused. @throws {ListenerError} */
 function serverEntries(host: Host, settings: SaslSettings): JaasEntry[] {
   const entries = settings.jaasEntries(host)
   if (entries.length > 0 || settings.mechanism !== 'PLAIN') return entries
