@@ -89,7 +89,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   ],
   'broker/http': ['host', 'broker/network', 'broker/metrics'],
   'broker/services.ts': [...served, 'broker/metrics'],
-  'broker/service': [...served, 'broker/services.ts', 'broker/metrics', 'broker/network'],
+  'broker/service': [...served, 'broker/local-client', 'broker/services.ts', 'broker/metrics', 'broker/network'],
   'broker/handlers': [...served, 'broker/services.ts'],
   'broker/served-call.ts': [...requestPath, 'broker/metrics', 'broker/quotas', 'broker/security/sasl'],
   'broker/dispatch.ts': [...requestPath, 'broker/served-call.ts'],

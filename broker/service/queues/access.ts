@@ -1,0 +1,111 @@
+// Finds the queue and the group that a request names, and authorizes the caller. The queue's policies decide, with or
+// without an authorizer; an ACL that denies the same to Kafka clients denies it here too. An ACL alone grants nothing.
+
+import type { Denial } from '../../audit/audit.ts'
+import { Access } from '../../security/acl/access.ts'
+import type { Services } from '../../services.ts'
+import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
+import type { ProjectCaller } from '../http/route.ts'
+import { type Group, type Queue, topicOf } from './definition.ts'
+import { badRequest, QUEUE_ERROR, unknownGroup, unknownQueue } from './errors.ts'
+import { ACTIONS, type Action, effectOf, isVisibleTo, type Resource } from './policies.ts'
+import type { QueueStore } from './store.ts'
+
+const SYNC_TIMEOUT_MS = 3000
+const READY_TIMEOUT_MS = 3000
+
+export interface QueueGroup {
+  readonly queue: Queue
+  readonly group: Group
+}
+
+export class QueueAccess {
+  readonly #services: Services
+  readonly #store: QueueStore
+
+  constructor(services: Services, store: QueueStore) {
+    this.#services = services
+    this.#store = store
+  }
+
+  /** Without an audit record, for filtering lists. */
+  allows(caller: ProjectCaller, action: Action, queue: Queue, group?: Group): boolean {
+    return this.#denial(caller, action, queue, group) === null
+  }
+
+  async queue(caller: ProjectCaller, action: Action, queueId: string): Promise<Queue> {
+    const known = this.#store.get(queueId)
+    if (known !== undefined && this.allows(caller, action, known)) return known
+    // The queue may have been created or shared through another node a moment ago.
+    await this.#services.catalog.sync(SYNC_TIMEOUT_MS)
+    const queue = this.#store.get(queueId)
+    if (queue === undefined) throw unknownQueue(queueId)
+    this.#enforce(caller, action, queue, undefined)
+    return queue
+  }
+
+  async group(
+    caller: ProjectCaller,
+    action: Action,
+    { queue_id: queueId, group_id: groupId }: { readonly queue_id: string; readonly group_id: string },
+  ): Promise<QueueGroup> {
+    const isWanted = ({ id }: Group) => id === groupId
+    let queue = await this.queue(caller, action, queueId)
+    if (!queue.groups.some(isWanted)) {
+      await this.#services.catalog.sync(SYNC_TIMEOUT_MS)
+      queue = await this.queue(caller, action, queueId)
+    }
+    const group = queue.groups.find(isWanted)
+    if (group === undefined) throw unknownGroup(groupId)
+    this.#enforce(caller, action, queue, group)
+    return { queue, group }
+  }
+
+  /** Resolves when the resources of the queue, and of the group if one is given, can be used at this node. */
+  async whenReady({ id }: Queue, group?: Group): Promise<void> {
+    const version = group?.version ?? 1
+    if (this.#store.isApplied(id, version)) return
+    if (!(await this.#store.whenApplied(id, version, READY_TIMEOUT_MS))) {
+      throw badRequest(QUEUE_ERROR.beingCreated, 'The queue or its group is being created. Try again shortly.')
+    }
+    if (this.#store.get(id) === undefined) throw unknownQueue(id)
+  }
+
+  #enforce(caller: ProjectCaller, action: Action, queue: Queue, group: Group | undefined): void {
+    const denial = this.#denial(caller, action, queue, group)
+    if (denial === null) return
+    this.#services.audit.denied(caller, denial)
+    if (!isVisibleTo(queue, actorOf(caller))) throw unknownQueue(queue.id)
+    throw new ApiFailure(403, DMS_ERROR.denied, `${denial.api} is denied on this queue: ${denial.reason}.`)
+  }
+
+  #denial(caller: ProjectCaller, action: Action, queue: Queue, group: Group | undefined): Denial | null {
+    const { rights } = ACTIONS[action]
+    const api = `DMS:${action}`
+    const effect = effectOf(queue, actorOf(caller), action)
+    if (effect !== 'Allow') {
+      const reason = effect === null ? 'no matching policy' : 'policy'
+      return { api, operation: rights[0]![0], resourceType: 'topic', resourceName: topicOf(queue), reason, acl: null }
+    }
+    if (!this.#services.authorizer.restricts(caller.principal)) return null
+    const access = new Access(this.#services, caller, api)
+    for (const [operation, resource] of rights) {
+      const named = kafkaResource(resource, queue, group)
+      if (named === null) continue
+      const { isAllowed, reason, acl } = access.decide(operation, named.resourceType, named.resourceName)
+      // The ACLs that allow follow the policies and the roles with a delay, so their absence means nothing.
+      const isUndecided = reason === 'no matching ACL' || reason === 'resource without ACLs'
+      if (!isAllowed && !isUndecided) return { api, operation, ...named, reason, acl }
+    }
+    return null
+  }
+}
+
+const actorOf = ({ user, project }: ProjectCaller) => ({ userId: user.id, projectId: project.id })
+
+/** null if the resource belongs to a group and none is given, or to dead letters and there are none. */
+export function kafkaResource(resource: Resource, queue: Queue, group: Group | undefined) {
+  const resourceName = resource === 'topic' ? topicOf(queue) : resource === 'group' ? group?.id : group?.deadLetters
+  const resourceType = resource === 'topic' || resource === 'deadLetterTopic' ? ('topic' as const) : ('group' as const)
+  return resourceName == null ? null : { resourceType, resourceName }
+}

@@ -1,0 +1,85 @@
+// The counters of queues and groups, derived from offsets and the durable delivery state. They are the same at every
+// node and survive restarts. docs/QUEUES.md says when they are bounds.
+
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { ApiFailure } from '../http/failure.ts'
+import { committedOffsets } from './consumer-groups.ts'
+import { type QueueContext, topicImage } from './context.ts'
+import { type Group, type Queue, topicOf } from './definition.ts'
+import { kafkaFailure } from './errors.ts'
+import { END, type Extent, extentOf, offsetsAt } from './offsets.ts'
+
+const TIME_LIMIT_MS = 3000
+
+export interface QueueCounters {
+  readonly produced: number
+  readonly delayed: number
+}
+
+export interface GroupCounters {
+  readonly produced: number
+  readonly consumed: number
+  readonly available: number
+  readonly producedDeadLetters: number
+  readonly availableDeadLetters: number
+}
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((total, one) => total + one, 0)
+
+/** null while a leader does not respond. */
+export function queueCounters(context: QueueContext, queue: Queue): Promise<QueueCounters | null> {
+  return ifAvailable(context, async () => {
+    const topic = topicImage(context, topicOf(queue))
+    const [ends, waiting] = await Promise.all([
+      offsetsAt(context, topic, END),
+      context.services.delay.countWaiting(topic.name),
+    ])
+    return { produced: sum(ends), delayed: waiting.count }
+  })
+}
+
+/** null while a leader or a coordinator does not respond. */
+export function groupCounters(context: QueueContext, queue: Queue, group: Group): Promise<GroupCounters | null> {
+  return ifAvailable(context, async () => {
+    const extent = await extentOf(context, topicImage(context, topicOf(queue)))
+    const committed = await committedOffsets(context, { queue, group })
+    const available = committed === null ? await shareLag(context, group.id, extent) : committedLag(committed, extent)
+    const dead = group.deadLetters === null ? null : await extentOf(context, topicImage(context, group.deadLetters))
+    const produced = sum(extent.ends)
+    const producedDeadLetters = sum(dead?.ends ?? [])
+    return {
+      produced,
+      consumed: Math.max(0, produced - available - producedDeadLetters),
+      available,
+      producedDeadLetters,
+      availableDeadLetters: dead === null ? 0 : await shareLag(context, dead.topic.name, dead),
+    }
+  })
+}
+
+async function shareLag({ services }: QueueContext, groupId: string, { topic, starts, ends }: Extent) {
+  const lags = ends.map(async (end, partition) => {
+    const state = await services.shareState.summarise({ groupId, topicId: topic.id, partition })
+    if (state.errorCode !== ErrorCode.NONE) throw kafkaFailure('The position cannot be read', state.errorCode)
+    const lag = end - Math.max(0, state.startOffset) - Math.max(0, state.deliveryCompleteCount)
+    return Math.max(0, Math.min(lag, end - starts[partition]!))
+  })
+  return sum(await Promise.all(lags))
+}
+
+function committedLag(committed: readonly number[], { starts, ends }: Extent): number {
+  return sum(ends.map((end, index) => Math.max(0, end - Math.max(starts[index]!, committed[index] ?? -1))))
+}
+
+async function ifAvailable<Counters>({ services }: QueueContext, count: () => Promise<Counters>) {
+  const { promise: late, resolve } = Promise.withResolvers<null>()
+  const timer = services.host.timers.after(TIME_LIMIT_MS, () => resolve(null))
+  try {
+    return await Promise.race([count(), late])
+  } catch (error) {
+    if (error instanceof ApiFailure) return null
+    throw error
+  } finally {
+    timer.cancel()
+  }
+}

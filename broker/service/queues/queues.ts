@@ -1,0 +1,20 @@
+// Starts the queues of the message service (docs/QUEUES.md). Their routes are loaded later, with the route table.
+
+import type { ServiceParts } from '../parts.ts'
+import { QueueAccess } from './access.ts'
+import type { QueueContext } from './context.ts'
+import { Reconciler } from './reconcile/reconciler.ts'
+import { QueueStore } from './store.ts'
+
+export function startQueues(parts: ServiceParts & Pick<QueueContext, 'localClient'>): QueueContext {
+  const { services, localClient, directory, shutdownHooks } = parts
+  const store = new QueueStore(services)
+  const context = { ...parts, store, access: new QueueAccess(services, store) }
+  const reconciler = new Reconciler(services, localClient)
+  shutdownHooks.push(() => reconciler.stop())
+  directory.projectDeletionGuards.push((projectId) => {
+    const count = store.ofProject(projectId).length
+    return count === 0 ? null : `it still has queues (${count})`
+  })
+  return context
+}

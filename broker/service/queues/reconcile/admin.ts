@@ -1,0 +1,149 @@
+// Idempotent admin operations in the broker's own name. Each compares with this node's metadata first, sends a request
+// only if something differs, and throws AdminFailure if that fails.
+
+import { ErrorCode, errorName } from '../../../../protocol/error-codes.ts'
+import { ZERO_UUID } from '../../../../protocol/wire.ts'
+import { BROKER, type LocalClient } from '../../../local-client/local-client.ts'
+import type { AclBinding } from '../../../metadata/acl.ts'
+import { RESOURCE } from '../../../metadata/image.ts'
+import type { Services } from '../../../services.ts'
+import type { Pattern } from './acls.ts'
+import type { Configs, WantedTopic } from './resources.ts'
+
+const TIMEOUT_MS = 10_000
+const WANTED_REPLICAS = 3
+/** Within the limits of one batch of the metadata log, also in etcd. */
+const ACLS_PER_REQUEST = 1000
+const CONFIG_OPERATION = { set: 0, delete: 1 } as const
+
+export class AdminFailure extends Error {
+  override readonly name = 'AdminFailure'
+}
+
+interface Result {
+  readonly errorCode: number
+  readonly errorMessage?: string | null
+}
+
+/** `results` is undefined if there was no response. */
+function expect(what: string, results: readonly Result[] | undefined, ...tolerated: number[]): void {
+  if (results === undefined) throw new AdminFailure(`${what}: no response`)
+  const failed = results.find(({ errorCode }) => errorCode !== ErrorCode.NONE && !tolerated.includes(errorCode))
+  if (failed !== undefined)
+    throw new AdminFailure(`${what}: ${errorName(failed.errorCode)} ${failed.errorMessage ?? ''}`)
+}
+
+export class Admin {
+  readonly #services: Services
+  readonly #client: LocalClient
+
+  constructor(services: Services, client: LocalClient) {
+    this.#services = services
+    this.#client = client
+  }
+
+  async ensureTopic({ name, partitionCount, configs }: WantedTopic): Promise<void> {
+    const { topics, brokers } = this.#services.metadata.image
+    if (topics.byName(name) !== undefined) return await this.#setConfigs(RESOURCE.topic, name, configs)
+    const replicationFactor = Math.min(WANTED_REPLICAS, brokers.size)
+    const all = { 'min.insync.replicas': replicationFactor < WANTED_REPLICAS ? '1' : '2', ...configs }
+    const entries = Object.entries(all).map(([name, value]) => ({ name, value }))
+    const topic = { name, numPartitions: partitionCount, replicationFactor, assignments: [], configs: entries }
+    const request = { topics: [topic], timeoutMs: TIMEOUT_MS, validateOnly: false }
+    const response = await this.#client.send(BROKER, 'CreateTopics', request)
+    expect(`creating the topic ${name}`, response?.topics, ErrorCode.TOPIC_ALREADY_EXISTS)
+  }
+
+  async deleteTopic(name: string): Promise<void> {
+    if (this.#services.metadata.image.topics.byName(name) === undefined) return
+    const request = { topics: [{ name, topicId: ZERO_UUID }], timeoutMs: TIMEOUT_MS }
+    const response = await this.#client.send(BROKER, 'DeleteTopics', request)
+    expect(`deleting the topic ${name}`, response?.responses, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+  }
+
+  setGroupConfigs(groupId: string, configs: Configs): Promise<void> {
+    return this.#setConfigs(RESOURCE.group, groupId, configs)
+  }
+
+  /** A null value deletes the config. */
+  async #setConfigs(resourceType: number, resourceName: string, wanted: Readonly<Record<string, string | null>>) {
+    const present = this.#services.metadata.image.configs.of(resourceType, resourceName)
+    const configs = Object.entries(wanted)
+      .filter(([name, value]) => (present.get(name) ?? null) !== value)
+      .map(([name, value]) => ({ name, value, configOperation: CONFIG_OPERATION[value === null ? 'delete' : 'set'] }))
+    if (configs.length === 0) return
+    const resources = [{ resourceType, resourceName, configs }]
+    const response = await this.#client.send(BROKER, 'IncrementalAlterConfigs', { resources, validateOnly: false })
+    expect(`configuring ${resourceName}`, response?.responses)
+  }
+
+  /** Starts the group at the beginning of each partition in which it has no position. False: it is no share group. */
+  async startShareGroup(groupId: string, topicName: string): Promise<boolean> {
+    const what = `starting the group ${groupId}`
+    const topic = this.#services.metadata.image.topics.byName(topicName)
+    if (topic === undefined) throw new AdminFailure(`${what}: the topic ${topicName} is not in the metadata yet`)
+    const asked = { groups: [{ groupId, topics: [{ topicName, partitions: [...topic.partitions.keys()] }] }] }
+    const described = await this.#client.toGroupCoordinator(BROKER, groupId, 'DescribeShareGroupOffsets', asked)
+    const positions = described?.groups[0]?.topics[0]?.partitions ?? []
+    expect(what, described?.groups)
+    expect(what, positions)
+    const partitions = positions
+      .filter(({ startOffset }) => startOffset < 0n)
+      .map(({ partitionIndex }) => ({ partitionIndex, startOffset: 0n }))
+    if (partitions.length === 0) return true
+    const request = { groupId, topics: [{ topicName, partitions }] }
+    const response = await this.#client.toGroupCoordinator(BROKER, groupId, 'AlterShareGroupOffsets', request)
+    if (response?.errorCode === ErrorCode.GROUP_ID_NOT_FOUND) return false
+    const results = response === null ? undefined : [response, ...response.responses.flatMap((one) => one.partitions)]
+    // The heartbeats of a group with members initialize its state.
+    expect(what, results, ErrorCode.NON_EMPTY_GROUP)
+    return true
+  }
+
+  /** Deletes the group and its configs. False: it still has members. */
+  async deleteGroup(groupId: string): Promise<boolean> {
+    const response = await this.#client.toGroupCoordinator(BROKER, groupId, 'DeleteGroups', { groupsNames: [groupId] })
+    if (response?.results[0]?.errorCode === ErrorCode.NON_EMPTY_GROUP) return false
+    expect(`deleting the group ${groupId}`, response?.results, ErrorCode.GROUP_ID_NOT_FOUND)
+    const names = [...this.#services.metadata.image.configs.of(RESOURCE.group, groupId).keys()]
+    await this.#setConfigs(RESOURCE.group, groupId, Object.fromEntries(names.map((name) => [name, null])))
+    return true
+  }
+
+  /** Makes `wanted` the only ACLs of these patterns. Does nothing without an authorizer. */
+  async setAcls(patterns: readonly Pattern[], wanted: () => readonly AclBinding[]): Promise<void> {
+    const { authorizer, metadata } = this.#services
+    if (!authorizer.isEnabled) return
+    const present = patterns.flatMap(({ resourceType, patternType, resourceName }) =>
+      [...(metadata.image.acls.ofPattern(resourceType, patternType, resourceName)?.values() ?? [])].flat(),
+    )
+    const bindings = wanted()
+    for (const missing of chunksOf(without(bindings, present))) {
+      const creations = missing.map((acl) => ({ ...acl, resourcePatternType: acl.patternType }))
+      expect('creating ACLs', (await this.#client.send(BROKER, 'CreateAcls', { creations }))?.results)
+    }
+    for (const surplus of chunksOf(without(present, bindings))) {
+      const filters = surplus.map((acl) => ({
+        resourceTypeFilter: acl.resourceType,
+        resourceNameFilter: acl.resourceName,
+        patternTypeFilter: acl.patternType,
+        principalFilter: acl.principal,
+        hostFilter: acl.host,
+        operation: acl.operation,
+        permissionType: acl.permissionType,
+      }))
+      expect('deleting ACLs', (await this.#client.send(BROKER, 'DeleteAcls', { filters }))?.filterResults)
+    }
+  }
+}
+
+function without(acls: readonly AclBinding[], others: readonly AclBinding[]): AclBinding[] {
+  const keyOf = ({ resourceType, resourceName, principal, host, operation, permissionType }: AclBinding) =>
+    JSON.stringify([resourceType, resourceName, principal, host, operation, permissionType])
+  const keys = new Set(others.map(keyOf))
+  return acls.filter((acl) => !keys.has(keyOf(acl)))
+}
+
+function* chunksOf(acls: readonly AclBinding[]): Generator<AclBinding[]> {
+  for (let at = 0; at < acls.length; at += ACLS_PER_REQUEST) yield acls.slice(at, at + ACLS_PER_REQUEST)
+}

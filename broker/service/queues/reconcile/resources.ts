@@ -1,0 +1,81 @@
+// The topics and the group configs that a queue's definition stands for.
+
+import { type Group, isKafkaMode, type Queue, RETENTION_HOURS, topicOf } from '../definition.ts'
+
+export type Configs = Readonly<Record<string, string>>
+
+export interface WantedTopic {
+  readonly name: string
+  readonly partitionCount: number
+  /** Restored whenever they differ. Other configs are the operator's. */
+  readonly configs: Configs
+}
+
+const HOUR_MS = 3_600_000
+/** Retention deletes whole segments, so a message outlives its retention time by up to this share of it. */
+const SEGMENTS_PER_RETENTION = 12
+/** Kafka's default, which holds the largest request over REST twice. */
+const MAX_BATCH_SIZE = 1_048_588
+/** A dead letter is the message, uncompressed, with more headers. */
+const MAX_DEAD_LETTER_SIZE = 8 * MAX_BATCH_SIZE
+const NO_LIMIT = -1
+
+function topicConfigs(retentionHours: number, maxBatchSize: number, isFsynced: boolean): Configs {
+  return {
+    'cleanup.policy': 'delete',
+    'retention.ms': String(retentionHours * HOUR_MS),
+    'retention.bytes': String(NO_LIMIT),
+    'segment.ms': String((retentionHours * HOUR_MS) / SEGMENTS_PER_RETENTION),
+    // Retention goes by timestamps, so a producer's clock must not set them.
+    'message.timestamp.type': 'LogAppendTime',
+    'max.message.bytes': String(maxBatchSize),
+    'milena.flush.on.acks.all': String(isFsynced),
+    'unclean.leader.election.enable': 'false',
+  }
+}
+
+export function wantedTopics(queue: Queue): WantedTopic[] {
+  const configs = {
+    ...topicConfigs(queue.retentionHours, MAX_BATCH_SIZE, queue.mode !== 'KAFKA_HT'),
+    ...(!isKafkaMode(queue.mode) && { 'milena.delay.enable': 'true' }),
+  }
+  return [
+    { name: topicOf(queue), partitionCount: queue.partitionCount, configs },
+    ...queue.groups.flatMap(deadLetterTopics),
+  ]
+}
+
+/** One partition, which keeps the order of a FIFO queue. */
+export function deadLetterTopics({ deadLetters }: Group): WantedTopic[] {
+  const configs = {
+    ...topicConfigs(RETENTION_HOURS, MAX_DEAD_LETTER_SIZE, true),
+    'errors.deadletterqueue.group.enable': 'true',
+  }
+  return deadLetters === null ? [] : [{ name: deadLetters, partitionCount: 1, configs }]
+}
+
+export interface WantedShareGroup {
+  readonly groupId: string
+  readonly topic: string
+  readonly configs: Configs
+}
+
+/** The group itself, and the one that reads its dead letters. */
+export function shareGroupsOf(queue: Queue, group: Group): WantedShareGroup[] {
+  const { id, isBroadcast, labelRule, deadLetters } = group
+  const common = {
+    'share.auto.offset.reset': 'earliest',
+    'share.isolation.level': 'read_committed',
+    'milena.delivery.limit': String(NO_LIMIT),
+    'milena.fifo.enable': String(queue.mode === 'FIFO'),
+  }
+  const configs = {
+    ...common,
+    'milena.delivery.limit': String(queue.maxConsumeCount ?? NO_LIMIT),
+    'milena.broadcast.enable': String(isBroadcast),
+    ...(labelRule !== null && { 'milena.labels': labelRule.labels.join(), 'milena.labels.match': labelRule.match }),
+    ...(deadLetters !== null && { 'errors.deadletterqueue.topic.name': deadLetters }),
+  }
+  const own = { groupId: id, topic: topicOf(queue), configs }
+  return deadLetters === null ? [own] : [own, { groupId: deadLetters, topic: deadLetters, configs: common }]
+}

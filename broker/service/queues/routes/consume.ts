@@ -1,0 +1,203 @@
+// Receives and acknowledges a group's messages and its dead letters, and sends dead letters back.
+
+import { type Static, Type } from 'typebox'
+import { MAX_SUBSCRIBER_NAME_LENGTH, subscriberId } from '../../../coordinator/share/subscribers.ts'
+import type { LeasedRecord, Subscription } from '../../../leases/calls.ts'
+import { DMS_ERROR } from '../../http/failure.ts'
+import { jsonResponse } from '../../http/json-response.ts'
+import { failsWith, type Route, route } from '../../http/route.ts'
+import type { QueueContext } from '../context.ts'
+import { type Group, labelRuleOf } from '../definition.ts'
+import { acknowledge, deadLettersOf, messagesOf, receive } from '../delivery.ts'
+import { badRequest, QUEUE_ERROR } from '../errors.ts'
+import { encodeHandle, HANDLE_KEY } from '../handles.ts'
+import { useLabelRule } from '../labels.ts'
+import { messageIdOf, originOf, toMessage } from '../message-format.ts'
+import { resend } from '../resend.ts'
+import { auditedGroup, GROUP, GroupParams, LabelMatch, Labels, Offset, oneOf, optional, paths } from './schemas.ts'
+
+const DEFAULTS = { max_msgs: 10, time_wait: 3, ack_wait: 30 }
+/** The handles of ten responses. */
+const MAX_ACKNOWLEDGEMENTS = 100
+const MAX_CHOSEN_LETTERS = 1000
+const MAX_RATE = 100_000
+
+const bounded = (minimum: number, maximum: number, code: number) =>
+  Type.Optional(Type.Integer({ minimum, maximum, ...failsWith(code) }))
+
+const PollQuery = Type.Object({
+  max_msgs: bounded(1, 10, QUEUE_ERROR.maxMessages),
+  time_wait: bounded(1, 60, QUEUE_ERROR.timeWait),
+  ack_wait: bounded(15, 300, QUEUE_ERROR.ackWait),
+})
+
+const ReceiveQuery = Type.Object({
+  ...PollQuery.properties,
+  tag: Type.Optional(Labels),
+  tag_type: Type.Optional(LabelMatch),
+  client_id: Type.Optional(Type.String({ description: 'Names the subscriber of a broadcast group' })),
+})
+
+const Consumed = Type.Object({
+  message: Type.Object({
+    body: Type.Unknown(),
+    body_encoding: Type.Optional(oneOf(['base64'])),
+    attributes: Type.Object({}),
+    tags: Type.Array(Type.String()),
+  }),
+  handler: Type.String(),
+  message_id: Type.Optional(Type.String()),
+  partition: Type.Integer(),
+  message_offset: Type.Integer(),
+  timestamp: Type.Integer(),
+  delivery_count: Type.Integer(),
+})
+
+const DeadLetter = Type.Object({
+  ...Consumed.properties,
+  origin: Type.Object({
+    cause: Type.String(),
+    delivery_count: Type.Integer(),
+    partition: Type.Integer(),
+    message_offset: Type.Integer(),
+  }),
+})
+
+const AckRequest = Type.Object({
+  message: Type.Array(
+    Type.Object({ handler: Type.String(), status: oneOf(['success', 'fail'], QUEUE_ERROR.ackStatus) }),
+    {
+      minItems: 1,
+      maxItems: MAX_ACKNOWLEDGEMENTS,
+      ...failsWith(DMS_ERROR.requestFormat),
+    },
+  ),
+})
+
+const ResendRequest = Type.Object({
+  messages: optional(
+    Type.Array(Type.Object({ partition: optional(Type.Integer({ minimum: 0, maximum: 0 })), message_offset: Offset }), {
+      maxItems: MAX_CHOSEN_LETTERS,
+    }),
+  ),
+  rate: optional(Type.Integer({ minimum: 1, maximum: MAX_RATE, description: 'Messages per second' })),
+})
+
+export const consumeRoutes = (context: QueueContext): Route[] => [
+  route({
+    method: 'GET',
+    paths: paths(`${GROUP}/messages`),
+    summary: 'Receives messages, and waits for them if there are none',
+    access: 'user',
+    params: GroupParams,
+    query: ReceiveQuery,
+    responses: { 200: Type.Array(Consumed) },
+    audit: null,
+    handle: async ({ caller, params, query, request }) => {
+      const authorize = () => context.access.group(caller, 'ConsumeMessages', params)
+      const found = await authorize()
+      const groupId = receiverId(found.group, query.client_id)
+      await useLabelRule(context, found, labelRuleOf(query.tag ?? [], query.tag_type ?? 'or'))
+      const subscription = { ...messagesOf(context, found), groupId }
+      const records = await receive(context, subscription, pollOptions(query, request.signal), authorize)
+      return jsonResponse(
+        200,
+        records.map((record) => consumed(context, subscription, record)),
+      )
+    },
+  }),
+  ackRoute(context, 'ack', 'AckMessages', messagesOf),
+  route({
+    method: 'GET',
+    paths: paths(`${GROUP}/deadletters`),
+    summary: "Receives a group's dead letters",
+    access: 'user',
+    params: GroupParams,
+    query: PollQuery,
+    responses: { 200: Type.Array(DeadLetter) },
+    audit: null,
+    handle: async ({ caller, params, query, request }) => {
+      const authorize = () => context.access.group(caller, 'ConsumeDeadLetters', params)
+      const found = await authorize()
+      await context.access.whenReady(found.queue, found.group)
+      const subscription = deadLettersOf(context, found)
+      const records = await receive(context, subscription, pollOptions(query, request.signal), authorize)
+      const letters = records.map((record) => ({
+        ...consumed(context, subscription, record),
+        origin: originOf(record),
+      }))
+      return jsonResponse(200, letters)
+    },
+  }),
+  ackRoute(context, 'deadletters/ack', 'AckDeadLetters', deadLettersOf),
+  route({
+    method: 'POST',
+    paths: paths(`${GROUP}/deadletters/resend`),
+    summary: 'Sends dead letters back to their group, all or chosen ones',
+    access: 'user',
+    params: GroupParams,
+    body: ResendRequest,
+    responses: { 200: Type.Object({ resent: Type.Integer(), complete: Type.Boolean() }) },
+    audit: { name: 'resendDeadLetters', resources: auditedGroup },
+    handle: async ({ caller, params, body, request: { signal } }) => {
+      const found = await context.access.group(caller, 'ResendDeadLetters', params)
+      await context.access.whenReady(found.queue, found.group)
+      const offsets = body.messages?.map((chosen) => chosen.message_offset) ?? null
+      return jsonResponse(200, await resend(context, found, { offsets, rate: body.rate ?? MAX_RATE, signal }))
+    },
+  }),
+]
+
+function ackRoute(
+  context: QueueContext,
+  path: string,
+  action: 'AckMessages' | 'AckDeadLetters',
+  subscriptionOf: typeof messagesOf,
+): Route {
+  return route({
+    method: 'POST',
+    paths: paths(`${GROUP}/${path}`),
+    summary: `Acknowledges ${action === 'AckMessages' ? 'messages' : 'dead letters'}, up to the first that failed`,
+    access: 'user',
+    params: GroupParams,
+    body: AckRequest,
+    responses: { 200: Type.Object({ success: Type.Integer(), fail: Type.Integer() }) },
+    audit: null,
+    handle: async ({ caller, params, body }) => {
+      const found = await context.access.group(caller, action, params)
+      await context.access.whenReady(found.queue, found.group)
+      const success = await acknowledge(context, subscriptionOf(context, found), body.message)
+      return jsonResponse(200, { success, fail: body.message.length - success })
+    },
+  })
+}
+
+function receiverId({ id, isBroadcast }: Group, clientId: string | undefined): string {
+  if (!isBroadcast) return id
+  if (clientId === undefined || Buffer.byteLength(clientId) > MAX_SUBSCRIBER_NAME_LENGTH) {
+    const message = `A subscriber of a broadcast group needs a client_id of up to ${MAX_SUBSCRIBER_NAME_LENGTH} bytes.`
+    throw badRequest(DMS_ERROR.invalidUrlParameter, message)
+  }
+  return subscriberId(id, clientId)
+}
+
+function pollOptions(query: Static<typeof PollQuery>, signal: AbortSignal) {
+  return {
+    maxRecords: query.max_msgs ?? DEFAULTS.max_msgs,
+    waitMs: (query.time_wait ?? DEFAULTS.time_wait) * 1000,
+    lockDurationMs: (query.ack_wait ?? DEFAULTS.ack_wait) * 1000,
+    signal,
+  }
+}
+
+function consumed({ signingKey }: QueueContext, subscription: Subscription, record: LeasedRecord) {
+  return {
+    message: toMessage(record),
+    handler: encodeHandle(signingKey(HANDLE_KEY), subscription, record),
+    message_id: messageIdOf(record),
+    partition: record.partition,
+    message_offset: record.offset,
+    timestamp: record.timestamp,
+    delivery_count: record.deliveryCount,
+  }
+}

@@ -1,0 +1,220 @@
+// Creates, lists and deletes the consumer groups of a queue, and resets their positions.
+
+import { type Static, Type } from 'typebox'
+import { DMS_ERROR } from '../../http/failure.ts'
+import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
+import { type Route, route } from '../../http/route.ts'
+import { applied, type QueueContext } from '../context.ts'
+import { groupCounters } from '../counters.ts'
+import { type Group, labelRuleOf, newId, type Queue } from '../definition.ts'
+import { badRequest, QUEUE_ERROR, unknownGroup } from '../errors.ts'
+import { type ResetTarget, reset } from '../reset.ts'
+import {
+  auditedGroup,
+  Counter,
+  GROUP,
+  GroupParams,
+  LabelMatch,
+  Labels,
+  name,
+  Offset,
+  oneOf,
+  optional,
+  paths,
+  QUEUE,
+  QueueParams,
+} from './schemas.ts'
+
+/** Bounds the queue's entry in the catalog while Kafka consumers keep deleted groups alive. */
+const MAX_DELETED_GROUPS = 100
+
+const Mode = oneOf(['shared', 'broadcast'])
+
+const NewGroup = Type.Object({
+  name: name(32, QUEUE_ERROR.groupNameLength),
+  mode: optional(Mode),
+  tags: optional(Labels),
+  tag_type: optional(LabelMatch),
+})
+
+const NamedGroup = Type.Object({ id: Type.String(), name: Type.String() })
+
+const ShownGroup = Type.Object({
+  ...NamedGroup.properties,
+  mode: Mode,
+  tags: Type.Optional(Labels),
+  tag_type: Type.Optional(LabelMatch),
+  produced_messages: Counter,
+  consumed_messages: Counter,
+  available_messages: Counter,
+  produced_deadletters: Counter,
+  available_deadletters: Counter,
+  deadletter_topic: Type.Optional(Type.String()),
+})
+
+const ListQuery = Type.Object({
+  include_deadletter: Type.Optional(Type.Boolean()),
+  include_messages_num: Type.Optional(Type.Boolean()),
+  page_size: Type.Optional(Type.String({ description: 'Pages only if this and current_page are positive integers' })),
+  current_page: Type.Optional(Type.String()),
+})
+
+const GroupList = Type.Object({
+  queue_id: Type.String(),
+  queue_name: Type.String(),
+  redrive_policy: Type.Optional(Type.String()),
+  groups: Type.Array(ShownGroup),
+})
+
+const Reset = Type.Object({
+  position: optional(oneOf(['begin', 'end'])),
+  timestamp: optional(Offset),
+  message_offset: optional(Offset),
+  partition: optional(Type.Integer({ minimum: -1, description: 'All partitions if absent or -1' })),
+})
+
+export const groupRoutes = (context: QueueContext): Route[] => [
+  route({
+    method: 'POST',
+    paths: paths(`${QUEUE}/groups`),
+    summary: 'Creates consumer groups, all or none',
+    access: 'full',
+    params: QueueParams,
+    body: Type.Object({ groups: Type.Array(NewGroup, { minItems: 1 }) }),
+    responses: { 201: Type.Object({ groups: Type.Array(NamedGroup) }) },
+    audit: {
+      name: 'createGroup',
+      resources: ({ params, body }) => body.groups.map(({ name }) => ({ type: 'group', name, queue: params.queue_id })),
+    },
+    handle: async ({ caller, params, body }) => {
+      const { id } = await context.access.queue(caller, 'CreateGroup', params.queue_id)
+      const queue = await context.store.update(id, (next) => withGroups(context, next, body.groups))
+      await applied(context, queue)
+      return jsonResponse(201, {
+        groups: queue.groups.slice(-body.groups.length).map(({ id, name }) => ({ id, name })),
+      })
+    },
+  }),
+  route({
+    method: 'GET',
+    paths: paths(`${QUEUE}/groups`),
+    summary: "Lists a queue's consumer groups with their counters",
+    access: 'read-only',
+    params: QueueParams,
+    query: ListQuery,
+    responses: { 200: GroupList },
+    audit: null,
+    handle: async ({ caller, params, query }) => {
+      await context.services.catalog.sync()
+      const queue = await context.access.queue(caller, 'GetGroups', params.queue_id)
+      const visible = queue.groups.filter((group) => context.access.allows(caller, 'GetGroups', queue, group))
+      const redrive = queue.maxConsumeCount === null ? 'disable' : 'enable'
+      return jsonResponse(200, {
+        queue_id: queue.id,
+        queue_name: queue.name,
+        redrive_policy: query.include_deadletter ? redrive : undefined,
+        groups: await Promise.all(pageOf(visible, query).map((group) => show(context, queue, group, query))),
+      })
+    },
+  }),
+  route({
+    method: 'DELETE',
+    paths: paths(GROUP),
+    summary: 'Deletes a consumer group with its dead letters',
+    access: 'full',
+    params: GroupParams,
+    responses: { 204: null },
+    audit: { name: 'deleteGroup', resources: auditedGroup },
+    handle: async ({ caller, params }) => {
+      const { queue, group } = await context.access.group(caller, 'DeleteGroup', params)
+      const changed = await context.store.update(queue.id, (next) => {
+        const groups = next.groups.filter(({ id }) => id !== group.id)
+        if (groups.length === next.groups.length) throw unknownGroup(group.id)
+        return { ...next, groups, deletedGroups: [...next.deletedGroups, group] }
+      })
+      await applied(context, changed)
+      return NO_CONTENT
+    },
+  }),
+  route({
+    method: 'POST',
+    paths: paths(`${GROUP}/reset-message-offset`),
+    summary: 'Moves a consumer group to the beginning, the end, a time or an offset',
+    access: 'user',
+    params: GroupParams,
+    body: Reset,
+    responses: { 204: null },
+    audit: { name: 'resetGroupOffset', resources: auditedGroup },
+    handle: async ({ caller, params, body }) => {
+      const found = await context.access.group(caller, 'ResetOffsets', params)
+      const target = targetOf(body)
+      await context.access.whenReady(found.queue, found.group)
+      await reset(context, found, target)
+      return NO_CONTENT
+    },
+  }),
+]
+
+function withGroups({ services }: QueueContext, queue: Queue, asked: readonly Static<typeof NewGroup>[]): Queue {
+  const { config, host } = services
+  const names = [...queue.groups, ...asked].map((group) => group.name)
+  const repeated = names.find((one, at) => names.indexOf(one) < at)
+  if (repeated !== undefined) throw badRequest(QUEUE_ERROR.groupExists, `A group named ${repeated} exists already.`)
+  const quota = config.get('milena.queues.max.groups')
+  if (names.length > quota) throw badRequest(QUEUE_ERROR.tooManyGroups, `A queue may have ${quota} consumer groups.`)
+  if (queue.deletedGroups.length >= MAX_DELETED_GROUPS) {
+    throw badRequest(QUEUE_ERROR.tooManyGroups, 'Too many deleted groups of the queue still have Kafka consumers.')
+  }
+  const added = asked.map(({ name, mode, tags, tag_type: match }): Group => {
+    const id = `g-${newId(host.random)}`
+    const prefix = config.get('errors.deadletterqueue.topic.name.prefix') || 'dlq.'
+    return {
+      id,
+      name,
+      isBroadcast: mode === 'broadcast',
+      labelRule: tags == null || tags.length === 0 ? null : labelRuleOf(tags, match ?? 'or'),
+      deadLetters: queue.maxConsumeCount === null ? null : `${prefix}${id}`,
+      version: queue.version,
+    }
+  })
+  return { ...queue, groups: [...queue.groups, ...added] }
+}
+
+function pageOf(groups: readonly Group[], query: Static<typeof ListQuery>): readonly Group[] {
+  const [size, page] = [Number(query.page_size), Number(query.current_page)]
+  const isPaged = [size, page].every((number) => Number.isInteger(number) && number > 0)
+  return isPaged ? groups.slice((page - 1) * size, page * size) : groups
+}
+
+async function show(context: QueueContext, queue: Queue, group: Group, query: Static<typeof ListQuery>) {
+  const counters = query.include_messages_num === false ? null : await groupCounters(context, queue, group)
+  const { id, name, isBroadcast, labelRule, deadLetters } = group
+  return {
+    id,
+    name,
+    mode: isBroadcast ? 'broadcast' : 'shared',
+    ...(labelRule !== null && labelRule.labels.length > 0 && { tags: labelRule.labels, tag_type: labelRule.match }),
+    produced_messages: counters?.produced,
+    consumed_messages: counters?.consumed,
+    available_messages: counters?.available,
+    ...(query.include_deadletter && {
+      produced_deadletters: counters?.producedDeadLetters,
+      available_deadletters: counters?.availableDeadLetters,
+      deadletter_topic: deadLetters ?? undefined,
+    }),
+  }
+}
+
+function targetOf({
+  position,
+  timestamp,
+  message_offset: offset,
+  partition: asked,
+}: Static<typeof Reset>): ResetTarget {
+  if ([position, timestamp, offset].filter((member) => member != null).length !== 1) {
+    throw badRequest(DMS_ERROR.invalidField, 'Give exactly one of position, timestamp and message_offset.')
+  }
+  const partition = asked == null || asked < 0 ? null : asked
+  if (timestamp != null) return { partition, timestamp }
+  return { partition, offset: offset ?? (position === 'begin' ? 0 : Number.MAX_SAFE_INTEGER) }
+}

@@ -1,0 +1,193 @@
+// Creates, lists, shows and deletes queues, and reports the quota.
+
+import { type Static, Type } from 'typebox'
+import { DMS_ERROR } from '../../http/failure.ts'
+import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
+import { failsWith, type Route, route } from '../../http/route.ts'
+import { applied, type QueueContext } from '../context.ts'
+import { queueCounters } from '../counters.ts'
+import { isKafkaMode, newId, QUEUE_MODES, type Queue, RETENTION_HOURS, topicOf } from '../definition.ts'
+import { MAX_PAYLOAD_SIZE } from '../delivery.ts'
+import { badRequest, QUEUE_ERROR } from '../errors.ts'
+import { auditedQueue, Counter, name, oneOf, optional, paths, QUEUE, QueueParams } from './schemas.ts'
+
+const MAX_QUOTA = 500
+const MAX_CONSUME_COUNT = 100
+
+const NewQueue = Type.Object({
+  name: name(64, QUEUE_ERROR.queueNameLength),
+  queue_mode: optional(oneOf(QUEUE_MODES)),
+  description: optional(
+    Type.String({
+      maxLength: 160,
+      pattern: '^[^<>]*$',
+      ...failsWith(QUEUE_ERROR.descriptionCharacters, { maxLength: QUEUE_ERROR.descriptionLength }),
+    }),
+  ),
+  redrive_policy: optional(oneOf(['enable', 'disable'])),
+  max_consume_count: optional(
+    Type.Integer({ description: '1 to 100; needed with redrive', ...failsWith(QUEUE_ERROR.maxConsumeCount) }),
+  ),
+  retention_hours: optional(
+    Type.Integer({ minimum: 1, maximum: RETENTION_HOURS, ...failsWith(QUEUE_ERROR.retentionRange) }),
+  ),
+})
+
+const Created = Type.Object({ id: Type.String(), name: Type.String(), kafka_topic: Type.String() })
+
+const ShownQueue = Type.Object({
+  ...Created.properties,
+  description: Type.String(),
+  queue_mode: oneOf(QUEUE_MODES),
+  reservation: Type.Integer({ description: 'The retention in minutes' }),
+  created: Type.Integer(),
+  eff_date: Type.Integer(),
+  max_msg_size_byte: Type.Integer(),
+  produced_messages: Counter,
+  delayed_messages: Counter,
+  group_count: Type.Integer(),
+  redrive_policy: Type.String(),
+  max_consume_count: Type.Optional(Type.Integer()),
+  retention_hours: Type.Optional(Type.Integer()),
+})
+
+const Quota = Type.Object({
+  type: Type.String(),
+  quota: Type.Integer(),
+  used: Type.Integer(),
+  min: Type.Integer(),
+  max: Type.Integer(),
+})
+
+/** Accepted for the SDKs' sake; the members that it asks for are always sent. */
+const query = Type.Object({ include_deadletter: Type.Optional(Type.Boolean()) })
+
+export const definitionRoutes = (context: QueueContext): Route[] => [
+  route({
+    method: 'POST',
+    paths: paths('/queues'),
+    summary: 'Creates a queue',
+    access: 'full',
+    body: NewQueue,
+    responses: { 201: Created },
+    audit: { name: 'createQueue', resources: ({ body }) => [{ type: 'queue', name: body.name }] },
+    handle: async ({ caller, body }) => {
+      const queue = define(context, caller.project.id, body)
+      await context.store.create(queue)
+      await applied(context, queue)
+      return jsonResponse(201, { id: queue.id, name: queue.name, kafka_topic: topicOf(queue) })
+    },
+  }),
+  route({
+    method: 'GET',
+    paths: paths('/queues'),
+    summary: "Lists the project's queues",
+    access: 'read-only',
+    query,
+    responses: { 200: Type.Object({ total: Type.Integer(), queues: Type.Array(ShownQueue) }) },
+    audit: null,
+    handle: async ({ caller }) => {
+      const { services, store, access } = context
+      await services.catalog.sync()
+      const visible = store.ofProject(caller.project.id).filter((queue) => access.allows(caller, 'GetQueue', queue))
+      const queues = await Promise.all(visible.map((queue) => show(context, queue)))
+      return jsonResponse(200, { total: queues.length, queues })
+    },
+  }),
+  route({
+    method: 'GET',
+    paths: paths(QUEUE),
+    summary: 'Shows a queue',
+    access: 'read-only',
+    params: QueueParams,
+    query,
+    responses: { 200: ShownQueue },
+    audit: null,
+    handle: async ({ caller, params }) => {
+      await context.services.catalog.sync()
+      return jsonResponse(200, await show(context, await context.access.queue(caller, 'GetQueue', params.queue_id)))
+    },
+  }),
+  route({
+    method: 'DELETE',
+    paths: paths(QUEUE),
+    summary: 'Deletes a queue with its messages and its groups',
+    access: 'full',
+    params: QueueParams,
+    responses: { 204: null },
+    audit: { name: 'deleteQueue', resources: auditedQueue },
+    handle: async ({ caller, params }) => {
+      const { id } = await context.access.queue(caller, 'DeleteQueue', params.queue_id)
+      await applied(context, await context.store.update(id, (next) => ({ ...next, isDeleted: true })))
+      return NO_CONTENT
+    },
+  }),
+  route({
+    method: 'GET',
+    paths: ['/v1.0/{project_id}/quotas/dms', '/v2/{project_id}/quotas'],
+    summary: "Shows the project's quota of queues",
+    access: 'read-only',
+    responses: { 200: Type.Object({ quotas: Type.Object({ resources: Type.Array(Quota) }) }) },
+    audit: null,
+    handle: async ({ caller }) => {
+      const { catalog, config } = context.services
+      await catalog.sync()
+      const quota = config.get('milena.queues.max.per.project')
+      const used = context.store.ofProject(caller.project.id).length
+      return jsonResponse(200, { quotas: { resources: [{ type: 'queue', quota, used, min: 0, max: MAX_QUOTA }] } })
+    },
+  }),
+]
+
+function define({ services }: QueueContext, projectId: string, body: Static<typeof NewQueue>): Queue {
+  const { host, config } = services
+  const mode = body.queue_mode ?? 'NORMAL'
+  const maxConsumeCount = body.redrive_policy === 'enable' ? (body.max_consume_count ?? 0) : null
+  if (body.retention_hours != null && !isKafkaMode(mode)) {
+    throw badRequest(QUEUE_ERROR.retentionNotAllowed, 'retention_hours is only for KAFKA_HA and KAFKA_HT queues.')
+  }
+  if (maxConsumeCount !== null && isKafkaMode(mode)) {
+    throw badRequest(DMS_ERROR.invalidField, 'redrive_policy can be enabled only for NORMAL and FIFO queues.')
+  }
+  if (maxConsumeCount !== null && (maxConsumeCount < 1 || maxConsumeCount > MAX_CONSUME_COUNT)) {
+    throw badRequest(QUEUE_ERROR.maxConsumeCount, `Redrive needs a max_consume_count from 1 to ${MAX_CONSUME_COUNT}.`)
+  }
+  return {
+    id: newId(host.random),
+    projectId,
+    name: body.name,
+    description: body.description ?? '',
+    mode,
+    retentionHours: body.retention_hours ?? RETENTION_HOURS,
+    maxConsumeCount,
+    partitionCount: mode === 'FIFO' ? 1 : config.get('milena.queues.partitions'),
+    createdAtMs: Math.floor(host.clock.now()),
+    groups: [],
+    deletedGroups: [],
+    tags: [],
+    policies: [],
+    isDeleted: false,
+    version: 1,
+  }
+}
+
+async function show(context: QueueContext, queue: Queue) {
+  const counters = await queueCounters(context, queue)
+  return {
+    id: queue.id,
+    name: queue.name,
+    description: queue.description,
+    queue_mode: queue.mode,
+    reservation: queue.retentionHours * 60,
+    created: queue.createdAtMs,
+    eff_date: queue.createdAtMs,
+    max_msg_size_byte: MAX_PAYLOAD_SIZE,
+    produced_messages: counters?.produced,
+    delayed_messages: counters?.delayed,
+    group_count: queue.groups.length,
+    redrive_policy: queue.maxConsumeCount === null ? 'disable' : 'enable',
+    max_consume_count: queue.maxConsumeCount ?? undefined,
+    retention_hours: isKafkaMode(queue.mode) ? queue.retentionHours : undefined,
+    kafka_topic: topicOf(queue),
+  }
+}

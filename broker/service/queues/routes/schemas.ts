@@ -1,0 +1,60 @@
+// The paths and the schemas that several routes of queues share.
+
+import { type Static, type TSchema, Type } from 'typebox'
+import { DMS_ERROR } from '../../http/failure.ts'
+import { failsWith } from '../../http/route.ts'
+import { QUEUE_ERROR } from '../errors.ts'
+
+export const paths = (path: string): string[] => [`/v1.0/{project_id}${path}`, `/v2/{project_id}${path}`]
+
+export const QUEUE = '/queues/{queue_id}'
+export const GROUP = `${QUEUE}/groups/{group_id}`
+
+const UUID = '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}'
+const NAME_CHARACTERS = '^[A-Za-z0-9_-]*$'
+
+export const QueueParams = Type.Object({
+  queue_id: Type.String({ pattern: `^${UUID}$`, ...failsWith(QUEUE_ERROR.queueIdFormat) }),
+})
+
+export const GroupParams = Type.Object({
+  ...QueueParams.properties,
+  group_id: Type.String({ pattern: `^g-${UUID}$`, ...failsWith(QUEUE_ERROR.groupIdFormat) }),
+})
+
+/** A member of a request that may be absent or null, since some SDKs send null for what is not set. */
+export function optional<Schema extends TSchema & { readonly type: string }>(schema: Schema) {
+  const values = 'enum' in schema && Array.isArray(schema.enum) ? { enum: [...schema.enum, null] } : {}
+  return Type.Optional(Type.Unsafe<Static<Schema> | null>({ ...schema, type: [schema.type, 'null'], ...values }))
+}
+
+export function oneOf<const Value extends string>(values: readonly Value[], code: number = DMS_ERROR.invalidField) {
+  return Object.assign(Type.Unsafe<Value>({ enum: values, ...failsWith(code) }), { type: 'string' })
+}
+
+export function name(maxLength: number, lengthCode: number) {
+  const codes = { minLength: lengthCode, maxLength: lengthCode, required: lengthCode }
+  return Type.String({
+    minLength: 1,
+    maxLength,
+    pattern: NAME_CHARACTERS,
+    ...failsWith(QUEUE_ERROR.nameCharacters, codes),
+  })
+}
+
+const Label = Type.String({ minLength: 1, maxLength: 64, pattern: NAME_CHARACTERS, ...failsWith(QUEUE_ERROR.label) })
+export const Labels = Type.Array(Label, { maxItems: 3, ...failsWith(QUEUE_ERROR.label) })
+export const LabelMatch = oneOf(['or', 'and'], QUEUE_ERROR.labelMatch)
+
+export const Offset = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })
+
+/** Absent while a leader does not respond. */
+export const Counter = Type.Optional(Type.Integer())
+
+export const auditedQueue = ({ params }: { readonly params: Static<typeof QueueParams> }) => [
+  { type: 'queue', id: params.queue_id },
+]
+
+export const auditedGroup = ({ params }: { readonly params: Static<typeof GroupParams> }) => [
+  { type: 'group', id: params.group_id, queue: params.queue_id },
+]
