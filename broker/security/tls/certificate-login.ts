@@ -1,16 +1,16 @@
 // The outcome of a TLS handshake as a login. On an SSL listener the client's certificate names it; on SASL_SSL the
 // login comes later, and only a failed handshake counts.
 
-import type { TlsServerOptions } from '../../../host/tls.ts'
 import type { Peer } from '../../network/dispatcher.ts'
 import type { TlsSecurity } from '../../network/server.ts'
 import type { Logins } from '../logins.ts'
 import { MalformedCertificate, subjectOf } from './distinguished-name.ts'
+import type { ListenerTls } from './listener-tls.ts'
 import type { PrincipalRules } from './principal-rules.ts'
 
 const NO_LOGIN = { mechanism: 'SSL', principal: null, user: null, reason: null, isReauthentication: false }
 
-export function certificateLogin(options: () => TlsServerOptions, rules: PrincipalRules, logins: Logins): TlsSecurity {
+export function certificateLogin(listener: ListenerTls, rules: PrincipalRules, logins: Logins): TlsSecurity {
   const refuse = (peer: Peer, reason: string): false => {
     logins.record({ ...NO_LOGIN, isAccepted: false, peer, reason })
     return false
@@ -21,8 +21,9 @@ export function certificateLogin(options: () => TlsServerOptions, rules: Princip
     return true
   }
   return {
-    options,
+    options: listener.current,
     onHandshake(peer, certificate) {
+      if (listener.hasStaleTrust) return refuse(peer, 'the dynamic trust settings of the listener cannot be loaded')
       if (peer.securityProtocol !== 'SSL' || certificate === null) return true
       try {
         const subject = subjectOf(certificate)

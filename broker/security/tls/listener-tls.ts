@@ -26,6 +26,8 @@ export class ListenerTls {
   #fingerprint: string
   /** Options that were refused only because of the time; a certificate may be issued ahead of its validity. */
   #awaitingValidity: EndpointOptions | null = null
+  /** The trust settings of the properties, until the dynamic configuration has been applied once; then null. */
+  #staticTrust: string | null
 
   /** Rejects with TlsConfigError. */
   static async load(options: ListenerTlsOptions): Promise<ListenerTls> {
@@ -41,9 +43,15 @@ export class ListenerTls {
     this.#options = options
     this.#current = first
     this.#fingerprint = fingerprint
+    this.#staticTrust = trustSettingsOf(options)
   }
 
   readonly current = (): EndpointOptions => this.#current
+
+  /** Dynamic trust settings could not be loaded, so the current options may trust an authority that was removed. */
+  get hasStaleTrust(): boolean {
+    return this.#staticTrust !== null && this.#staticTrust !== trustSettingsOf(this.#options)
+  }
 
   /** Why a renewal with these settings would be refused; null if it would not. */
   problemWith(settings: TlsSettings): string | null {
@@ -66,12 +74,13 @@ export class ListenerTls {
     const fingerprint = fingerprintOf(this.#options)
     const waiting = this.#awaitingValidity
     const hasBecomeValid = waiting !== null && validityProblem(waiting, host.clock.now()) === null
+    if (!this.hasStaleTrust) this.#staticTrust = null
     if (fingerprint === this.#fingerprint && !hasBecomeValid) return
     this.#fingerprint = fingerprint
     this.#awaitingValidity = null
     try {
       const next = await checked(host, readOptions(host, settings, side))
-      if (fingerprint === this.#fingerprint) this.#replace(next, isStarting)
+      if (fingerprint === this.#fingerprint) this.#replace(next, isStarting || this.hasStaleTrust)
     } catch (error) {
       if (!(error instanceof TlsConfigError)) throw error
       host.logger.error('the TLS renewal failed; the previous settings stay', { listener: name, reason: error.message })
@@ -88,6 +97,7 @@ export class ListenerTls {
       throw new TlsConfigError(invalid)
     }
     this.#current = next
+    this.#staticTrust = null
     const [certificate] = certificatesOf(next)
     const details = certificate && {
       subject: subjectOf(certificate.raw),
@@ -95,6 +105,10 @@ export class ListenerTls {
     }
     host.logger.info('TLS settings renewed', { listener: name, ...details })
   }
+}
+
+function trustSettingsOf({ settings }: ListenerTlsOptions): string {
+  return JSON.stringify(['ssl.client.auth', 'ssl.truststore.location', 'ssl.truststore.certificates'].map(settings.get))
 }
 
 /** Contents are compared, not modification times: Kubernetes renews a mounted secret by swapping a symbolic link. */

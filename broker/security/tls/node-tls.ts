@@ -88,7 +88,7 @@ export class NodeTls {
     if (listener === undefined) return undefined
     // Creates the listener's counters, so that its metrics start at 0.
     logins.countsOf(name)
-    return certificateLogin(listener.current, this.#rules.get(name)!, logins)
+    return certificateLogin(listener, this.#rules.get(name)!, logins)
   }
 
   /** For connections to the listener with this name on other nodes; undefined if it has no TLS. */

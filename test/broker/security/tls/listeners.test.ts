@@ -286,3 +286,29 @@ t.test("a listener's stores can be changed by IncrementalAlterConfigs, also acro
   await start()
   t.ok(await serves(renewed))
 })
+
+t.test('the static trust store does not stand in for a dynamic one that cannot be read at the start', async (t) => {
+  const { cluster, store, start } = await renewable()
+  const trust = (chain: string) => store('/trust.pem', { ...own, key: '', chain })
+  const isServed = async () => {
+    const { client } = await connectTo(cluster, 1)
+    return (await cluster.simulation.complete(client.send('Metadata', 12, { topics: [] }))) !== null
+  }
+  trust(authority.certificate)
+  const configs = Object.entries({ location: '/trust.pem', certificates: '' }).map(([key, value]) => {
+    return { name: `listener.name.plaintext.ssl.truststore.${key}`, value, configOperation: 0 }
+  })
+  const resources = [{ resourceType: RESOURCE.broker, resourceName: '1', configs }]
+  const { client } = await connectTo(cluster, 1)
+  const { responses } = await client.request('IncrementalAlterConfigs', 1, { resources, validateOnly: false })
+  t.equal(responses[0]?.errorCode, ErrorCode.NONE)
+  trust('damaged')
+  await wait(cluster, 2 * RENEWAL_CHECK_MS)
+  t.ok(await isServed(), 'a running listener keeps the store that it has loaded')
+  await cluster.stop(1)
+  await start()
+  t.notOk(await isServed())
+  trust(authority.certificate)
+  await wait(cluster, 2 * RENEWAL_CHECK_MS)
+  t.ok(await isServed())
+})
