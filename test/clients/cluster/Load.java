@@ -69,8 +69,12 @@ final class Load {
         records.forEach((one) -> System.out.println(kind + " " + one.partition() + " " + one.offset() + " " + one.value()));
     }
 
+    /**
+     * One request in flight. With more, this client can retry a batch after five later ones were written. Brokers then
+     * no longer know it as a duplicate, and the partition stalls until the delivery timeout.
+     */
     private static void produce() throws InterruptedException {
-        var producer = producer(Map.of("delivery.timeout.ms", 900_000));
+        var producer = producer(Map.of("delivery.timeout.ms", 900_000, "max.in.flight.requests.per.connection", 1));
         for (int number = 1; ; number++) {
             String value = String.valueOf(number);
             producer.send(new ProducerRecord<>(topic, number % partitions, null, value), (place, error) ->
