@@ -385,7 +385,7 @@ export class LocalLog implements SyncedLog {
   /** Removes whole batches from `offset` on. */
   cutActive(offset: number): void {
     this.#beginTruncation()
-    this.#truncated(this.active.truncateTo(offset))
+    this.#truncated(this.active.truncateTo(offset, this.logEndOffset))
   }
 
   startAnewAt(offset: number): void {

@@ -38,7 +38,7 @@ function* truncating(log: LogState, fromOffset: number, removal: Coroutine): Cor
   } finally {
     local.sync.truncatingFrom = Number.POSITIVE_INFINITY
   }
-  // The log ends below `fromOffset` if that was inside a batch.
+  // The log ends below `fromOffset` if that was inside a batch or a damaged stretch.
   yield* lowerRecoveryPoint(log)
   yield* log.epochs.flush(local.logEndOffset)
 }

@@ -11,10 +11,10 @@ import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts
 import type { StorageEnvironment } from '../environment.ts'
 import { join, segmentFileName } from '../file-names.ts'
 import { ReadPositions } from './read-positions.ts'
+import { findCut } from './segment-cut.ts'
 import type { Damage } from './segment-damage.ts'
 import { SegmentFile } from './segment-file.ts'
 import { SegmentIndexes } from './segment-indexes.ts'
-import { SegmentScanner } from './segment-scanner.ts'
 import { SegmentTimestamps } from './segment-timestamps.ts'
 import type { TimeEntry } from './time-index.ts'
 import { WriteBuffer, type WriteDone } from './write-buffer.ts'
@@ -281,27 +281,12 @@ export class Segment {
   // Truncation and recovery
 
   /** Removes whole batches with offsets from `offset` on, and returns the new end offset. `syncFile` must follow. */
-  truncateTo(offset: number): number {
-    const start = Math.min(this.indexes.offset.lookup(offset - 1), this.size)
-    const scanner = new SegmentScanner(this.file(), start, this.size)
-    // The first batch may be damaged, and so is not relied on when all of them are removed.
-    let position = offset <= this.baseOffset ? 0 : this.size
-    let isInsideBatch = false
-    let next = this.baseOffset
-    while (position > 0 && scanner.next()) {
-      if (scanner.lastOffset >= offset) {
-        position = scanner.position
-        isInsideBatch = scanner.magic === 2 && scanner.baseOffset < offset
-        break
-      }
-      next = scanner.lastOffset + 1
-    }
-    scanner.close()
-    this.#size = position
+  truncateTo(offset: number, endOffset: number): number {
+    const cut = runBlocking(findCut(this, offset, endOffset))
+    this.#size = cut.position
     this.#shortenFile()
-    this.forgetFrom(offset)
-    // Between batches `offset` itself is the end, even if compaction has left a gap before it.
-    return isInsideBatch ? next : offset
+    this.forgetFrom(cut.offset)
+    return cut.offset
   }
 
   *cutFile(size: number): Coroutine {

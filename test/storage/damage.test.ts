@@ -5,6 +5,8 @@
 import assert from 'node:assert/strict'
 import t from 'tap'
 import { SeededRandom } from '../../host/simulated/random.ts'
+import { batchSize, viewOf } from '../../protocol/records/batch.ts'
+import { BASE_OFFSET, BATCH_LENGTH, LAST_OFFSET_DELTA, MAGIC } from '../../protocol/records/layout.ts'
 import { StorageFault } from '../../storage/storage-fault.ts'
 import { DamagedLog, LOG_START_OFFSET, PARTITION, STOPS, type Stop } from './damaged-log.ts'
 
@@ -133,3 +135,25 @@ for (const [index, kind] of KINDS.entries()) {
     t.strictSame(failures, [], `${seedCount} seeds from ${firstSeed}`)
   })
 }
+
+t.test('a truncation across damage that no read has found cuts the file at its offset', async (t) => {
+  for (const field of [BASE_OFFSET + 5, BATCH_LENGTH, MAGIC, LAST_OFFSET_DELTA + 2]) {
+    // The damaged batch and the truncation, in batches from the start of the second segment.
+    for (const [damaged, cut] of [
+      [6, 8],
+      [6, 7],
+    ] as const) {
+      const world = await DamagedLog.filled(firstSeed)
+      const segment = world.log.segments[1]!
+      const { baseOffset } = segment
+      const path = segment.path('.log')
+      const view = viewOf(world.node.disk.bytes(path))
+      const positions = [0]
+      while (positions.length <= cut + 1) positions.push(positions.at(-1)! + batchSize(view, positions.at(-1)!))
+      world.node.disk.flipBit(path, positions[damaged]! + field, 6)
+      world.log.truncateTo(baseOffset + cut)
+      const found = [world.log.logEndOffset - baseOffset, world.node.disk.bytes(path).length]
+      t.strictSame(found, [cut, positions[cut]], `byte ${field} of batch ${damaged}, cut at ${cut}`)
+    }
+  }
+})
