@@ -7,7 +7,8 @@
 //                                                     refuse, or restore
 //
 // An import marks the directories, writes etcd, and renames the metadata log, in this order. From the mark on the
-// directory cannot start as a single node, and a start after a crash finishes the import.
+// directory cannot start as a single node, and a start after a crash finishes the import. Another node may
+// create the cluster in between, even with the same id, so etcd records whose log it began with.
 
 import type { Disk } from '../../host/disk.ts'
 import { randomUuid } from '../../host/random/random-uuid.ts'
@@ -30,10 +31,11 @@ import { MetadataReplay } from '../metadata/replay.ts'
 import { unsupportedFeature } from '../metadata/unsupported-features.ts'
 import type { NodeContext, NodeEndpoints, NodeStorage } from './home.ts'
 import { openLocalQuorum } from './local-home.ts'
-import { findMarker, mark } from './marker.ts'
+import { findMarker, mark, unmark } from './marker.ts'
 
 const RETRY_MS = 250
 const IMPORTED_SUFFIX = '.imported'
+const IMPORT_ADVICE = 'to import it, choose an unused milena.cluster.name and start this node before any other'
 const RESTORE = 'milena.etcd.restore.offset'
 
 /** Whether the directories are opened as a single node's: they were never a member's, or an import is unfinished. */
@@ -106,22 +108,28 @@ export class EtcdJoin {
     const markAll = () => {
       for (const path of paths) mark(host.disk, path, 'etcd')
     }
+    const wasMarked = findMarker(host.disk, config, ['etcd']) !== null
+    const ownId = isImport ? metadata!.directoryId : undefined
     let imported: Snapshot | undefined
     await this.#untilSettled(async (state) => {
       const { cluster, head } = state
       const create = async (snapshot: Snapshot | null) => {
-        await store.create(clusterId, randomUuid(host.random), snapshot, head)
+        await store.create(clusterId, randomUuid(host.random), snapshot, head, ownId ?? cluster?.importedFrom)
         return null
       }
+      // A write of this import that is still in flight cannot succeed any more.
+      const isOvertaken = isImport && cluster !== null && cluster.importedFrom !== ownId
+      if (isOvertaken && imported !== undefined && !wasMarked) for (const path of paths) unmark(host.disk, path, 'etcd')
       if (cluster !== null && cluster.clusterId !== clusterId) throw this.#foreign(storage, cluster.clusterId, isImport)
       if (cluster === null && head === null && metadata !== null) {
         if (isImport) imported ??= await this.#readOwnLog(storage, endpoints)
         if (isImport) markAll()
         return create(imported ?? null)
       }
-      if (isImport && findMarker(host.disk, config, ['etcd']) === null) {
+      if (isOvertaken || (isImport && !wasMarked && imported === undefined)) {
         const found = `has its own metadata log, and etcd has another of the same cluster at ${store.keys.prefix}`
-        throw new StorageFault(first.path, `${found}: is it a copy from before the import? Use an empty directory`)
+        const advice = isOvertaken ? IMPORT_ADVICE : 'is it a copy from before the import? Use an empty directory'
+        throw new StorageFault(first.path, `${found}: ${advice}`)
       }
       const loss = lossIn(state, store, clusterId, applied)
       if (loss === null) return { result: null }
@@ -143,7 +151,7 @@ export class EtcdJoin {
   #foreign({ first, clusterId }: NodeStorage, theirs: string, isImport: boolean): StorageFault {
     const found = `belongs to cluster ${clusterId}, but ${this.#store.keys.prefix} in etcd has cluster ${theirs}`
     const advice = isImport
-      ? 'to import it, choose an unused milena.cluster.name and start this node before any other'
+      ? IMPORT_ADVICE
       : 'correct milena.etcd.endpoints or milena.cluster.name, or use an empty directory'
     return new StorageFault(first.path, `${found}: ${advice}`)
   }

@@ -33,6 +33,11 @@ export function mark(disk: Disk, directory: string, kind: Kind): void {
   if (!disk.exists(`${directory}/${file}`)) replaceFile(disk, directory, file, text)
 }
 
+export function unmark(disk: Disk, directory: string, kind: Kind): void {
+  disk.remove(`${directory}/${MARKERS[kind].file}`)
+  disk.syncDirectory(directory)
+}
+
 export function findMarker(disk: Disk, config: BrokerConfig, kinds = KINDS): { path: string; kind: Kind } | null {
   for (const kind of kinds) {
     const path = logDirPaths(config.get('log.dirs')).find((one) => exists(disk, `${one}/${MARKERS[kind].file}`))

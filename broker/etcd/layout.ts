@@ -18,6 +18,8 @@ export const LAYOUT_VERSION = 1
 export interface ClusterRecord {
   readonly layout: number
   readonly clusterId: string
+  /** The id of the directory whose metadata log the cluster began with, if any. */
+  readonly importedFrom?: string | undefined
 }
 
 export interface LeaderRecord {

@@ -74,13 +74,20 @@ export class LogStore {
    * Creates the cluster, empty or from a snapshot, in place of the log that ends at `replaced`. Only the last
    * transaction makes anything visible. The caller reads the state again to learn who won.
    */
-  async create(clusterId: string, writer: string, snapshot: Snapshot | null, replaced: Head | null): Promise<void> {
+  async create(
+    clusterId: string,
+    writer: string,
+    snapshot: Snapshot | null,
+    replaced: Head | null,
+    importedFrom?: string,
+  ): Promise<void> {
     const { keys } = this
+    const cluster: ClusterRecord = { layout: LAYOUT_VERSION, clusterId, importedFrom }
     const unchanged = replaced === null ? { key: keys.head, modRevision: ABSENT } : this.#headIs(replaced)
     const endOffset = snapshot?.endOffset ?? 0
     const epoch = Math.max(snapshot?.epoch ?? 0, replaced?.epoch ?? 0)
     const operations: Operation[] = [
-      { put: keys.cluster, value: JSON.stringify({ layout: LAYOUT_VERSION, clusterId } satisfies ClusterRecord) },
+      { put: keys.cluster, value: JSON.stringify(cluster) },
       { put: keys.head, value: headText({ epoch, endOffset, writer }) },
       { deleteFrom: keys.leader, to: `${keys.leader}\0` },
       { deleteFrom: keys.log, to: endOf(keys.log) },

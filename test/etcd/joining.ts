@@ -8,6 +8,7 @@ import t from 'tap'
 import { checkProperties } from '../../broker/config/properties.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { writeFile } from '../../storage/checkpoint.ts'
+import * as transactions from '../broker/transactional-client.ts'
 import { EtcdCluster, NODES, WITHOUT_ETCD } from './etcd-cluster.ts'
 
 // tap's default of 30 s for a whole file is too short on a busy machine.
@@ -88,6 +89,48 @@ t.test('a single node that cannot be imported stays a single node', async (t) =>
   await t.rejects(cluster.start(1, { 'milena.cluster.name': 'twin' }), /has its own metadata log, and etcd has another/)
   await cluster.start(1, WITHOUT_ETCD)
   t.strictSame(await cluster.read(), ['first'])
+})
+
+t.test('an import that another node overtakes is refused, even if both have one cluster id', async (t) => {
+  for (const crashes of [false, true]) {
+    const cluster = await singleNode()
+    const { clusterId } = cluster.brokers.get(1)!
+    await cluster.stop(1)
+    await cluster.start(2, { 'milena.cluster.id': clusterId })
+    await cluster.stop(2)
+    const { store } = cluster.etcd
+    const others = store.backup()
+    store.restore()
+    const outcome = cluster.launch(1).then(() => 'started', String)
+    await cluster.simulation.runUntil(() => store.keys.some((key) => key.includes('snapshot-parts')))
+    store.restore(others)
+    const message = /has its own metadata log, and etcd has another .*: to import it, choose an unused/
+    if (crashes) {
+      cluster.node(1).crash()
+      await t.rejects(cluster.start(1), message)
+    } else t.match(await cluster.simulation.complete(outcome), message)
+    await cluster.start(1, crashes ? { 'milena.cluster.name': 'unused' } : WITHOUT_ETCD)
+    t.strictSame(await cluster.read(), ['first'])
+  }
+})
+
+t.test('an imported node keeps its offsets and open transactions while it is alone', async (t) => {
+  const cluster = await singleNode()
+  let client = await cluster.connect(1)
+  await client.createTopic(transactions.TOPIC)
+  await transactions.coordinatorOf(cluster, client, 0, transactions.GROUP)
+  await transactions.coordinatorOf(cluster, client, 1, 'any')
+  const identity = await transactions.init(cluster, client, 'open')
+  t.equal(await transactions.produce(client, 12, identity, 0, 'kept'), ErrorCode.NONE)
+  t.equal(await transactions.commitOffset(client, 5, identity, 7n), ErrorCode.NONE)
+  await cluster.stop(1)
+  await cluster.start(1)
+  await cluster.simulation.run(1000)
+  client = await cluster.connect(1)
+  await transactions.end(client, 5, identity, true)
+  await transactions.complete(cluster, client, 'open')
+  t.strictSame(transactions.texts(await transactions.committed(client)), ['kept'])
+  t.match(await transactions.fetchOffset(client, true), { errorCode: ErrorCode.NONE, committedOffset: 7n })
 })
 
 t.test('a second node with one id, and a directory of another node or cluster, are refused', async (t) => {
