@@ -397,16 +397,17 @@ async function asController({ nodeId }: Base, { clusterId }: Storage, ports: Por
 }
 
 /** The catalog and the keys in it, both idle until their first use. Needs a current image; logs need the ciphers. */
-function createCatalog(base: Base, { environment }: Storage, { channel, metadata }: Control, data: Data) {
+function createCatalog(base: Base, storage: Storage, { channel: controller, metadata }: Control, data: Data) {
   const { config, hostOf, masterKey: master, shutdownHooks } = base
   const { replicas, router, createTopics } = data
   const calls = new PrivateCalls({ router, metadata, listener: base.listeners.interBroker })
   const catalog = new Catalog({ host: hostOf('catalog'), config, metadata, replicas, calls, createTopics })
   shutdownHooks.push(() => catalog.close())
   const host = hostOf('encryption')
-  const encryption = new Encryption({ host, config, metadata, controller: channel, catalog, calls, master })
+  const directories = storage.directories.filter(({ isOffline }) => !isOffline).map(({ path }) => path)
+  const encryption = new Encryption({ host, config, metadata, controller, catalog, calls, master, directories })
   shutdownHooks.push(() => encryption.stop())
-  environment.ciphers = encryption
+  storage.environment.ciphers = encryption
   return { privateCalls: calls, catalog, encryption }
 }
 

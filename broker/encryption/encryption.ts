@@ -3,8 +3,9 @@
 //   master key ──wraps──▶ data keys in the catalog ──▶ KeyRing in memory ──derives──▶ BatchSealer of a partition
 //
 // A topic is encrypted if its config says so or the catalog has keys for it. The second rule holds when the config is
-// lost, as under Apache Kafka, which drops configs that it does not know. A node that starts in a cluster with a
-// catalog therefore appends to no user topic before it has loaded the catalog.
+// lost, as under Apache Kafka, which drops configs that it does not know. A node that has a master key, or has
+// ever known an encrypted topic, therefore appends to no user topic before it has loaded the catalog. Other nodes do
+// not depend on the catalog.
 
 import type { Host } from '../../host/host.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
@@ -19,6 +20,7 @@ import { type PrivateCalls, privateCall } from '../peers/private-calls.ts'
 import { AwaitedCatalog } from './awaited-catalog.ts'
 import { Nonces } from './batch-sealer.ts'
 import { KeyMaintenance } from './key-maintenance.ts'
+import { KeyMarker } from './key-marker.ts'
 import { KeyRing, type KeyRingOptions } from './key-ring.ts'
 import { DATA_KEYS, KeyStore, SECRETS } from './key-store.ts'
 import type { MasterKey } from './master-key.ts'
@@ -41,6 +43,8 @@ export interface EncryptionOptions {
   readonly catalog: Catalog
   readonly calls: PrivateCalls
   readonly master: MasterKey
+  /** The paths of the log directories that are online. */
+  readonly directories: readonly string[]
 }
 
 interface EncryptedTopic {
@@ -53,6 +57,7 @@ export class Encryption implements LogCiphers {
   readonly #options: EncryptionOptions
   readonly #parts: KeyRingOptions & PartitionCipherOptions
   readonly #maintenance: KeyMaintenance
+  readonly #marker: KeyMarker
   readonly #errors: LogRateLimiter
   /** By topic id. */
   readonly #topics = new Map<string, EncryptedTopic>()
@@ -70,7 +75,9 @@ export class Encryption implements LogCiphers {
     this.#maintenance = new KeyMaintenance({ ...options, store })
     const secretKeys = new KeyRing(this.#parts, SECRETS)
     this.secrets = new Secrets(secretKeys, host.random)
-    if (catalog.exists && !catalog.isLoaded) this.#untilLoaded = new AwaitedCatalog(host, catalog)
+    this.#marker = new KeyMarker(host, options.directories)
+    const mayHaveKeys = master.isConfigured || this.#marker.wasFound
+    if (mayHaveKeys && catalog.exists && !catalog.isLoaded) this.#untilLoaded = new AwaitedCatalog(host, catalog)
     catalog.subscribe(DATA_KEYS, (owner, entry) => {
       if (entry === undefined) this.#topics.delete(owner)
       else (owner === SECRETS ? secretKeys : this.#topic(owner).ring).onStoredKeysChanged()
@@ -140,6 +147,7 @@ export class Encryption implements LogCiphers {
   #topic(topicId: string): EncryptedTopic {
     const known = this.#topics.get(topicId) ?? { ring: new KeyRing(this.#parts, topicId), ciphers: [] }
     this.#topics.set(topicId, known)
+    this.#marker.write()
     return known
   }
 

@@ -1,4 +1,6 @@
 import t from 'tap'
+import { ABSENT, catalogKind, put as putEntry } from '../../../broker/catalog/entries.ts'
+import type { Properties } from '../../../broker/config/properties.ts'
 import { DATA_KEYS } from '../../../broker/encryption/key-store.ts'
 import { MILENA_FEATURE } from '../../../broker/metadata/features.ts'
 import { REJECT } from '../../../broker/share/record-state.ts'
@@ -296,20 +298,58 @@ t.test('a damaged catalog is not truncated, and nothing is appended until it is 
   let client = await nodes.connect(1)
   await client.createTopic('secret')
   await client.produce('secret', batchOf(['a']))
-  const restartWithFlippedBit = async () => {
+  const restartWithFlippedBit = async (properties: Properties) => {
     await nodes.stop(1)
     nodes.node(1).disk.flipBit(segmentOf('__milena_catalog'), at.RECORDS + 30, 0)
-    await nodes.start(1)
+    await nodes.start(1, properties)
     client = await nodes.connect(1)
   }
-  await restartWithFlippedBit()
+  // Without its settings, only the marker in the directory tells the node that there are keys.
+  await restartWithFlippedBit({})
   const errorMessage = /unknown whether the topic is encrypted.*CORRUPT_MESSAGE/
   t.match(await client.produce('secret', marked('HIDDEN')), { errorCode: KAFKA_STORAGE_ERROR, errorMessage })
   t.equal((await client.fetch('secret', 0)).errorCode, KAFKA_STORAGE_ERROR)
   await nodes.simulation.run(5_000)
   t.match(nodes.log(1), /catalog: it cannot be read/)
-  await restartWithFlippedBit()
+  await restartWithFlippedBit(WITH_KEY)
   t.strictSame(await valuesOf(client, 'secret'), ['a'])
+})
+
+t.test('a cluster without encryption appends while the catalog cannot be read', async (t) => {
+  const nodes = await Nodes.start(1, {})
+  for (const key of ['a', 'b']) {
+    await nodes.simulation.complete(nodes.services(1).catalog.write([putEntry(catalogKind('thing'), key, 1, ABSENT)]))
+  }
+  await nodes.start(2, {})
+  await createReplicated(await nodes.connect(1), 'open', [2])
+  await nodes.stop(2)
+  await nodes.stop(1)
+  nodes.node(1).disk.flipBit(segmentOf('__milena_catalog'), at.RECORDS + 10, 0)
+  for (const id of [1, 2]) await nodes.start(id, {})
+  t.equal((await (await nodes.connect(2)).produce('open', batchOf(['a']))).errorCode, NONE)
+  t.equal(nodes.services(2).catalog.isLoaded, false)
+})
+
+t.test('under an authorizer, a node gets its keys from the leader of the catalog', async (t) => {
+  const authorizer = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' }
+  const nodes = await Nodes.start(2, { ...WITH_KEY, ...authorizer, 'allow.everyone.if.no.acl.found': 'true' })
+  for (const id of [1, 2]) {
+    const client = await nodes.connect(id)
+    await createReplicated(client, `secret${id}`, [id], ENCRYPTED)
+    await nodes.simulation.run(100)
+    t.equal((await client.produce(`secret${id}`, marked('HIDDEN'))).errorCode, NONE)
+    t.strictSame(nodes.filesWith(id, 'HIDDEN'), [])
+  }
+})
+
+t.test('a topic for an export can leave the default encryption until it has a record', async (t) => {
+  const nodes = await Nodes.start(1, { ...WITH_KEY, ...ENCRYPTED })
+  const client = await nodes.connect(1)
+  await client.createTopic('export')
+  await client.fetch('export', 0)
+  await setConfig(client, 'export', ENABLE, 'false')
+  t.equal((await client.produce('export', marked('VISIBLE'))).errorCode, NONE)
+  t.strictSame(keyVersions(nodes.node(1).disk.bytes(segmentOf('export'))), [0])
 })
 
 t.test('settings that cannot work stop the start', async (t) => {
