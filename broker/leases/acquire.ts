@@ -51,7 +51,11 @@ export async function acquire(context: LeaderContext, request: AcquireRequest): 
     fetch.release()
   }
   if (records.length === 0) {
-    for (const share of shares) if (typeof share !== 'number') partitions.watch(share, request.watcherId)
+    for (const [at, share] of shares.entries()) {
+      // Records that cannot be read would be announced at once, again and again. The caller retries after a pause.
+      const isHealthy = typeof share !== 'number' && targets[at]!.errorCode === ErrorCode.NONE
+      if (isHealthy) partitions.watch(share, request.watcherId)
+    }
   }
   const failed = targets.find(({ errorCode }) => errorCode !== ErrorCode.NONE)
   return { errorCode: failed?.errorCode ?? ErrorCode.NONE, records }

@@ -206,6 +206,19 @@ t.test('every subscriber of a broadcast group gets every record, and again after
   }
 })
 
+t.test('a waiting call pauses between reads that fail', async (t) => {
+  const { cluster, simulation, poll, send } = await start()
+  await send(['a'])
+  const { log } = cluster.services(1).replicas.partition('q', 0)
+  let readCount = 0
+  log.read = (_offset, _size, _end, _needsOne, done) => {
+    readCount++
+    done(ErrorCode.KAFKA_STORAGE_ERROR, [], 0, 0)
+  }
+  t.equal((await simulation.complete(poll({ waitMs: 1000 }))).errorCode, ErrorCode.KAFKA_STORAGE_ERROR)
+  t.ok(readCount <= 12, `${readCount} reads`)
+})
+
 t.test('chosen records are claimed out of order, and locks are described', async (t) => {
   const { simulation, leases, of, receive, acknowledge, send } = await start()
   await send(values(0, 4))
