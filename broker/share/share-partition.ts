@@ -8,10 +8,11 @@
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host, Timer } from '../../host/host.ts'
+import { every } from '../../host/scheduling/every.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import type { ShareKey } from '../coordinator/share/share-machine.ts'
 import type { ReadResponse, StateResponse, StateWrite } from '../coordinator/share/share-state-events.ts'
-import { owningGroup } from '../coordinator/share/subscribers.ts'
+import { isSubscriber, owningGroup, SUBSCRIBER_IDLE_MS } from '../coordinator/share/subscribers.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { DeadLetters } from './dead-letters.ts'
 import { type Acknowledgement, InFlightRecords, stateBatches } from './in-flight-records.ts'
@@ -50,6 +51,9 @@ const RECORD_SIZE = 1024
 /** How soon the start offset is persisted after it has passed records that were not for the group. */
 const SKIPPED_WRITE_MS = 1000
 
+/** The coordinator deletes a subscriber's state unless it is written, even while the subscriber waits for records. */
+const KEEP_ALIVE_MS = SUBSCRIBER_IDLE_MS / 7
+
 /** Returned in place of an offset that could not be read from disk. */
 export const UNREADABLE = -1
 
@@ -77,6 +81,7 @@ export class SharePartition {
   #lockTimer: Timer | null = null
   #lockTimerAt = 0
   #skippedTimer: Timer | null = null
+  #keepAliveTimer: Timer | null = null
   /** Postpones the eviction while consumers without a session may hold locks. */
   #retainedUntilMs = 0
 
@@ -173,8 +178,16 @@ export class SharePartition {
     this.#records = new InFlightRecords(start, batches, settings)
     // Choosing again at the next load would skip records appended meanwhile, except with `earliest`.
     if (startOffset < 0 && this.settings.autoOffsetReset !== EARLIEST) this.#write(this.#records, [], () => {})
+    if (isSubscriber(this.key.groupId)) this.#keepAlive(this.#records)
     this.#deadLetter(this.#records.runs)
     this.wake()
+  }
+
+  /** Also writes at once, because a subscriber that polls rarely is evicted between its calls. */
+  #keepAlive(records: InFlightRecords): void {
+    const write = () => this.#write(records, [], () => {})
+    this.#keepAliveTimer = every(this.#options.host.timers, KEEP_ALIVE_MS, write)
+    write()
   }
 
   async #initialOffset(): Promise<number> {
@@ -342,6 +355,7 @@ export class SharePartition {
     this.#lockTimer?.cancel()
     this.#lockTimer = null
     this.#skippedTimer?.cancel()
+    this.#keepAliveTimer?.cancel()
     this.#options.onFenced(this)
     this.wake()
   }
