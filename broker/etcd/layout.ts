@@ -105,7 +105,9 @@ export function parseHead({ key, value }: KeyValue): Head {
 /** A newer layout may have changed everything but the field `layout`. */
 export function parseCluster(entry: KeyValue): ClusterRecord {
   const { layout } = parseRecord<Pick<ClusterRecord, 'layout'>>(entry, { layout: 'number' })
-  if (layout <= LAYOUT_VERSION) return parseRecord(entry, { layout: 'number', clusterId: 'string' })
+  if (layout <= LAYOUT_VERSION) {
+    return parseRecord<Omit<ClusterRecord, 'importedFrom'>>(entry, { layout: 'number', clusterId: 'string' })
+  }
   const found = `${entry.key} in etcd has layout version ${layout}, and this release knows ${LAYOUT_VERSION}`
   throw new EtcdError('refused', `${found}: upgrade this node`)
 }
