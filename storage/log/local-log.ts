@@ -20,6 +20,7 @@ import { LOG_SUFFIX, parentOf } from '../file-names.ts'
 import type { ProducerSnapshots } from '../producers/producer-snapshots.ts'
 import { Tail } from '../read/tail-cache.ts'
 import { Segment } from '../segment/segment.ts'
+import { findCut } from '../segment/segment-cut.ts'
 import {
   deleteSegment,
   markLogFileDeleted,
@@ -385,7 +386,9 @@ export class LocalLog implements SyncedLog {
   /** Removes whole batches from `offset` on. */
   cutActive(offset: number): void {
     this.#beginTruncation()
-    this.#truncated(this.active.truncateTo(offset, this.logEndOffset))
+    const cut = runBlocking(findCut(this.active, offset, this.logEndOffset))
+    this.active.truncateAt(cut.position, cut.offset)
+    this.#truncated(cut.offset)
   }
 
   startAnewAt(offset: number): void {

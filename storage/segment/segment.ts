@@ -11,7 +11,6 @@ import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts
 import type { StorageEnvironment } from '../environment.ts'
 import { join, segmentFileName } from '../file-names.ts'
 import { ReadPositions } from './read-positions.ts'
-import { findCut } from './segment-cut.ts'
 import type { Damage } from './segment-damage.ts'
 import { SegmentFile } from './segment-file.ts'
 import { SegmentIndexes } from './segment-indexes.ts'
@@ -280,13 +279,11 @@ export class Segment {
 
   // Truncation and recovery
 
-  /** Removes whole batches with offsets from `offset` on, and returns the new end offset. `syncFile` must follow. */
-  truncateTo(offset: number, endOffset: number): number {
-    const cut = runBlocking(findCut(this, offset, endOffset))
-    this.#size = cut.position
+  /** Removes the batches from a boundary on that `findCut` has found. `syncFile` must follow. */
+  truncateAt(position: number, offset: number): void {
+    this.#size = position
     this.#shortenFile()
-    this.forgetFrom(cut.offset)
-    return cut.offset
+    this.forgetFrom(offset)
   }
 
   *cutFile(size: number): Coroutine {
