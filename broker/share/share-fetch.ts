@@ -16,6 +16,7 @@
 import { DiskError } from '../../host/disk.ts'
 import { releaseAll } from '../../host/memory/slab.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { CodecUnavailable } from '../../protocol/records/errors.ts'
 import { STALE_READ } from '../../storage/log/log-reader.ts'
 import type { FetchMemory } from '../fetch/delayed-fetch.ts'
 import { isUnknownOrDenied } from '../fetch/fetch-target.ts'
@@ -296,10 +297,19 @@ export class ShareFetch extends Deadline {
       nowMs: this.#now(),
       lockDurationMs: lease?.lockDurationMs,
     }
-    const acquired =
-      share.settings.isQueue || lease !== undefined
-        ? this.#acquireSelected(share, records, ask, batches, aborted)
-        : records.acquire(ask, batches, aborted)
+    let acquired: AcquiredRecords[]
+    try {
+      acquired =
+        share.settings.isQueue || lease !== undefined
+          ? this.#acquireSelected(share, records, ask, batches, aborted)
+          : records.acquire(ask, batches, aborted)
+    } catch (error) {
+      // A selection decompresses, and nothing catches what the callback of a read throws.
+      if (!(error instanceof CodecUnavailable)) throw error
+      releaseAll(slices)
+      target.errorCode = ErrorCode.KAFKA_STORAGE_ERROR
+      return DONE
+    }
     if (acquired.length === 0) {
       releaseAll(slices)
       return records.nextFetchOffset() !== fetchOffset && ++target.emptyReads < MAX_EMPTY_READS ? AGAIN : DONE
