@@ -15,6 +15,7 @@ import { Catalog } from './catalog/catalog.ts'
 import { BrokerConfig } from './config/broker-config.ts'
 import { cleanerSettings } from './config/cleaner-settings.ts'
 import { isBrokerOnly } from './config/controllers.ts'
+import { usesEtcd } from './config/etcd.ts'
 import { createLoggers, LOGGERS } from './config/loggers.ts'
 import type { Properties } from './config/properties.ts'
 import { unusableSettings } from './config/unusable-settings.ts'
@@ -120,6 +121,8 @@ export async function assemble(
   const localClient = new LocalClient(services)
   serve(base, ports, control, services)
   await control.unfence()
+  // Fetched ahead, so that new idempotent producers can start while etcd is down.
+  if (usesEtcd(properties)) void services.producerIds.replenish()
   sendClientsAwayWhenIsolated(base, ports, control, data)
   const servers = ports.controller === null ? [ports.clients] : [ports.clients, ports.controller]
   const settingProblems = () => unusableSettings(base.config, control.metadata.image)

@@ -108,6 +108,8 @@ t.test('while etcd is down for two minutes, partitions are served and metadata c
   cluster.etcd.kill()
   await cluster.simulation.run(120_000)
   await cluster.write('during')
+  const newProducer = { transactionalId: null, transactionTimeoutMs: 0 }
+  t.equal((await (await cluster.connect(2)).request('InitProducerId', 4, newProducer)).errorCode, ErrorCode.NONE)
   t.equal(await cluster.create('refused'), ErrorCode.REQUEST_TIMED_OUT)
   t.ok(cluster.logged(1, /etcd cannot be used.*etcd at http:\/\/etcd1:2379/) > 0)
   cluster.etcd.start()

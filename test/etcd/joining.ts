@@ -254,6 +254,8 @@ t.test('a damaged copy is replaced; a damaged log or a newer layout is refused',
 t.test('an append and a snapshot that need several parts reach the next controller', async (t) => {
   const cluster = new EtcdCluster({ 'metadata.log.max.record.bytes.between.snapshots': '1000' })
   await cluster.start(1)
+  // The writes of the start end first, so that the large append is what triggers the next snapshot.
+  await cluster.simulation.run(1000)
   const entries = Array.from({ length: 300 }, (_, index) => ({
     entity: [{ entityType: 'client-id', entityName: String(index).padStart(2000, 'x') }],
     ops: [{ key: 'producer_byte_rate', value: 1000, remove: false }],
