@@ -36,6 +36,7 @@ import { OperatorHttp } from './http/operator-http.ts'
 import { Leases } from './leases/leases.ts'
 import { LocalClient } from './local-client/local-client.ts'
 import { openLogDirs } from './log-dirs/open-log-dirs.ts'
+import type { Family } from './metrics/exposition.ts'
 import { RequestMetrics } from './metrics/request-metrics.ts'
 import type { MetricSources } from './metrics/sources.ts'
 import { readListeners } from './network/listener-setup.ts'
@@ -80,6 +81,7 @@ export interface BrokerFacts {
   readonly nodeId: number
   readonly listeners: readonly OpenListener[]
   readonly httpListeners: readonly Address[]
+  readonly serviceUrls: readonly string[]
   readonly logDirs: readonly string[]
   /** @internal For tests. Left out of the published types, which would otherwise include the whole broker. */
   readonly services?: Services
@@ -127,13 +129,22 @@ export async function assemble(
   const servers = ports.controller === null ? [ports.clients] : [ports.clients, ports.controller]
   const settingProblems = () => unusableSettings(base.config, control.metadata.image)
   logSettingProblems(base, settingProblems, control.isAlone && ports.controller === null)
-  serveHttp(base, http, { ...services, servers, environment: storage.environment, cleaner, settingProblems })
   const logDirs = storage.directories.map(({ path }) => path)
+  const { serviceUrls, serviceFamilies } = await openRestService(base, control, { services, localClient }, logDirs[0]!)
+  serveHttp(base, http, {
+    serviceFamilies,
+    ...services,
+    servers,
+    environment: storage.environment,
+    cleaner,
+    settingProblems,
+  })
   return {
     clusterId: storage.clusterId,
     nodeId: base.nodeId,
     listeners: ports.listeners,
     httpListeners,
+    serviceUrls,
     logDirs,
     services,
     localClient,
@@ -396,7 +407,7 @@ const isControllerOnly = ({ properties }: Base): boolean => properties['process.
 async function asController({ nodeId }: Base, { clusterId }: Storage, ports: Ports, { failure }: Control) {
   await ports.clients.close()
   const listeners = [{ address: ports.controllerListener!, advertised: null }]
-  return { clusterId, nodeId, listeners, httpListeners: [], logDirs: [], failure }
+  return { clusterId, nodeId, listeners, httpListeners: [], serviceUrls: [], logDirs: [], failure }
 }
 
 /** The catalog and the keys in it, both idle until their first use. Needs a current image; logs need the ciphers. */
@@ -518,6 +529,27 @@ function logSettingProblems({ host, shutdownHooks }: Base, problems: () => strin
     const timer = host.timers.after(OTHER_BROKERS_GRACE_MS, log)
     shutdownHooks.push(() => timer.cancel())
   }
+}
+
+/** After the Kafka listeners, whose start it must not delay. */
+async function openRestService(
+  { config, hostOf, shutdownHooks }: Base,
+  { isAlone }: Control,
+  { services, localClient }: { services: Services; localClient: LocalClient },
+  logDir: string,
+) {
+  const serviceFamilies: (Family | (() => Promise<Family[]>))[] = []
+  if ((config.get('milena.service.listeners') ?? []).length === 0) return { serviceUrls: [], serviceFamilies }
+  const { openService } = await import('./service/service.ts')
+  const serviceUrls = await openService({
+    services: { ...services, host: hostOf('service') },
+    localClient,
+    metrics: serviceFamilies,
+    shutdownHooks,
+    logDir,
+    isSingleNode: isAlone && config.get('offsets.topic.replication.factor') === 1,
+  })
+  return { serviceUrls, serviceFamilies }
 }
 
 /** /readyz reports ready from here on, and stops doing so before any other part shuts down. */

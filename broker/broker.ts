@@ -20,6 +20,8 @@ export class Broker implements AsyncDisposable {
   readonly listeners: readonly OpenListener[]
   /** Where /metrics, /healthz and /readyz are served; empty unless `milena.http.listeners` is set. */
   readonly httpListeners: readonly Address[]
+  /** The URLs of the REST API, such as `http://127.0.0.1:9292`; empty unless `milena.service.listeners` is set. */
+  readonly serviceUrls: readonly string[]
   /** Absolute paths of the data directories; empty when the data is in memory. */
   readonly logDirs: readonly string[]
   /** Resolves if the broker stops by itself, which it does when another process has taken over its node.id. */
@@ -57,6 +59,7 @@ export class Broker implements AsyncDisposable {
     this.nodeId = facts.nodeId
     this.listeners = facts.listeners
     this.httpListeners = facts.httpListeners
+    this.serviceUrls = facts.serviceUrls
     this.logDirs = facts.logDirs
     this.#host = host
     this.#shutdownHooks = shutdownHooks

@@ -76,6 +76,11 @@ export class Cluster implements AsyncDisposable {
     return this.#nodes.map(({ address }) => address)
   }
 
+  /** The URLs of the REST API of every node; empty unless `milena.service.listeners` is set, with port 0. */
+  get serviceUrls(): string[] {
+    return this.#nodes.flatMap(({ serviceUrls }) => serviceUrls)
+  }
+
   /** The addresses joined with commas, for a client's bootstrap servers. */
   get bootstrap(): string {
     return this.addresses.join(',')
@@ -119,6 +124,7 @@ export class Cluster implements AsyncDisposable {
 class ClusterNode {
   readonly id: number
   address = ''
+  serviceUrls: readonly string[] = []
   readonly #disk = new SimulatedDisk(new SeededRandom(1))
   #properties: Properties
   #running: { readonly broker: Broker; readonly machine: KillableHost } | null = null
@@ -148,7 +154,9 @@ class ClusterNode {
       this.#running = { broker, machine }
       this.address = broker.bootstrap
       const listeners = broker.listeners.map(({ address }) => `${address.name}://${hostAndPort(address)}`)
-      this.#properties = { ...this.#properties, listeners: listeners.join(',') }
+      this.serviceUrls = broker.serviceUrls
+      const service = broker.serviceUrls.length > 0 && { 'milena.service.listeners': broker.serviceUrls.join(',') }
+      this.#properties = { ...this.#properties, ...service, listeners: listeners.join(',') }
     })
   }
 

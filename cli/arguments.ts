@@ -57,6 +57,8 @@ Usage:
 
 Options:
   --listen HOST:PORT     Address to listen on. Port 0 picks a free port. Default: 127.0.0.1:9092
+  --service HOST:PORT    Address of the REST API, or its https:// URL. Default: 127.0.0.1:9292 if
+                         nothing at all is configured, and otherwise none
   --data DIR             Data directory. Default: ./data
   --config FILE          A Kafka server.properties file. Same as FILE.
   --override key=value   Sets a Kafka broker property. Same as key=value.
@@ -138,9 +140,13 @@ function parseServe(values: Values, rest: readonly string[]): ServeCommand {
   const properties: Record<string, string> = Object.fromEntries(pairs.map(parseProperty))
   const outdated: string[] = []
   if (values.listen !== undefined) {
-    properties['listeners'] = parseListen(values.listen)
+    properties['listeners'] = `PLAINTEXT://${parseAddress('--listen', values.listen, 9092)}`
     // The old advertised address would send clients elsewhere, perhaps to a Kafka.
     outdated.push('advertised.listeners')
+  }
+  if (values.service !== undefined) {
+    const [, scheme = 'http://', address = ''] = /^(https?:\/\/)?(.*)$/s.exec(values.service) ?? []
+    properties['milena.service.listeners'] = scheme + parseAddress('--service', address, 9292)
   }
   if (values.data !== undefined) {
     properties['log.dirs'] = values.data
@@ -156,6 +162,7 @@ function parseWords(words: readonly string[]) {
     allowPositionals: true,
     options: {
       listen: { type: 'string' },
+      service: { type: 'string' },
       data: { type: 'string' },
       nodes: { type: 'string' },
       metadata: { type: 'string' },
@@ -175,10 +182,10 @@ function parseProperty(word: string): [key: string, value: string] {
 }
 
 /** `9092`, `:9092`, `localhost:9092`, `[::1]:0`. */
-function parseListen(value: string): string {
+function parseAddress(option: string, value: string, examplePort: number): string {
   const [, host, port] = /^(?:(\[[0-9a-fA-F:.]+(?:%[\w.-]+)?\]|[\w.-]*):)?(\d{1,5})$/.exec(value) ?? []
   if (port === undefined || Number(port) > 65535) {
-    throw new UsageError(`--listen ${value}: write HOST:PORT, for example --listen 127.0.0.1:9092`)
+    throw new UsageError(`${option} ${value}: write HOST:PORT, for example ${option} 127.0.0.1:${examplePort}`)
   }
-  return `PLAINTEXT://${host || '127.0.0.1'}:${port}`
+  return `${host || '127.0.0.1'}:${port}`
 }

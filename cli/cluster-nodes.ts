@@ -6,7 +6,7 @@ import type { Properties } from '../broker/config/properties.ts'
 import { hostToBind } from '../host/real/network.ts'
 import { UsageError } from './arguments.ts'
 
-const BOUND = ['listeners', 'milena.http.listeners']
+const BOUND = ['listeners', 'milena.http.listeners', 'milena.service.listeners']
 const ADDRESS = /^[^:/]+:\/\/\[?(.*?)\]?:(\d+)\/?$/
 const MAX_PORT = 65_535
 
@@ -14,10 +14,12 @@ const MAX_PORT = 65_535
 export function addressProperties(properties: Properties, index: number): Record<string, string> {
   const listeners = properties['listeners'] ?? 'PLAINTEXT://127.0.0.1:9092'
   const http = properties['milena.http.listeners']
+  const service = properties['milena.service.listeners']
   const first = {
     listeners,
     'advertised.listeners': properties['advertised.listeners'] ?? listeners,
     ...(http && { 'milena.http.listeners': http }),
+    ...(service && { 'milena.service.listeners': service }),
   }
   const shift = (list: string) =>
     list.replace(/(?<=:)[1-9]\d*(?=\/?\s*(,|$))/g, (port) => {

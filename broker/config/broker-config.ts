@@ -55,6 +55,8 @@ export class BrokerConfig {
       values.set('milena.queued.max.response.bytes', responseBytes)
       values.set('milena.queued.max.answer.bytes', responseBytes)
     }
+    const hasService = splitList(values.get('milena.service.listeners') ?? '').length > 0
+    if (hasService && !values.has('milena.audit.enable')) values.set('milena.audit.enable', 'true')
     this.#staticValues = values
     this.nodeId = Number(nodeId)
   }

@@ -11,6 +11,7 @@ import { remoteStorageConfigs } from './tables/remote-storage.ts'
 import { replicationConfigs } from './tables/replication.ts'
 import { saslConfigs } from './tables/sasl.ts'
 import { securityConfigs } from './tables/security.ts'
+import { serviceConfigs } from './tables/service.ts'
 import { tlsConfigs } from './tables/tls.ts'
 
 export const brokerConfigs = {
@@ -24,6 +25,7 @@ export const brokerConfigs = {
   ...saslConfigs,
   ...remoteStorageConfigs,
   ...milenaConfigs,
+  ...serviceConfigs,
   ...etcdConfigs,
 }
 

@@ -27,6 +27,7 @@ export const LOGGERS = {
   catalog: 'milena.catalog',
   encryption: 'milena.encryption',
   http: 'milena.http',
+  service: 'milena.service',
 } as const
 
 /** As Kafka lists them where it refuses another. */

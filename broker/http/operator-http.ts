@@ -15,7 +15,7 @@ import {
 } from '../../host/http.ts'
 import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
 import type { Address } from '../../host/network.ts'
-import { brokerFamilies, clientFamilies } from '../metrics/families.ts'
+import { brokerFamilies, clientFamilies, serviceFamilies } from '../metrics/families.ts'
 import { groupEndOffsets } from '../metrics/group-families.ts'
 import type { MetricSources } from '../metrics/sources.ts'
 import { ListenerError } from '../network/listeners.ts'
@@ -68,7 +68,10 @@ export class OperatorHttp implements HttpService {
 
   serve(sources: MetricSources): void {
     const source = {
-      brokerFamilies: async () => brokerFamilies(sources, await groupEndOffsets(sources)),
+      brokerFamilies: async () => {
+        const [endOffsetOf, ofService] = await Promise.all([groupEndOffsets(sources), serviceFamilies(sources)])
+        return [...brokerFamilies(sources, endOffsetOf), ...ofService]
+      },
       clientFamilies: () => clientFamilies(sources),
     }
     this.#state = { sources, scrapes: new Scrapes(this.#host, this.#log, source) }

@@ -32,6 +32,11 @@ export function brokerFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf)
   ]
 }
 
+export async function serviceFamilies(sources: MetricSources): Promise<Family[]> {
+  const collected = sources.serviceFamilies.map(async (one) => (typeof one === 'function' ? one() : [one]))
+  return (await Promise.all(collected)).flat()
+}
+
 function processFamilies({ host }: MetricSources): Family[] {
   const { usage } = host
   if (usage === undefined) return []

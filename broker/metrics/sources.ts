@@ -14,6 +14,7 @@ import type { Router } from '../peers/router.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 import type { Logins } from '../security/logins.ts'
 import type { ClientTelemetry } from '../telemetry/client-telemetry.ts'
+import type { Family } from './exposition.ts'
 import type { RequestMetrics } from './request-metrics.ts'
 
 export interface MetricSources {
@@ -35,6 +36,8 @@ export interface MetricSources {
   readonly shareCoordinator: ShareCoordinator
   readonly transactions: TransactionCoordinator
   readonly telemetry: ClientTelemetry
+  /** Those of the REST service, which adds them when it starts. */
+  readonly serviceFamilies: readonly (Family | (() => Promise<Family[]>))[]
   /** One line for each setting that cannot work with the current number of brokers. */
   readonly settingProblems: () => readonly string[]
 }

@@ -15,8 +15,6 @@ export interface RequestOwner {
 }
 
 const EMPTY = new Uint8Array(0)
-/** Each chunk is an object of its own, so a body that arrives byte by byte costs far more than its length. */
-const CHUNK_OVERHEAD = 256
 
 export class RealHttpRequest implements HttpRequest {
   readonly method: string
@@ -74,7 +72,7 @@ export class RealHttpRequest implements HttpRequest {
     if (this.headers['expect'] !== undefined) this.#response.writeContinue()
     this.#owner.onBodyWait(true)
     return new Promise((resolve) => {
-      const chunks: Buffer[] = []
+      let buffer: Uint8Array = EMPTY
       let size = 0
       const end = (result: Uint8Array | BodyProblem): void => {
         this.#message.off('data', onData).off('end', onEnd)
@@ -83,12 +81,16 @@ export class RealHttpRequest implements HttpRequest {
         resolve(result)
       }
       const onData = (chunk: Buffer): void => {
-        size += chunk.length
-        if (size > maxSize) end('too-large')
-        else if (this.#charge(chunk.length + CHUNK_OVERHEAD)) chunks.push(chunk)
-        else end('busy')
+        const needed = size + chunk.length
+        const larger = needed > maxSize ? 'too-large' : this.#grown(buffer, needed, announcedSize || maxSize)
+        if (typeof larger === 'string') end(larger)
+        else {
+          larger.set(chunk, size)
+          buffer = larger
+          size = needed
+        }
       }
-      const onEnd = (): void => end(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks))
+      const onEnd = (): void => end(buffer.subarray(0, size))
       this.#endBodyWait = end
       this.#message.on('data', onData).on('end', onEnd)
     })
@@ -109,11 +111,16 @@ export class RealHttpRequest implements HttpRequest {
     this.#chargedSize = 0
   }
 
-  #charge(size: number): boolean {
+  /** Chunks are copied into one buffer: kept as objects, a body that arrives byte by byte would cost far more. */
+  #grown(buffer: Uint8Array, neededSize: number, maxSize: number): Uint8Array | 'busy' {
+    if (neededSize <= buffer.length) return buffer
+    const size = Math.max(neededSize, Math.min(maxSize, 2 * buffer.length))
     const memory = this.#owner.bodyMemory
-    if (size > memory.freeSize) return false
-    memory.freeSize -= size
-    this.#chargedSize += size
-    return true
+    if (size - buffer.length > memory.freeSize) return 'busy'
+    memory.freeSize -= size - buffer.length
+    this.#chargedSize = size
+    const larger = Buffer.allocUnsafe(size)
+    larger.set(buffer)
+    return larger
   }
 }

@@ -70,7 +70,7 @@ export const milenaConfigs = {
     doc: 'Where /metrics, /healthz and /readyz are served, as http://127.0.0.1:9644; nowhere by default.',
   }),
   'milena.audit.enable': boolean(false, {
-    doc: 'Whether management operations, denials and failed logins are recorded in the topic __milena_audit.',
+    doc: 'Whether management operations, denials and failed logins go to __milena_audit; true with a REST listener.',
   }),
   'milena.audit.retention.ms': long(31_536_000_000, {
     min: 86_400_000,

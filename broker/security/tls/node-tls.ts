@@ -23,17 +23,19 @@ const RULES = 'ssl.principal.mapping.rules'
 /** The value of a key among those set for this broker while it runs. */
 type DynamicValues = (key: string) => string | undefined
 
+type TlsListeners = Pick<ListenerSetup, 'protocols' | 'interBroker' | 'toControllers'>
+
 export class NodeTls {
   readonly #host: Host
   readonly #config: BrokerConfig
-  readonly #setup: ListenerSetup
+  readonly #setup: TlsListeners
   readonly #listeners = new Map<string, ListenerTls>()
   readonly #rules = new Map<string, PrincipalRules>()
   /** As of the last renewal. */
   #dynamicValues: ReadonlyMap<string, string> | null = null
   #watch: Timer | null = null
 
-  constructor(host: Host, config: BrokerConfig, setup: ListenerSetup) {
+  constructor(host: Host, config: BrokerConfig, setup: TlsListeners) {
     this.#host = host
     this.#config = config
     this.#setup = setup

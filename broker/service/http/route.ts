@@ -84,7 +84,10 @@ interface RouteOf<Access, Params, Query, Body, TypedCall> {
   /** The successful responses by status: a JSON schema, the name of another media type, or null for no body. */
   readonly responses: Readonly<Record<number, TSchema | string | null>>
   /** How the audit log records a management operation; null for reads and for messages. Must name no secret. */
-  readonly audit: { readonly name: string; resources(call: TypedCall): readonly AuditedResource[] } | null
+  readonly audit: {
+    readonly name: string | ((call: TypedCall) => string)
+    resources(call: TypedCall): readonly AuditedResource[]
+  } | null
   /** Throws ApiFailure. CatalogUnavailable and KeyUnavailable become a 503; anything else is a bug, and a 500. */
   handle(call: TypedCall): HttpResponse | Promise<HttpResponse>
 }
@@ -108,8 +111,10 @@ export function route<
   >,
 ): Route {
   // The dispatcher validates each call against the row's schemas, which is what the erased types stood for.
-  return row as Route
+  return row as unknown as Route
 }
+
+export const DEFAULT_MAX_BODY_SIZE = 64 * 1024
 
 export const ERROR_CODES = 'x-error-codes'
 

@@ -1,5 +1,6 @@
 // Users, projects and access keys as the catalog holds them, and look-ups in this node's view of it.
 
+import type { Random } from '../../../host/host.ts'
 import type { Catalog } from '../../catalog/catalog.ts'
 import { catalogKind, type Entry } from '../../catalog/entries.ts'
 import { ROLES, type Role } from '../http/route.ts'
@@ -20,6 +21,16 @@ export interface User {
   readonly defaultProjectId: string | null
   /** `target` is a project's id, or the domain's for a role in every project. */
   readonly grants: readonly { readonly target: string; readonly role: Role }[]
+}
+
+export const NEW_USER: Omit<User, 'name'> = {
+  description: '',
+  isEnabled: true,
+  passwordHash: null,
+  tokenEpoch: 0,
+  revokedTokens: {},
+  defaultProjectId: null,
+  grants: [],
 }
 
 export interface Project {
@@ -44,6 +55,8 @@ export const ACCESS_KEYS = catalogKind<AccessKey>('access-key')
 /** From a name to its id. A conditional write of this entry keeps names unique. */
 export const USER_NAMES = catalogKind<string>('user-name')
 export const PROJECT_NAMES = catalogKind<string>('project-name')
+
+export const newId = (random: Random): string => Buffer.from(random.fill(new Uint8Array(16))).toString('hex')
 
 /** A REST user and a SASL user of the same name are one principal, so the same ACLs apply to both. */
 export const principalOf = (user: { readonly name: string }): string => `User:${user.name}`

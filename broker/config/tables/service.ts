@@ -1,0 +1,52 @@
+// The keys of the REST service.
+
+import { boolean, int, list, long, password, splitList, string } from '../config-row.ts'
+
+const LISTENER = /^(https?):\/\/(\[[0-9a-fA-F:.]+\]|[\w.-]*):(\d{1,5})\/?$/
+
+/** `name` is the host as it stands in the URL; empty for all interfaces. */
+export function parseServiceListener(url: string): { scheme: string; name: string; port: number } | null {
+  const [, scheme, name = '', port] = LISTENER.exec(url) ?? []
+  return scheme === undefined || Number(port) > 65_535 ? null : { scheme, name, port: Number(port) }
+}
+
+export const serviceConfigs = {
+  'milena.service.listeners': list(null, {
+    check: (text) => (splitList(text).every(parseServiceListener) ? null : 'Must be http(s)://HOST:PORT'),
+    doc: 'Where the REST API is served, as http://127.0.0.1:9292 or https://:9292; see REST.md.',
+  }),
+  'milena.service.listeners.optional': boolean(false, {
+    internal: true,
+    doc: 'Whether a REST listener that cannot be opened is only a warning, as in a start without arguments.',
+  }),
+  'milena.service.url': string(null, {
+    check: (text) => (/^https?:\/\/[^\s@?#]+$/.test(text) && URL.canParse(text) ? null : 'Must be an http(s) URL'),
+    doc: "The REST API's URL behind a proxy, for the service catalog; by default the one that the caller used.",
+  }),
+  'milena.service.region': string('eu-de', {
+    nonEmpty: true,
+    doc: 'The region in the service catalog, which OpenStack clients must name.',
+  }),
+  'milena.service.max.connections': int(10_000, {
+    min: 1,
+    doc: 'Limit for the connections of each REST listener.',
+  }),
+  'milena.service.admin.password': password(null, {
+    doc: 'Password with which the REST user admin is created or reset; if not set it is random, and written to a file.',
+  }),
+  'milena.service.admin.reset': string(null, {
+    check: (text) => (/^[\w.:-]{1,64}$/.test(text) ? null : 'Must be 1 to 64 letters, digits or _ - . :'),
+    doc: 'Resets the password and the role of the REST user admin at the start, once for each value, such as a date.',
+  }),
+  'milena.service.token.lifetime.ms': long(86_400_000, {
+    min: 60_000,
+    max: 2_592_000_000,
+    doc: 'How long a token of the REST API is valid.',
+  }),
+  'milena.service.password.cost': int(15, {
+    min: 1,
+    max: 20,
+    internal: true,
+    doc: "The binary logarithm of scrypt's N for new password hashes.",
+  }),
+}

@@ -1,0 +1,155 @@
+// Takes a request through the steps that all routes share:
+//
+//   route ─▶ authenticate, check the role ─▶ read the body ─▶ validate ─▶ audit ─▶ handler ─▶ count
+
+import { DiskError } from '../../../host/disk.ts'
+import type { HttpRequest, HttpResponse } from '../../../host/http.ts'
+import { KeyUnavailable } from '../../../storage/log-cipher.ts'
+import type { Outcome } from '../../audit/audit.ts'
+import { CatalogUnavailable } from '../../catalog/entries.ts'
+import type { Services } from '../../services.ts'
+import type { CallCounts } from './call-counts.ts'
+import { ApiFailure, DMS_ERROR, failureResponse, unavailable } from './failure.ts'
+import { JsonSource } from './json-source.ts'
+import { type Call, type Caller, DEFAULT_MAX_BODY_SIZE, includesRole, type Route } from './route.ts'
+import { type Match, Router } from './router.ts'
+import { checkParams, parseBody, parseQuery } from './validation.ts'
+
+/** Denials with these codes are decided by roles. Those by ACLs are audited where they are decided. */
+const ROLE_DENIALS: readonly number[] = [DMS_ERROR.otherProject, DMS_ERROR.readOnly, DMS_ERROR.role]
+
+export interface Authentication {
+  /**
+   * `projectId` is that of the path. If the caller that this node knows is not `isSufficient`, the node catches up
+   * with the others first. Rejects with ApiFailure.
+   */
+  authenticate(
+    request: HttpRequest,
+    projectId: string | undefined,
+    readBody: () => Promise<Uint8Array>,
+    isSufficient: (caller: Caller) => boolean,
+  ): Promise<Caller>
+}
+
+export class Dispatcher {
+  readonly #services: Pick<Services, 'host' | 'audit'>
+  readonly #router: Router
+  readonly #authentication: Authentication
+  readonly #counts: CallCounts
+
+  constructor(services: Services, routes: readonly Route[], authentication: Authentication, counts: CallCounts) {
+    this.#services = services
+    this.#router = new Router(routes)
+    this.#authentication = authentication
+    this.#counts = counts
+  }
+
+  /** Never rejects. */
+  async handle(request: HttpRequest): Promise<HttpResponse> {
+    let caller: Caller | null = null
+    let response: HttpResponse
+    try {
+      const match = this.#router.find(request.method, request.path)
+      const { access, maxBodySize = DEFAULT_MAX_BODY_SIZE } = match.route
+      let body: Promise<Uint8Array> | undefined
+      const readOnce = () => (body ??= readBody(request, maxBodySize))
+      if (access !== 'public') {
+        const isSufficient = (known: Caller) => denialOf(known, match) === null
+        caller = await this.#authentication.authenticate(request, match.params['project_id'], readOnce, isSufficient)
+        const denial = denialOf(caller, match)
+        if (denial !== null) throw denial
+      }
+      response = await this.#run(match.route, validCall(match, request, caller, await readOnce()))
+    } catch (error) {
+      const failure = this.#failureOf(error, request)
+      if (caller !== null && ROLE_DENIALS.includes(failure.code)) this.#auditDenial(caller, request, failure)
+      response = failureResponse(failure, request.path)
+    }
+    this.#counts.add(caller?.project ?? null, response.status)
+    return response
+  }
+
+  async #run(route: Route, call: Call): Promise<HttpResponse> {
+    if (route.audit === null || call.caller === null) return route.handle(call)
+    const project = call.caller.project?.id ?? null
+    const resources = route.audit.resources(call).map((resource) => ({ project, ...resource }))
+    const attempt = async () => {
+      try {
+        return await route.handle(call)
+      } catch (error) {
+        return this.#failureOf(error, call.request)
+      }
+    }
+    const { name } = route.audit
+    const operation = { api: typeof name === 'string' ? name : name(call), resources }
+    const result = await this.#services.audit.operation(call.caller, operation, attempt, outcomeOf)
+    if (result instanceof ApiFailure) throw result
+    return result
+  }
+
+  #failureOf(error: unknown, { method, path, signal }: HttpRequest): ApiFailure {
+    if (error instanceof ApiFailure) return error
+    if (error instanceof CatalogUnavailable) return unavailable(`Try again: ${error.message}.`)
+    if (signal.aborted && error === signal.reason) return clientGone()
+    const { logger } = this.#services.host
+    if (error instanceof KeyUnavailable || error instanceof DiskError) {
+      // These messages name files and key services, which are the operator's business.
+      logger.warn('a REST request cannot be served', { method, path, reason: error.message })
+      return unavailable(`A ${error instanceof DiskError ? 'disk' : 'key'} is unavailable; see the broker's log.`)
+    }
+    logger.error('a REST request failed', { method, path, error })
+    return new ApiFailure(500, DMS_ERROR.internal, "Internal error; see the broker's log.")
+  }
+
+  #auditDenial(caller: Caller, { method, path }: HttpRequest, { message }: ApiFailure): void {
+    this.#services.audit.denied(caller, {
+      api: `REST ${method}`,
+      operation: method === 'GET' || method === 'HEAD' ? 'describe' : 'alter',
+      resourceType: 'cluster',
+      resourceName: path,
+      reason: message,
+      acl: null,
+    })
+  }
+}
+
+/** Nobody receives this response; it is only counted. */
+const clientGone = () => new ApiFailure(400, DMS_ERROR.requestFormat, 'The connection was closed.')
+
+async function readBody(request: HttpRequest, maxSize: number): Promise<Uint8Array> {
+  const body = await request.readBody(maxSize)
+  if (body === 'too-large') throw new ApiFailure(400, DMS_ERROR.tooLarge, `The request body exceeds ${maxSize} bytes.`)
+  if (body === 'busy') throw unavailable('The node has no memory left for request bodies; try again.')
+  if (body === 'aborted') throw clientGone()
+  return body
+}
+
+function denialOf({ project, role }: Caller, { route: { access }, params }: Match): ApiFailure | null {
+  const projectId = params['project_id']
+  if (projectId !== undefined && projectId !== project?.id) {
+    return /^[0-9a-f]{32}$/.test(projectId)
+      ? new ApiFailure(401, DMS_ERROR.otherProject, 'The credentials are not for the project in the URL.')
+      : new ApiFailure(400, DMS_ERROR.invalidProjectId, 'A project id consists of 32 hexadecimal digits.')
+  }
+  if (access === 'public' || access === 'authenticated') return null
+  if (access !== 'admin' && project === null) {
+    return new ApiFailure(403, DMS_ERROR.role, 'This call needs credentials that are scoped to a project.')
+  }
+  if (includesRole(role, access)) return null
+  const code = role === 'read-only' ? DMS_ERROR.readOnly : DMS_ERROR.role
+  return new ApiFailure(403, code, `This call needs the role ${access}; the caller has ${role ?? 'none'}.`)
+}
+
+function validCall({ route, params }: Match, request: HttpRequest, caller: Caller | null, rawBody: Uint8Array): Call {
+  if (route.params !== undefined) checkParams(route.params, params)
+  const query = route.query && parseQuery(route.query, request.query)
+  const body = route.body && parseBody(route.body, rawBody)
+  return { caller, params, query, body: body?.value, source: new JsonSource(body?.text ?? ''), rawBody, request }
+}
+
+function outcomeOf(result: HttpResponse | ApiFailure): Outcome {
+  const { status } = result
+  if (status < 400) return { outcome: 'success', errors: [] }
+  const errors = [{ status, code: result instanceof ApiFailure ? result.code : null }]
+  return { outcome: status < 500 ? 'failure' : 'unknown', errors }
+}

@@ -1,0 +1,38 @@
+// Finds the route of a request.
+
+import FindMyWay from 'find-my-way'
+import { ApiFailure, DMS_ERROR } from './failure.ts'
+import type { Route } from './route.ts'
+
+const METHODS = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'] as const
+/** As long as the request line can be, so that a long parameter gets its route's own error. */
+const MAX_PARAM_LENGTH = 16 * 1024
+
+export interface Match {
+  readonly route: Route
+  readonly params: Readonly<Record<string, string | undefined>>
+}
+
+export class Router {
+  readonly #tree = FindMyWay({
+    ignoreTrailingSlash: true,
+    ignoreDuplicateSlashes: true,
+    maxParamLength: MAX_PARAM_LENGTH,
+  })
+
+  constructor(routes: readonly Route[]) {
+    for (const route of routes) {
+      for (const path of route.paths) this.#tree.on(route.method, path.replace(/\{(\w+)\}/g, ':$1'), () => {}, route)
+    }
+  }
+
+  /** Throws ApiFailure. */
+  find(method: string, path: string): Match {
+    const known = method === 'HEAD' ? 'GET' : METHODS.find((one) => one === method)
+    const found = known && this.#tree.find(known, path)
+    if (found) return { route: found.store, params: found.params }
+    const allowed = METHODS.filter((other) => this.#tree.find(other, path) !== null).join(', ')
+    if (allowed === '') throw new ApiFailure(404, DMS_ERROR.unknownUrl, 'The URL does not exist; see /openapi.json.')
+    throw new ApiFailure(405, DMS_ERROR.unknownUrl, `The URL takes only ${allowed}.`, { Allow: allowed })
+  }
+}

@@ -1,0 +1,119 @@
+// The identity state of a node: it completes the setup, and keeps its view of the users current enough to trust.
+
+import { hkdfSync } from 'node:crypto'
+import { DiskError } from '../../../host/disk.ts'
+import { KeyUnavailable } from '../../../storage/log-cipher.ts'
+import { CatalogUnavailable, type Change } from '../../catalog/entries.ts'
+import { pause } from '../../metadata/pause.ts'
+import type { Services } from '../../services.ts'
+import { unavailable } from '../http/failure.ts'
+import { Directory } from './directory.ts'
+import { Passwords } from './passwords.ts'
+import { Setup } from './setup.ts'
+
+const FIRST_RETRY_MS = 100
+const MAX_RETRY_MS = 5_000
+const SETUP_WAIT_MS = 10_000
+/** The view follows the catalog by itself. A sync only proves that it does, and starts at this age of the last. */
+const SYNC_AFTER_MS = 5_000
+/** A node that is cut off cannot learn of revocations, so it stops accepting credentials at this age. */
+const MAX_VIEW_AGE_MS = 30_000
+const MAX_WRITE_ATTEMPTS = 20
+
+export class Identity {
+  readonly services: Services
+  readonly directory: Directory
+  readonly passwords: Passwords
+  /** Resolves when the setup has been attempted once, successfully or not. */
+  readonly attempted: Promise<void>
+  readonly #setUp: Promise<void>
+  readonly #keys = new Map<string, Uint8Array>()
+  #rootKey: Uint8Array | null = null
+  #syncedAtMs = Number.NEGATIVE_INFINITY
+  #runningSync: Promise<unknown> | null = null
+  #nextSync: Promise<void> | null = null
+  #isClosed = false
+
+  constructor(services: Services, logDir: string) {
+    this.services = services
+    this.directory = new Directory(services.catalog)
+    this.passwords = new Passwords(services.host, services.config.get('milena.service.password.cost'))
+    const attempted = Promise.withResolvers<void>()
+    this.attempted = attempted.promise
+    this.#setUp = this.#runSetup(new Setup(services, this.directory, this.passwords, logDir), attempted.resolve)
+  }
+
+  readonly signingKey = (purpose: string): Uint8Array => {
+    if (this.#rootKey === null) throw new Error(`assertion: the key for ${purpose} is used before the setup`)
+    const key = this.#keys.get(purpose) ?? new Uint8Array(hkdfSync('sha256', this.#rootKey, '', purpose, 32))
+    this.#keys.set(purpose, key)
+    return key
+  }
+
+  /** Resolves when credentials can be checked. Rejects with ApiFailure or CatalogUnavailable. */
+  async ready(): Promise<void> {
+    const { clock, timers } = this.services.host
+    if (this.#rootKey === null) await Promise.race([this.#setUp, pause(timers, SETUP_WAIT_MS)])
+    if (this.#rootKey === null) throw unavailable("The service is not set up yet; see the broker's log.")
+    const ageMs = clock.monotonic() - this.#syncedAtMs
+    if (ageMs > MAX_VIEW_AGE_MS) await this.sync()
+    else if (ageMs > SYNC_AFTER_MS && this.#runningSync === null) this.#startSync()
+  }
+
+  /** Resolves when the view holds every earlier write. Concurrent calls share one read of the catalog. */
+  sync(): Promise<void> {
+    if (this.#runningSync === null) return this.#startSync()
+    this.#nextSync ??= this.#runningSync.then(() => {
+      this.#nextSync = null
+      return this.#startSync()
+    })
+    return this.#nextSync
+  }
+
+  /** Writes the changes that `plan` derives from a current view, and plans again after a conflicting write. */
+  async change(plan: () => readonly Change[]): Promise<void> {
+    await this.sync()
+    for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
+      if (await this.services.catalog.write(plan())) return
+    }
+    throw unavailable('Too many concurrent changes; try again.')
+  }
+
+  close(): void {
+    this.#isClosed = true
+  }
+
+  /** Nobody has to await the result: a failure leaves the view to age, which `ready` reports. */
+  #startSync(): Promise<void> {
+    const startMs = this.services.host.clock.monotonic()
+    const sync = this.services.catalog.sync().then(() => {
+      this.#syncedAtMs = Math.max(this.#syncedAtMs, startMs)
+    })
+    this.#runningSync = Promise.allSettled([sync]).then(() => {
+      this.#runningSync = null
+    })
+    return sync
+  }
+
+  async #runSetup(setup: Setup, onAttempted: () => void): Promise<void> {
+    const { logger, timers } = this.services.host
+    let problem = ''
+    for (let retryMs = FIRST_RETRY_MS; !this.#isClosed; retryMs = Math.min(MAX_RETRY_MS, retryMs * 2)) {
+      try {
+        this.#rootKey = await setup.run()
+        return
+      } catch (error) {
+        const isKnown =
+          error instanceof CatalogUnavailable || error instanceof KeyUnavailable || error instanceof DiskError
+        if (!isKnown) logger.error('the setup of the REST service failed', { error })
+        else if (error.message !== problem && !this.#isClosed) {
+          problem = error.message
+          logger.warn('the REST service is not ready yet', { reason: problem })
+        }
+      } finally {
+        onAttempted()
+      }
+      await pause(timers, retryMs)
+    }
+  }
+}

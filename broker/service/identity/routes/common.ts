@@ -1,0 +1,73 @@
+// What the identity routes share: schemas, look-ups that fail with Keystone's statuses, and the caller's base URL.
+
+import * as Type from 'typebox'
+import type { HttpRequest } from '../../../../host/http.ts'
+import type { Entry } from '../../../catalog/entries.ts'
+import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
+import type { Caller } from '../../http/route.ts'
+import type { Authenticator } from '../authenticator.ts'
+import { DOMAIN, type Project, type User } from '../directory.ts'
+import type { Identity } from '../identity.ts'
+import type { PasswordChecks } from '../password-checks.ts'
+
+export interface IdentityContext {
+  readonly identity: Identity
+  readonly authenticator: Authenticator
+  readonly passwordChecks: PasswordChecks
+}
+
+export const Text = Type.String({ maxLength: 256 })
+/** A user's name becomes part of a Kafka principal, so it has no `*`, `:` or space. */
+export const Name = Type.String({ pattern: '^\\w[\\w.@-]*$', maxLength: 64 })
+export const NewPassword = Type.String({ minLength: 8, maxLength: 256 })
+export const ById = Type.Object({ id: Text })
+export const NameFilter = Type.Object({ name: Type.Optional(Text) })
+export const NamedView = Type.Object({ id: Type.String(), name: Type.String() })
+/** The members that users and projects have in common. */
+export const describable = {
+  description: Type.Optional(Text),
+  enabled: Type.Optional(Type.Boolean()),
+  domain_id: Type.Optional(Type.Enum([DOMAIN.id])),
+}
+
+/** Keystone's clients follow `next` until it is null. */
+export const ONE_PAGE = { links: { previous: null, next: null } }
+
+export const notFound = (what: string) => new ApiFailure(404, DMS_ERROR.unknownUrl, `The ${what} does not exist.`)
+export const conflict = (message: string) => new ApiFailure(409, DMS_ERROR.invalidField, message)
+export const badRequest = (message: string) => new ApiFailure(400, DMS_ERROR.invalidField, message)
+
+export function checkLimit(count: number, limit: number, what: string): void {
+  if (count >= limit) throw new ApiFailure(400, DMS_ERROR.quotaExceeded, `The limit of ${limit} ${what} is reached.`)
+}
+
+export function checkSelfOrAdmin(caller: Caller, userId: string): void {
+  if (caller.user.id === userId || caller.role === 'admin') return
+  throw new ApiFailure(403, DMS_ERROR.role, 'This call needs the role admin, unless it concerns the caller.')
+}
+
+export function existingUser({ directory }: Identity, id: string): Entry<User> {
+  const user = directory.user(id)
+  if (user === undefined) throw notFound('user')
+  return user
+}
+
+export function existingProject({ directory }: Identity, id: string): Entry<Project> {
+  const project = directory.project(id)
+  if (project === undefined) throw notFound('project')
+  return project
+}
+
+/** In the order of their names. */
+export function withName<View extends { name: string }>(views: readonly View[], name: string | undefined): View[] {
+  return views.filter((view) => name === undefined || view.name === name).sort((a, b) => (a.name < b.name ? -1 : 1))
+}
+
+/** The URL at which this caller reaches the service, without a final slash. */
+export function baseUrl({ services }: Identity, { headers, usesTls }: HttpRequest): string {
+  const configured = services.config.get('milena.service.url')
+  if (configured !== null) return configured.replace(/\/$/, '')
+  const host = headers['host'] ?? ''
+  if (/^([\w.-]{1,253}|\[[0-9a-fA-F:.]+\])(:\d{1,5})?$/.test(host)) return `${usesTls ? 'https' : 'http'}://${host}`
+  throw new ApiFailure(400, DMS_ERROR.requestFormat, 'The Host header is not HOST or HOST:PORT.')
+}

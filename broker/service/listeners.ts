@@ -1,0 +1,107 @@
+// The HTTP and HTTPS listeners of milena.service.listeners.
+
+import type { HttpLimits, HttpListener, HttpRequest, HttpResponse, HttpService } from '../../host/http.ts'
+import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
+import { type Address, NetworkError } from '../../host/network.ts'
+import type { TlsServerOptions } from '../../host/tls.ts'
+import { parseServiceListener } from '../config/tables/service.ts'
+import type { NodeTls } from '../security/tls/node-tls.ts'
+import type { Services } from '../services.ts'
+import { failureResponse, unavailable } from './http/failure.ts'
+
+/** In audit records, and in `listener.name.service.ssl.…`. */
+export const LISTENER_NAME = 'SERVICE'
+
+const LIMITS = {
+  maxHeaderSize: 16 * 1024,
+  requestTimeoutMs: 10_000,
+  // Twice the longest long poll.
+  responseTimeoutMs: 120_000,
+  // The idle time is above the 60 s of common load balancers, so that they are the ones who close.
+  keepAlive: { idleTimeoutMs: 75_000, transferTimeoutMs: 30_000, maxBufferedSize: 64 * 1024 * 1024 },
+}
+
+type Handler = Pick<HttpService, 'handle'>
+
+export class ServiceListeners implements HttpService {
+  readonly limits: HttpLimits
+  /** With the ports that are bound. */
+  readonly urls: string[] = []
+  readonly #services: Services
+  readonly #log: RateLimitedLog
+  readonly #listeners: HttpListener[] = []
+  readonly #handler = Promise.withResolvers<() => Promise<Handler>>()
+  #loading: Promise<Handler> | null = null
+  #loaded: Handler | null = null
+  #tls: NodeTls | null = null
+
+  constructor(services: Services) {
+    this.#services = services
+    this.#log = new RateLimitedLog(services.host.logger, services.host.timers)
+    this.limits = { ...LIMITS, maxConnections: services.config.get('milena.service.max.connections') }
+  }
+
+  /** Requests wait until `serve` is called. Rejects with NetworkError or TlsConfigError. */
+  async open(): Promise<void> {
+    const { config, host } = this.#services
+    for (const text of config.get('milena.service.listeners') ?? []) {
+      const { scheme, name, port } = parseServiceListener(text)!
+      const tls = scheme === 'https' ? await this.#tlsOptions() : undefined
+      try {
+        const listener = await host.http.listen({ host: name.replace(/^\[|\]$/g, ''), port }, this, tls)
+        this.#listeners.push(listener)
+        this.urls.push(`${scheme}://${name || 'localhost'}:${listener.address.port}`)
+      } catch (error) {
+        if (!(error instanceof NetworkError && config.get('milena.service.listeners.optional'))) throw error
+        host.logger.warn('the REST API is not served; choose a port with --service HOST:PORT', {
+          reason: error.message,
+        })
+      }
+    }
+  }
+
+  /** `load` is called by the first request. */
+  serve(load: () => Promise<Handler>): void {
+    this.#handler.resolve(load)
+  }
+
+  handle(request: HttpRequest): Promise<HttpResponse> {
+    return this.#loaded?.handle(request) ?? this.#loadAndHandle(request)
+  }
+
+  onDropped(from: Address | null, reason: string): void {
+    const fields = { from: from === null ? undefined : `${from.host}:${from.port}`, reason }
+    this.#log.write('warn', 'REST connection closed', reason, fields)
+  }
+
+  async close(): Promise<void> {
+    this.#tls?.close()
+    await Promise.all(this.#listeners.splice(0).map((listener) => listener.close()))
+    this.#log.flush()
+  }
+
+  async #loadAndHandle(request: HttpRequest): Promise<HttpResponse> {
+    this.#loading ??= this.#handler.promise.then((load) => load())
+    try {
+      this.#loaded = await this.#loading
+    } catch (error) {
+      this.#loading = null
+      this.#log.write('warn', 'the REST API cannot be loaded', '', { error })
+      return failureResponse(unavailable("The API cannot be loaded; see the broker's log."), request.path)
+    }
+    return this.#loaded.handle(request)
+  }
+
+  async #tlsOptions(): Promise<() => TlsServerOptions> {
+    const { host, config, logins } = this.#services
+    if (this.#tls === null) {
+      // As on a SASL_SSL listener, clients log in by other means, so the common ssl.client.auth does not apply.
+      const protocols = new Map([[LISTENER_NAME, 'SASL_SSL' as const]])
+      const { NodeTls } = await import('../security/tls/node-tls.ts')
+      this.#tls = new NodeTls(host, config, { protocols, interBroker: '', toControllers: null })
+      await this.#tls.load(LISTENER_NAME)
+      await this.#tls.watch()
+    }
+    return this.#tls.securityOf(LISTENER_NAME, logins)!.options
+  }
+}

@@ -1,0 +1,39 @@
+// All routes of the REST API. This module, and with it the router and the validators, is loaded by the first request.
+
+import type { CallCounts } from './http/call-counts.ts'
+import { Dispatcher } from './http/dispatcher.ts'
+import { withOpenApi } from './http/openapi.ts'
+import { Authenticator } from './identity/authenticator.ts'
+import type { Identity } from './identity/identity.ts'
+import { PasswordChecks } from './identity/password-checks.ts'
+import { accessKeyRoutes } from './identity/routes/access-keys.ts'
+import { discoveryRoutes } from './identity/routes/discovery.ts'
+import { projectRoutes } from './identity/routes/projects.ts'
+import { roleRoutes } from './identity/routes/roles.ts'
+import { tokenRoutes } from './identity/routes/tokens.ts'
+import { userRoutes } from './identity/routes/users.ts'
+import type { QueueContext } from './queues/context.ts'
+import { queueRoutes } from './queues/routes/table.ts'
+
+/** The parts that run from the node's start, and that routes work with. */
+export interface RunningParts {
+  readonly identity: Identity
+  readonly counts: CallCounts
+  readonly queues: QueueContext
+}
+
+export function createDispatcher({ identity, counts, queues }: RunningParts): Dispatcher {
+  const { services, passwords } = identity
+  const authenticator = new Authenticator(identity)
+  const context = { identity, authenticator, passwordChecks: new PasswordChecks(services, passwords) }
+  const routes = [
+    ...discoveryRoutes(context),
+    ...tokenRoutes(context),
+    ...projectRoutes(context),
+    ...userRoutes(context),
+    ...roleRoutes(context),
+    ...accessKeyRoutes(context),
+    ...queueRoutes(queues),
+  ]
+  return new Dispatcher(services, withOpenApi(routes), authenticator, counts)
+}

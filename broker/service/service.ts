@@ -1,0 +1,50 @@
+// The message service of one node (docs/REST.md). It is loaded only if milena.service.listeners is set, and only once
+// the Kafka listeners serve.
+
+import { ListenerError } from '../network/listeners.ts'
+import { CallCounts } from './http/call-counts.ts'
+import { PROJECTS } from './identity/directory.ts'
+import { Identity } from './identity/identity.ts'
+import { ServiceListeners } from './listeners.ts'
+import type { ServiceParts } from './parts.ts'
+import { startQueues } from './queues/queues.ts'
+
+export interface ServiceOptions extends Omit<ServiceParts, 'directory' | 'signingKey'> {
+  /** Where a generated password is written. */
+  readonly logDir: string
+  readonly isSingleNode: boolean
+}
+
+/** Resolves to the URLs that are served. Rejects with ListenerError or NetworkError. */
+export async function openService(options: ServiceOptions): Promise<readonly string[]> {
+  const { services, metrics, shutdownHooks } = options
+  const { host, config, catalog, authorizer } = services
+  if (host.configDisk !== undefined && config.get('milena.service.admin.password') === null) {
+    throw new ListenerError('a broker in memory cannot write a password file: set milena.service.admin.password')
+  }
+  const listeners = new ServiceListeners(services)
+  shutdownHooks.push(() => listeners.close())
+  await listeners.open()
+  if (listeners.urls.length === 0) return []
+
+  const isFirstStart = !catalog.exists
+  const identity = new Identity(services, options.logDir)
+  shutdownHooks.push(() => identity.close())
+  const counts = new CallCounts()
+  metrics.push(counts.family())
+  catalog.subscribe(PROJECTS, (id, project) => {
+    if (project === undefined) counts.forget(id)
+  })
+  const queues = startQueues({ ...options, directory: identity.directory, signingKey: identity.signingKey })
+  listeners.serve(async () => (await import('./route-table.ts')).createDispatcher({ identity, counts, queues }))
+  // Again, so that the listeners close before the parts that requests use.
+  shutdownHooks.push(() => listeners.close())
+
+  for (const url of listeners.urls) host.logger.info('the REST API is served', { at: url })
+  if (!authorizer.isEnabled) {
+    host.logger.warn('Kafka clients can reach the queues of all projects, because authorizer.class.name is not set')
+  }
+  // A script may read the password file as soon as the node is up. In a cluster the setup may need later nodes.
+  if (isFirstStart && options.isSingleNode) await identity.attempted
+  return listeners.urls
+}
