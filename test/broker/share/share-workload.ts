@@ -7,7 +7,8 @@
 //
 // What may happen all the same: an acknowledgement whose answer was lost with a connection may or may not count, so a
 // record may be accepted once more after it, as with any at-least-once queue. Such records are told apart by value. A
-// letter may be written twice when the broker dies between the letter and the note that it is written.
+// letter may be written twice when the broker dies between the letter and the note that it is written. In a cluster, a
+// replaced leader may deliver accepted records until it learns of its successor, but can confirm no acknowledgement.
 
 import { ACCEPT, REJECT, RELEASE } from '../../../broker/share/record-state.ts'
 import type { Host } from '../../../host/host.ts'
@@ -215,17 +216,16 @@ export class ShareWorkload {
       const { response, records } = await member.fetch({ ...amount, maxWaitMs: 300 })
       if (response.errorCode !== ErrorCode.NONE) throw new Error(`fetch: ${response.errorCode}`)
       this.#deliveries += records.length
-      for (const { value, deliveryCount } of records) {
-        if (this.#accepted.has(value)) this.#faults.push(`${value} came again, ${deliveryCount}, after it was accepted`)
-      }
+      const repeated = records.filter(({ value }) => this.#accepted.has(value))
+      if (!Array.isArray(this.#broker)) this.#noteRepeated(repeated)
       // A crash with the records in hand.
       if (records.length > 0 && this.#random.below(30) === 0) return
-      await this.#settle(member, records)
+      await this.#settle(member, records, repeated)
     }
     await member.leave()
   }
 
-  async #settle(member: ShareMember, records: readonly Delivered[]): Promise<void> {
+  async #settle(member: ShareMember, records: readonly Delivered[], repeated: readonly Delivered[]): Promise<void> {
     for (let partition = 0; partition < this.#partitionCount; partition++) {
       const ofPartition = records.filter((record) => record.partition === partition)
       if (ofPartition.length === 0) continue
@@ -239,9 +239,16 @@ export class ShareWorkload {
         for (const value of values) this.#unanswered.add(value)
         throw error
       }
+      if (errorCode === ErrorCode.NONE) this.#noteRepeated(repeated.filter((record) => record.partition === partition))
       if (errorCode === ErrorCode.NONE) this.#note(ofPartition, types)
       // Of other errors than this one the coordinator may have the records all the same.
       else if (errorCode !== ErrorCode.INVALID_RECORD_STATE) for (const value of values) this.#unanswered.add(value)
+    }
+  }
+
+  #noteRepeated(records: readonly Delivered[]): void {
+    for (const { value, deliveryCount } of records) {
+      this.#faults.push(`${value} came again, ${deliveryCount}, after it was accepted`)
     }
   }
 
