@@ -72,8 +72,6 @@ export interface QueueStatus {
 /** Both by the queue's id. */
 export const QUEUES = catalogKind<Queue>('queue')
 export const QUEUE_STATUSES = catalogKind<QueueStatus>('queue-status')
-/** By project, the id of its newest queue. Each creation rewrites it, which serializes the checks of name and quota. */
-export const NEWEST_QUEUES = catalogKind<string>('newest-queue')
 
 export const topicOf = ({ projectId, id }: Queue): string => `k-${projectId}-${id}`
 

@@ -1,10 +1,10 @@
 // Reads and changes the definitions of queues at any node, and waits until the reconciler has applied a change.
 
-import { ABSENT, CatalogUnavailable, check, put } from '../../catalog/entries.ts'
+import { ABSENT, CatalogUnavailable, put } from '../../catalog/entries.ts'
 import type { Services } from '../../services.ts'
 import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
 import { PROJECTS } from '../identity/directory.ts'
-import { NEWEST_QUEUES, QUEUE_STATUSES, QUEUES, type Queue, type QueueStatus } from './definition.ts'
+import { QUEUE_STATUSES, QUEUES, type Queue, type QueueStatus } from './definition.ts'
 import { badRequest, QUEUE_ERROR, unknownQueue } from './errors.ts'
 
 /** A conflict means that another write has succeeded, so this many attempts outlast any burst within the quotas. */
@@ -56,11 +56,8 @@ export class QueueStore {
         throw badRequest(QUEUE_ERROR.queueExists, `A queue named ${name} exists already.`)
       }
       if (others.length >= quota) throw badRequest(DMS_ERROR.quotaExceeded, `A project may have ${quota} queues.`)
-      const changes = [
-        check(PROJECTS, projectId, project.revision),
-        put(NEWEST_QUEUES, projectId, id, catalog.get(NEWEST_QUEUES, projectId)?.revision ?? ABSENT),
-        put(QUEUES, id, queue, ABSENT),
-      ]
+      // Rewriting the project serializes this with other creations, and with the deletion of the project.
+      const changes = [put(PROJECTS, projectId, project.value, project.revision), put(QUEUES, id, queue, ABSENT)]
       if (await catalog.write(changes)) return
     }
     throw new CatalogUnavailable('too many queues are being created at once')

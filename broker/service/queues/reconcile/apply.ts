@@ -5,7 +5,7 @@ import { ABSENT, check, type Entry, put, remove } from '../../../catalog/entries
 import type { Services } from '../../../services.ts'
 import { type Group, isKafkaMode, QUEUE_STATUSES, QUEUES, type Queue } from '../definition.ts'
 import { groupPatterns, queuePatterns, wantedAcls } from './acls.ts'
-import type { Admin } from './admin.ts'
+import { type Admin, AdminFailure } from './admin.ts'
 import { deadLetterTopics, shareGroupsOf, wantedTopics } from './resources.ts'
 
 export interface ApplyContext {
@@ -53,6 +53,7 @@ async function createResources({ services, admin, started }: ApplyContext, queue
     await admin.setGroupConfigs(groupId, configs)
   }
   const images = topics.map(({ name }) => services.metadata.image.topics.byName(name))
+  if (images.includes(undefined)) throw new AdminFailure('a new topic is not in the metadata of this node yet')
   const layout = [queue.version, ...images.map((image) => `${image?.id}:${image?.partitions.length}`)].join()
   const status = services.catalog.get(QUEUE_STATUSES, queue.id)?.value
   if (started.get(queue.id) === layout && status?.version === queue.version) return status.consumerGroupIds

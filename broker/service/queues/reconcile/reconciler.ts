@@ -3,10 +3,10 @@
 
 import type { Timer } from '../../../../host/host.ts'
 import { LogRateLimiter } from '../../../../host/logging/log-rate-limiter.ts'
-import { CatalogUnavailable } from '../../../catalog/entries.ts'
+import { CatalogUnavailable, type Kind } from '../../../catalog/entries.ts'
 import type { LocalClient } from '../../../local-client/local-client.ts'
 import type { Services } from '../../../services.ts'
-import { Directory } from '../../identity/directory.ts'
+import { PROJECTS, USERS } from '../../identity/directory.ts'
 import { QUEUES } from '../definition.ts'
 import { Admin, AdminFailure } from './admin.ts'
 import { type ApplyContext, applyQueue } from './apply.ts'
@@ -39,8 +39,16 @@ export class Reconciler {
     this.#errors = new LogRateLimiter(host.clock)
     catalog.subscribe(QUEUES, (id) => this.#enqueue(id))
     catalog.onStatusChange(() => this.#onLeaderChange())
-    if (authorizer.isEnabled) new Directory(catalog).subscribe(() => this.#checkAllAfter(USERS_DELAY_MS))
-    metadata.subscribe(() => this.#checkAllAfter(METADATA_DELAY_MS))
+    if (authorizer.isEnabled) {
+      this.#checkOnChange(USERS, ({ name, isEnabled, grants }) => [name, isEnabled, grants])
+      this.#checkOnChange(PROJECTS, ({ isEnabled }) => isEnabled)
+    }
+    let seen = metadata.image
+    metadata.subscribe((image) => {
+      const isSame = image.topics === seen.topics && image.configs === seen.configs && image.acls === seen.acls
+      if (!isSame) this.#checkAllAfter(METADATA_DELAY_MS)
+      seen = image
+    })
     this.#onLeaderChange()
   }
 
@@ -52,6 +60,17 @@ export class Reconciler {
 
   get #isActive(): boolean {
     return !this.#isStopped && this.#context.services.catalog.isLeader
+  }
+
+  /** `relevant` picks what ACLs depend on. Entries are also rewritten for tokens and for new queues. */
+  #checkOnChange<Value>(kind: Kind<Value>, relevant: (value: Value) => unknown): void {
+    const seen = new Map<string, string>()
+    this.#context.services.catalog.subscribe(kind, (key, entry) => {
+      const text = entry && JSON.stringify(relevant(entry.value))
+      if (text === undefined || text !== seen.get(key)) this.#checkAllAfter(USERS_DELAY_MS)
+      if (text === undefined) seen.delete(key)
+      else seen.set(key, text)
+    })
   }
 
   #onLeaderChange(): void {
