@@ -57,6 +57,9 @@ export function kafkaFailure(what: string, errorCode: number): ApiFailure {
   if (errorCode === ErrorCode.MESSAGE_TOO_LARGE) {
     return badRequest(DMS_ERROR.tooLarge, `${what}: the limit max.message.bytes of the topic is exceeded.`)
   }
+  if (errorCode === ErrorCode.POLICY_VIOLATION) {
+    return badRequest(DMS_ERROR.quotaExceeded, `${what}: the queue's delayed messages exceed milena.delay.max.bytes.`)
+  }
   if (errorCode === ErrorCode.THROTTLING_QUOTA_EXCEEDED) {
     return new ApiFailure(429, DMS_ERROR.flowControl, `${what}: too many are waiting.`, { 'Retry-After': '1' })
   }

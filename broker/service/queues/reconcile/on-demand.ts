@@ -9,9 +9,9 @@ import { QUEUES } from '../definition.ts'
 export function reconcileOnDemand(services: Services, client: LocalClient): () => void {
   const { catalog, host } = services
   let reconciler: { stop(): void } | null = null
+  let isRequested = false
   let isStopped = false
   const load = async (): Promise<void> => {
-    unsubscribe()
     try {
       const { Reconciler } = await import('./reconciler.ts')
       if (!isStopped) reconciler = new Reconciler(services, client)
@@ -19,11 +19,11 @@ export function reconcileOnDemand(services: Services, client: LocalClient): () =
       host.logger.error('queues: the reconciler cannot be loaded', { error: String(error) })
     }
   }
-  let loading: Promise<void> | null = null
   const loadOnce = (): void => {
-    loading ??= load()
+    if (!isRequested) void load()
+    isRequested = true
   }
-  const unsubscribe = catalog.subscribe(QUEUES, loadOnce)
+  catalog.subscribe(QUEUES, loadOnce)
   if (catalog.list(QUEUES).length > 0) loadOnce()
   return () => {
     isStopped = true
