@@ -1,6 +1,5 @@
 // What the operations on queues work with.
 
-import type { LocalClient } from '../../local-client/local-client.ts'
 import type { TopicImage } from '../../metadata/image.ts'
 import { unavailable } from '../http/failure.ts'
 import type { ServiceParts } from '../parts.ts'
@@ -11,7 +10,6 @@ import type { QueueStore } from './store.ts'
 const APPLY_TIMEOUT_MS = 20_000
 
 export interface QueueContext extends ServiceParts {
-  readonly localClient: LocalClient
   readonly store: QueueStore
   readonly access: QueueAccess
 }

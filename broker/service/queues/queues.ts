@@ -3,15 +3,17 @@
 import type { ServiceParts } from '../parts.ts'
 import { QueueAccess } from './access.ts'
 import type { QueueContext } from './context.ts'
+import { countQueues, queueFamilies } from './metrics.ts'
 import { Reconciler } from './reconcile/reconciler.ts'
 import { QueueStore } from './store.ts'
 
-export function startQueues(parts: ServiceParts & Pick<QueueContext, 'localClient'>): QueueContext {
-  const { services, localClient, directory, shutdownHooks } = parts
+export function startQueues(parts: ServiceParts): QueueContext {
+  const { services, localClient, directory, metrics, shutdownHooks } = parts
   const store = new QueueStore(services)
   const context = { ...parts, store, access: new QueueAccess(services, store) }
   const reconciler = new Reconciler(services, localClient)
   shutdownHooks.push(() => reconciler.stop())
+  metrics.push(async () => queueFamilies(await countQueues(context)))
   directory.projectDeletionGuards.push((projectId) => {
     const count = store.ofProject(projectId).length
     return count === 0 ? null : `it still has queues (${count})`

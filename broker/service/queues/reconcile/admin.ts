@@ -4,7 +4,7 @@
 import { ErrorCode, errorName } from '../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
 import { BROKER, type LocalClient } from '../../../local-client/local-client.ts'
-import type { AclBinding } from '../../../metadata/acl.ts'
+import { type AclBinding, PERMISSION } from '../../../metadata/acl.ts'
 import { RESOURCE } from '../../../metadata/image.ts'
 import type { Services } from '../../../services.ts'
 import type { Pattern } from './acls.ts'
@@ -118,12 +118,19 @@ export class Admin {
       [...(metadata.image.acls.ofPattern(resourceType, patternType, resourceName)?.values() ?? [])].flat(),
     )
     const bindings = wanted()
+    const surplus = without(present, bindings)
+    // Rights are revoked first and denials lifted last, so that a failure in between grants nothing.
+    await this.#deleteAcls(surplus.filter(({ permissionType }) => permissionType === PERMISSION.allow))
     for (const missing of chunksOf(without(bindings, present))) {
       const creations = missing.map((acl) => ({ ...acl, resourcePatternType: acl.patternType }))
       expect('creating ACLs', (await this.#client.send(BROKER, 'CreateAcls', { creations }))?.results)
     }
-    for (const surplus of chunksOf(without(present, bindings))) {
-      const filters = surplus.map((acl) => ({
+    await this.#deleteAcls(surplus.filter(({ permissionType }) => permissionType === PERMISSION.deny))
+  }
+
+  async #deleteAcls(acls: readonly AclBinding[]): Promise<void> {
+    for (const chunk of chunksOf(acls)) {
+      const filters = chunk.map((acl) => ({
         resourceTypeFilter: acl.resourceType,
         resourceNameFilter: acl.resourceName,
         patternTypeFilter: acl.patternType,

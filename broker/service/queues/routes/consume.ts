@@ -14,7 +14,7 @@ import { encodeHandle, HANDLE_KEY } from '../handles.ts'
 import { useLabelRule } from '../labels.ts'
 import { messageIdOf, originOf, toMessage } from '../message-format.ts'
 import { resend } from '../resend.ts'
-import { auditedGroup, GROUP, GroupParams, LabelMatch, Labels, Offset, oneOf, optional, paths } from './schemas.ts'
+import { auditedGroup, GROUP, GroupParams, LabelMatch, Labels, Offset, oneOf, paths } from './schemas.ts'
 
 const DEFAULTS = { max_msgs: 10, time_wait: 3, ack_wait: 30 }
 /** The handles of ten responses. */
@@ -75,12 +75,15 @@ const AckRequest = Type.Object({
 })
 
 const ResendRequest = Type.Object({
-  messages: optional(
-    Type.Array(Type.Object({ partition: optional(Type.Integer({ minimum: 0, maximum: 0 })), message_offset: Offset }), {
-      maxItems: MAX_CHOSEN_LETTERS,
-    }),
+  messages: Type.Optional(
+    Type.Array(
+      Type.Object({ partition: Type.Optional(Type.Integer({ minimum: 0, maximum: 0 })), message_offset: Offset }),
+      {
+        maxItems: MAX_CHOSEN_LETTERS,
+      },
+    ),
   ),
-  rate: optional(Type.Integer({ minimum: 1, maximum: MAX_RATE, description: 'Messages per second' })),
+  rate: Type.Optional(Type.Integer({ minimum: 1, maximum: MAX_RATE, description: 'Messages per second' })),
 })
 
 export const consumeRoutes = (context: QueueContext): Route[] => [

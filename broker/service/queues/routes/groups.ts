@@ -3,7 +3,7 @@
 import { type Static, Type } from 'typebox'
 import { DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
-import { type Route, route } from '../../http/route.ts'
+import { failsWith, type Route, route } from '../../http/route.ts'
 import { applied, type QueueContext } from '../context.ts'
 import { groupCounters } from '../counters.ts'
 import { type Group, labelRuleOf, newId, type Queue } from '../definition.ts'
@@ -19,12 +19,13 @@ import {
   name,
   Offset,
   oneOf,
-  optional,
   paths,
   QUEUE,
   QueueParams,
 } from './schemas.ts'
 
+/** The highest value of milena.queues.max.groups. */
+const MAX_QUOTA = 10
 /** Bounds the queue's entry in the catalog while Kafka consumers keep deleted groups alive. */
 const MAX_DELETED_GROUPS = 100
 
@@ -32,9 +33,15 @@ const Mode = oneOf(['shared', 'broadcast'])
 
 const NewGroup = Type.Object({
   name: name(32, QUEUE_ERROR.groupNameLength),
-  mode: optional(Mode),
-  tags: optional(Labels),
-  tag_type: optional(LabelMatch),
+  mode: Type.Optional(Mode),
+  tags: Type.Optional(Labels),
+  tag_type: Type.Optional(LabelMatch),
+})
+
+const NewGroups = Type.Array(NewGroup, {
+  minItems: 1,
+  maxItems: MAX_QUOTA,
+  ...failsWith(DMS_ERROR.invalidField, { maxItems: QUEUE_ERROR.tooManyGroups }),
 })
 
 const NamedGroup = Type.Object({ id: Type.String(), name: Type.String() })
@@ -67,10 +74,10 @@ const GroupList = Type.Object({
 })
 
 const Reset = Type.Object({
-  position: optional(oneOf(['begin', 'end'])),
-  timestamp: optional(Offset),
-  message_offset: optional(Offset),
-  partition: optional(Type.Integer({ minimum: -1, description: 'All partitions if absent or -1' })),
+  position: Type.Optional(oneOf(['begin', 'end'])),
+  timestamp: Type.Optional(Offset),
+  message_offset: Type.Optional(Offset),
+  partition: Type.Optional(Type.Integer({ minimum: -1, description: 'All partitions if absent or -1' })),
 })
 
 export const groupRoutes = (context: QueueContext): Route[] => [
@@ -80,7 +87,7 @@ export const groupRoutes = (context: QueueContext): Route[] => [
     summary: 'Creates consumer groups, all or none',
     access: 'full',
     params: QueueParams,
-    body: Type.Object({ groups: Type.Array(NewGroup, { minItems: 1 }) }),
+    body: Type.Object({ groups: NewGroups }),
     responses: { 201: Type.Object({ groups: Type.Array(NamedGroup) }) },
     audit: {
       name: 'createGroup',
@@ -144,7 +151,13 @@ export const groupRoutes = (context: QueueContext): Route[] => [
     params: GroupParams,
     body: Reset,
     responses: { 204: null },
-    audit: { name: 'resetGroupOffset', resources: auditedGroup },
+    audit: {
+      name: 'resetGroupOffset',
+      resources: ({
+        params,
+        body: { position = null, timestamp = null, message_offset: offset = null, partition = -1 },
+      }) => auditedGroup({ params }).map((group) => ({ ...group, position, timestamp, offset, partition })),
+    },
     handle: async ({ caller, params, body }) => {
       const found = await context.access.group(caller, 'ResetOffsets', params)
       const target = targetOf(body)
@@ -172,7 +185,7 @@ function withGroups({ services }: QueueContext, queue: Queue, asked: readonly St
       id,
       name,
       isBroadcast: mode === 'broadcast',
-      labelRule: tags == null || tags.length === 0 ? null : labelRuleOf(tags, match ?? 'or'),
+      labelRule: tags === undefined || tags.length === 0 ? null : labelRuleOf(tags, match ?? 'or'),
       deadLetters: queue.maxConsumeCount === null ? null : `${prefix}${id}`,
       version: queue.version,
     }
@@ -211,10 +224,10 @@ function targetOf({
   message_offset: offset,
   partition: asked,
 }: Static<typeof Reset>): ResetTarget {
-  if ([position, timestamp, offset].filter((member) => member != null).length !== 1) {
+  if ([position, timestamp, offset].filter((member) => member !== undefined).length !== 1) {
     throw badRequest(DMS_ERROR.invalidField, 'Give exactly one of position, timestamp and message_offset.')
   }
-  const partition = asked == null || asked < 0 ? null : asked
-  if (timestamp != null) return { partition, timestamp }
+  const partition = asked === undefined || asked < 0 ? null : asked
+  if (timestamp !== undefined) return { partition, timestamp }
   return { partition, offset: offset ?? (position === 'begin' ? 0 : Number.MAX_SAFE_INTEGER) }
 }

@@ -8,7 +8,7 @@ import type { Directory } from '../../identity/directory.ts'
 import { applied, type QueueContext } from '../context.ts'
 import { badRequest } from '../errors.ts'
 import { EVERYBODY, POLICY_ACTIONS } from '../policies.ts'
-import { oneOf, optional, paths, QUEUE, QueueParams } from './schemas.ts'
+import { oneOf, paths, QUEUE, QueueParams } from './schemas.ts'
 
 const MAX_POLICIES = 20
 const MAX_SUBJECTS = 50
@@ -18,7 +18,7 @@ const USER = 'user:'
 const Policies = Type.Object({
   policies: Type.Array(
     Type.Object({
-      effect: optional(oneOf(['Allow', 'Deny'])),
+      effect: Type.Optional(oneOf(['Allow', 'Deny'])),
       users: Type.Array(
         Type.String({ maxLength: 255, description: "*, a user's name or id, or project: and a project's name or id" }),
         { minItems: 1, maxItems: MAX_SUBJECTS },
@@ -61,9 +61,9 @@ export const policyRoutes = (context: QueueContext): Route[] => [
       name: 'updateQueuePolicies',
       resources: ({ params: { queue_id: id }, body }) => [
         { type: 'queue', id },
-        ...body.policies.map(({ effect, users, actions }) => {
-          return { type: 'policy', queue: id, effect: effect ?? 'Allow', users: users.join(), actions: actions.join() }
-        }),
+        ...body.policies.flatMap(({ effect = 'Allow', users, actions }) =>
+          users.map((user) => ({ type: 'policy', queue: id, effect, user, actions: actions.join() })),
+        ),
       ],
     },
     handle: async ({ caller, params, body }) => {

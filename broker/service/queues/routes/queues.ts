@@ -9,26 +9,26 @@ import { queueCounters } from '../counters.ts'
 import { isKafkaMode, newId, QUEUE_MODES, type Queue, RETENTION_HOURS, topicOf } from '../definition.ts'
 import { MAX_PAYLOAD_SIZE } from '../delivery.ts'
 import { badRequest, QUEUE_ERROR } from '../errors.ts'
-import { auditedQueue, Counter, name, oneOf, optional, paths, QUEUE, QueueParams } from './schemas.ts'
+import { auditedQueue, Counter, name, oneOf, paths, QUEUE, QueueParams } from './schemas.ts'
 
 const MAX_QUOTA = 500
 const MAX_CONSUME_COUNT = 100
 
 const NewQueue = Type.Object({
   name: name(64, QUEUE_ERROR.queueNameLength),
-  queue_mode: optional(oneOf(QUEUE_MODES)),
-  description: optional(
+  queue_mode: Type.Optional(oneOf(QUEUE_MODES)),
+  description: Type.Optional(
     Type.String({
       maxLength: 160,
       pattern: '^[^<>]*$',
       ...failsWith(QUEUE_ERROR.descriptionCharacters, { maxLength: QUEUE_ERROR.descriptionLength }),
     }),
   ),
-  redrive_policy: optional(oneOf(['enable', 'disable'])),
-  max_consume_count: optional(
+  redrive_policy: Type.Optional(oneOf(['enable', 'disable'])),
+  max_consume_count: Type.Optional(
     Type.Integer({ description: '1 to 100; needed with redrive', ...failsWith(QUEUE_ERROR.maxConsumeCount) }),
   ),
-  retention_hours: optional(
+  retention_hours: Type.Optional(
     Type.Integer({ minimum: 1, maximum: RETENTION_HOURS, ...failsWith(QUEUE_ERROR.retentionRange) }),
   ),
 })
@@ -143,7 +143,7 @@ function define({ services }: QueueContext, projectId: string, body: Static<type
   const { host, config } = services
   const mode = body.queue_mode ?? 'NORMAL'
   const maxConsumeCount = body.redrive_policy === 'enable' ? (body.max_consume_count ?? 0) : null
-  if (body.retention_hours != null && !isKafkaMode(mode)) {
+  if (body.retention_hours !== undefined && !isKafkaMode(mode)) {
     throw badRequest(QUEUE_ERROR.retentionNotAllowed, 'retention_hours is only for KAFKA_HA and KAFKA_HT queues.')
   }
   if (maxConsumeCount !== null && isKafkaMode(mode)) {

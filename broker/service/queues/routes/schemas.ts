@@ -1,6 +1,6 @@
 // The paths and the schemas that several routes of queues share.
 
-import { type Static, type TSchema, Type } from 'typebox'
+import { type Static, Type } from 'typebox'
 import { DMS_ERROR } from '../../http/failure.ts'
 import { failsWith } from '../../http/route.ts'
 import { QUEUE_ERROR } from '../errors.ts'
@@ -22,14 +22,8 @@ export const GroupParams = Type.Object({
   group_id: Type.String({ pattern: `^g-${UUID}$`, ...failsWith(QUEUE_ERROR.groupIdFormat) }),
 })
 
-/** A member of a request that may be absent or null, since some SDKs send null for what is not set. */
-export function optional<Schema extends TSchema & { readonly type: string }>(schema: Schema) {
-  const values = 'enum' in schema && Array.isArray(schema.enum) ? { enum: [...schema.enum, null] } : {}
-  return Type.Optional(Type.Unsafe<Static<Schema> | null>({ ...schema, type: [schema.type, 'null'], ...values }))
-}
-
 export function oneOf<const Value extends string>(values: readonly Value[], code: number = DMS_ERROR.invalidField) {
-  return Object.assign(Type.Unsafe<Value>({ enum: values, ...failsWith(code) }), { type: 'string' })
+  return Type.Unsafe<Value>({ type: 'string', enum: values, ...failsWith(code) })
 }
 
 export function name(maxLength: number, lengthCode: number) {

@@ -12,29 +12,29 @@ import { MAX_PAYLOAD_SIZE } from '../delivery.ts'
 import { badRequest } from '../errors.ts'
 import { payloadSize, toRecord } from '../message-format.ts'
 import { type Outgoing, send } from '../send.ts'
-import { Labels, optional, paths, QUEUE, QueueParams } from './schemas.ts'
+import { Labels, paths, QUEUE, QueueParams } from './schemas.ts'
 
 const MAX_MESSAGES = 10
 /** The payload and the JSON around it. */
 const MAX_REQUEST_SIZE = MAX_PAYLOAD_SIZE + 64 * 1024
 
 /** A fraction is cut off. */
-const Delay = optional(
+const Delay = Type.Optional(
   Type.Number({ minimum: 0, exclusiveMaximum: MAX_DELAY_MS + 1, ...failsWith(DMS_ERROR.requestFormat) }),
 )
 
 const Message = Type.Object({
   body: Type.Unknown(),
-  attributes: optional(Type.Object({})),
-  tags: optional(Labels),
+  attributes: Type.Optional(Type.Object({})),
+  tags: Type.Optional(Labels),
   delayTime: Delay,
   delay_time: Delay,
 })
 
 const SendRequest = Type.Object({
   messages: Type.Array(Message, { minItems: 1, maxItems: MAX_MESSAGES, ...failsWith(DMS_ERROR.requestFormat) }),
-  returnId: optional(Type.Boolean()),
-  return_id: optional(Type.Boolean()),
+  returnId: Type.Optional(Type.Boolean()),
+  return_id: Type.Optional(Type.Boolean()),
 })
 
 const SendResult = Type.Object({
@@ -82,7 +82,7 @@ export const sendRoute = (context: QueueContext): Route =>
 
 function toOutgoing(message: Static<typeof Message>, source: JsonSource, id: string | null): Outgoing {
   const members = source.members()
-  const attributes = message.attributes == null ? null : members.get('attributes')!.text
+  const attributes = message.attributes === undefined ? null : members.get('attributes')!.text
   // Between brackets each member of the object is one item, also a repeated one.
   const memberCount = attributes === null ? 0 : new JsonSource(`[${attributes.slice(1, -1)}]`).items().length
   if (memberCount > Object.keys(message.attributes ?? {}).length) {

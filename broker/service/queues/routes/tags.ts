@@ -1,13 +1,13 @@
 // Resource tags: keys and values by which a project sorts its queues. They have nothing to do with labels of messages.
 
 import { type Static, Type } from 'typebox'
-import { ApiFailure } from '../../http/failure.ts'
+import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../http/route.ts'
 import type { QueueContext } from '../context.ts'
 import type { Queue } from '../definition.ts'
 import { badRequest, QUEUE_ERROR } from '../errors.ts'
-import { oneOf, optional, paths, QueueParams } from './schemas.ts'
+import { oneOf, paths, QueueParams } from './schemas.ts'
 
 const MAX_TAGS = 10
 /** No control characters, and none of = * < > \ , | / */
@@ -21,12 +21,16 @@ const Tag = Type.Object({
     pattern: TAG_CHARACTERS,
     ...failsWith(tagKeyFormat, { required: tagKeyMissing, minLength: tagKeyMissing }),
   }),
-  value: optional(Type.String({ maxLength: 43, pattern: TAG_CHARACTERS, ...failsWith(tagValueFormat) })),
+  value: Type.Optional(Type.String({ maxLength: 43, pattern: TAG_CHARACTERS, ...failsWith(tagValueFormat) })),
 })
 
 const TagAction = Type.Object({
   action: oneOf(['create', 'delete'], QUEUE_ERROR.tagAction),
-  tags: Type.Array(Tag, { minItems: 1 }),
+  tags: Type.Array(Tag, {
+    minItems: 1,
+    maxItems: MAX_TAGS,
+    ...failsWith(DMS_ERROR.invalidField, { maxItems: QUEUE_ERROR.tooManyTags }),
+  }),
 })
 
 type Tags = readonly Static<typeof Tag>[]
@@ -41,7 +45,7 @@ export const tagRoutes = (context: QueueContext): Route[] => [
     body: TagAction,
     responses: { 204: null },
     audit: {
-      name: 'changeQueueTags',
+      name: ({ body }) => (body.action === 'create' ? 'createQueueTag' : 'deleteQueueTag'),
       resources: ({ params, body }) => body.tags.map(({ key }) => ({ type: 'tag', name: key, queue: params.queue_id })),
     },
     handle: async ({ caller, params, body }) => {
@@ -95,7 +99,7 @@ function withTags(queue: Queue, asked: Tags): Queue['tags'] {
     throw badRequest(QUEUE_ERROR.tagKeyRepeated, 'The request names a tag key twice.')
   }
   for (const { key, value } of asked) {
-    if (value == null) throw badRequest(QUEUE_ERROR.tagValueMissing, `The tag ${key} needs a value.`)
+    if (value === undefined) throw badRequest(QUEUE_ERROR.tagValueMissing, `The tag ${key} needs a value.`)
     values.set(key, value)
   }
   if (values.size > MAX_TAGS) throw badRequest(QUEUE_ERROR.tooManyTags, `A queue may have ${MAX_TAGS} tags.`)
