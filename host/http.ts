@@ -81,8 +81,11 @@ export interface HttpRequest {
   readonly usesTls: boolean
   /** Aborts if the connection is lost before the response is sent. */
   readonly signal: AbortSignal
-  /** At most once. A body that is not read is discarded. */
-  readBody(maxSize: number): Promise<Uint8Array | BodyProblem>
+  /**
+   * At most once. A body that is not read is discarded. Half of the listener's memory for bodies is reserved for
+   * senders that are trusted.
+   */
+  readBody(maxSize: number, isTrusted: boolean): Promise<Uint8Array | BodyProblem>
   /** Resolves when the response is sent or the connection is lost: the response's memory is then released. */
   readonly finished: Promise<void>
 }

@@ -50,7 +50,7 @@ export class ServiceListeners implements HttpService {
       try {
         const listener = await host.http.listen({ host: name.replace(/^\[|\]$/g, ''), port }, this, tls)
         this.#listeners.push(listener)
-        this.urls.push(`${scheme}://${name || 'localhost'}:${listener.address.port}`)
+        this.urls.push(`${scheme}://${name || '0.0.0.0'}:${listener.address.port}`)
       } catch (error) {
         if (!(error instanceof NetworkError && config.get('milena.service.listeners.optional'))) throw error
         host.logger.warn('the REST API is not served; choose a port with --service HOST:PORT', {

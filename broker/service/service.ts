@@ -2,6 +2,7 @@
 // the Kafka listeners serve.
 
 import { ListenerError } from '../network/listeners.ts'
+import type { Services } from '../services.ts'
 import { CallCounts } from './http/call-counts.ts'
 import { PROJECTS } from './identity/directory.ts'
 import { Identity } from './identity/identity.ts'
@@ -18,7 +19,7 @@ export interface ServiceOptions extends Omit<ServiceParts, 'directory' | 'signin
 /** Resolves to the URLs that are served. Rejects with ListenerError or NetworkError. */
 export async function openService(options: ServiceOptions): Promise<readonly string[]> {
   const { services, metrics, shutdownHooks } = options
-  const { host, config, catalog, authorizer } = services
+  const { host, config, catalog } = services
   if (host.configDisk !== undefined && config.get('milena.service.admin.password') === null) {
     throw new ListenerError('a broker in memory cannot write a password file: set milena.service.admin.password')
   }
@@ -41,10 +42,19 @@ export async function openService(options: ServiceOptions): Promise<readonly str
   shutdownHooks.push(() => listeners.close())
 
   for (const url of listeners.urls) host.logger.info('the REST API is served', { at: url })
-  if (!authorizer.isEnabled) {
-    host.logger.warn('Kafka clients can reach the queues of all projects, because authorizer.class.name is not set')
-  }
+  warnOfExposure(services, listeners.urls)
   // A script may read the password file as soon as the node is up. In a cluster the setup may need later nodes.
   if (isFirstStart && options.isSingleNode) await identity.attempted
   return listeners.urls
+}
+
+function warnOfExposure({ host: { logger }, config, authorizer }: Services, urls: readonly string[]): void {
+  const exposed = 'Kafka clients can reach the queues of all projects'
+  if (!authorizer.isEnabled) logger.warn(`${exposed}, because authorizer.class.name is not set`)
+  else if (config.get('allow.everyone.if.no.acl.found')) {
+    logger.warn(`${exposed} unless the cluster resource has an ACL, because allow.everyone.if.no.acl.found is true`)
+  }
+  for (const url of urls.filter((one) => !/^(https:|http:\/\/(127\.[\d.]+|localhost|\[::1\]):)/.test(one))) {
+    logger.warn('passwords and tokens cross the network unencrypted; use https', { at: url })
+  }
 }

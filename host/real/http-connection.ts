@@ -7,7 +7,7 @@ import type { Socket } from 'node:net'
 import type { Timer } from '../host.ts'
 import { bodySize, type HttpResponse, type HttpService, parseTarget, textResponse } from '../http.ts'
 import type { Address } from '../network.ts'
-import { RealHttpRequest, type RequestOwner } from './http-request.ts'
+import { type BodyMemory, RealHttpRequest, type RequestOwner } from './http-request.ts'
 import { realTimers } from './time.ts'
 
 /** Node parses pipelined requests without a limit while the first has no response. */
@@ -17,7 +17,7 @@ const NOT_READ = 'the response was not read in time'
 export interface ConnectionOwner {
   readonly service: HttpService
   readonly usesTls: boolean
-  readonly bodyMemory: { freeSize: number }
+  readonly bodyMemory: BodyMemory
   /** The connection holds `size` bytes of a response until its client has read them; 0 once it has. */
   onUnsent(connection: HttpConnection, size: number): void
   onClosed(socket: Socket): void
@@ -26,7 +26,7 @@ export interface ConnectionOwner {
 export class HttpConnection implements RequestOwner {
   readonly peer: Address
   readonly usesTls: boolean
-  readonly bodyMemory: { freeSize: number }
+  readonly bodyMemory: BodyMemory
   readonly #socket: Socket
   readonly #owner: ConnectionOwner
   /** The first is being served. */

@@ -4,12 +4,18 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { BodyProblem, HttpRequest } from '../http.ts'
 import type { Address } from '../network.ts'
 
+export interface BodyMemory {
+  freeSize: number
+  /** For trusted senders only. */
+  readonly reservedSize: number
+}
+
 /** What a request needs of its connection and its listener. */
 export interface RequestOwner {
   readonly peer: Address
   readonly usesTls: boolean
   /** Shared by all requests of the listener. */
-  readonly bodyMemory: { freeSize: number }
+  readonly bodyMemory: BodyMemory
   /** Called with true when the wait for a body begins, and with false when that wait ends. */
   onBodyWait(isWaiting: boolean): void
 }
@@ -64,7 +70,7 @@ export class RealHttpRequest implements HttpRequest {
     return this.#finished.promise
   }
 
-  readBody(maxSize: number): Promise<Uint8Array | BodyProblem> {
+  readBody(maxSize: number, isTrusted: boolean): Promise<Uint8Array | BodyProblem> {
     const announcedSize = Number(this.headers['content-length'] ?? 0)
     if (this.#state === 'lost') return Promise.resolve('aborted')
     if (announcedSize > maxSize) return Promise.resolve('too-large')
@@ -82,7 +88,7 @@ export class RealHttpRequest implements HttpRequest {
       }
       const onData = (chunk: Buffer): void => {
         const needed = size + chunk.length
-        const larger = needed > maxSize ? 'too-large' : this.#grown(buffer, needed, announcedSize || maxSize)
+        const larger = needed > maxSize ? 'too-large' : this.#grown(buffer, needed, announcedSize || maxSize, isTrusted)
         if (typeof larger === 'string') end(larger)
         else {
           larger.set(chunk, size)
@@ -112,11 +118,11 @@ export class RealHttpRequest implements HttpRequest {
   }
 
   /** Chunks are copied into one buffer: kept as objects, a body that arrives byte by byte would cost far more. */
-  #grown(buffer: Uint8Array, neededSize: number, maxSize: number): Uint8Array | 'busy' {
+  #grown(buffer: Uint8Array, neededSize: number, maxSize: number, isTrusted: boolean): Uint8Array | 'busy' {
     if (neededSize <= buffer.length) return buffer
     const size = Math.max(neededSize, Math.min(maxSize, 2 * buffer.length))
     const memory = this.#owner.bodyMemory
-    if (size - buffer.length > memory.freeSize) return 'busy'
+    if (size - buffer.length > memory.freeSize - (isTrusted ? 0 : memory.reservedSize)) return 'busy'
     memory.freeSize -= size - buffer.length
     this.#chargedSize = size
     const larger = Buffer.allocUnsafe(size)

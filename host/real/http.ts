@@ -7,6 +7,7 @@ import { type Address, NetworkError } from '../network.ts'
 import { descriptors } from './descriptors.ts'
 import { sendHttp } from './http-client.ts'
 import { type ConnectionOwner, HttpConnection } from './http-connection.ts'
+import type { BodyMemory } from './http-request.ts'
 import { hostToBind } from './network.ts'
 
 export const realHttp: Http = {
@@ -30,7 +31,7 @@ class RealHttpListener implements HttpListener, ConnectionOwner {
   address: Address
   readonly service: HttpService
   readonly usesTls: boolean
-  readonly bodyMemory: { freeSize: number }
+  readonly bodyMemory: BodyMemory
   readonly #server: Server
   /** By TCP socket, oldest first. */
   readonly #connections = new Map<Socket, HttpConnection>()
@@ -43,7 +44,8 @@ class RealHttpListener implements HttpListener, ConnectionOwner {
     this.address = address
     this.service = service
     this.usesTls = usesTls
-    this.bodyMemory = { freeSize: keepAlive?.maxBufferedSize ?? 0 }
+    const freeSize = keepAlive?.maxBufferedSize ?? 0
+    this.bodyMemory = { freeSize, reservedSize: freeSize / 2 }
     this.#server = server
     if (keepAlive === undefined) {
       server.maxRequestsPerSocket = 1

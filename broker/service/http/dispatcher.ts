@@ -50,9 +50,9 @@ export class Dispatcher {
     let response: HttpResponse
     try {
       const match = this.#router.find(request.method, request.path)
-      const { access, maxBodySize = DEFAULT_MAX_BODY_SIZE } = match.route
+      const { access } = match.route
       let body: Promise<Uint8Array> | undefined
-      const readOnce = () => (body ??= readBody(request, maxBodySize))
+      const readOnce = () => (body ??= readBody(request, match.route, caller !== null))
       if (access !== 'public') {
         const isSufficient = (known: Caller) => denialOf(known, match) === null
         caller = await this.#authentication.authenticate(request, match.params['project_id'], readOnce, isSufficient)
@@ -116,8 +116,10 @@ export class Dispatcher {
 /** Nobody receives this response; it is only counted. */
 const clientGone = () => new ApiFailure(400, DMS_ERROR.requestFormat, 'The connection was closed.')
 
-async function readBody(request: HttpRequest, maxSize: number): Promise<Uint8Array> {
-  const body = await request.readBody(maxSize)
+async function readBody(request: HttpRequest, route: Route, isTrusted: boolean): Promise<Uint8Array> {
+  if (route.access === 'public' && route.body === undefined) return new Uint8Array(0)
+  const maxSize = route.maxBodySize ?? DEFAULT_MAX_BODY_SIZE
+  const body = await request.readBody(maxSize, isTrusted)
   if (body === 'too-large') throw new ApiFailure(400, DMS_ERROR.tooLarge, `The request body exceeds ${maxSize} bytes.`)
   if (body === 'busy') throw unavailable('The node has no memory left for request bodies; try again.')
   if (body === 'aborted') throw clientGone()

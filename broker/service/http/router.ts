@@ -30,7 +30,9 @@ export class Router {
   find(method: string, path: string): Match {
     const known = method === 'HEAD' ? 'GET' : METHODS.find((one) => one === method)
     const found = known && this.#tree.find(known, path)
-    if (found) return { route: found.store, params: found.params }
+    // In a project a GET may lock messages, which a HEAD would never deliver.
+    const isRefused = method === 'HEAD' && found?.params['project_id'] !== undefined
+    if (found && !isRefused) return { route: found.store, params: found.params }
     const allowed = METHODS.filter((other) => this.#tree.find(other, path) !== null).join(', ')
     if (allowed === '') throw new ApiFailure(404, DMS_ERROR.unknownUrl, 'The URL does not exist; see /openapi.json.')
     throw new ApiFailure(405, DMS_ERROR.unknownUrl, `The URL takes only ${allowed}.`, { Allow: allowed })

@@ -97,6 +97,10 @@ export class Directory {
     return id === undefined ? undefined : this.project(id)
   }
 
+  accessKeysOf(userId: string): Entry<AccessKey>[] {
+    return this.#catalog.list(ACCESS_KEYS).filter(({ value }) => value.userId === userId)
+  }
+
   /** The enabled users who have a role in a project; none if the project is disabled or does not exist. */
   membersOf(projectId: string): { id: string; name: string; principal: string; role: Role }[] {
     if (this.project(projectId)?.value.isEnabled !== true) return []

@@ -8,9 +8,19 @@
 
 import { join } from 'node:path'
 import { readConfigFile } from '../../../host/config-file.ts'
-import { ABSENT, type Change, catalogKind, put } from '../../catalog/entries.ts'
+import { ABSENT, ANY_REVISION, type Change, catalogKind, put, remove } from '../../catalog/entries.ts'
 import type { Services } from '../../services.ts'
-import { type Directory, DOMAIN, NEW_USER, newId, PROJECT_NAMES, PROJECTS, USER_NAMES, USERS } from './directory.ts'
+import {
+  ACCESS_KEYS,
+  type Directory,
+  DOMAIN,
+  NEW_USER,
+  newId,
+  PROJECT_NAMES,
+  PROJECTS,
+  USER_NAMES,
+  USERS,
+} from './directory.ts'
 import type { Passwords } from './passwords.ts'
 import { readSecret, storeSecret } from './stored-secrets.ts'
 
@@ -82,7 +92,9 @@ export class Setup {
     const grants = [{ target: DOMAIN.id, role: 'admin' } as const]
     const admin = { ...before, isEnabled: true, passwordHash, tokenEpoch: before.tokenEpoch + 1, grants }
     const name = existing === undefined ? [put(USER_NAMES, ADMIN, id, ABSENT)] : []
-    return [put(USERS, id, admin, existing?.revision ?? ABSENT), ...name]
+    // A reset must also end the access of whoever has taken over the user.
+    const keys = this.#directory.accessKeysOf(id).map(({ key }) => remove(ACCESS_KEYS, key, ANY_REVISION))
+    return [put(USERS, id, admin, existing?.revision ?? ABSENT), ...name, ...keys]
   }
 
   /** An earlier attempt's password is kept, because its write may still take effect. */

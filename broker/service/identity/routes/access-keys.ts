@@ -33,9 +33,6 @@ const viewOf = ({ key, value }: Entry<AccessKey>) => ({
 const randomText = (random: Random, length: number): string =>
   Array.from(random.fill(new Uint8Array(length)), (byte) => ALPHABET[byte % ALPHABET.length]).join('')
 
-const keysOf = ({ services }: Identity, userId: string) =>
-  services.catalog.list(ACCESS_KEYS).filter(({ value }) => value.userId === userId)
-
 function visibleKey({ services }: Identity, caller: Caller, id: string): Entry<AccessKey> {
   const key = services.catalog.get(ACCESS_KEYS, id)
   if (key === undefined) throw notFound('access key')
@@ -65,7 +62,7 @@ export const accessKeyRoutes = ({ identity }: IdentityContext): Route[] => [
       await identity.change(() => {
         const user = existingUser(identity, userId)
         checkNoEscalation(identity, caller, user.value.name)
-        checkLimit(keysOf(identity, userId).length, MAX_KEYS_PER_USER, 'access keys per user')
+        checkLimit(identity.directory.accessKeysOf(userId).length, MAX_KEYS_PER_USER, 'access keys per user')
         // Rewriting the user makes this conflict with a concurrent creation, and with the user's deletion.
         return [put(ACCESS_KEYS, id, key, ABSENT), put(USERS, userId, user.value, user.revision)]
       })
@@ -83,7 +80,7 @@ export const accessKeyRoutes = ({ identity }: IdentityContext): Route[] => [
     handle: async ({ caller, query: { user_id: userId = caller.user.id } }) => {
       checkSelfOrAdmin(caller, userId)
       await identity.sync()
-      return jsonResponse(200, { credentials: keysOf(identity, userId).map(viewOf) })
+      return jsonResponse(200, { credentials: identity.directory.accessKeysOf(userId).map(viewOf) })
     },
   }),
   route({

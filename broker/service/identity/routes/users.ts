@@ -156,7 +156,7 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
       if (id === caller.user.id) throw conflict('The caller cannot delete the own user.')
       await identity.change(() => {
         const { value, revision } = existingUser(identity, id)
-        const keys = identity.services.catalog.list(ACCESS_KEYS).filter((key) => key.value.userId === id)
+        const keys = identity.directory.accessKeysOf(id)
         const removals = keys.map(({ key }) => remove(ACCESS_KEYS, key, ANY_REVISION))
         return [remove(USERS, id, revision), remove(USER_NAMES, value.name, ANY_REVISION), ...removals]
       })
