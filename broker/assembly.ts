@@ -56,6 +56,7 @@ import { watchIsolation } from './replication/isolation.ts'
 import { Authorizer } from './security/acl/authorizer.ts'
 import { Logins } from './security/logins.ts'
 import { openTls } from './security/tls/open-tls.ts'
+import { reconcileOnDemand } from './service/queues/reconcile/on-demand.ts'
 import type { ControlServices, Services } from './services.ts'
 import { createSharePartitions } from './share/share-services.ts'
 import { ClientTelemetry } from './telemetry/client-telemetry.ts'
@@ -539,7 +540,10 @@ async function openRestService(
   logDir: string,
 ) {
   const serviceFamilies: (Family | (() => Promise<Family[]>))[] = []
-  if ((config.get('milena.service.listeners') ?? []).length === 0) return { serviceUrls: [], serviceFamilies }
+  if ((config.get('milena.service.listeners') ?? []).length === 0) {
+    shutdownHooks.push(reconcileOnDemand({ ...services, host: hostOf('service') }, localClient))
+    return { serviceUrls: [], serviceFamilies }
+  }
   const { openService } = await import('./service/service.ts')
   const serviceUrls = await openService({
     services: { ...services, host: hostOf('service') },

@@ -3,6 +3,7 @@
 import { assemble, type ShutdownHook } from '../../../broker/assembly.ts'
 import { shutDown } from '../../../broker/broker.ts'
 import type { Properties } from '../../../broker/config/properties.ts'
+import type { LocalClient } from '../../../broker/local-client/local-client.ts'
 import type { Services } from '../../../broker/services.ts'
 import type { Host } from '../../../host/host.ts'
 import type { Http } from '../../../host/http.ts'
@@ -19,7 +20,7 @@ export class Nodes {
   readonly simulation = simulate(seed)
   /** Replaces the outgoing HTTP requests of nodes that start from now on. */
   sendHttp: Http['send'] | null = null
-  readonly #running = new Map<number, { host: Host; hooks: ShutdownHook[]; services: Services }>()
+  readonly #running = new Map<number, { host: Host; hooks: ShutdownHook[]; services: Services; client: LocalClient }>()
 
   /** Every node has `masterKey(1)` at KEY_PATH, whether or not `properties` name it. */
   static async start(count: number, properties: Properties = WITH_KEY): Promise<Nodes> {
@@ -37,6 +38,10 @@ export class Nodes {
 
   services(id: number): Services {
     return this.#running.get(id)!.services
+  }
+
+  localClient(id: number): LocalClient {
+    return this.#running.get(id)!.client
   }
 
   /** A node that has run before is killed, unless it has been stopped, and started again with its disk. */
@@ -59,8 +64,10 @@ export class Nodes {
       'milena.journal.size': '4194304',
     }
     const hooks: ShutdownHook[] = []
-    const { services } = await this.simulation.complete(assemble(host, { ...defaults, ...role, ...properties }, hooks))
-    this.#running.set(id, { host, hooks, services: services! })
+    const { services, localClient } = await this.simulation.complete(
+      assemble(host, { ...defaults, ...role, ...properties }, hooks),
+    )
+    this.#running.set(id, { host, hooks, services: services!, client: localClient! })
   }
 
   async stop(id: number): Promise<void> {

@@ -1,10 +1,13 @@
 import t from 'tap'
+import { BROKER } from '../../../../broker/local-client/local-client.ts'
 import { BROKER_PRINCIPAL } from '../../../../broker/metadata/acl.ts'
 import { RESOURCE } from '../../../../broker/metadata/image.ts'
 import { Access } from '../../../../broker/security/acl/access.ts'
 import { QUEUES } from '../../../../broker/service/queues/definition.ts'
 import { ACCEPT } from '../../../../broker/share/record-state.ts'
+import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'
+import { readRecords } from '../../../../protocol/records/record.ts'
 import { batch, ShareMember } from '../../share/harness.ts'
 import { bodies, failure, QueueCluster, type Received } from './queue-cluster.ts'
 
@@ -300,6 +303,19 @@ await t.test('one node', async (t) => {
     t.equal(services().metadata.image.configs.of(RESOURCE.group, groupId).size, 0)
   })
 
+  await t.test('a power loss during a resend loses no dead letter', async (t) => {
+    const { queue, group, topic } = await cluster.createQueue({ ...FIFO, ...REDRIVE })
+    await cluster.send(queue, [0, 1, 2])
+    for (let count = 0; count < 3; count++) await cluster.ack(group, await cluster.receive(group), ['fail'])
+    await simulation.run(1000)
+    void cluster.begin('POST', `${group}/deadletters/resend`, { rate: 1 })
+    await simulation.runUntil(() => services().replicas.partition(topic, 0)!.log.logEndOffset === 5)
+    cluster.nodes.node(1).crash()
+    await cluster.startNode(1)
+    await cluster.ok('POST', `${group}/deadletters/resend`, {})
+    t.strictSame([...new Set(bodies(await cluster.receive(group)))], [0, 1, 2])
+  })
+
   await t.test('a full disk is reported at once', async (t) => {
     const { queue } = await cluster.createQueue(FIFO)
     const { disk } = cluster.nodes.node(1)
@@ -378,6 +394,24 @@ await t.test('three nodes with an authorizer', async (t) => {
     for (const { id } of queues) await cluster.ok('DELETE', `/queues/${id}`)
   })
 
+  await t.test("the local client runs a request at another node with its caller's rights", async (t) => {
+    const { queue, topic } = await cluster.createQueue(FIFO)
+    await cluster.send(queue, [7])
+    const { metadata, router } = nodes.services(1)
+    const client = nodes.localClient(router.leaderOf(topic, 0) === 1 ? 2 : 1)
+    const partitions = [{ partition: 0, fetchOffset: 0n, partitionMaxBytes: 1024 }]
+    const topics = [{ topicId: metadata.image.topics.byName(topic)!.id, partitions }]
+    const fetchAs = async (principal: string) => {
+      const request = { maxWaitMs: 0, minBytes: 1, isolationLevel: 0, sessionId: 0, topics, forgottenTopicsData: [] }
+      const response = await cluster.complete(client.toLeader({ ...BROKER, principal }, topic, 0, 'Fetch', request))
+      const { errorCode, records } = response!.responses[0]!.partitions[0]!
+      return [errorCode, readRecords(records ?? new Uint8Array()).map(({ value }) => Buffer.from(value!).toString())]
+    }
+    t.strictSame(await fetchAs('User:admin'), [ErrorCode.NONE, ['7']])
+    t.strictSame(await fetchAs('User:stranger'), [ErrorCode.TOPIC_AUTHORIZATION_FAILED, []])
+    await cluster.ok('DELETE', queue)
+  })
+
   await t.test("messages, acknowledgements and handles survive the loss of the queue's leader", async (t) => {
     let created = await cluster.createQueue({ queue_mode: 'FIFO' })
     const leaderOf = () => nodes.services(1).router.leaderOf(created.topic, 0)
@@ -402,4 +436,19 @@ await t.test('three nodes with an authorizer', async (t) => {
     await cluster.send(later.queue, ['with one node down'])
     t.strictSame(bodies(await cluster.receive(later.group)), ['with one node down'])
   })
+})
+
+await t.test('a node without a service listener reconciles the queues when it leads the catalog', async (t) => {
+  const cluster = await QueueCluster.start(1)
+  await cluster.startNode(2)
+  await cluster.createQueue({}, undefined, { node: 2 })
+  await cluster.nodes.stop(1)
+  await cluster.startNode(1, { 'milena.service.listeners': '' })
+  const { catalog } = cluster.nodes.services(1)
+  await cluster.nodes.simulation.runUntil(() => catalog.isLeader)
+  // The reconciler is imported in real time.
+  await import('../../../../broker/service/queues/reconcile/reconciler.ts')
+  const { queue, group } = await cluster.createQueue({}, undefined, { node: 2 })
+  await cluster.send(queue, [1], { node: 2 })
+  t.strictSame(bodies(await cluster.receive(group, '', { node: 2 })), [1])
 })
