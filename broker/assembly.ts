@@ -486,7 +486,9 @@ function createServices(
   const { producerIds } = coordinators
   const producer = new BrokerProducer({ ...producing, host, config, metadata, producerIds })
   shutdownHooks.push(() => producer.close())
-  const delay = new Delay({ host, metadata, calls })
+  const { encryption } = cataloged
+  const delay = new Delay({ host, config, metadata, replicas, calls, producerIds, encryption, createTopics })
+  shutdownHooks.push(() => delay.close())
   return {
     ...controlServices,
     ...producing,

@@ -27,7 +27,7 @@ export interface CipherOwner {
   readonly topic: string
   readonly topicId: string | null
   readonly partition: number
-  readonly config: { readonly isEncrypted: boolean }
+  readonly config: { readonly isEncrypted: boolean; readonly encryptedWithTopicId: string | null }
 }
 
 export interface LogCiphers {

@@ -54,7 +54,12 @@ export class Catalog {
   constructor(options: CatalogOptions) {
     const { host, config, metadata, replicas, calls, createTopics } = options
     this.#options = options
-    this.#topic = new InternalTopic(CATALOG_TOPIC, host.logger, () => topicConfig(config, metadata.image), createTopics)
+    this.#topic = new InternalTopic(
+      CATALOG_TOPIC,
+      host.logger,
+      () => catalogTopicConfig(config, metadata.image),
+      createTopics,
+    )
     this.#follower = new CatalogFollower({ host, metadata, calls, onChange: (names) => this.#onChange(names) })
     this.#leader = new CatalogLeader({ host, replicas, follower: this.#follower })
     calls.serve(ReadCatalog, (request) => this.#leader.read(request))
@@ -221,7 +226,7 @@ export class Catalog {
 }
 
 /** The catalog holds keys without which data is lost, so it takes three replicas wherever there are three brokers. */
-function topicConfig(config: BrokerConfig, image: MetadataImage): InternalTopicConfig {
+export function catalogTopicConfig(config: BrokerConfig, image: MetadataImage): InternalTopicConfig {
   const own = [...image.brokers.values()].filter(isMilena).sort((a, b) => Number(a.fenced) - Number(b.fenced))
   const wanted = Math.max(config.get('offsets.topic.replication.factor'), Math.min(WANTED_REPLICAS, own.length))
   // A Kafka broker could not serve the catalog as its leader.

@@ -6,8 +6,9 @@
 // Source: KafkaConfig, DynamicBrokerConfig.
 
 import type { LogConfig } from '../../storage/log/log-config.ts'
+import { hasInlet, inletName } from '../metadata/derived-topics.ts'
 import { ConfigsImage, RESOURCE } from '../metadata/image.ts'
-import { AUDIT_TOPIC, CATALOG_TOPIC } from '../metadata/internal-topics.ts'
+import { AUDIT_TOPIC, CATALOG_TOPIC, MOVES_TOPIC } from '../metadata/internal-topics.ts'
 import { auditLogConfig } from './audit-log-config.ts'
 import {
   type BrokerConfigName,
@@ -20,6 +21,7 @@ import {
 } from './broker-configs.ts'
 import { type ConfigRow, configFault, parseConfig, splitList } from './config-row.ts'
 import { isCordoned } from './cordoned-log-dirs.ts'
+import { derivedLogConfig } from './derived-log-config.ts'
 import { usesEtcd } from './etcd.ts'
 import type { ListenerBound } from './listener-configs.ts'
 import { type TopicConfigValues, toLogConfig, topicConfigValues } from './log-configs.ts'
@@ -154,9 +156,10 @@ export class BrokerConfig {
     }
     let config = this.#logConfigs.get(topic)
     if (config === undefined) {
-      config = this.#logConfigOf(own)
+      const valuesOf = (name: string) => this.topicValues(this.topicConfigs(name))
+      config = derivedLogConfig(this.#logConfigOf(own), topic, this.#configs, valuesOf)
       // Kafka's controllers cannot store this setting, and a lost catalog entry may be the key to other data.
-      if (topic === CATALOG_TOPIC) config = { ...config, flushOnAcksAll: true }
+      if (topic === CATALOG_TOPIC || topic === MOVES_TOPIC) config = { ...config, flushOnAcksAll: true }
       if (topic === AUDIT_TOPIC) config = auditLogConfig(config, this.get('milena.audit.retention.ms'))
       this.#logConfigs.set(topic, config)
     }
@@ -171,7 +174,9 @@ export class BrokerConfig {
   /** Takes the dynamic values and topic configs of a new image. */
   apply(configs: ConfigsImage, changed: readonly { readonly type: number; readonly name: string }[] | null): void {
     const brokerChanged = changed === null || changed.some((one) => one.type === RESOURCE.broker)
-    const topics = changed?.filter((one) => one.type === RESOURCE.topic).map((one) => one.name) ?? null
+    // What an inlet accepts depends on the configs of its topic.
+    const withInlet = (name: string) => (hasInlet(configs, name) ? [name, inletName(name)] : name)
+    const topics = changed?.filter((one) => one.type === RESOURCE.topic).flatMap((one) => withInlet(one.name)) ?? null
     this.#configs = configs
     if (brokerChanged) this.#changeBroker()
     else {

@@ -86,6 +86,9 @@ export function toLogConfig(values: TopicConfigValues, server: Pick<LogConfig, '
     segmentJitterMs: values['segment.jitter.ms'],
     segmentMs: values['segment.ms'],
     uncleanLeaderElectionEnable: values['unclean.leader.election.enable'],
+    checkRecord: null,
+    quota: null,
+    encryptedWithTopicId: null,
     ...server,
   }
 }

@@ -103,7 +103,10 @@ export function derivedOnAlter(state: ControllerState, name: string, changes: Co
 }
 
 /** Why a client may not delete or grow this topic directly; null if it may. */
-export function inletError(image: MetadataImage, name: string, action: 'delete' | 'grow'): ApiError | null {
+export function derivedTopicError(image: MetadataImage, name: string, action: 'delete' | 'grow'): ApiError | null {
+  if (action === 'grow' && viewSourceOf(image.configs, name) !== null) {
+    return apiError(ErrorCode.INVALID_REQUEST, `${name} is a view, and keeps its number of partitions.`)
+  }
   const target = delayTargetOf(image.configs, name)
   if (target === null) return null
   if (action === 'grow') return apiError(ErrorCode.INVALID_REQUEST, `${name} is an inlet, and grows with ${target}.`)

@@ -13,7 +13,7 @@ import { METADATA_TOPIC } from '../metadata/internal-topics.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { nullConfigs, topicConfigError } from './config-validation.ts'
 import { type ControllerState, type Decision, isActive, NO_ERROR, QUOTA_EXCEEDED, recordMaker } from './decision.ts'
-import { derivedOnCreate, inletError, inletIdOf } from './derived-topics.ts'
+import { derivedOnCreate, derivedTopicError, inletIdOf } from './derived-topics.ts'
 import { newPartition, placeReplicas } from './placement.ts'
 import { MAX_TOPIC_NAME_LENGTH, topicNameError } from './topic-names.ts'
 
@@ -252,8 +252,8 @@ function addPartitions(
   if (existing === undefined) {
     return { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, errorMessage: null }
   }
-  const ofInlet = inletError(image, topic.name, 'grow')
-  if (ofInlet !== null) return ofInlet
+  const ofDerived = derivedTopicError(image, topic.name, 'grow')
+  if (ofDerived !== null) return ofDerived
   const inletId = inletIdOf(image, topic.name)
   const before = existing.partitions.length
   if (topic.count === before) return apiError(ErrorCode.INVALID_PARTITIONS, `Topic already has ${before} partition(s).`)
@@ -375,5 +375,5 @@ function topicToDelete(state: ControllerState, { name, topicId }: Requested): To
   if (topic === undefined) {
     return apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'This server does not host this topic-partition.')
   }
-  return inletError(state.image, topic.name, 'delete') ?? topic
+  return derivedTopicError(state.image, topic.name, 'delete') ?? topic
 }

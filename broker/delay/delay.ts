@@ -1,22 +1,19 @@
 // Delayed records and views (docs/DELAY.md), as the rest of the broker sees them. The movers are loaded when the
 // metadata first shows an inlet or a view; until then this object has no timer and does no I/O.
 
-import type { Host } from '../../host/host.ts'
-import { array, bool, int32, int64, uuid, versions } from '../../protocol/schema.ts'
-import { hasInlet, inletName } from '../metadata/derived-topics.ts'
-import type { MetadataLoader } from '../metadata/loader.ts'
-import { type PrivateCalls, privateCall } from '../peers/private-calls.ts'
+import { DELAY_TARGET_ID, hasInlet, inletName, VIEW_SOURCE_ID } from '../metadata/derived-topics.ts'
+import { CountWaiting } from './calls.ts'
+import type { Movers } from './movers.ts'
+import type { DelayParts } from './parts.ts'
 
-/** The resolution of counts by time. */
-export const MINUTE_MS = 60_000
 const COUNT_TIMEOUT_MS = 2_000
 
-export const CountWaiting = privateCall(
-  'CountWaiting',
-  versions(0, 0, { flexible: 0 }),
-  { inletId: uuid(), partitions: array(int32()), bucketMinutes: int32() },
-  { count: int64(), isExact: bool(), buckets: array({ startMs: int64(), count: int64() }) },
-)
+let loaded: typeof import('./movers.ts') | null = null
+
+/** A simulation calls this first, because an import takes real time and would make a seed's run irreproducible. */
+export async function loadMovers(): Promise<void> {
+  loaded ??= await import('./movers.ts')
+}
 
 export interface WaitingCount {
   /** The committed records that have not been released. */
@@ -27,22 +24,24 @@ export interface WaitingCount {
   readonly buckets: readonly { readonly startMs: number; readonly count: number }[]
 }
 
-export interface DelayOptions {
-  readonly host: Host
-  readonly metadata: Pick<MetadataLoader, 'image' | 'subscribe'>
-  readonly calls: PrivateCalls
-}
-
 export class Delay {
-  readonly #options: DelayOptions
+  movers: Movers | null = null
+  readonly #parts: DelayParts
+  #isUsed = false
+  #isClosed = false
 
-  constructor(options: DelayOptions) {
-    this.#options = options
+  constructor(parts: DelayParts) {
+    const { metadata } = parts
+    this.#parts = parts
+    for (const [, values] of metadata.image.configs) this.#notice(values)
+    metadata.subscribe(({ configs }, { changedConfigs }) => {
+      for (const { type, name } of changedConfigs) this.#notice(configs.of(type, name))
+    })
   }
 
   /** Counts from memory, with one call to each leader of the topic's inlet. `bucketMinutes` 0: no buckets. */
   async countWaiting(topic: string, bucketMinutes = 0): Promise<WaitingCount> {
-    const { metadata, calls } = this.#options
+    const { metadata, calls } = this.#parts
     const { configs, topics } = metadata.image
     const inlet = hasInlet(configs, topic) ? topics.byName(inletName(topic)) : undefined
     if (inlet === undefined) return { count: 0, isExact: true, buckets: [] }
@@ -61,5 +60,21 @@ export class Delay {
       isExact: responses.every((response) => response?.isExact),
       buckets: [...buckets].sort(([a], [b]) => a - b).map(([startMs, count]) => ({ startMs, count })),
     }
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.movers?.close()
+  }
+
+  #notice(configs: ReadonlyMap<string, string>): void {
+    if (this.#isUsed || !(configs.has(DELAY_TARGET_ID) || configs.has(VIEW_SOURCE_ID))) return
+    this.#isUsed = true
+    const { logger } = this.#parts.host
+    loadMovers()
+      .then(() => {
+        if (!this.#isClosed) this.movers = new loaded!.Movers(this.#parts)
+      })
+      .catch((error: unknown) => logger.error('delay: the movers cannot be started', { error: String(error) }))
   }
 }

@@ -105,8 +105,9 @@ export class Encryption implements LogCiphers {
     if (topicId === null || (!config.isEncrypted && this.#topics.size === 0 && this.#untilLoaded === null)) return null
     let known = this.#topics.get(topicId)
     if (known === undefined) {
-      if ((!config.isEncrypted && this.#untilLoaded === null) || !mayBeEncrypted(topic)) return null
-      if (!config.isEncrypted) return this.#untilLoaded
+      const isEncrypted = config.isEncrypted || this.#topics.has(config.encryptedWithTopicId ?? '')
+      if ((!isEncrypted && this.#untilLoaded === null) || !mayBeEncrypted(topic)) return null
+      if (!isEncrypted) return this.#untilLoaded
       known = this.#topic(topicId)
     }
     known.ciphers[partition] ??= new PartitionCipher(this.#parts, known.ring, topicId, partition)

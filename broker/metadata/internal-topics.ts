@@ -10,8 +10,16 @@ export const SHARE_TOPIC = '__share_group_state'
 
 export const AUDIT_TOPIC = '__milena_audit'
 export const CATALOG_TOPIC = '__milena_catalog'
+export const MOVES_TOPIC = '__milena_moves'
 
-const INTERNAL: ReadonlySet<string> = new Set([GROUP_TOPIC, TRANSACTION_TOPIC, SHARE_TOPIC, AUDIT_TOPIC, CATALOG_TOPIC])
+const INTERNAL: ReadonlySet<string> = new Set([
+  GROUP_TOPIC,
+  TRANSACTION_TOPIC,
+  SHARE_TOPIC,
+  AUDIT_TOPIC,
+  CATALOG_TOPIC,
+  MOVES_TOPIC,
+])
 
 /** Only brokers write to it. Source: Topic.isInternal. */
 export function isInternalTopic(name: string): boolean {
@@ -20,5 +28,5 @@ export function isInternalTopic(name: string): boolean {
 
 /** An internal topic of Milena's own, which no client may change, not even a super user (security/acl/access.ts). */
 export function isReservedTopic(name: string): boolean {
-  return name === AUDIT_TOPIC || name === CATALOG_TOPIC
+  return name === AUDIT_TOPIC || name === CATALOG_TOPIC || name === MOVES_TOPIC
 }

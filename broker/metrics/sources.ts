@@ -14,6 +14,7 @@ import type { Router } from '../peers/router.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 import type { Logins } from '../security/logins.ts'
 import type { ClientTelemetry } from '../telemetry/client-telemetry.ts'
+import type { DelayReport } from './delay-families.ts'
 import type { Family } from './exposition.ts'
 import type { RequestMetrics } from './request-metrics.ts'
 
@@ -35,6 +36,7 @@ export interface MetricSources {
   readonly groups: GroupCoordinator
   readonly shareCoordinator: ShareCoordinator
   readonly transactions: TransactionCoordinator
+  readonly delay: { readonly movers: DelayReport | null }
   readonly telemetry: ClientTelemetry
   /** Those of the REST service, which adds them when it starts. */
   readonly serviceFamilies: readonly (Family | (() => Promise<Family[]>))[]

@@ -17,6 +17,8 @@ export type RecordInput = {
   key: Uint8Array | null
   value: Uint8Array | null
   headers?: readonly Header[]
+  /** Instead of `headers`: their count and the headers, as a batch holds them. */
+  encodedHeaders?: Uint8Array
   /** In ms. Defaults to the batch's `timestamp`. */
   timestamp?: number
   /** For compacted batches, which have gaps; by default one more than that of the record before. */
@@ -95,13 +97,7 @@ export class BatchBuilder {
     position = putVarint(bytes, position, offset - this.#baseOffset)
     position = putNullable(bytes, position, record.key)
     position = putNullable(bytes, position, record.value)
-    const headers = record.headers ?? []
-    position = putVarint(bytes, position, headers.length)
-    for (const header of headers) {
-      position = putNullable(bytes, position, encoder.encode(header.key))
-      position = putNullable(bytes, position, header.value)
-    }
-    this.#position = position
+    this.#position = putHeaders(bytes, position, record)
     this.#lastOffset = offset
     this.#maxTimestamp = Math.max(this.#maxTimestamp, timestamp)
     this.#count++
@@ -164,7 +160,9 @@ export class BatchBuilder {
     const offset = record.offset ?? this.#lastOffset + 1
     const headers = record.headers ?? []
     let size = 1 + varlongSize(first ? 0 : timestamp - this.#baseTimestamp) + varintSize(offset - this.#baseOffset)
-    size += nullableSize(record.key) + nullableSize(record.value) + varintSize(headers.length)
+    size += nullableSize(record.key) + nullableSize(record.value)
+    if (record.encodedHeaders !== undefined) return size + record.encodedHeaders.length
+    size += varintSize(headers.length)
     for (const header of headers) {
       const keySize = Buffer.byteLength(header.key)
       size += varintSize(keySize) + keySize + nullableSize(header.value)
@@ -185,6 +183,19 @@ export function buildBatch(options: BatchOptions & { records: readonly RecordInp
   const builder = new BatchBuilder(options)
   for (const record of options.records) builder.append(record)
   return builder.build()
+}
+
+function putHeaders(bytes: Uint8Array, position: number, { headers = [], encodedHeaders }: RecordInput): number {
+  if (encodedHeaders !== undefined) {
+    bytes.set(encodedHeaders, position)
+    return position + encodedHeaders.length
+  }
+  position = putVarint(bytes, position, headers.length)
+  for (const header of headers) {
+    position = putNullable(bytes, position, encoder.encode(header.key))
+    position = putNullable(bytes, position, header.value)
+  }
+  return position
 }
 
 function nullableSize(bytes: Uint8Array | null): number {

@@ -11,6 +11,9 @@ import { MIN_RECORD_SIZE, NO_TIMESTAMP } from './layout.ts'
 import { skipHeaders } from './record.ts'
 import { RecordReader } from './varint.ts'
 
+/** Returns why a record is refused, or null. `headers` is positioned at the header count of a well-formed record. */
+export type RecordCheck = (headers: RecordReader, isKeyNull: boolean, now: number) => string | null
+
 export interface RecordRules {
   /** Compacted topics require keys. */
   readonly keysRequired: boolean
@@ -19,6 +22,9 @@ export interface RecordRules {
   readonly newestTimestamp: number
   /** In uncompressed bytes. */
   readonly maxRecordSize: number
+  readonly check?: RecordCheck | null
+  /** For `check`. */
+  readonly now?: number
 }
 
 export const NO_RULES: RecordRules = {
@@ -31,7 +37,7 @@ export const NO_RULES: RecordRules = {
 export interface RecordFault {
   /** The index of the record in its batch. */
   readonly index: number
-  readonly kind: 'offset' | 'key' | 'timestamp'
+  readonly kind: 'offset' | 'key' | 'timestamp' | 'check'
   readonly text: string
 }
 
@@ -125,6 +131,7 @@ export class RecordValidator {
     const offsetDelta = reader.varint()
     const isKeyNull = reader.skipBytes()
     reader.skipBytes()
+    const headersStart = reader.position
     skipHeaders(reader)
     if (reader.position !== end) throw new CorruptBatch('a record whose length does not match its fields')
     if (timestampDelta > this.maxTimestampDelta) this.maxTimestampDelta = timestampDelta
@@ -134,10 +141,14 @@ export class RecordValidator {
     else if (timestamp > rules.newestTimestamp || (timestamp < rules.oldestTimestamp && timestamp !== NO_TIMESTAMP)) {
       this.#report('timestamp', timestamp)
     } else if (offsetDelta !== this.#index) this.#report('offset', offsetDelta)
+    else if (rules.check && this.faults.length < MAX_FAULTS) {
+      const text = rules.check(new RecordReader(reader.bytes, headersStart, end), isKeyNull, rules.now ?? 0)
+      if (text !== null) this.faults.push({ index: this.#index, kind: 'check', text })
+    }
     this.#index++
   }
 
-  #report(kind: RecordFault['kind'], value: number): void {
+  #report(kind: keyof typeof FAULT_TEXTS, value: number): void {
     if (this.faults.length < MAX_FAULTS) this.faults.push({ index: this.#index, kind, text: FAULT_TEXTS[kind](value) })
   }
 }

@@ -40,7 +40,10 @@ export function recordFaultsError(faults: readonly RecordFault[]): AppendResult 
     const text = 'One or more records have been rejected due to invalid timestamp'
     return appendError(ErrorCode.INVALID_TIMESTAMP, text, errors)
   }
-  const text = `One or more records have been rejected due to ${errors.length} record errors in total`
+  // Many clients show only this message, and not those of single records.
+  const text =
+    faults.find((fault) => fault.kind === 'check')?.text ??
+    `One or more records have been rejected due to ${errors.length} record errors in total`
   return appendError(ErrorCode.INVALID_RECORD, text, errors)
 }
 

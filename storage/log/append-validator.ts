@@ -123,7 +123,7 @@ function headerError(bytes: Uint8Array, view: DataView, config: LogConfig): Appe
 }
 
 function needsRecords(view: DataView, config: LogConfig, now: number): boolean {
-  if (config.validatesRecords || targetCodec(view, config) !== null) return true
+  if (config.validatesRecords || config.checkRecord !== null || targetCodec(view, config) !== null) return true
   const { keysRequired, maxRecordSize, oldestTimestamp, newestTimestamp } = rulesOf(view, config, now)
   if (keysRequired || maxRecordSize < UNLIMITED || oldestTimestamp > 0) return true
   if (config.messageTimestampType === 'LogAppendTime') return false
@@ -140,6 +140,8 @@ function rulesOf(view: DataView, config: LogConfig, now: number): RecordRules {
     oldestTimestamp: isCreateTime ? now - config.messageTimestampBeforeMaxMs : -UNLIMITED,
     newestTimestamp: isCreateTime ? now + config.messageTimestampAfterMaxMs : UNLIMITED,
     maxRecordSize: codecOf(view) === 'none' ? UNLIMITED : config.maxDecompressedMessageBytes,
+    check: config.checkRecord,
+    now,
   }
 }
 

@@ -11,7 +11,8 @@ import { hasSealed, SEALED_OVERHEAD } from '../../protocol/records/sealed.ts'
 import type { LogCipher } from '../log-cipher.ts'
 import { assignOffsets, firstMaxTimestamp, followerOffsets, noteBatches } from './append-assign.ts'
 import { type AppendResult, appendError, appended } from './append-result.ts'
-import { type AppendOrigin, acceptProduced } from './append-validator.ts'
+import { type AppendOrigin, acceptProduced, isClient } from './append-validator.ts'
+import { quotaError } from './log-quota.ts'
 import type { LogState } from './log-state.ts'
 
 export function appendAsLeader(
@@ -35,6 +36,8 @@ export function appendAsLeader(
   try {
     const response = batch.hasProducerId(view, 0) ? log.producers.check(bytes, view, origin) : null
     if (response !== null) return response
+    const overQuota = config.quota !== null && isClient(origin) ? quotaError(log, config.quota) : null
+    if (overQuota !== null) return overQuota
     const logAppendTimeMs = config.messageTimestampType === 'LogAppendTime' && origin !== 'controller' ? now : -1
     const baseOffset = log.local.logEndOffset
     const lastOffset = assignOffsets(bytes, view, baseOffset, leaderEpoch, logAppendTimeMs)

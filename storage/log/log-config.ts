@@ -3,6 +3,7 @@
 // runs.
 
 import type { Codec } from '../../protocol/records/layout.ts'
+import type { RecordCheck } from '../../protocol/records/record-validator.ts'
 
 export interface LogConfig {
   readonly cleanupPolicy: readonly ('delete' | 'compact')[]
@@ -47,6 +48,17 @@ export interface LogConfig {
   readonly uncleanLeaderElectionEnable: boolean
   /** The broker's milena.validate.records. */
   readonly validatesRecords: boolean
+  /** A further rule for produced records. */
+  readonly checkRecord: RecordCheck | null
+  readonly quota: LogQuota | null
+  /** The log is encrypted if the topic with this id is. */
+  readonly encryptedWithTopicId: string | null
+}
+
+/** The size from which a log refuses producers, and the config that sets it. */
+export interface LogQuota {
+  readonly name: string
+  readonly size: number
 }
 
 /** What Kafka writes as 9223372036854775807. Any value from 2^53 on means the same: settings are only compared. */
@@ -87,4 +99,7 @@ export const defaultLogConfig: LogConfig = {
   segmentMs: 604_800_000,
   uncleanLeaderElectionEnable: false,
   validatesRecords: true,
+  checkRecord: null,
+  quota: null,
+  encryptedWithTopicId: null,
 }

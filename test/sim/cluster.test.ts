@@ -14,6 +14,7 @@ const EVIDENCE = {
   offsets: 'commits',
   transactions: 'transactions',
   share: 'accepted',
+  delay: 'released',
 }
 
 for (const [index, [name, count]] of Object.entries(EVIDENCE).entries()) {

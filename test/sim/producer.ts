@@ -2,6 +2,7 @@
 // Idempotent, it sends again what was not acknowledged, under the same sequence numbers; else it goes on, and does not
 // know what became of it.
 
+import type { Header } from '../../protocol/records/log-record.ts'
 import { strict as assert } from 'node:assert'
 import type { SeededRandom } from '../../host/simulated/random.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -35,6 +36,8 @@ export interface ProducerSetting {
   readonly random: SeededRandom
   /** Of values, at most; one of them is drawn for each batch. */
   readonly sizes: readonly number[]
+  /** Must return the same headers when a record is sent again. */
+  readonly headersOf?: (value: string) => readonly Header[]
 }
 
 export interface ProducedBatch {
@@ -59,6 +62,7 @@ export class LastingProducer extends LastingClient {
   readonly #topic: string
   readonly #random: SeededRandom
   readonly #sizes: readonly number[]
+  readonly #headersOf: (value: string) => readonly Header[]
   #producerId = -1n
   #nextSequence = 0
   #sentCount = 0
@@ -73,6 +77,7 @@ export class LastingProducer extends LastingClient {
     this.isIdempotent = setting.isIdempotent
     this.#random = setting.random
     this.#sizes = setting.sizes
+    this.#headersOf = setting.headersOf ?? (() => [])
   }
 
   /** No new batches; what is pending is still sent. */
@@ -142,7 +147,7 @@ export class LastingProducer extends LastingClient {
   #sendBatch(client: Requester, batch: ProducedBatch): void {
     const records = buildBatch({
       timestamp: this.host.clock.now(),
-      records: batch.values.map((value) => ({ key: null, value: Buffer.from(value) })),
+      records: batch.values.map((value) => ({ key: null, value: Buffer.from(value), headers: this.#headersOf(value) })),
       ...(this.isIdempotent
         ? { producerId: this.#producerId, producerEpoch: 0, baseSequence: batch.baseSequence }
         : undefined),

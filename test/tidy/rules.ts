@@ -75,7 +75,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   'broker/produce': [...partitions, 'broker/coordinator'],
   'broker/catalog': [...partitions, 'broker/coordinator'],
   'broker/encryption': [...partitions, 'broker/catalog'],
-  'broker/delay': [...dataPlane, 'broker/share', 'broker/catalog', 'broker/encryption'],
+  'broker/delay': [...dataPlane, 'broker/metrics', 'broker/share', 'broker/catalog', 'broker/encryption'],
   'broker/leases': [...dataPlane, 'broker/share'],
   'broker/share': [...dataPlane, 'broker/encryption'],
   'broker/audit': dataPlane,

@@ -6,6 +6,7 @@ import { RESOURCE } from '../../metadata/image.ts'
 import type { Access } from '../../security/acl/access.ts'
 import type { AlteredResource } from '../configs/resources.ts'
 import type { Unthrottled } from '../handler.ts'
+import { checkDerivedTopics } from './derived-topics.ts'
 import { CLUSTER_DENIED, GROUP_DENIED, type Guard, TOPIC_DENIED } from './guard.ts'
 
 type Resource = Pick<AlteredResource, 'resourceType' | 'resourceName'>
@@ -67,6 +68,9 @@ function alterError(access: Access, resource: AlteredResource): ApiError | null 
   const error = resourceError(access, 'alterConfigs', resource)
   // Kafka gives no message for the resources of a broker.
   if (error !== null && OF_BROKERS.includes(resource.resourceType)) return { ...error, errorMessage: null }
+  if (error === null && resource.resourceType === RESOURCE.topic) {
+    return checkDerivedTopics(access, resource.resourceName, resource.configs) ? null : TOPIC_DENIED
+  }
   if (error !== null || resource.resourceType !== RESOURCE.group || !access.isRestricted) return error
   const topics = resource.configs.flatMap(({ name, value }) => (name === DEAD_LETTER_TOPIC && value?.trim()) || [])
   return topics.every((topic) => checkDeadLetterTopic(access, topic)) ? null : TOPIC_DENIED

@@ -8,6 +8,7 @@ import { isReservedTopic } from '../../metadata/internal-topics.ts'
 import { areReservedConfigs } from '../../metadata/reserved-topic-configs.ts'
 import type { Access } from '../../security/acl/access.ts'
 import type { RequestContext } from '../handler.ts'
+import { checkDerivedTopics } from './derived-topics.ts'
 import { type Guard, split, TOPIC_DENIED } from './guard.ts'
 
 type Created = ResponseInputOf<'CreateTopics'>['topics'][number]
@@ -21,7 +22,7 @@ const NO_SUCH_ID = apiError(ErrorCode.UNKNOWN_TOPIC_ID, 'No topic has this id.')
 
 export const createTopics: Guard<'CreateTopics'> = async (access, request, next, context) => {
   const [topics, denied] = split(request.topics, (topic) =>
-    isAsBrokersCreateIt(topic) && isBroker(access, context) ? true : access.checkTopicCreation(topic.name),
+    isAsBrokersCreateIt(topic) && isBroker(access, context) ? true : access.checkTopicCreation(topic.name) && checkDerivedTopics(access, topic.name, topic.configs),
   )
   const response = await next({ ...request, topics })
   const visible = (topic: Created): Created =>

@@ -3,6 +3,7 @@
 // response waits for the followers that are alive.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { delayTargetOf } from '../../metadata/derived-topics.ts'
 import { isInternalTopic } from '../../metadata/internal-topics.ts'
 import { awaitFollowerDeletion } from '../../replication/follower-deletion.ts'
 import type { Partition } from '../../replication/partition.ts'
@@ -20,6 +21,8 @@ export const deleteRecords = handler('DeleteRecords', async (services, request) 
       const partition = services.replicas.findByName(name, partitionIndex)
       if (typeof partition === 'number') return refused(partition)
       if (isInternalTopic(name)) return refused(ErrorCode.INVALID_TOPIC_EXCEPTION)
+      // Only its mover trims an inlet, so that no waiting record is lost.
+      if (delayTargetOf(services.metadata.image.configs, name) !== null) return refused(ErrorCode.POLICY_VIOLATION)
       if (!partition.isLeader) return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER)
       const { log } = partition
       // With an empty cleanup policy, only DeleteRecords removes records.

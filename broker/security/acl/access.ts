@@ -5,6 +5,7 @@
 import type { Audit, Caller } from '../../audit/audit.ts'
 import { owningGroup } from '../../coordinator/share/subscribers.ts'
 import { CLUSTER_NAME, OPERATION, type Operation, type ResourceType } from '../../metadata/acl.ts'
+import { delayTargetOf, viewSourceOf } from '../../metadata/derived-topics.ts'
 import { collisionKey, type MetadataImage } from '../../metadata/image.ts'
 import { CATALOG_TOPIC, isReservedTopic } from '../../metadata/internal-topics.ts'
 import type { AccessDecision, Authorizer } from './authorizer.ts'
@@ -49,6 +50,7 @@ export class Access {
   /** The decision with its reason, and the deciding ACL if there is one. */
   decide(operation: Operation, type: ResourceType, name: string): AccessDecision {
     if (type === 'topic' && isReservedOperation(operation, name)) return RESERVED
+    if (type === 'topic' && this.isRestricted) return this.#decideOnTopic(operation, name)
     // The subscribers of a broadcast group have ids of their own, and the ACLs of that group.
     const resource = type === 'group' ? owningGroup(name) : name
     return this.#services.authorizer.decide(this.#caller, operation, type, resource)
@@ -95,6 +97,15 @@ export class Access {
 
   clusterOperations(): number {
     return this.allowsCluster('describe') ? this.operationsOn('cluster', CLUSTER_NAME) : 0
+  }
+
+  /** An inlet has the ACLs of its topic. A view holds its source's records, so reading it needs Read on both. */
+  #decideOnTopic(operation: Operation, name: string): AccessDecision {
+    const { authorizer } = this.#services
+    const { configs } = this.image
+    const decision = authorizer.decide(this.#caller, operation, 'topic', delayTargetOf(configs, name) ?? name)
+    const source = operation === 'read' && decision.isAllowed ? viewSourceOf(configs, name) : null
+    return source === null ? decision : authorizer.decide(this.#caller, operation, 'topic', source)
   }
 
   #enforce(decision: AccessDecision, operation: Operation, resourceType: ResourceType, resourceName: string): boolean {

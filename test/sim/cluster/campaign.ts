@@ -3,6 +3,7 @@
 //
 //   start ──▶ ( burst of requests ─ fault ─ wait ─ end some faults ─ wait ) … ──▶ end all faults ──▶ drain ──▶ verify
 
+import { startDelay } from './delay.ts'
 import { strict as assert } from 'node:assert'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { WORKLOAD_PROPERTIES } from '../../broker/share/share-workload.ts'
@@ -31,6 +32,7 @@ export const WORKLOADS: Choices<StartWorkload> = {
   offsets: [3, startOffsets],
   transactions: [3, startTransactions],
   share: [3, startShareGroup],
+  delay: [3, startDelay],
 }
 
 export const FAULTS: Choices<faults.Fault> = {

@@ -69,7 +69,7 @@ function startProducer(stage: Stage, topic: string, partition: number): LastingP
   return producer
 }
 
-async function drainProducer({ cluster }: Stage, producer: LastingProducer): Promise<void> {
+export async function drainProducer({ cluster }: Stage, producer: LastingProducer): Promise<void> {
   const { length } = producer.acknowledged
   const hasFailed = () => producer.fault !== null || producer.hasGivenUp
   await cluster.runUntil(() => hasFailed() || producer.acknowledged.length > length)

@@ -1,0 +1,54 @@
+// The log settings of inlets, their topics and views (metadata/derived-topics.ts): what producers may append to them.
+
+import { DELAY_FAULT_TEXTS, readDueTime } from '../../protocol/records/delay-headers.ts'
+import { MAX_DELAY_MS } from '../../protocol/records/queue-headers.ts'
+import type { RecordCheck } from '../../protocol/records/record-validator.ts'
+import type { LogConfig } from '../../storage/log/log-config.ts'
+import {
+  DELAY_ENABLE,
+  DELAY_TARGET_ID,
+  delayTargetOf,
+  enablesDelay,
+  inletName,
+  viewSourceOf,
+} from '../metadata/derived-topics.ts'
+import { type ConfigsImage, RESOURCE } from '../metadata/image.ts'
+import type { TopicConfigValues } from './log-configs.ts'
+
+type ValuesOf = (topic: string) => TopicConfigValues
+
+/** Returns `config` itself for an ordinary topic. */
+export function derivedLogConfig(
+  config: LogConfig,
+  topic: string,
+  configs: ConfigsImage,
+  valuesOf: ValuesOf,
+): LogConfig {
+  const source = viewSourceOf(configs, topic)
+  if (source !== null) return { ...config, checkRecord: () => `${topic} is a view; produce to ${source}` }
+  if (enablesDelay(configs.of(RESOURCE.topic, topic).get(DELAY_ENABLE)))
+    return { ...config, checkRecord: refuseDelay(topic) }
+  const target = delayTargetOf(configs, topic)
+  if (target === null) return config
+  const values = valuesOf(target)
+  const needsKeys = values['cleanup.policy'].includes('compact')
+  const checkRecord: RecordCheck = (headers, isKeyNull, now) => {
+    if (!values[DELAY_ENABLE]) return `${DELAY_ENABLE} is false on ${target}`
+    if (isKeyNull && needsKeys) return `a record without a key for the compacted topic ${target}`
+    const due = readDueTime(headers, now, MAX_DELAY_MS)
+    return typeof due === 'number' ? null : DELAY_FAULT_TEXTS[due]
+  }
+  return {
+    ...config,
+    checkRecord,
+    // Records are released one by one, and may be stored uncompressed.
+    maxDecompressedMessageBytes: config.maxMessageBytes,
+    quota: { name: 'milena.delay.max.bytes', size: values['milena.delay.max.bytes'] },
+    encryptedWithTopicId: configs.of(RESOURCE.topic, topic).get(DELAY_TARGET_ID) ?? null,
+  }
+}
+
+function refuseDelay(topic: string): RecordCheck {
+  const text = `a record with a delay header must be produced to ${inletName(topic)}`
+  return (headers, _isKeyNull, now) => (readDueTime(headers, now) === 'absent' ? null : text)
+}

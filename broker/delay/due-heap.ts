@@ -1,0 +1,69 @@
+// The newest entries of an inlet's index: a binary min-heap in one typed array, so that an entry is not an object.
+
+export interface DueEntry {
+  readonly due: number
+  readonly offset: number
+  readonly size: number
+}
+
+const FIELDS = 3
+const INITIAL_ENTRIES = 16
+
+export function isBefore(a: Pick<DueEntry, 'due' | 'offset'>, b: Pick<DueEntry, 'due' | 'offset'>): boolean {
+  return a.due < b.due || (a.due === b.due && a.offset < b.offset)
+}
+
+export class DueHeap {
+  count = 0
+  #values = new Float64Array(INITIAL_ENTRIES * FIELDS)
+
+  get first(): DueEntry | null {
+    const values = this.#values
+    return this.count === 0 ? null : { due: values[0]!, offset: values[1]!, size: values[2]! }
+  }
+
+  /** Infinity if the heap is empty. */
+  get lowestOffset(): number {
+    let lowest = Infinity
+    for (let index = 0; index < this.count; index++) lowest = Math.min(lowest, this.#values[index * FIELDS + 1]!)
+    return lowest
+  }
+
+  push(due: number, offset: number, size: number): void {
+    if (this.count * FIELDS === this.#values.length) {
+      const larger = new Float64Array(2 * this.#values.length)
+      larger.set(this.#values)
+      this.#values = larger
+    }
+    let index = this.count++
+    for (; index > 0 && !this.#precedes((index - 1) >> 1, due, offset); index = (index - 1) >> 1) {
+      this.#move((index - 1) >> 1, index)
+    }
+    this.#values[index * FIELDS] = due
+    this.#values[index * FIELDS + 1] = offset
+    this.#values[index * FIELDS + 2] = size
+  }
+
+  removeFirst(): void {
+    const values = this.#values
+    const last = --this.count
+    let index = 0
+    for (let child = 1; child < last; child = 2 * index + 1) {
+      if (child + 1 < last && this.#precedes(child + 1, values[child * FIELDS]!, values[child * FIELDS + 1]!)) child++
+      if (!this.#precedes(child, values[last * FIELDS]!, values[last * FIELDS + 1]!)) break
+      this.#move(child, index)
+      index = child
+    }
+    this.#move(last, index)
+  }
+
+  #precedes(index: number, due: number, offset: number): boolean {
+    const own = this.#values[index * FIELDS]!
+    return own < due || (own === due && this.#values[index * FIELDS + 1]! < offset)
+  }
+
+  #move(from: number, to: number): void {
+    for (let field = 0; field < FIELDS; field++)
+      this.#values[to * FIELDS + field] = this.#values[from * FIELDS + field]!
+  }
+}
