@@ -11,6 +11,7 @@
 //   lat/RATE/SIZE/ACKS/PARTITIONS                  open loop; sync-lat/RATE/SIZE/PARTITIONS with flush.messages=1
 //   lat-beside/RATE/SIZE/MB                        acks=all, while MB a second go to other partitions with acks=1
 //   conns/COUNT, parts/COUNT, many-groups/COUNT, mixed/MINUTES, startup/HOW   on a broker of their own
+//   delay-lateness/COUNT/RATE, delay-memory/COUNT   delayed records, on a Milena of their own
 //   tls/SIZE                                       raw-produce and raw-consume over TLS, on a broker of its own
 //   stalls/…                                       as raw-produce, and how long the event loop kept events waiting
 //   stalls-retention/COUNT                         the same while so many partitions expire
@@ -30,6 +31,7 @@ import * as clients from './load/clients.ts'
 import { coldReads } from './load/cold.ts'
 import { connections } from './load/connections.ts'
 import { consume } from './load/consume.ts'
+import { delayLateness, delayMemory } from './load/delay.ts'
 import { groups } from './load/groups.ts'
 import { latency } from './load/latency.ts'
 import { manyGroups } from './load/many-groups.ts'
@@ -120,6 +122,10 @@ const families: Readonly<Record<string, Family>> = {
       overTls(subject, scale, { ...shape(scale, size, 'p12'), tls }),
     ),
   parts: ({ kind }, _scale, [count]) => partitions(kind, Number(count)),
+  'delay-lateness': (_subject, scale, [count, rate]) =>
+    withBroker('milena', {}, (broker) => delayLateness(broker, Number(count), Number(rate), 20 * scale)),
+  'delay-memory': (_subject, scale, [count]) =>
+    withBroker('milena', {}, (broker) => delayMemory(broker, Number(count), 15_000 * scale)),
   'many-groups': ({ kind }, _scale, [count]) => manyGroups(kind, Number(count)),
   stalls: (_subject, scale, [size, acks, partitions, codec, batch = '']) => {
     const preload = new Preload('stalls.ts')

@@ -33,6 +33,8 @@ const cases = [
   'startup/cold',
   'startup/again',
   'parts/1000',
+  'delay-lateness/1000000/1000',
+  'delay-memory/10000000',
 ]
 const scale = 0.3
 

@@ -2,11 +2,11 @@
 // Idempotent, it sends again what was not acknowledged, under the same sequence numbers; else it goes on, and does not
 // know what became of it.
 
-import type { Header } from '../../protocol/records/log-record.ts'
 import { strict as assert } from 'node:assert'
 import type { SeededRandom } from '../../host/simulated/random.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
+import type { Header } from '../../protocol/records/log-record.ts'
 import { type ClientSetting, LastingClient } from './lasting-client.ts'
 import type { Requester } from './routing-client.ts'
 

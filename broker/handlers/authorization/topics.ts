@@ -22,7 +22,9 @@ const NO_SUCH_ID = apiError(ErrorCode.UNKNOWN_TOPIC_ID, 'No topic has this id.')
 
 export const createTopics: Guard<'CreateTopics'> = async (access, request, next, context) => {
   const [topics, denied] = split(request.topics, (topic) =>
-    isAsBrokersCreateIt(topic) && isBroker(access, context) ? true : access.checkTopicCreation(topic.name) && checkDerivedTopics(access, topic.name, topic.configs),
+    isAsBrokersCreateIt(topic) && isBroker(access, context)
+      ? true
+      : access.checkTopicCreation(topic.name) && checkDerivedTopics(access, topic.name, topic.configs),
   )
   const response = await next({ ...request, topics })
   const visible = (topic: Created): Created =>

@@ -11,6 +11,7 @@ import { streamsGroupHeartbeat as heartbeat } from '../../coordinator/group/stre
 import { streamsConfig } from '../../coordinator/group/streams/streams-config.ts'
 import { isInternalTopic } from '../../metadata/internal-topics.ts'
 import { Access } from '../../security/acl/access.ts'
+import { checkDerivedTopics } from '../authorization/derived-topics.ts'
 import { handler } from '../handler.ts'
 import { isGroupProtocolEnabled } from './protocol-enabled.ts'
 import { createInternalTopics } from './streams-internal-topics.ts'
@@ -29,7 +30,17 @@ export const streamsGroupHeartbeat = handler('StreamsGroupHeartbeat', async (ser
   const { response, missingTopics } = await heartbeat(groups, context, request)
   if (missingTopics.length === 0 || response.status === null) return response
   const access = new Access(services, context, 'StreamsGroupHeartbeat')
-  const denied = missingTopics.map(({ name }) => name).filter((name) => !access.checkTopicCreation(name))
+  const denied = missingTopics
+    .filter(
+      ({ name, topicConfigs }) =>
+        !access.checkTopicCreation(name) ||
+        !checkDerivedTopics(
+          access,
+          name,
+          topicConfigs.map(({ key, value }) => ({ name: key, value })),
+        ),
+    )
+    .map(({ name }) => name)
   const retryMs = 2 * streamsConfig(groups.config, request.groupId).heartbeatIntervalMs
   const reason =
     denied.length > 0

@@ -1,9 +1,9 @@
 // Delayed records, views and the broker's own producer, on simulated nodes.
 
-import { checkDerivedTopics } from '../../../broker/handlers/authorization/derived-topics.ts'
 import t from 'tap'
 import { loadMovers } from '../../../broker/delay/delay.ts'
 import { RUN_ENTRIES } from '../../../broker/delay/due-index.ts'
+import { checkDerivedTopics } from '../../../broker/handlers/authorization/derived-topics.ts'
 import { delayFamilies } from '../../../broker/metrics/delay-families.ts'
 import { Access } from '../../../broker/security/acl/access.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -118,7 +118,10 @@ await t.test('an inlet follows its topic, and clients can neither change nor for
   t.equal(await setConfig(client, INLET, 'retention.ms', '1'), ErrorCode.INVALID_CONFIG)
   t.equal(await deletion(INLET), ErrorCode.INVALID_REQUEST)
   const trim = { topics: [{ name: INLET, partitions: [{ partitionIndex: 0, offset: -1n }] }], timeoutMs: 1000 }
-  t.equal((await client.request('DeleteRecords', 2, trim)).topics[0]!.partitions[0]!.errorCode, ErrorCode.POLICY_VIOLATION)
+  t.equal(
+    (await client.request('DeleteRecords', 2, trim)).topics[0]!.partitions[0]!.errorCode,
+    ErrorCode.POLICY_VIOLATION,
+  )
   t.equal(await deletion('__milena_moves'), ErrorCode.TOPIC_AUTHORIZATION_FAILED)
   await client.createTopic('mine.delayed')
   t.match(await creationError(client, 'mine', DELAYED), /exists and is not its inlet/)
@@ -179,7 +182,11 @@ await t.test('runs on disk are reused after a restart, and a damaged one is buil
     )
   }
   await run(70_000)
-  const runs = () => nodes.node(1).host.disk.list(`/data/${INLET}-0`).filter(({ name }) => name.endsWith('.run'))
+  const runs = () =>
+    nodes
+      .node(1)
+      .host.disk.list(`/data/${INLET}-0`)
+      .filter(({ name }) => name.endsWith('.run'))
   t.equal(runs().length, 2)
   await nodes.stop(1)
   nodes.writeFile(1, `/data/${INLET}-0/due-${RUN_ENTRIES}.run`, 'damaged')
@@ -233,7 +240,13 @@ await t.test('an inlet has the ACLs of its topic, and a view is read only by rea
     }),
   )
   await client.request('CreateAcls', 3, { creations })
-  const callerOf = (user: string) => ({ principal: `User:${user}`, clientHost: '127.0.0.1', clientPort: 1, listener: 'PLAINTEXT', clientId: 'test' })
+  const callerOf = (user: string) => ({
+    principal: `User:${user}`,
+    clientHost: '127.0.0.1',
+    clientPort: 1,
+    listener: 'PLAINTEXT',
+    clientId: 'test',
+  })
   const accessOf = (user: string) => new Access(nodes.services(1), callerOf(user), 'test')
   const rights = (access: Access) => [
     access.allows('write', 'topic', INLET),
@@ -257,7 +270,11 @@ await t.test("the broker's producer shares batches, isolates a bad send, and sur
   const mixed = await nodes.simulation.complete(sendAll('jobs', [record('a'), after('bad', 1), record('b')]))
   t.strictSame(
     mixed.map(({ errorCode, baseOffset }) => [errorCode, baseOffset]),
-    [[0, 0], [ErrorCode.INVALID_RECORD, -1], [0, 1]],
+    [
+      [0, 0],
+      [ErrorCode.INVALID_RECORD, -1],
+      [0, 1],
+    ],
   )
   const sending = sendAll('jobs', [record('c'), record('d')])
   // The leader dies when this follower has the batch, and before it can respond.
@@ -265,6 +282,9 @@ await t.test("the broker's producer shares batches, isolates a bad send, and sur
   t.equal(replicas.partition('jobs', 0)!.log.logEndOffset, 4, 'both sends are in one batch')
   nodes.node(2).crash()
   const results = await nodes.simulation.complete(sending)
-  t.strictSame(results.map(({ baseOffset }) => baseOffset), [2, 3])
+  t.strictSame(
+    results.map(({ baseOffset }) => baseOffset),
+    [2, 3],
+  )
   t.strictSame(await valuesOf(client, 'jobs'), ['a', 'b', 'c', 'd'])
 })

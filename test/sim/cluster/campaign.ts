@@ -3,12 +3,12 @@
 //
 //   start ──▶ ( burst of requests ─ fault ─ wait ─ end some faults ─ wait ) … ──▶ end all faults ──▶ drain ──▶ verify
 
-import { startDelay } from './delay.ts'
 import { strict as assert } from 'node:assert'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { WORKLOAD_PROPERTIES } from '../../broker/share/share-workload.ts'
 import { FaultyCluster, withCluster } from '../faulty-cluster.ts'
 import { rotatingPlacement } from '../placement.ts'
+import { startDelay } from './delay.ts'
 import { etcdFull, etcdOutage, etcdTimeouts, leaseLoss } from './etcd-faults.ts'
 import * as faults from './faults.ts'
 import { startOffsets } from './offsets.ts'
