@@ -23,11 +23,22 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)))
 const dist = join(root, 'dist')
 const chunks = join(dist, 'chunks')
 
+/** TypeBox is about 700 ES modules: slow to load one by one, and out of reach for the CommonJS build under Jest. */
+const bundleTypeBox = {
+  name: 'bundle-typebox',
+  setup: (build) =>
+    build.onResolve({ filter: /^typebox($|\/)/ }, ({ path }) => ({
+      path: fileURLToPath(import.meta.resolve(path)),
+      sideEffects: false,
+    })),
+}
+
 const options = {
   absWorkingDir: root,
   outdir: dist,
   bundle: true,
   packages: 'external',
+  plugins: [bundleTypeBox],
   platform: 'node',
   target: 'node22.18',
   legalComments: 'none',
@@ -75,6 +86,7 @@ if (process.argv.includes('--package')) {
     define: { 'import.meta.url': '__filename' },
     write: true,
   }).catch(() => process.exit(1))
+  writeFileSync(join(dist, 'typebox.license'), readFileSync(new URL('../license', import.meta.resolve('typebox'))))
   writeFileSync(join(dist, 'broker', 'index.d.cts'), commonJsTypes())
 }
 

@@ -15,6 +15,12 @@ import { resolvePlaceholders } from './providers.ts'
 const WITHOUT_CONFIG_FILE = { 'group.initial.rebalance.delay.ms': '0' }
 const ADVERTISED = 'advertised.listeners'
 
+/** For a start without any configuration, which must not fail because of a port that nobody asked for. */
+const DEFAULT_SERVICE: Properties = {
+  'milena.service.listeners': 'http://127.0.0.1:9292',
+  'milena.service.listeners.optional': 'true',
+}
+
 export interface Configuration {
   readonly properties: Properties
   /** About the file and the environment. Broker.start logs the warnings about the properties themselves. */
@@ -24,7 +30,7 @@ export interface Configuration {
 }
 
 /** Writes nothing. Throws UsageError. */
-export function loadConfiguration(command: ServeCommand, environment: Environment): Configuration {
+export function loadConfiguration(command: ServeCommand, environment: Environment, isSingleNode = true): Configuration {
   const { configFile, outdated } = command
   const isReplaced = (name: string): boolean => outdated.includes(name) || Object.hasOwn(command.properties, name)
   const file = configFile === null ? { properties: {}, warnings: [] } : readConfigFile(configFile, isReplaced)
@@ -37,8 +43,13 @@ export function loadConfiguration(command: ServeCommand, environment: Environmen
   const resolved = resolvePlaceholders(merged, environment)
   const { errors } = checkProperties(resolved.properties, existsSync)
   if (errors.length > 0) throw new UsageError(errors.map((error) => withVariable(error, used)).join('\nmilena: '))
+  const isUnconfigured = isSingleNode && configFile === null && Object.keys(merged).length === 0
   return {
-    properties: { ...(configFile === null ? WITHOUT_CONFIG_FILE : {}), ...resolved.properties },
+    properties: {
+      ...(configFile === null && WITHOUT_CONFIG_FILE),
+      ...(isUnconfigured && DEFAULT_SERVICE),
+      ...resolved.properties,
+    },
     warnings: [...file.warnings, ...warnings, ...resolved.warnings],
     variables: variables.map((one) => ({ variable: one.variable, property: one.property, isUsed: used.includes(one) })),
   }

@@ -2,7 +2,7 @@
 
 import { relative } from 'node:path'
 import { Broker, hostAndPort } from '../broker/broker.ts'
-import { type Properties, printable } from '../broker/config/properties.ts'
+import { printable } from '../broker/config/properties.ts'
 import { ConfigError } from '../broker/options.ts'
 import { DiskError, type DiskErrorReason } from '../host/disk.ts'
 import { NetworkError } from '../host/network.ts'
@@ -16,18 +16,10 @@ import { version } from './version.ts'
 /** How long a stop signal waits for the start to finish, so that the stop can be clean. */
 const START_GRACE_MS = 3_000
 
-/** For a start without any configuration, which must not fail because of a port that nobody asked for. */
-const DEFAULT_SERVICE: Properties = {
-  'milena.service.listeners': 'http://127.0.0.1:9292',
-  'milena.service.listeners.optional': 'true',
-}
-
 /** Resolves to the exit code once the broker has stopped. `whenUp` is called when it accepts requests. */
 export async function serve(command: ServeCommand, whenUp: () => void): Promise<number> {
   ignoreOutputErrors()
-  const { properties: given, warnings, variables } = loadConfiguration(command, process.env)
-  const isUnconfigured = command.configFile === null && Object.keys(command.properties).length + variables.length === 0
-  const properties = isUnconfigured ? { ...given, ...DEFAULT_SERVICE } : given
+  const { properties, warnings, variables } = loadConfiguration(command, process.env)
   const host = realHost({ logFormat: properties['milena.log.format']?.trim() === 'json' ? 'json' : 'text' })
   for (const { variable, property, isUsed } of variables) {
     host.logger.info(`environment variable ${isUsed ? 'used' : 'overridden'}`, { variable, property })

@@ -38,6 +38,16 @@ t.test('an address is a host and a port, or a port', async (t) => {
   }
 })
 
+t.test('--service takes an address or a URL', async (t) => {
+  for (const [value, url] of [
+    ['9292', 'http://127.0.0.1:9292'],
+    ['https://[::1]:0', 'https://[::1]:0'],
+  ]) {
+    t.match(serve('--service', value!), { properties: { 'milena.service.listeners': url } })
+  }
+  t.throws(() => serve('--service', 'ftp://x:1'), { name: 'UsageError' })
+})
+
 t.test('help and version', async (t) => {
   t.same(parseArguments([]), { name: 'help' })
   t.same(parseArguments(['--help']), { name: 'help' })

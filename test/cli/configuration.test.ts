@@ -184,3 +184,14 @@ t.test('config providers resolve placeholders, and what they cannot resolve is r
   t.throws(() => load(jaas), refusal(/jaas.config has an unresolved placeholder/))
   t.equal(load('sasl.kerberos.service.name=${vault:a:b}').warnings.length, 1, 'a property without effect stops nothing')
 })
+
+t.test('only a start without any configuration opens the REST API by itself', async (t) => {
+  const serviceOf = (words: string[], environment = {}) => {
+    const command = parseArguments(['serve', ...words])
+    return command.name === 'serve' && loadConfiguration(command, environment).properties['milena.service.listeners']
+  }
+  t.strictSame(
+    [serviceOf([]), serviceOf(['--data', 'x']), serviceOf([], { KAFKA_NUM_PARTITIONS: '2' })],
+    ['http://127.0.0.1:9292', undefined, undefined],
+  )
+})

@@ -32,6 +32,7 @@ export const serviceConfigs = {
     doc: 'Limit for the connections of each REST listener.',
   }),
   'milena.service.admin.password': password(null, {
+    check: (text) => (text.length >= 8 && text.length <= 256 ? null : 'Must be 8 to 256 characters'),
     doc: 'Password with which the REST user admin is created or reset; if not set it is random, and written to a file.',
   }),
   'milena.service.admin.reset': string(null, {
