@@ -30,18 +30,23 @@ const STALE_ROUTE: ReadonlySet<unknown> = new Set([
 
 type Destination =
   | { readonly kind: 'any' }
-  | { readonly kind: 'leader'; readonly topic: string; readonly partition: number }
+  | { readonly kind: 'leader'; readonly topic: string; readonly partition: number; readonly isRead: boolean }
   | { readonly kind: 'coordinator'; readonly keyType: number; readonly key: string }
 
 const ANY: Destination = { kind: 'any' }
-const leader = (topic = '', partition = 0): Destination => ({ kind: 'leader', topic, partition })
+const leader = (topic = '', partition = 0, isRead = false): Destination => ({
+  kind: 'leader',
+  topic,
+  partition,
+  isRead,
+})
 const coordinator = (keyType: number, key?: string | null): Destination => {
   return typeof key === 'string' ? { kind: 'coordinator', keyType, key } : ANY
 }
 
 const DESTINATIONS: { readonly [Name in ApiName]?: (request: RequestInputOf<Name>) => Destination } = {
   Produce: ({ topicData }) => leader(topicData?.[0]?.name, topicData?.[0]?.partitionData?.[0]?.index),
-  Fetch: ({ topics }) => leader(topics?.[0]?.topic, topics?.[0]?.partitions?.[0]?.partition),
+  Fetch: ({ topics }) => leader(topics?.[0]?.topic, topics?.[0]?.partitions?.[0]?.partition, true),
   DeleteRecords: ({ topics }) => leader(topics?.[0]?.name, topics?.[0]?.partitions?.[0]?.partitionIndex),
   ShareFetch: ({ topics }) => leader(topics?.[0]?.topicId),
   ShareAcknowledge: ({ topics }) => leader(topics?.[0]?.topicId),
@@ -55,6 +60,9 @@ const DESTINATIONS: { readonly [Name in ApiName]?: (request: RequestInputOf<Name
   ShareGroupHeartbeat: ({ groupId }) => coordinator(GROUP, groupId),
   DescribeShareGroupOffsets: ({ groups }) => coordinator(GROUP, groups?.[0]?.groupId),
 }
+
+/** By partition, for all clients of a process: they outlive a RoutingClient. */
+const seenLeaderEpochs = new WeakMap<Host, Map<string, number>>()
 
 class RoutingClient implements Requester {
   readonly #host: Host
@@ -121,8 +129,23 @@ class RoutingClient implements Requester {
     const metadata = await bootstrap.send('Metadata', 12, { topics: null, allowAutoTopicCreation: false })
     const topic = metadata?.topics.find(({ name, topicId }) => [name, topicId].includes(destination.topic))
     const partition = topic?.partitions.find(({ partitionIndex }) => partitionIndex === destination.partition)
+    if (partition !== undefined && this.#isOutdated(destination, partition.leaderEpoch)) return null
     const broker = metadata?.brokers.find(({ nodeId }) => nodeId === partition?.leaderId)
     return broker === undefined ? null : this.#connect(broker)
+  }
+
+  /**
+   * A consumer ignores metadata of an earlier leader epoch than it has seen (KIP-320): the log of a replaced leader may
+   * end below its position. Writers keep using such metadata, which sends more requests to replaced leaders.
+   */
+  #isOutdated(destination: Destination & { kind: 'leader' }, leaderEpoch: number): boolean {
+    if (!destination.isRead) return false
+    const epochs = seenLeaderEpochs.get(this.#host) ?? new Map<string, number>()
+    seenLeaderEpochs.set(this.#host, epochs)
+    const key = `${destination.topic}-${destination.partition}`
+    if (leaderEpoch < (epochs.get(key) ?? 0)) return true
+    epochs.set(key, leaderEpoch)
+    return false
   }
 
   async #connect({ host, port }: Address): Promise<WireClient | null> {
