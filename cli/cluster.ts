@@ -24,7 +24,7 @@ const printError = (line: string) => process.stderr.write(`${line}\n`)
 export async function cluster(command: ClusterCommand): Promise<number> {
   // The reader of the output, such as tee, may exit on the same Ctrl-C.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
-  const { properties } = loadConfiguration(command.serve, process.env, false)
+  const { properties } = loadConfiguration(command.serve, process.env)
   const reserved = reservedProperties(properties)
   if (reserved.length > 0) {
     throw new UsageError(`milena cluster sets ${reserved.join(', ')} for each node: leave it out, or use milena serve`)

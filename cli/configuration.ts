@@ -30,7 +30,7 @@ export interface Configuration {
 }
 
 /** Writes nothing. Throws UsageError. */
-export function loadConfiguration(command: ServeCommand, environment: Environment, isSingleNode = true): Configuration {
+export function loadConfiguration(command: ServeCommand, environment: Environment): Configuration {
   const { configFile, outdated } = command
   const isReplaced = (name: string): boolean => outdated.includes(name) || Object.hasOwn(command.properties, name)
   const file = configFile === null ? { properties: {}, warnings: [] } : readConfigFile(configFile, isReplaced)
@@ -43,16 +43,17 @@ export function loadConfiguration(command: ServeCommand, environment: Environmen
   const resolved = resolvePlaceholders(merged, environment)
   const { errors } = checkProperties(resolved.properties, existsSync)
   if (errors.length > 0) throw new UsageError(errors.map((error) => withVariable(error, used)).join('\nmilena: '))
-  const isUnconfigured = isSingleNode && configFile === null && Object.keys(merged).length === 0
   return {
-    properties: {
-      ...(configFile === null && WITHOUT_CONFIG_FILE),
-      ...(isUnconfigured && DEFAULT_SERVICE),
-      ...resolved.properties,
-    },
+    properties: { ...(configFile === null ? WITHOUT_CONFIG_FILE : {}), ...resolved.properties },
     warnings: [...file.warnings, ...warnings, ...resolved.warnings],
     variables: variables.map((one) => ({ variable: one.variable, property: one.property, isUsed: used.includes(one) })),
   }
+}
+
+/** The properties of a single broker: with the REST API, if nothing at all is configured. */
+export function withDefaultService(command: ServeCommand, { properties, variables }: Configuration): Properties {
+  const isUnconfigured = command.configFile === null && Object.keys(command.properties).length + variables.length === 0
+  return isUnconfigured ? { ...properties, ...DEFAULT_SERVICE } : properties
 }
 
 /**

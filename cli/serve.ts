@@ -9,7 +9,7 @@ import { NetworkError } from '../host/network.ts'
 import { realHost } from '../host/real/host.ts'
 import { StorageFault } from '../storage/storage-fault.ts'
 import { type ServeCommand, UsageError } from './arguments.ts'
-import { loadConfiguration } from './configuration.ts'
+import { loadConfiguration, withDefaultService } from './configuration.ts'
 import { onStopSignals } from './signals.ts'
 import { version } from './version.ts'
 
@@ -19,7 +19,9 @@ const START_GRACE_MS = 3_000
 /** Resolves to the exit code once the broker has stopped. `whenUp` is called when it accepts requests. */
 export async function serve(command: ServeCommand, whenUp: () => void): Promise<number> {
   ignoreOutputErrors()
-  const { properties, warnings, variables } = loadConfiguration(command, process.env)
+  const configuration = loadConfiguration(command, process.env)
+  const { warnings, variables } = configuration
+  const properties = withDefaultService(command, configuration)
   const host = realHost({ logFormat: properties['milena.log.format']?.trim() === 'json' ? 'json' : 'text' })
   for (const { variable, property, isUsed } of variables) {
     host.logger.info(`environment variable ${isUsed ? 'used' : 'overridden'}`, { variable, property })

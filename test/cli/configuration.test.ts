@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t from 'tap'
 import { parseArguments } from '../../cli/arguments.ts'
-import { loadConfiguration } from '../../cli/configuration.ts'
+import { loadConfiguration, withDefaultService } from '../../cli/configuration.ts'
 import type { Environment } from '../../cli/environment.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'milena-configuration-'))
@@ -188,7 +188,8 @@ t.test('config providers resolve placeholders, and what they cannot resolve is r
 t.test('only a start without any configuration opens the REST API by itself', async (t) => {
   const serviceOf = (words: string[], environment = {}) => {
     const command = parseArguments(['serve', ...words])
-    return command.name === 'serve' && loadConfiguration(command, environment).properties['milena.service.listeners']
+    if (command.name !== 'serve') throw new Error(`parsed as ${command.name}`)
+    return withDefaultService(command, loadConfiguration(command, environment))['milena.service.listeners']
   }
   t.strictSame(
     [serviceOf([]), serviceOf(['--data', 'x']), serviceOf([], { KAFKA_NUM_PARTITIONS: '2' })],
