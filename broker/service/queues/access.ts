@@ -12,7 +12,8 @@ import { ACTIONS, type Action, effectOf, isVisibleTo, type Resource } from './po
 import type { QueueStore } from './store.ts'
 
 const SYNC_TIMEOUT_MS = 3000
-const READY_TIMEOUT_MS = 3000
+/** The first use of a share group in a cluster also creates the coordinators' topics. */
+const READY_TIMEOUT_MS = 15_000
 
 export interface QueueGroup {
   readonly queue: Queue

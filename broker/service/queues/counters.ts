@@ -9,7 +9,7 @@ import { type Group, type Queue, topicOf } from './definition.ts'
 import { kafkaFailure } from './errors.ts'
 import { END, type Extent, extentOf, offsetsAt } from './offsets.ts'
 
-const TIME_LIMIT_MS = 3000
+const TIME_LIMIT_MS = 5000
 
 export interface QueueCounters {
   readonly produced: number

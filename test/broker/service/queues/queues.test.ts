@@ -2,6 +2,7 @@ import t from 'tap'
 import { BROKER } from '../../../../broker/local-client/local-client.ts'
 import { BROKER_PRINCIPAL } from '../../../../broker/metadata/acl.ts'
 import { RESOURCE } from '../../../../broker/metadata/image.ts'
+import { CATALOG_TOPIC } from '../../../../broker/metadata/internal-topics.ts'
 import { Access } from '../../../../broker/security/acl/access.ts'
 import { QUEUES } from '../../../../broker/service/queues/definition.ts'
 import { ACCEPT } from '../../../../broker/share/record-state.ts'
@@ -159,6 +160,21 @@ await t.test('one node', async (t) => {
     await cluster.ok(...tagging('delete', { key: 'l' }))
     t.strictSame(await cluster.ok('GET', `/queue/${id}/tags`), { tags: [{ key: 'k', value: 'v' }] })
     t.strictSame(await cluster.ok('GET', '/queue/tags'), { tags: [{ key: 'k', values: ['v'] }] })
+  })
+
+  await t.test('a delayed message is counted, and enters the queue when it is due', async (t) => {
+    const { queue, group } = await cluster.createQueue(FIFO)
+    await cluster.ok('POST', `${queue}/messages`, {
+      messages: [{ body: 'later', delayTime: 20_000.9 }, { body: 'now' }],
+    })
+    await cluster.ack(group, await cluster.receive(group))
+    t.strictSame(await cluster.receive(group, 'time_wait=19'), [])
+    const { produced_messages: produced, delayed_messages: delayed } = await cluster.ok('GET', queue)
+    t.strictSame([produced, delayed], [1, 1])
+    t.strictSame(
+      (await cluster.receive(group)).map(({ message }) => message),
+      [{ body: 'later', attributes: {}, tags: [] }],
+    )
   })
 
   await t.test('labels are fixed by the first use, and every subscriber of a broadcast gets all', async (t) => {
@@ -412,30 +428,43 @@ await t.test('three nodes with an authorizer', async (t) => {
     await cluster.ok('DELETE', queue)
   })
 
-  await t.test("messages, acknowledgements and handles survive the loss of the queue's leader", async (t) => {
-    let created = await cluster.createQueue({ queue_mode: 'FIFO' })
-    const leaderOf = () => nodes.services(1).router.leaderOf(created.topic, 0)
-    // Node 1 is the controller, which has to stay.
-    for (let tries = 0; leaderOf() === 1 && tries < 30; tries++) {
-      await cluster.ok('DELETE', created.queue)
-      created = await cluster.createQueue({ queue_mode: 'FIFO' })
-    }
-    const { queue, group, topic } = created
-    const lost = leaderOf()
-    const node = lost === 2 ? 3 : 2
-    t.equal(nodes.services(1).metadata.image.topics.partition(topic, 0)!.replicas.length, 3)
-    await cluster.send(queue, [0, 1, 2], { node })
-    await cluster.ack(group, await cluster.receive(group, 'max_msgs=1', { node: lost }))
-    const held = await cluster.receive(group, 'max_msgs=1&ack_wait=300', { node })
-    nodes.node(lost).crash()
-    await cluster.send(queue, [3], { node })
-    t.strictSame((await cluster.ack(group, held)).body, { success: 1, fail: 0 })
-    t.strictSame(bodies(await cluster.receive(group, '', { node })), [2, 3])
-    t.strictSame(await cluster.counters(queue, { node }), [[4, 2, 2, 0, 0]])
-    const later = await cluster.createQueue(REDRIVE, undefined, { node })
-    await cluster.send(later.queue, ['with one node down'])
-    t.strictSame(bodies(await cluster.receive(later.group)), ['with one node down'])
-  })
+  await t.test(
+    "messages, handles and a creation survive the loss of the queue's and the catalog's leader",
+    async (t) => {
+      let created = await cluster.createQueue({ queue_mode: 'FIFO' })
+      const leaderOf = () => nodes.services(1).router.leaderOf(created.topic, 0)
+      // Node 1 is the controller, which has to stay.
+      for (let tries = 0; leaderOf() === 1 && tries < 30; tries++) {
+        await cluster.ok('DELETE', created.queue)
+        created = await cluster.createQueue({ queue_mode: 'FIFO' })
+      }
+      const { queue, group, topic } = created
+      const lost = leaderOf()
+      const node = lost === 2 ? 3 : 2
+      t.equal(nodes.services(1).metadata.image.topics.partition(topic, 0)!.replicas.length, 3)
+      await cluster.send(queue, [0, 1, 2], { node })
+      await cluster.ack(group, await cluster.receive(group, 'max_msgs=1', { node: lost }))
+      const held = await cluster.receive(group, 'max_msgs=1&ack_wait=300', { node })
+      const client = await nodes.connect(1)
+      const topics = [{ name: CATALOG_TOPIC, partitions: [{ partitionIndex: 0, replicas: [lost, node, 1] }] }]
+      await client.request('AlterPartitionReassignments', 0, { timeoutMs: 10_000, topics })
+      const topicPartitions = [{ topic: CATALOG_TOPIC, partitions: [0] }]
+      await client.request('ElectLeaders', 2, { electionType: 0, topicPartitions, timeoutMs: 10_000 })
+      const { catalog } = nodes.services(lost)
+      await nodes.simulation.runUntil(() => catalog.isLeader)
+      const creating = cluster.begin('POST', '/queues', { name: 'interrupted' }, { node })
+      await nodes.simulation.runUntil(() => catalog.list(QUEUES).some(({ value }) => value.name === 'interrupted'))
+      nodes.node(lost).crash()
+      await cluster.send(queue, [3], { node })
+      t.strictSame((await cluster.ack(group, held)).body, { success: 1, fail: 0 })
+      t.strictSame(bodies(await cluster.receive(group, '', { node })), [2, 3])
+      t.strictSame(await cluster.counters(queue, { node }), [[4, 2, 2, 0, 0]])
+      t.equal((await cluster.complete(creating)).status, 201)
+      const later = await cluster.createQueue(REDRIVE, undefined, { node })
+      await cluster.send(later.queue, ['with one node down'])
+      t.strictSame(bodies(await cluster.receive(later.group)), ['with one node down'])
+    },
+  )
 })
 
 await t.test('a node without a service listener reconciles the queues when it leads the catalog', async (t) => {
