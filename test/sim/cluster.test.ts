@@ -15,6 +15,7 @@ const EVIDENCE = {
   transactions: 'transactions',
   share: 'accepted',
   delay: 'released',
+  queue: 'confirmed',
 }
 
 for (const [index, [name, count]] of Object.entries(EVIDENCE).entries()) {

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { cacheDir } from '../cache.ts'
 import { Child, type RunOptions, run } from '../harness.ts'
 
-export const JAR_SETS = ['tools', 'broker', 'streams', 'connect'] as const
+export const JAR_SETS = ['tools', 'broker', 'streams', 'connect', 'openstack4j'] as const
 
 /** A folder per content of the pom, complete once it has its final name. */
 export async function jars(set: (typeof JAR_SETS)[number]): Promise<string> {

@@ -12,16 +12,15 @@ export async function suite(target: Target, report: Report): Promise<void> {
   await runNative(target, report, [await python(), '-u', program], ['range', 'cooperative-sticky', 'consumer'])
 }
 
-/** The interpreter of a virtual environment per content of requirements.txt, complete once it has its final name. */
-export async function python(): Promise<string> {
-  const requirements = join(import.meta.dirname, 'requirements.txt')
+/** The interpreter of a virtual environment per content of the requirements, complete once it has its final name. */
+export async function python(requirements = join(import.meta.dirname, 'requirements.txt')): Promise<string> {
   const hash = createHash('sha256').update(readFileSync(requirements)).digest('hex').slice(0, 12)
   const dir = join(cacheDir(), `venv-${hash}`)
   if (!existsSync(dir)) {
     const incomplete = `${dir}.${process.pid}`
     await run('python3', ['-m', 'venv', '--clear', incomplete], { timeoutMs: 300_000 })
-    const install = ['-m', 'pip', 'install', '-q', '--disable-pip-version-check', '--no-input', '-r', requirements]
-    await run(join(incomplete, 'bin', 'python'), install, { timeoutMs: 600_000 })
+    const install = ['-m', 'pip', 'install', '-q', '--disable-pip-version-check', '--no-input', '--no-compile']
+    await run(join(incomplete, 'bin', 'python'), [...install, '-r', requirements], { timeoutMs: 600_000 })
     // Another suite may have installed it meanwhile.
     if (existsSync(dir)) rmSync(incomplete, { recursive: true })
     else renameSync(incomplete, dir)

@@ -13,6 +13,7 @@ import { etcdFull, etcdOutage, etcdTimeouts, leaseLoss } from './etcd-faults.ts'
 import * as faults from './faults.ts'
 import { startOffsets } from './offsets.ts'
 import { BurstPace } from './pace.ts'
+import { startQueue } from './queue.ts'
 import { startRecords, startTrimmedRecords } from './records.ts'
 import { type CommittedLogs, ReplicaAudit } from './replica-audit.ts'
 import { BIT_FLIPPED, rot } from './rot.ts'
@@ -33,6 +34,7 @@ export const WORKLOADS: Choices<StartWorkload> = {
   transactions: [3, startTransactions],
   share: [3, startShareGroup],
   delay: [3, startDelay],
+  queue: [2, startQueue],
 }
 
 export const FAULTS: Choices<faults.Fault> = {
@@ -93,7 +95,9 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
   const random = new SeededRandom(-seed)
   const [home, etcdMembers] = draw(options.homes ?? HOMES, random)
   const faultChoices = options.faults ?? (etcdMembers > 0 ? FAULTS_WITH_ETCD : FAULTS)
-  const cluster = new FaultyCluster({ ...brokerProperties(random), ...options.properties }, seed, { etcdMembers })
+  const [name, start] = draw(options.workloads ?? WORKLOADS, random)
+  const properties = { ...brokerProperties(random), ...start.properties, ...options.properties }
+  const cluster = new FaultyCluster(properties, seed, { etcdMembers })
   return withCluster(cluster, options.onLog, async () => {
     const { simulation } = cluster
     simulation.network.latencyMs = [0.05, random.pick([0.3, 2, 15])]
@@ -101,7 +105,6 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
     const replicationFactor = random.pick([3, 3, 3, 3, 3, 3, 3, 3, 2, 1])
     const placement = rotatingPlacement(cluster.nodeIds, random.below(4), replicationFactor)
     const pace = new BurstPace(simulation)
-    const [name, start] = draw(options.workloads ?? WORKLOADS, random)
     cluster.note(`${home}, workload ${name}, replication factor ${replicationFactor}`)
     const workload = await start({ cluster, placement, pace })
     const partitions = await cluster.partitions()

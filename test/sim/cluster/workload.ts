@@ -27,7 +27,11 @@ export interface Workload {
 }
 
 /** Creates its topics on a healthy cluster, and starts its clients. */
-export type StartWorkload = (stage: Stage) => Promise<Workload>
+export interface StartWorkload {
+  (stage: Stage): Promise<Workload>
+  /** The broker properties that it needs. */
+  readonly properties?: Readonly<Record<string, string>>
+}
 
 export function clientSetting({ cluster, pace }: Stage, name: string): ClientSetting {
   return { name, host: cluster.clientHost, broker: cluster.bootstrap, pace }

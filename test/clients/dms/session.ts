@@ -1,0 +1,99 @@
+// The administrator of a broker's REST service, for tests and benchmarks that set up queues.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+
+export const ADMIN_PASSWORD = 'Test-password-1'
+const START_LIMIT_MS = 180_000
+const REQUEST_LIMIT_MS = 120_000
+
+export const serviceProperties = (address: string): string[] => [
+  `milena.service.listeners=http://${address}`,
+  `milena.service.admin.password=${ADMIN_PASSWORD}`,
+]
+
+export const LOGIN = {
+  auth: {
+    identity: {
+      methods: ['password'],
+      password: { user: { name: 'admin', password: ADMIN_PASSWORD, domain: { name: 'default' } } },
+    },
+    scope: { project: { name: 'default', domain: { name: 'default' } } },
+  },
+}
+
+/** Waits for a service that is starting. */
+export function logIn(address: string): Promise<Session> {
+  const url = `http://${address}`
+  return retried(async () => {
+    const response = await send(`${url}/v3/auth/tokens`, 'POST', '', LOGIN)
+    const { token } = await bodyOf(response)
+    return new Session(url, response.headers.get('x-subject-token') ?? '', token.project.id, token.user.id)
+  })
+}
+
+export class Session {
+  readonly url: string
+  readonly token: string
+  readonly projectId: string
+  readonly #userId: string
+
+  constructor(url: string, token: string, projectId: string, userId: string) {
+    this.url = url
+    this.token = token
+    this.projectId = projectId
+    this.#userId = userId
+  }
+
+  /** `path` is below the project. Resolves to the parsed body, and rejects unless the status is 2xx. */
+  async call(method: string, path: string, body?: unknown) {
+    return bodyOf(await send(`${this.url}/v1.0/${this.projectId}${path}`, method, this.token, body))
+  }
+
+  async untilServed(): Promise<void> {
+    await retried(() => this.call('GET', '/queues'))
+  }
+
+  async createQueue(queue: object): Promise<{ path: string; topic: string }> {
+    const { id } = await this.call('POST', '/queues', queue)
+    return { path: `/queues/${id}`, topic: `k-${this.projectId}-${id}` }
+  }
+
+  /** Resolves to the group's id. */
+  async createGroup(queuePath: string, group: object): Promise<string> {
+    return (await this.call('POST', `${queuePath}/groups`, { groups: [group] })).groups[0].id
+  }
+
+  async createProject(name: string): Promise<void> {
+    await bodyOf(await send(`${this.url}/v3/projects`, 'POST', this.token, { project: { name } }))
+  }
+
+  async createAccessKey(): Promise<{ access: string; secret: string }> {
+    const body = { credential: { user_id: this.#userId } }
+    return (await bodyOf(await send(`${this.url}/v3.0/OS-CREDENTIAL/credentials`, 'POST', this.token, body))).credential
+  }
+}
+
+function send(url: string, method: string, token: string, body: unknown): Promise<Response> {
+  return fetch(url, {
+    method,
+    headers: { 'Content-Type': 'application/json', ...(token === '' ? {} : { 'X-Auth-Token': token }) },
+    body: body === undefined ? null : JSON.stringify(body),
+    signal: AbortSignal.timeout(REQUEST_LIMIT_MS),
+  })
+}
+
+async function bodyOf(response: Response) {
+  const text = await response.text()
+  if (!response.ok) throw new Error(`${response.url}: ${response.status} ${text}`)
+  return JSON.parse(text || 'null')
+}
+
+async function retried<Result>(attempt: () => Promise<Result>): Promise<Result> {
+  for (const endMs = performance.now() + START_LIMIT_MS; ; await sleep(200)) {
+    try {
+      return await attempt()
+    } catch (error) {
+      if (performance.now() > endMs) throw error
+    }
+  }
+}

@@ -1,0 +1,89 @@
+// A NORMAL or a FIFO queue over REST (../queues/workload.ts). Each call goes to a random node, whatever its state.
+
+import { strict as assert } from 'node:assert'
+import type { HttpResponse } from '../../../host/http.ts'
+import { NetworkError } from '../../../host/network.ts'
+import { LOGIN, serviceProperties } from '../../clients/dms/session.ts'
+import type { FaultyCluster } from '../faulty-cluster.ts'
+import { QueueWorkload } from '../queues/workload.ts'
+import type { Stage, StartWorkload, Workload } from './workload.ts'
+
+const PORT = 9292
+const CALL_TIMEOUT_MS = 5000
+/** A message may use up several locks of 15 s. */
+const DRAIN_LIMIT_MS = 180_000
+
+export const startQueue: StartWorkload = Object.assign(start, {
+  properties: Object.fromEntries(serviceProperties(`0.0.0.0:${PORT}`).map((setting) => setting.split('='))),
+})
+
+async function start({ cluster, pace }: Stage): Promise<Workload> {
+  const { simulation } = cluster
+  const random = simulation.random.fork()
+  let login: HttpResponse | null = null
+  for (let attempt = 0; login?.status !== 201; attempt++) {
+    assert.ok(attempt < 20, `the administrator logs in: ${login?.status}`)
+    await simulation.run(200)
+    login = await cluster.runUntilSettled(send(cluster, 1, 'POST', '/v3/auth/tokens', '', LOGIN))
+  }
+  const token = login.headers['X-Subject-Token']!
+  const base = `/v1.0/${parse(login).token.project.id}`
+  const queue = new QueueWorkload({
+    async call(method, path, body) {
+      const response = await send(cluster, random.pick(cluster.nodeIds), method, base + path, token, body)
+      return response && { status: response.status, body: parse(response) }
+    },
+    pause: () => new Promise((resolve) => pace.later(resolve)),
+    now: () => simulation.nowMs,
+    random,
+    mode: random.pick(['NORMAL', 'FIFO']),
+    maxDelayMs: 0,
+    dropChance: 0.02,
+  })
+  await cluster.runUntilSettled(queue.start())
+  const check = () => assert.deepEqual(queue.history.faults, [], 'the queue keeps its promises')
+  return {
+    eventsPerOperation: 400,
+    check,
+    async drain() {
+      let isDrained = false
+      cluster.watch(queue.drain().then(() => (isDrained = true)))
+      await cluster.runUntil(() => isDrained, DRAIN_LIMIT_MS)
+    },
+    verify() {
+      check()
+      const { confirmed, deadLetters } = queue.history.counts
+      return { confirmed, deadLetters }
+    },
+  }
+}
+
+/** Resolves to null if the node refuses the connection, or does not respond in time. */
+function send(cluster: FaultyCluster, id: number, method: string, target: string, token: string, body: unknown) {
+  const { host, http } = cluster.node(id)
+  const closing = new AbortController()
+  const request = {
+    method,
+    target,
+    headers: token === '' ? {} : { 'X-Auth-Token': token },
+    body: Buffer.from(JSON.stringify(body) ?? ''),
+    signal: closing.signal,
+  }
+  return new Promise<HttpResponse | null>((resolve, reject) => {
+    if (cluster.stateOf(id) === 'down') return resolve(null)
+    const timeout = cluster.clientHost.timers.after(CALL_TIMEOUT_MS, () => {
+      host.timers.after(0, () => closing.abort())
+      resolve(null)
+    })
+    // The node's timers carry both directions, so that a paused or killed process neither reads nor responds.
+    const respond = (response: HttpResponse | null) =>
+      host.timers.after(1, () => {
+        timeout.cancel()
+        resolve(response)
+      })
+    const onError = (error: unknown) => (error instanceof NetworkError ? respond(null) : reject(error))
+    host.timers.after(1, () => void http.call(PORT, request).then(respond, onError))
+  })
+}
+
+const parse = ({ body }: HttpResponse) => JSON.parse(Buffer.concat(body).toString())
