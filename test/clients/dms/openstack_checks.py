@@ -3,25 +3,23 @@
 import io
 import json
 
-import openstack
 from openstackclient.shell import OpenStackShell
-from otcextensions import sdk
 
 from checks import check, equal, eventually
 
+shell = OpenStackShell()
 
-def command(line, exit_code=0):
-    shell = OpenStackShell()
+
+def command(line, exit_code=0, run=shell.run_subcommand):
+    """After the first command, the others run as they do in the shell's interactive mode."""
     shell.stdout = io.StringIO()
-    equal(shell.run(["dms", *line.split()]), exit_code)
+    equal(run(["dms", *line.split()]), exit_code)
     return json.loads(shell.stdout.getvalue() or "null")
 
 
-connection = openstack.connect()
-sdk.register_otc_extensions(connection)
-dms = connection.dms
-
-queue = command("queue create cli fifo --description text --redrive_policy enable --max_consume_count 3 -f json")
+options = "--description text --redrive_policy enable --max_consume_count 3"
+queue = command(f"queue create cli fifo {options} -f json", run=shell.run)
+dms = shell.client_manager.dms
 # `openstack dms group create` raises a TypeError before it sends anything: it misnames an argument of this call.
 group = dms.create_group(queue["ID"], "workers")
 

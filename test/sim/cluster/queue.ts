@@ -65,7 +65,7 @@ function send(cluster: FaultyCluster, id: number, method: string, target: string
   const request = {
     method,
     target,
-    headers: token === '' ? {} : { 'X-Auth-Token': token },
+    headers: { Host: `node${id}:${PORT}`, ...(token === '' ? {} : { 'X-Auth-Token': token }) },
     body: Buffer.from(JSON.stringify(body) ?? ''),
     signal: closing.signal,
   }
