@@ -31,6 +31,8 @@ const EXPLAINED = [
   NO_SPACE,
   // The dead letter topic has been unavailable for a while.
   /dead letters cannot be written.*(STORAGE_ERROR|NOT_LEADER|NOT_ENOUGH_REPLICAS|TIMED_OUT)/,
+  // A coordinator or the controller has been unavailable for a while.
+  /the resources of a queue cannot be updated.*(no response|NOT_|TIMED_OUT|LOAD_IN_PROGRESS)/,
   // A controller learns from a refused write that it has been replaced.
   /metadata log cannot be written .*another node has taken over/,
 ]

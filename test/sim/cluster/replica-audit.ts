@@ -38,7 +38,7 @@ export class ReplicaAudit {
     this.#cluster = cluster
     this.#keptOffset = keptOffset
     for (const partition of partitions) this.#served.set(nameOf(partition), new Map())
-    for (const id of cluster.nodeIds) this.#samples.set(id, partitions.map(newReading))
+    for (const id of cluster.nodeIds) this.#samples.set(id, partitions.filter(isReadable).map(newReading))
   }
 
   /** Begins to read what a node has added since its last sample. The node may be in any state. */
@@ -51,7 +51,7 @@ export class ReplicaAudit {
   async readAll(partitions: readonly PartitionState[]): Promise<CommittedLogs | string> {
     const cluster = this.#cluster
     const byNode = cluster.nodeIds.map((id) => {
-      return { id, readings: partitions.filter(({ replicas }) => replicas.includes(id)).map(newReading) }
+      return { id, readings: partitions.filter((one) => isReadable(one) && one.replicas.includes(id)).map(newReading) }
     })
     await cluster.runUntilSettled(
       Promise.all(byNode.map(({ id, readings }) => this.#read(id, readings, READ_COMMITTED))),
@@ -135,6 +135,9 @@ export class ReplicaAudit {
     }
   }
 }
+
+/** Clients may not fetch Milena's own topics. */
+const isReadable = ({ topic }: PartitionId): boolean => !topic.startsWith('__milena_')
 
 function nameOf({ topic, partition }: PartitionId): string {
   return `${topic}-${partition}`

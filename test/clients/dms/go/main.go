@@ -41,7 +41,7 @@ func check(login string, options sdk.AuthOptionsProvider) {
 
 func manage(client *sdk.ServiceClient, definition queues.CreateOps, retentionHours int) {
 	created := must(queues.Create(client, definition).Extract())
-	equal(created.KafkaTopic != "", definition.QueueMode == "KAFKA_HA")
+	equal(created.KafkaTopic, "k-"+client.ProjectID+"-"+created.ID)
 	names := groups.CreateOps{Groups: []groups.GroupOps{{Name: "a"}, {Name: "b"}}}
 	pair := must(groups.Create(client, created.ID, names).Extract())
 
