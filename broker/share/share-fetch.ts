@@ -47,7 +47,8 @@ export interface FetchedShare
     Pick<
       SharePartition,
       'isReading' | 'recordSize' | 'requestFlush' | 'watchLocks' | 'wake' | 'addWaiter' | 'removeWaiter' | 'onSkipped'
-    > {
+    >,
+    Pick<SharePartition, 'mayBeReplaced' | 'verifyLeadership'> {
   readonly settings: Pick<ShareGroupSettings, 'readCommitted' | 'isQueue' | 'filter'>
   readonly partition: Pick<Partition, 'watch' | 'unwatch'> & {
     readonly log: Pick<Partition['log'], 'read' | 'abortedTransactions' | 'segments'>
@@ -84,6 +85,8 @@ export class ShareFetchTarget implements PartitionWatcher, ShareWaiter {
   records: readonly Uint8Array[] = NO_RECORDS
   acquired: readonly AcquiredRecords[] = NOTHING
   emptyReads = 0
+  /** The current attempt has verified that this broker is the leader. */
+  isVerified = false
   waitIndex = -1
   fetch: ShareFetch | null = null
 
@@ -161,7 +164,10 @@ export class ShareFetch extends Deadline {
     this.#isTrying = true
     this.#isStale = false
     this.#index = 0
-    for (const target of this.#targets) target.emptyReads = 0
+    for (const target of this.#targets) {
+      target.emptyReads = 0
+      target.isVerified = false
+    }
     this.#tryOn()
   }
 
@@ -238,6 +244,7 @@ export class ShareFetch extends Deadline {
       share.requestFlush()
       return DONE
     }
+    if (!target.isVerified && share.mayBeReplaced) return this.#verify(target, share, records)
     const wanted = Math.max(MIN_READ_SIZE, (maxRecords - this.#acquiredCount) * share.recordSize * READ_SLACK)
     const size = Math.min(Math.ceil(wanted), maxSize - this.#size)
     const granted = this.#memory.grant(size)
@@ -261,6 +268,17 @@ export class ShareFetch extends Deadline {
     })
     isAsync = turn === READING
     return turn
+  }
+
+  /** The attempt continues with the same target, as it does after a read from disk. */
+  #verify(target: ShareFetchTarget, share: FetchedShare, records: InFlightRecords): Turn {
+    void share.verifyLeadership(records).then((isLeader) => {
+      target.isVerified = isLeader
+      if (!isLeader) target.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER
+      if (this.#isDone) this.release()
+      else this.#tryOn()
+    })
+    return READING
   }
 
   /** Acquires from what was read. AGAIN: nothing could be acquired, but more records may follow. */

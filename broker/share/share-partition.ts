@@ -18,6 +18,7 @@ import type { DeadLetters } from './dead-letters.ts'
 import { type Acknowledgement, InFlightRecords, stateBatches } from './in-flight-records.ts'
 import type { InFlightRun } from './in-flight-run.ts'
 import { EARLIEST, initialOffset } from './initial-offset.ts'
+import { LeaderLease } from './leader-lease.ts'
 import { ARCHIVING, RENEW, type StateBatch } from './record-state.ts'
 import type { ShareGroupSettings } from './share-group-settings.ts'
 
@@ -63,6 +64,7 @@ export class SharePartition {
   readonly #options: SharePartitionOptions
   /** The leader epoch used to read and write the state. The partition's own epoch may move on. */
   readonly leaderEpoch: number
+  readonly #lease: LeaderLease
   #stateEpoch = 0
   #records: InFlightRecords | null = null
   /** Set once it is fenced. */
@@ -90,6 +92,7 @@ export class SharePartition {
     this.key = options.key
     this.partition = options.partition
     this.leaderEpoch = options.partition.leaderEpoch
+    this.#lease = new LeaderLease(options.host)
     this.#load().catch((error: unknown) => this.#onBug('cannot load the delivery state', error))
   }
 
@@ -141,6 +144,15 @@ export class SharePartition {
     partition.requestSync()
   }
 
+  /** Whether a fetch must call `verifyLeadership` before it acquires. Only another replica can become the leader. */
+  get mayBeReplaced(): boolean {
+    return this.settings.isQueue && this.partition.leader?.isr.replicas.length !== 1 && !this.#lease.isValid
+  }
+
+  verifyLeadership(records: InFlightRecords): Promise<boolean> {
+    return this.#lease.verify((done) => this.#write(records, [], ({ errorCode }) => done(errorCode === ErrorCode.NONE)))
+  }
+
   /** About how many records may be read from where a fetch would go on. */
   readableCount(records: InFlightRecords): number {
     return Math.max(0, this.readableEnd - records.nextFetchOffset())
@@ -169,6 +181,7 @@ export class SharePartition {
       return
     }
     this.#stateEpoch = stateEpoch
+    if (this.leaderEpoch > 0 && this.settings.isQueue) this.#lease.onTakeover()
     const start = startOffset >= 0 ? startOffset : await this.#initialOffset()
     if (this.#errorCode !== ErrorCode.NONE) return
     if (start === UNREADABLE) {
@@ -258,6 +271,7 @@ export class SharePartition {
 
   #write(records: InFlightRecords, batches: readonly StateBatch[], done: (response: StateResponse) => void): void {
     const merged = this.settings.isQueue ? stateBatches(records.takeMerged()) : []
+    const startedAtMs = this.#now()
     this.#openCount++
     this.#options.persister
       .write(this.key, {
@@ -268,8 +282,10 @@ export class SharePartition {
         deliveryCompleteCount: records.deliveryCompleteCount(),
         batches: merged.length === 0 ? batches : [...batches, ...merged],
       })
+      .then((response) => (batches.length === 0 ? response : this.#lease.afterPredecessor(response)))
       .then((response) => {
-        if (response.errorCode !== ErrorCode.NONE) this.#onWriteFailed(response)
+        if (response.errorCode === ErrorCode.NONE) this.#lease.renew(startedAtMs)
+        else this.#onWriteFailed(response)
         done(response)
         // Decremented last: the callback may have closed the group's last session and left dead letters to write.
         this.#openCount--
