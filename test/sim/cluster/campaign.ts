@@ -34,7 +34,7 @@ export const WORKLOADS: Choices<StartWorkload> = {
   transactions: [3, startTransactions],
   share: [3, startShareGroup],
   delay: [3, startDelay],
-  queue: [2, startQueue],
+  queue: [1, startQueue],
 }
 
 export const FAULTS: Choices<faults.Fault> = {
