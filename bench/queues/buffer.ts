@@ -1,5 +1,5 @@
-// A queue buffers 200 million messages of 10 bytes, and is drained over the Kafka wire with none missing or repeated, in
-// bounded memory. The broker gets kill -9 when the queue is full, and again when half of it is drained.
+// A queue buffers 200 million messages of 10 bytes, and is drained over the Kafka wire with none missing or repeated,
+// in bounded memory. The broker gets kill -9 when the queue is full, and again when half of it is drained.
 //
 //   node --conditions=milena-source bench/queues/buffer.ts [--messages N]      needs 4 GB of disk
 
@@ -64,7 +64,8 @@ async function phase(name: string, run: () => Promise<void>): Promise<void> {
     const counters = [group.produced_messages, group.consumed_messages, group.available_messages]
     assert.deepEqual(counters, [sent, accepted, sent - accepted])
     const peakMb = Math.round(residentSize(broker.pid, 'VmHWM') / 1e6)
-    const used = `${cpuSeconds(broker.pid)} CPU s, ${peakMb} MB at most, ${await diskSize(broker.dataDir)} bytes on disk`
+    const diskMb = Math.round((await diskSize(broker.dataDir)) / 1e6)
+    const used = `${cpuSeconds(broker.pid)} CPU s, ${peakMb} MB resident at most, ${diskMb} MB on disk`
     process.stdout.write(`# ${sent} sent, ${accepted} accepted; ${used}\n`)
     assert.ok(peakMb < MAX_RESIDENT_MB, `${peakMb} MB are resident`)
   })

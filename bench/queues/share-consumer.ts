@@ -1,4 +1,4 @@
-// A share consumer that accepts everything and parses no record, so that it measures the broker. As Kafka's own consumer
+// A share consumer that accepts everything and parses no record, so that it measures the broker. As Kafka's consumer
 // does, it sends the acknowledgements of one fetch with the next.
 
 import { ACCEPT } from '../../broker/share/record-state.ts'

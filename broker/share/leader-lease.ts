@@ -1,9 +1,9 @@
 // Keeps a replaced leader from delivering a queue group's records that were accepted through its successor.
 // Acquisitions are not persisted, so only a write of the delivery state tells a leader that it has been replaced.
 //
-// A write that succeeds was ordered before any successor loaded the state. A leader delivers for LEASE_MS from the start
-// of such a write, and a successor confirms nothing for LEASE_MS after loading. A busy group renews the lease with its
-// acknowledgements; an idle one needs an empty write before its next delivery.
+// A write that succeeds was ordered before any successor loaded the state. A leader delivers for LEASE_MS from the
+// start of such a write, and a successor confirms nothing for LEASE_MS after loading. A busy group renews the lease
+// with its acknowledgements; an idle one needs an empty write before its next delivery.
 
 import type { Host } from '../../host/host.ts'
 

@@ -30,7 +30,8 @@ public class Openstack4j {
 
     check("shows and lists a queue, and the quota", () -> {
       var shown = dms.queue().get(queue);
-      equal(List.of(shown.getName(), shown.getDescription(), shown.getReservation()), List.of("openstack4j", "text", 4320));
+      equal(List.of(shown.getName(), shown.getDescription()), List.of("openstack4j", "text"));
+      equal(shown.getReservation(), 4320);
       equal(dms.queue().list().stream().filter(each -> each.getId().equals(queue)).count(), 1L);
       equal(dms.quotas().get().get(0).getQuota(), 30);
     });

@@ -46,8 +46,10 @@ def failure(action):
 @check("shows and lists a queue, and the quota")
 def _():
     shown = client.show_queue(dms.ShowQueueRequest(queue, True))
-    equal((shown.name, shown.description, shown.max_consume_count, shown.group_count), ("huawei", "a description", 1, 2))
-    equal([each.id for each in client.list_queues(dms.ListQueuesRequest(False)).queues if each.name == "huawei"], [queue])
+    equal((shown.name, shown.description), ("huawei", "a description"))
+    equal((shown.max_consume_count, shown.group_count), (1, 2))
+    listed = client.list_queues(dms.ListQueuesRequest(False)).queues
+    equal([each.id for each in listed if each.name == "huawei"], [queue])
     (quota,) = [each for each in client.show_quotas(dms.ShowQuotasRequest()).quotas.resources if each.type == "queue"]
     equal(quota.quota, 30)
 

@@ -1,6 +1,6 @@
-// A sender, workers and a reader of dead letters on one queue, over REST at any node, while nodes fail. Workers succeed,
-// fail and drop messages at random, and some messages always fail. The nodes are simulated (../cluster/queue.ts) or
-// real (test/clients/cluster/queues.ts); history.ts has the checks.
+// A sender, workers and a reader of dead letters on one queue, over REST at any node, while nodes fail. Workers
+// succeed, fail and drop messages at random, and some messages always fail. The nodes are simulated
+// (../cluster/queue.ts) or real (test/clients/cluster/queues.ts); history.ts has the checks.
 
 import type { SeededRandom } from '../../../host/simulated/random.ts'
 import { QueueHistory } from './history.ts'

@@ -33,7 +33,8 @@ func check(login string, options sdk.AuthOptionsProvider) {
 			fmt.Printf("not ok - %s\n%v\n", name, reason)
 		}
 	}()
-	client := must(openstack.NewDMSServiceV1(must(openstack.AuthenticatedClient(options)), sdk.EndpointOpts{Region: "eu-de"}))
+	provider := must(openstack.AuthenticatedClient(options))
+	client := must(openstack.NewDMSServiceV1(provider, sdk.EndpointOpts{Region: "eu-de"}))
 	manage(client, queues.CreateOps{Name: "go-fifo", QueueMode: "FIFO", RedrivePolicy: "enable", MaxConsumeCount: 3}, 72)
 	manage(client, queues.CreateOps{Name: "go-kafka", QueueMode: "KAFKA_HA", RetentionHours: 24}, 24)
 	fmt.Println("ok -", name)
