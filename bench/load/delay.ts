@@ -12,6 +12,8 @@ import type { BrokerProcess } from './broker.ts'
 
 const TOPIC = 'jobs'
 const INLET = 'jobs.delayed'
+const PLAIN = 'plain'
+const BURST_SIZE = 100_000_000
 const VALUE_SIZE = 100
 /** About 16 KiB, the default batch size of Kafka's producer. */
 const BATCH_RECORDS = 120
@@ -23,7 +25,7 @@ const SHUFFLE = 100_000_007
 /** Records are produced in another order than they are due, so each release reads another batch. */
 export async function delayLateness(broker: BrokerProcess, count: number, perSecond: number, seconds: number) {
   const admin = await prepare(broker)
-  const firstDue = Date.now() + 3000 + count / 50
+  const firstDue = Date.now() + 8000 + count / 50
   await load(broker, count, (from, size) =>
     batchOf(DELIVER_AT_HEADER, size, (index) => {
       const rank = ((from + index) * (SHUFFLE % count)) % count
@@ -52,13 +54,16 @@ export async function delayLateness(broker: BrokerProcess, count: number, perSec
   }
 }
 
-/** The resident memory includes what any burst of produce requests leaves behind, such as the tail cache. */
+/** Any burst of records fills the tail cache, so the figure beyond that is taken after one to a plain topic. */
 export async function delayMemory(broker: BrokerProcess, count: number, settleMs: number): Promise<Figures> {
   const admin = await prepare(broker)
   const before = residentSize(broker.pid)
-  const startedAt = performance.now()
   const batchFor = (size: number) => batchOf(DELAY_HEADER, size, (index) => HOUR_MS * (1 + (index % 160)))
   const full = batchFor(8 * BATCH_RECORDS)
+  await admin.topic(PLAIN, 1)
+  for (let size = 0; size < BURST_SIZE; size += full.length) await produce(admin, full, PLAIN)
+  const afterBurst = residentSize(broker.pid)
+  const startedAt = performance.now()
   await load(broker, count, (_from, size) => (size === 8 * BATCH_RECORDS ? full : batchFor(size)), 8 * BATCH_RECORDS)
   await awaitIndexed(admin, 1)
   const loadSeconds = (performance.now() - startedAt) / 1000
@@ -66,6 +71,7 @@ export async function delayMemory(broker: BrokerProcess, count: number, settleMs
   admin.close()
   return {
     'added MB': (residentSize(broker.pid) - before) / 1e6,
+    'added beyond a plain burst MB': (residentSize(broker.pid) - afterBurst) / 1e6,
     'peak added MB': (residentSize(broker.pid, 'VmHWM') - before) / 1e6,
     'produced and indexed per s': count / loadSeconds,
   }
@@ -115,8 +121,8 @@ function batchOf(header: string, size: number, numberOf: (index: number) => numb
   return buildBatch({ timestamp: Date.now(), records })
 }
 
-async function produce(admin: Admin, records: Uint8Array): Promise<void> {
-  const topicData = [{ name: INLET, partitionData: [{ index: 0, records }] }]
+async function produce(admin: Admin, records: Uint8Array, name = INLET): Promise<void> {
+  const topicData = [{ name, partitionData: [{ index: 0, records }] }]
   const { responses } = await admin.ask('Produce', 9, { acks: 1, timeoutMs: 30_000, topicData })
   const { errorCode } = responses[0]!.partitionResponses[0]!
   if (errorCode !== ErrorCode.NONE) throw new Error(`Produce: ${errorName(errorCode)}`)

@@ -14,8 +14,8 @@ const EVIDENCE = {
   offsets: 'commits',
   transactions: 'transactions',
   share: 'accepted',
-  delay: 'released',
   queue: 'confirmed',
+  delayed: 'released',
 }
 
 for (const [index, [name, count]] of Object.entries(EVIDENCE).entries()) {

@@ -33,8 +33,8 @@ export const WORKLOADS: Choices<StartWorkload> = {
   offsets: [3, startOffsets],
   transactions: [3, startTransactions],
   share: [3, startShareGroup],
-  delay: [3, startDelay],
   queue: [1, startQueue],
+  delayed: [3, startDelay],
 }
 
 export const FAULTS: Choices<faults.Fault> = {

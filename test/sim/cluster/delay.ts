@@ -9,9 +9,9 @@ import { DELIVER_AT_HEADER, LABEL_HEADER } from '../../../protocol/records/queue
 import { LastingConsumer } from '../consumer.ts'
 import type { FaultyCluster } from '../faulty-cluster.ts'
 import { fetchedRecords } from '../fetched.ts'
+import type { FetchedPartition } from '../partition-reader.ts'
 import { creatableTopic, rotatingPlacement } from '../placement.ts'
 import { LastingProducer } from '../producer.ts'
-import { MAX_CLOCK_SKEW_MS } from './faults.ts'
 import { drainProducer } from './records.ts'
 import { clientSetting, type Stage, type Workload } from './workload.ts'
 
@@ -40,7 +40,7 @@ export async function startDelay(stage: Stage): Promise<Workload> {
   }
   const writes = { topic: INLET, partition: 0, isIdempotent: true, sizes: [1, 100], random, headersOf }
   const producer = new LastingProducer({ ...clientSetting(stage, 'producer'), ...writes })
-  const consumer = new LastingConsumer({ ...clientSetting(stage, 'consumer'), topic: TOPIC, partition: 0 })
+  const consumer = new TimingConsumer(stage)
   const viewer = new LastingConsumer({ ...clientSetting(stage, 'viewer'), topic: VIEW, partition: 0 })
   const clients = [producer, consumer, viewer]
   for (const client of clients) client.start()
@@ -65,17 +65,45 @@ export async function startDelay(stage: Stage): Promise<Workload> {
       assert.deepEqual(values.toSorted(), sent().toSorted(), 'each acknowledged record is released once')
       assert.deepEqual(consumer.seen, values, 'the consumer has seen what the topic holds')
       assert.deepEqual(fetchedRecords(logs.get(`${VIEW}-0`)).map(textOf), values.filter(isEven), 'the view is exact')
-      const toleranceMs = clockSpreadMs(cluster)
-      const early = released.filter((record) => record.timestamp + toleranceMs < dueTimes.get(textOf(record))!)
-      assert.deepEqual(early.map(textOf), [], 'no record is released early')
+      assert.deepEqual(earlyRecords(cluster, released, consumer, dueTimes), [], 'no record is released early')
       return { released: values.length }
     },
   }
 }
 
-/** A record's timestamp comes from the node that built its batch, which may be another than found it due. */
-function clockSpreadMs(cluster: FaultyCluster): number {
-  return cluster.countLogged('the clock of node') > 0 ? 2 * MAX_CLOCK_SKEW_MS : 0
+/** Notes the true time at which it first had each record, and the highest skew of any clock at that time. */
+class TimingConsumer extends LastingConsumer {
+  readonly arrivals: { readonly time: number; readonly skewMs: number }[] = []
+  readonly #cluster: FaultyCluster
+
+  constructor(stage: Stage) {
+    super({ ...clientSetting(stage, 'consumer'), topic: TOPIC, partition: 0 })
+    this.#cluster = stage.cluster
+  }
+
+  protected override take(fetched: FetchedPartition): void {
+    super.take(fetched)
+    const skewMs = Math.max(...this.#cluster.nodeIds.map((id) => this.#cluster.node(id).clockSkewMs))
+    while (this.arrivals.length < this.seen.length) this.arrivals.push({ time: this.host.clock.now(), skewMs })
+  }
+}
+
+/** After a clock jump a record's timestamp proves nothing: another node than found it due may have built its batch. */
+function earlyRecords(
+  cluster: FaultyCluster,
+  released: readonly LogRecord[],
+  { arrivals }: TimingConsumer,
+  dueTimes: ReadonlyMap<string, number>,
+): string[] {
+  const jumps = cluster
+    .log()
+    .flatMap((line) => /is off by (-?\d+) ms/.exec(line)?.[1] ?? [])
+    .map(Number)
+  const latestTime = ({ timestamp }: LogRecord, index: number): number => {
+    const { time, skewMs } = arrivals[index]!
+    return jumps.length === 0 ? timestamp : time + Math.max(0, skewMs, ...jumps)
+  }
+  return released.filter((record, index) => latestTime(record, index) < dueTimes.get(textOf(record))!).map(textOf)
 }
 
 async function create({ cluster, placement }: Stage, name: string, values: Record<string, string>): Promise<void> {

@@ -19,6 +19,20 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     workloads: ['records'],
     faults: ['blackout'],
   },
+  "a mover's repeated batch is dropped": {
+    file: 'broker/delay/append-moved.ts',
+    original: 'lastSequence(producer) >= batchBaseSequence(view, 0)',
+    broken: 'false',
+    workloads: ['delayed'],
+    faults: ['outage', 'blackout'],
+  },
+  'a new mover repeats the last intent': {
+    file: 'broker/delay/mover.ts',
+    original: 'if (intent !== null) await',
+    broken: 'if (false) await',
+    workloads: ['delayed'],
+    faults: ['outage', 'blackout'],
+  },
   'a follower acknowledges only what it has fsynced': {
     file: 'broker/replication/follower.ts',
     original: 'log.config.flushOnAcksAll ? log.durableEndOffset : log.writtenEndOffset',
