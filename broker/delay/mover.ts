@@ -122,6 +122,7 @@ export class Mover implements PartitionWatcher {
       if (producer.sequence >= MAX_SEQUENCE) producer = { producerId: await this.#newProducerId(), sequence: 0 }
       this.#checkRunning()
       this.#hasNews = false
+      this.#awaitSync()
       const { maxMessageBytes } = config.logConfigFor(this.move.target.name)
       const step = new Step(Math.min(MAX_BATCH_SIZE, maxMessageBytes) - RECORDS)
       await this.selector.select(step)
@@ -206,7 +207,6 @@ export class Mover implements PartitionWatcher {
   /** Always yields to the event loop, because a read from the tail cache does not. */
   #sleep(delayMs: number): Promise<void> {
     const { timers } = this.#parts.host
-    this.#awaitSync()
     return new Promise((resolve) => {
       if (delayMs <= 0 || this.#hasNews || this.#isStopped) return timers.endOfTurn(resolve)
       let timer: Timer | null = null
@@ -219,7 +219,10 @@ export class Mover implements PartitionWatcher {
     })
   }
 
-  /** Records produced with acks=1 are visible before they are durable, and only durable ones are moved. */
+  /**
+   * Records produced with acks=1 are visible before they are durable, and only durable ones are moved. Watchers are not
+   * told of an fsync, so this must be called before the selection: one that completes during it would be missed.
+   */
   #awaitSync(): void {
     const { source } = this.move
     if (this.#isStopped || this.#isSyncAwaited || source.committedOffset >= source.highWatermark) return
