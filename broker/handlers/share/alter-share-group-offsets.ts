@@ -43,7 +43,8 @@ export const alterShareGroupOffsets = handler('AlterShareGroupOffsets', async (s
     partitions: topic.partitions.filter((partition) => codeOf(topic.topicId, partition) === ErrorCode.NONE),
   }))
   await Promise.all(done.map(({ topicId, partitions }) => leases.onStateReplaced({ groupId, topicId }, partitions)))
-  await groups.run<number>(
+  // Unless the group records its state, the offsets count as unset, and whoever sets them later discards all progress.
+  const recordingError = await groups.run<number>(
     groupId,
     (machine, reply) => stateInitialized(machine, groupId, topics, done, reply),
     (errorCode) => errorCode,
@@ -56,7 +57,9 @@ export const alterShareGroupOffsets = handler('AlterShareGroupOffsets', async (s
       partitions: partitions.map(({ partitionIndex }) => {
         const isThere = topic?.partitions[partitionIndex] !== undefined
         const errorCode =
-          topic === undefined || !isThere ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : codeOf(topic.id, partitionIndex)
+          topic === undefined || !isThere
+            ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+            : codeOf(topic.id, partitionIndex) || recordingError
         return { partitionIndex, errorCode, errorMessage: isThere ? null : UNKNOWN }
       }),
     }

@@ -42,6 +42,11 @@ export class Admin {
     this.#client = client
   }
 
+  /** Resolves when this node's metadata has all that the controller has committed. */
+  async catchUp(): Promise<void> {
+    if (!(await this.#services.metadata.catchUp(TIMEOUT_MS))) throw new AdminFailure('the controller does not respond')
+  }
+
   async ensureTopic({ name, partitionCount, configs }: WantedTopic): Promise<void> {
     const { topics, brokers } = this.#services.metadata.image
     if (topics.byName(name) !== undefined) return await this.#setConfigs(RESOURCE.topic, name, configs)

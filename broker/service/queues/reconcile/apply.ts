@@ -28,6 +28,8 @@ export async function applyQueue(context: ApplyContext, entry: Entry<Queue>): Pr
   const consumerGroupIds = queue.isDeleted ? [] : await createResources(context, queue)
   const status = catalog.get(QUEUE_STATUSES, id)
   if (status?.value.version !== queue.version) {
+    // A request can succeed while this node's metadata lags, and the offset has to cover the groups' configs.
+    await admin.catchUp()
     const applied = { version: queue.version, metadataOffset: services.metadata.image.offset, consumerGroupIds }
     await catalog.write([check(QUEUES, id, revision), put(QUEUE_STATUSES, id, applied, status?.revision ?? ABSENT)])
   }

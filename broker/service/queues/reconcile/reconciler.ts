@@ -7,7 +7,7 @@ import { CatalogUnavailable, type Kind } from '../../../catalog/entries.ts'
 import type { LocalClient } from '../../../local-client/local-client.ts'
 import type { Services } from '../../../services.ts'
 import { PROJECTS, USERS } from '../../identity/directory.ts'
-import { QUEUES } from '../definition.ts'
+import { QUEUES, topicOf } from '../definition.ts'
 import { Admin, AdminFailure } from './admin.ts'
 import { type ApplyContext, applyQueue } from './apply.ts'
 
@@ -15,7 +15,6 @@ const FIRST_RETRY_MS = 20
 const MAX_RETRY_MS = 5000
 /** A coordinator that is still loading explains shorter failures. */
 const LOG_FROM_RETRY_MS = 1000
-const CATCH_UP_MS = 10_000
 /** Changes of users and of the metadata come in bursts, and each look at all queues has a cost. */
 const USERS_DELAY_MS = 20
 const METADATA_DELAY_MS = 5000
@@ -135,11 +134,16 @@ export class Reconciler {
     // A check that finds nothing to do never waits, and thousands of them would block the event loop.
     await new Promise<void>((resolve) => host.timers.endOfTurn(resolve))
     await catalog.sync()
-    if (!(await metadata.catchUp(CATCH_UP_MS))) throw new AdminFailure('the controller does not respond')
+    await this.#context.admin.catchUp()
     const entry = catalog.get(QUEUES, id)
     if (entry === undefined || !this.#isActive) return true
+    const topicId = () => metadata.image.topics.byName(topicOf(entry.value))?.id
+    const formerTopicId = topicId()
     const isDone = await applyQueue(this.#context, entry)
     if (entry.value.isDeleted || catalog.get(QUEUES, id) !== undefined) return isDone
+    await this.#context.admin.catchUp()
+    // A deletion removes the topic before the entry. If the topic is still there, the catalog has lost the entry.
+    if (formerTopicId !== undefined && topicId() === formerTopicId) return true
     // Another leader has deleted the queue meanwhile, and this one may have created some of its resources again.
     return await applyQueue(this.#context, { ...entry, value: { ...entry.value, isDeleted: true } })
   }
