@@ -8,7 +8,8 @@ export interface SimulatedRequest {
   readonly method: string
   readonly target: string
   readonly headers?: Readonly<Record<string, string>> | undefined
-  readonly body?: Uint8Array | undefined
+  /** A promise stands for a slow upload. */
+  readonly body?: Uint8Array | Promise<Uint8Array> | undefined
   readonly peer?: Address | undefined
   /** Stands for a client that closes its connection. */
   readonly signal?: AbortSignal | undefined
@@ -64,7 +65,7 @@ export class SimulatedHttp implements Http {
       peer,
       usesTls: server.usesTls,
       signal: AbortSignal.any([server.closed, ...(request.signal ? [request.signal] : [])]),
-      readBody: async (maxSize) => (body.length > maxSize ? 'too-large' : body),
+      readBody: async (maxSize) => ((await body).length > maxSize ? 'too-large' : body),
       finished: request.finished ?? Promise.resolve(),
     })
     return method === 'HEAD' ? { ...response, body: [] } : response

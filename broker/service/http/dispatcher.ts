@@ -13,6 +13,7 @@ import { ApiFailure, DMS_ERROR, failureResponse, unavailable } from './failure.t
 import { JsonSource } from './json-source.ts'
 import { type Call, type Caller, DEFAULT_MAX_BODY_SIZE, includesRole, type Route } from './route.ts'
 import { type Match, Router } from './router.ts'
+import { UntrustedBodies } from './untrusted-bodies.ts'
 import { checkParams, parseBody, parseQuery } from './validation.ts'
 
 /** Denials with these codes are decided by roles. Those by ACLs are audited where they are decided. */
@@ -36,6 +37,7 @@ export class Dispatcher {
   readonly #router: Router
   readonly #authentication: Authentication
   readonly #counts: CallCounts
+  readonly #untrustedBodies = new UntrustedBodies()
 
   constructor(services: Services, routes: readonly Route[], authentication: Authentication, counts: CallCounts) {
     this.#services = services
@@ -46,20 +48,23 @@ export class Dispatcher {
 
   /** Never rejects. */
   async handle(request: HttpRequest): Promise<HttpResponse> {
-    let caller: Caller | null = null
+    // Assigned in a closure, which type narrowing does not follow.
+    let caller = null as Caller | null
     let response: HttpResponse
     try {
       const match = this.#router.find(request.method, request.path)
       const { access } = match.route
       let body: Promise<Uint8Array> | undefined
-      const readOnce = () => (body ??= readBody(request, match.route, caller !== null))
-      if (access !== 'public') {
+      const readOnce = () => (body ??= this.#readBody(request, match.route, caller !== null))
+      const authenticate = async (): Promise<void> => {
+        if (access === 'public') return
         const isSufficient = (known: Caller) => denialOf(known, match) === null
         caller = await this.#authentication.authenticate(request, match.params['project_id'], readOnce, isSufficient)
         const denial = denialOf(caller, match)
         if (denial !== null) throw denial
       }
-      response = await this.#run(match.route, validCall(match, request, caller, await readOnce()))
+      await authenticate()
+      response = await this.#run(match.route, validCall(match, request, caller, await readOnce(), authenticate))
     } catch (error) {
       const failure = this.#failureOf(error, request)
       if (caller !== null && ROLE_DENIALS.includes(failure.code)) this.#auditDenial(caller, request, failure)
@@ -67,6 +72,17 @@ export class Dispatcher {
     }
     this.#counts.add(caller?.project ?? null, response.status)
     return response
+  }
+
+  async #readBody(request: HttpRequest, route: Route, isTrusted: boolean): Promise<Uint8Array> {
+    if (route.access === 'public' && route.body === undefined) return new Uint8Array(0)
+    const maxSize = route.maxBodySize ?? DEFAULT_MAX_BODY_SIZE
+    const body = await (isTrusted ? request.readBody(maxSize, true) : this.#untrustedBodies.read(request, maxSize))
+    if (body === 'too-large')
+      throw new ApiFailure(400, DMS_ERROR.tooLarge, `The request body exceeds ${maxSize} bytes.`)
+    if (body === 'busy') throw unavailable('The node has no memory left for request bodies; try again.')
+    if (body === 'aborted') throw clientGone()
+    return body
   }
 
   async #run(route: Route, call: Call): Promise<HttpResponse> {
@@ -116,16 +132,6 @@ export class Dispatcher {
 /** Nobody receives this response; it is only counted. */
 const clientGone = () => new ApiFailure(400, DMS_ERROR.requestFormat, 'The connection was closed.')
 
-async function readBody(request: HttpRequest, route: Route, isTrusted: boolean): Promise<Uint8Array> {
-  if (route.access === 'public' && route.body === undefined) return new Uint8Array(0)
-  const maxSize = route.maxBodySize ?? DEFAULT_MAX_BODY_SIZE
-  const body = await request.readBody(maxSize, isTrusted)
-  if (body === 'too-large') throw new ApiFailure(400, DMS_ERROR.tooLarge, `The request body exceeds ${maxSize} bytes.`)
-  if (body === 'busy') throw unavailable('The node has no memory left for request bodies; try again.')
-  if (body === 'aborted') throw clientGone()
-  return body
-}
-
 function denialOf({ project, role }: Caller, { route: { access }, params }: Match): ApiFailure | null {
   const projectId = params['project_id']
   if (projectId !== undefined && projectId !== project?.id) {
@@ -142,11 +148,18 @@ function denialOf({ project, role }: Caller, { route: { access }, params }: Matc
   return new ApiFailure(403, code, `This call needs the role ${access}; the caller has ${role ?? 'none'}.`)
 }
 
-function validCall({ route, params }: Match, request: HttpRequest, caller: Caller | null, rawBody: Uint8Array): Call {
+function validCall(
+  { route, params }: Match,
+  request: HttpRequest,
+  caller: Caller | null,
+  rawBody: Uint8Array,
+  reauthenticate: Call['reauthenticate'],
+): Call {
   if (route.params !== undefined) checkParams(route.params, params)
   const query = route.query && parseQuery(route.query, request.query)
   const body = route.body && parseBody(route.body, rawBody)
-  return { caller, params, query, body: body?.value, source: new JsonSource(body?.text ?? ''), rawBody, request }
+  const source = new JsonSource(body?.text ?? '')
+  return { caller, params, query, body: body?.value, source, rawBody, request, reauthenticate }
 }
 
 function outcomeOf(result: HttpResponse | ApiFailure): Outcome {

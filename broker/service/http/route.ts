@@ -65,6 +65,8 @@ export interface Call<Who = Caller | null, Params = unknown, Query = unknown, Bo
   readonly rawBody: Uint8Array
   /** Headers, the peer, and `signal`, which aborts when the client is gone or the node stops. */
   readonly request: HttpRequest
+  /** Checks the credentials and the role again, for a handler that has waited. Rejects with ApiFailure. */
+  reauthenticate(): Promise<unknown>
 }
 
 interface RouteOf<Access, Params, Query, Body, TypedCall> {

@@ -3,6 +3,7 @@
 
 import type { HttpRequest } from '../../../host/http.ts'
 import type { Services } from '../../services.ts'
+import { networkOf } from '../http/client-network.ts'
 import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
 import { LISTENER_NAME } from '../listeners.ts'
 import type { Passwords } from './passwords.ts'
@@ -91,12 +92,4 @@ function tooMany(what: string, waitMs: number): ApiFailure {
   const seconds = String(Math.ceil(waitMs / 1000))
   const message = `Too many ${what} from this address; try again in ${seconds} s.`
   return new ApiFailure(429, DMS_ERROR.flowControl, message, { 'Retry-After': seconds })
-}
-
-/** An IPv4 address, or the /64 of an IPv6 address, since one host can use all of that. */
-export function networkOf(address: string): string {
-  if (!address.includes(':') || address.includes('.')) return address
-  const [head = [], tail = []] = address.split('::').map((part) => (part === '' ? [] : part.split(':')))
-  const zeros = Array.from({ length: 8 - head.length - tail.length }, () => '0')
-  return [...head, ...zeros, ...tail].slice(0, 4).join(':')
 }

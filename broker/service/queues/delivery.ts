@@ -26,7 +26,7 @@ export function deadLettersOf(context: QueueContext, { group }: QueueGroup): Sub
   return { groupId: group.deadLetters, topicId: topicImage(context, group.deadLetters).id }
 }
 
-/** `authorize` runs again after the wait, because the group may have been deleted or the right revoked. */
+/** `authorize` runs again after the wait, because the group may have been deleted or the right or token revoked. */
 export async function receive(
   { services: { leases } }: QueueContext,
   subscription: Subscription,

@@ -96,13 +96,14 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     query: ReceiveQuery,
     responses: { 200: Type.Array(Consumed) },
     audit: null,
-    handle: async ({ caller, params, query, request }) => {
+    handle: async ({ caller, params, query, request, reauthenticate }) => {
       const authorize = () => context.access.group(caller, 'ConsumeMessages', params)
       const found = await authorize()
       const groupId = receiverId(found.group, query.client_id)
       await useLabelRule(context, found, labelRuleOf(query.tag ?? [], query.tag_type ?? 'or'))
       const subscription = { ...messagesOf(context, found), groupId }
-      const records = await receive(context, subscription, pollOptions(query, request.signal), authorize)
+      const recheck = () => reauthenticate().then(authorize)
+      const records = await receive(context, subscription, pollOptions(query, request.signal), recheck)
       return jsonResponse(
         200,
         records.map((record) => consumed(context, subscription, record)),
@@ -119,12 +120,13 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     query: PollQuery,
     responses: { 200: Type.Array(DeadLetter) },
     audit: null,
-    handle: async ({ caller, params, query, request }) => {
+    handle: async ({ caller, params, query, request, reauthenticate }) => {
       const authorize = () => context.access.group(caller, 'ConsumeDeadLetters', params)
       const found = await authorize()
       await context.access.whenReady(found.queue, found.group)
       const subscription = deadLettersOf(context, found)
-      const records = await receive(context, subscription, pollOptions(query, request.signal), authorize)
+      const recheck = () => reauthenticate().then(authorize)
+      const records = await receive(context, subscription, pollOptions(query, request.signal), recheck)
       const letters = records.map((record) => ({
         ...consumed(context, subscription, record),
         origin: originOf(record),

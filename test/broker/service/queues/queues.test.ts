@@ -1,4 +1,5 @@
 import t from 'tap'
+import { ANY_REVISION, remove } from '../../../../broker/catalog/entries.ts'
 import { BROKER } from '../../../../broker/local-client/local-client.ts'
 import { BROKER_PRINCIPAL } from '../../../../broker/metadata/acl.ts'
 import { RESOURCE } from '../../../../broker/metadata/image.ts'
@@ -330,6 +331,56 @@ await t.test('one node', async (t) => {
     await cluster.startNode(1)
     await cluster.ok('POST', `${group}/deadletters/resend`, {})
     t.strictSame([...new Set(bodies(await cluster.receive(group)))], [0, 1, 2])
+  })
+
+  await t.test('a group whose coordinator moves while it is started is not started again later', async (t) => {
+    const { leases, groups } = services()
+    const onStateReplaced = leases.onStateReplaced.bind(leases)
+    const run = groups.run.bind(groups)
+    // The state is initialized, and the step that records this in the group fails.
+    leases.onStateReplaced = (of, partitions) => {
+      leases.onStateReplaced = onStateReplaced
+      groups.run = async (_groupId, _event, onError) => {
+        groups.run = run
+        return onError(ErrorCode.NOT_COORDINATOR)
+      }
+      return onStateReplaced(of, partitions)
+    }
+    const { queue, group } = await cluster.createQueue(FIFO, [{ name: 'a', tags: ['x'] }])
+    await cluster.ok('POST', `${queue}/messages`, { messages: [{ body: 1, tags: ['x'] }] })
+    t.equal((await cluster.ack(group, await cluster.receive(group, 'tag=x'))).body.success, 1)
+    await cluster.ok('POST', `${queue}/groups`, { groups: [{ name: 'b' }] })
+    t.strictSame(bodies(await cluster.receive(group, 'tag=x')), [])
+  })
+
+  await t.test('a topic stays when its definition is lost rather than deleted', async (t) => {
+    const { id, queue, topic } = await cluster.createQueue(REDRIVE)
+    const { catalog, leases, metadata } = services()
+    const onStateReplaced = leases.onStateReplaced.bind(leases)
+    leases.onStateReplaced = async (of, partitions) => {
+      leases.onStateReplaced = onStateReplaced
+      await catalog.write([remove(QUEUES, id, ANY_REVISION)])
+      await onStateReplaced(of, partitions)
+    }
+    await cluster.call('POST', `${queue}/groups`, { groups: [{ name: 'b' }] })
+    await simulation.run(1000)
+    t.strictSame([catalog.get(QUEUES, id), metadata.image.topics.byName(topic)?.name], [undefined, topic])
+  })
+
+  await t.test('a waiting poll gets nothing once its user is disabled', async (t) => {
+    const { queue, group } = await cluster.createQueue(REDRIVE)
+    const as = await cluster.admin.addUser('leaver', 'user')
+    const polls = ['messages', 'deadletters'].map((path) =>
+      cluster.begin('GET', `${group}/${path}?time_wait=60`, undefined, { as }),
+    )
+    await simulation.run(1000)
+    await cluster.admin.expect(200, 'PATCH', `/v3/users/${as.userId}`, { user: { enabled: false } })
+    await cluster.send(queue, ['private'])
+    t.strictSame(failure(await cluster.complete(polls[0]!)), [401, 10240101])
+    const received = await cluster.receive(group)
+    t.strictSame(bodies(received), ['private'], 'the refused delivery is no attempt')
+    await cluster.ack(group, received, ['fail'])
+    t.strictSame(failure(await cluster.complete(polls[1]!)), [401, 10240101])
   })
 
   await t.test('a full disk is reported at once', async (t) => {
