@@ -1,7 +1,7 @@
 // The cases of the cluster benchmark, in the order in which they run on one cluster. The processes of the first case
 // are fresh; the last one leaves the cluster with a node down.
 
-import { readdirSync } from 'node:fs'
+import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { eventually } from '../../test/clients/cluster/servers.ts'
@@ -66,7 +66,7 @@ function gap(signal: 'SIGKILL' | 'SIGTERM' | 'SIGSTOP', victim: 'broker' | 'cont
   return async (cluster) => {
     const topic = `${signal}-${victim}`
     await cluster.createTopic(topic, 3)
-    const program = ['-cp', `${await jars('streams')}/*`, join(import.meta.dirname, 'Acknowledgements.java')]
+    const program = await producerProgram(cluster.root)
     const settings = signal === 'SIGSTOP' ? SHORT_TIMEOUTS : []
     const producer = new Child('java', [...toolJvm, ...program, cluster.addresses.join(','), topic, ...settings])
     const counts = [0, 0, 0]
@@ -96,6 +96,16 @@ function gap(signal: 'SIGKILL' | 'SIGTERM' | 'SIGSTOP', victim: 'broker' | 'cont
       producer.kill('SIGKILL')
     }
   }
+}
+
+/** Java's arguments, after compiling the program into `directory` if it is not there. */
+async function producerProgram(directory: string): Promise<string[]> {
+  const classPath = ['-cp', `${directory}:${await jars('streams')}/*`]
+  if (!existsSync(join(directory, 'Acknowledgements.class'))) {
+    const source = join(import.meta.dirname, 'Acknowledgements.java')
+    await run('javac', ['-J-XX:TieredStopAtLevel=1', ...classPath, '-d', directory, source])
+  }
+  return [...classPath, 'Acknowledgements']
 }
 
 async function chooseVictim(cluster: ThreeNodes, victim: 'broker' | 'controller'): Promise<number> {
@@ -131,9 +141,9 @@ const manyPartitions: Case = async (cluster, { partitions: count }) => {
   return { 'leaders s': (performance.now() - startedAt) / 1000 }
 }
 
-/** Waits, for 20 s at most, for a second in which the cluster uses less than half a core. */
+/** Waits, for 15 s at most, for a second in which the cluster uses less than half a core. */
 async function settle(cluster: ThreeNodes): Promise<void> {
-  for (let second = 0; second < 20; second++) {
+  for (let second = 0; second < 15; second++) {
     const before = clusterCpuSeconds(cluster)
     await sleep(1000)
     if (clusterCpuSeconds(cluster) - before < 0.5) return

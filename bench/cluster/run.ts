@@ -2,7 +2,7 @@
 //
 //   --cases GLOB,GLOB   of cases.ts, such as 'kill9/*,produce/*'; all by default
 //   --rounds N          3 by default. A round starts a fresh cluster of each kind; they take turns at being first
-//   --quick             one round, and shorter throughput runs
+//   --quick             one round, shorter throughput runs, and SIGSTOP and the clean stop only of the controller
 //   --only KIND         kafka or milena
 //   --seconds N, --partitions N   the length of a throughput run, and the size of the `partitions` case
 //
@@ -25,6 +25,8 @@ interface Result {
   readonly name: string
   readonly figures: Figures
 }
+
+const QUICK_CASES = 'produce/*,kill9/*,*/controller,partitions'
 
 const print = (line: string) => process.stdout.write(`${line}\n`)
 
@@ -81,7 +83,7 @@ function readOptions(args: readonly string[]) {
     if (Number.isInteger(value) && value > 0) return value
     throw misuse(`--${name} needs a positive whole number`)
   }
-  const globs = (values.cases ?? '*').split(',')
+  const globs = (values.cases ?? (values.quick ? QUICK_CASES : '*')).split(',')
   const unknown = globs.find((glob) => !Object.keys(cases).some((name) => matches(name, glob)))
   if (unknown !== undefined) throw misuse(`no case matches ${unknown}; there are ${Object.keys(cases).join(', ')}`)
   const chosenKinds = kinds.filter((kind) => kind === (values.only ?? kind))
@@ -90,7 +92,7 @@ function readOptions(args: readonly string[]) {
     names: Object.keys(cases).filter((name) => globs.some((glob) => matches(name, glob))),
     rounds: positive('rounds', values.quick ? 1 : 3),
     chosenKinds,
-    sizes: { seconds: positive('seconds', values.quick ? 6 : 15), partitions: positive('partitions', 10_000) },
+    sizes: { seconds: positive('seconds', values.quick ? 4 : 15), partitions: positive('partitions', 10_000) },
   }
 }
 
