@@ -19,6 +19,7 @@ import { EtcdError } from './etcd-error.ts'
 import { EtcdQuorum } from './etcd-quorum.ts'
 import type { LeaderRecord } from './layout.ts'
 import { Lease } from './lease.ts'
+import { LeaseBackoff } from './lease-backoff.ts'
 import type { ClusterState, LogStore } from './store.ts'
 
 const POLL_MS = 250
@@ -53,6 +54,7 @@ export interface ElectionOptions {
 interface Leadership {
   readonly claim: LeaderRecord
   readonly lease: Lease
+  readonly sinceMs: number
   active: { readonly quorum: EtcdQuorum; readonly controller: Controller } | null
 }
 
@@ -61,6 +63,7 @@ export class Election {
   isReachable = false
   readonly #options: ElectionOptions
   readonly #outage: OutageLog
+  readonly #backoff = new LeaseBackoff()
   #leadership: Leadership | null = null
   /** The last holder of the key, if it is another process. */
   #holder: { readonly leader: LeaderRecord; readonly probe: Probe; isDead: boolean } | null = null
@@ -179,8 +182,10 @@ export class Election {
     const { host, client, store, nodeId, directoryId, endpoint } = this.#options
     const claim = { nodeId, directoryId, host: endpoint.host, port: endpoint.port, writer: randomUuid(host.random) }
     const onLost = (reason: string) => void this.#resign(leadership, reason)
-    const lease = await Lease.grant(host, client, Math.max(this.#options.leaseMs, 3 * this.#replayMs), onLost)
-    const leadership: Leadership = { claim: { ...claim, epoch: 0 }, lease, active: null }
+    const sinceMs = host.clock.monotonic()
+    const leaseMs = Math.max(this.#backoff.leaseMs(this.#options.leaseMs, sinceMs), 3 * this.#replayMs)
+    const lease = await Lease.grant(host, client, leaseMs, onLost)
+    const leadership: Leadership = { claim: { ...claim, epoch: 0 }, lease, sinceMs, active: null }
     this.#leadership = leadership
     try {
       if (this.#isStopped || !(await store.claim(leadership.claim, lease.id, leaderRevision))) return
@@ -232,6 +237,7 @@ export class Election {
     const { host, channel } = this.#options
     const { active, lease } = leadership
     this.#leadership = null
+    if (reason !== null) this.#backoff.onLost(leadership.sinceMs, host.clock.monotonic())
     if (active !== null) {
       if (reason !== null) host.logger.warn('this node is no longer the controller', { reason })
       active.quorum.close()

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { etcdEndpoints } from '../../broker/config/etcd.ts'
 import { EtcdClient } from '../../broker/etcd/client.ts'
+import { LeaseBackoff } from '../../broker/etcd/lease-backoff.ts'
 import { fetchRequest } from '../../broker/metadata/fetch-messages.ts'
 import { pause } from '../../broker/metadata/pause.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
@@ -209,4 +210,16 @@ t.test('DescribeQuorum shows the controller as the leader and the others as obse
   t.strictSame([leaderId, observers.map(({ replicaId }) => replicaId)], [cluster.controllerId, cluster.standbys])
   const featureUpdates = [{ feature: 'kraft.version', maxVersionLevel: 1, upgradeType: 1 }]
   t.match((await client.request('UpdateFeatures', 2, { timeoutMs: 1000, featureUpdates })).errorMessage, /in etcd/)
+})
+
+await t.test('the lease grows only after repeated short tenures, and for two minutes', async (t) => {
+  const backoff = new LeaseBackoff()
+  const afterTenure = (sinceMs: number, untilMs: number) => {
+    backoff.onLost(sinceMs, untilMs)
+    return backoff.leaseMs(2000, untilMs)
+  }
+  const leases = [afterTenure(0, 5000), afterTenure(10_000, 40_000), afterTenure(45_000, 50_000)]
+  t.strictSame([...leases, afterTenure(55_000, 60_000)], [2000, 2000, 8000, 16_000])
+  t.equal(backoff.leaseMs(30_000, 60_000), 30_000)
+  t.equal(backoff.leaseMs(2000, 175_000), 2000)
 })
