@@ -5,6 +5,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import { reservePorts } from '../../test/clients/brokers.ts'
 import { milenaCommand } from '../../test/clients/built.ts'
 import { loopback } from '../../test/clients/cluster/network.ts'
@@ -96,7 +97,9 @@ export class ThreeNodes {
         const grown = { name, count: from + some.length, assignments: some }
         return (await admin.ask('CreatePartitions', 2, { ...usual, topics: [grown] })).results
       })
-      if (result?.errorCode !== 0) throw new Error(`${name}: error ${result?.errorCode} ${result?.errorMessage}`)
+      // After a timeout the partitions may still be created.
+      const isAccepted = result?.errorCode === ErrorCode.NONE || result?.errorCode === ErrorCode.REQUEST_TIMED_OUT
+      if (!isAccepted) throw new Error(`${name}: error ${result?.errorCode} ${result?.errorMessage}`)
       const indexes = some.map(({ partitionIndex }) => partitionIndex)
       await eventually(`the partitions of ${name} have leaders`, () => this.#areLed(name, indexes), SLOW_LIMIT_MS)
     }
