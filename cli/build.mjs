@@ -99,9 +99,9 @@ function commonJsTypes() {
   ]
   for (const [, allAreTypes, list] of source.matchAll(/^export (type )?\{([^}]*)\}/gm)) {
     for (const [, isType, name] of list.matchAll(/(type )?(?:\w+ as )?(\w+)/g)) {
-      // Every value that the library exports is a class, and so a type too.
       if (!allAreTypes && !isType) lines.push(`export declare const ${name}: typeof milena.${name}`)
-      lines.push(`export type ${name} = milena.${name}`)
+      // A class is a value and a type. A function, whose name begins in lower case, is only a value.
+      if (/^[A-Z]/.test(name)) lines.push(`export type ${name} = milena.${name}`)
     }
   }
   return `${lines.join('\n')}\n`
