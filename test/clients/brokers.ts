@@ -57,7 +57,7 @@ async function milena(settings: readonly string[]): Promise<Broker> {
   const child = new Child(process.execPath, [...serve, ...settings], { cwd: dir })
   let port: string | undefined
   child.onLine = (line) => {
-    port ??= /127\.0\.0\.1:(\d+)/.exec(line)?.[1]
+    port ??= /(?<!http:\/\/)127\.0\.0\.1:(\d+)/.exec(line)?.[1]
   }
   await up(child, () => port !== undefined)
   return owned(child, dir, dataDir, `127.0.0.1:${port}`, controller)

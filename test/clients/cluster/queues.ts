@@ -37,6 +37,13 @@ const nodes = addresses.map((address, index) => {
   return new MilenaNode({ milena, root, id: index + 1, machine: loopback, ...ports, properties })
 })
 const servers = [...members, ...nodes]
+const down = new Set<MilenaNode>()
+
+/** Avoids nodes that are down, as a load balancer would: a lost acknowledgement stalls a FIFO queue for 15 s. */
+function pickAddress(): string {
+  const serving = addresses.filter((_, index) => !down.has(nodes[index]!))
+  return random.pick(serving.length > 0 ? serving : addresses)
+}
 
 async function startWorkloads(): Promise<QueueWorkload[]> {
   const { projectId, token } = (await Promise.all(addresses.map(logIn)))[0]!
@@ -47,7 +54,7 @@ async function startWorkloads(): Promise<QueueWorkload[]> {
       body: body === undefined ? null : JSON.stringify(body),
     }
     try {
-      const response = await fetch(`http://${random.pick(addresses)}/v1.0/${projectId}${path}`, request)
+      const response = await fetch(`http://${pickAddress()}/v1.0/${projectId}${path}`, request)
       return { status: response.status, body: await response.json() }
     } catch (error) {
       // This is how fetch reports a refused or lost connection.
@@ -81,10 +88,12 @@ await report.check('no message is lost, early, out of order, or delivered after 
   for (let round = 0; round < Number(values.rounds); round++) {
     const victims = round % 4 < 3 ? [nodes[round % 4]!] : nodes
     process.stdout.write(`# ${new Date().toISOString()} kill -9 of ${victims.map(({ name }) => name)}\n`)
+    for (const node of victims) down.add(node)
     await Promise.all(victims.map((node) => node.kill()))
     if (victims.length === 1) await untilProgress(workloads)
     await Promise.all(victims.map((node) => node.start()))
     await untilInSync(nodes)
+    down.clear()
   }
   let isDrained = false
   void Promise.all(workloads.map((workload) => workload.drain())).then(() => {

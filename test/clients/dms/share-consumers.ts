@@ -9,7 +9,9 @@ import { Child, type Report, until } from '../harness.ts'
 import type { Session } from './session.ts'
 
 const DELAY_MS = 2000
+const HOLD_THREE = 'max_msgs=3&time_wait=60&ack_wait=300'
 const range = (first: number, length: number) => Array.from({ length }, (_, index) => first + index)
+const bodies = (values: number[]) => values.map((body) => ({ body }))
 const ascending = (values: readonly number[]) => values.toSorted((a, b) => a - b)
 
 export async function checkShareConsumer(report: Report, session: Session, bootstrap: string, program: string[]) {
@@ -38,6 +40,8 @@ export async function checkShareConsumer(report: Report, session: Session, boots
   const fifo = await create(['fifo1', 'fifo2'], { queue_mode: 'FIFO' })
   const broadcast = await create(['broadcast1', 'broadcast2'], {}, { mode: 'broadcast' })
   const shared = await create(['shared'])
+  await shared.send(bodies(range(0, 10)))
+  const held: { handler: string }[] = await session.call('GET', `${shared.groupPath}/messages?${HOLD_THREE}`)
 
   const [command, ...args] = program
   const child = new Child(command!, [...args, bootstrap, ...consumers])
@@ -49,7 +53,14 @@ export async function checkShareConsumer(report: Report, session: Session, boots
     assert.ok(child.running, child.lines.slice(-15).join('\n'))
     return values()
   }
-  const bodies = (values: number[]) => values.map((body) => ({ body }))
+
+  await report.check('skips what a REST consumer of its group holds, and gets what that one fails', async () => {
+    assert.deepEqual(await accepted('shared', 7), range(3, 7))
+    const message = held.map(({ handler }, index) => ({ handler, status: index < 2 ? 'success' : 'fail' }))
+    assert.deepEqual(await session.call('POST', `${shared.groupPath}/ack`, { message }), { success: 2, fail: 1 })
+    await shared.untilConsumed(10)
+    assert.deepEqual(await accepted('shared', 8), [...range(3, 7), 2])
+  })
 
   await report.check('gets only the messages that have both labels of its group', async () => {
     const tags = [['red'], ['red', 'big'], [], ['big', 'blue'], ['blue', 'big', 'red'], ['red']]
@@ -77,29 +88,6 @@ export async function checkShareConsumer(report: Report, session: Session, boots
   await report.check('each subscriber of a broadcast group gets every message', async () => {
     await broadcast.send(bodies(range(0, 10)))
     for (const name of ['broadcast1', 'broadcast2']) assert.deepEqual(ascending(await accepted(name, 10)), range(0, 10))
-  })
-
-  await report.check('shares a group with a REST consumer, and no message goes to both', async () => {
-    const first = 100
-    let count = 0
-    const held: { message: { body: number }; handler: string }[] = []
-    // The two race for each message, so messages are sent until both have won some.
-    await eventually('both consumers get messages', async () => {
-      const poll = session.call('GET', `${shared.groupPath}/messages?time_wait=1&ack_wait=300&max_msgs=3`)
-      await shared.send(bodies(range(first + count, 10)))
-      count += 10
-      held.push(...(await poll))
-      return held.length > 0 && printed('accept shared').length > 0
-    })
-    const values = [...(await accepted('shared', count - held.length)), ...held.map(({ message }) => message.body)]
-    assert.deepEqual(ascending(values), range(first, count))
-    for (const { handler } of held) {
-      const result = await session.call('POST', `${shared.groupPath}/ack`, {
-        message: [{ handler, status: 'success' }],
-      })
-      assert.deepEqual(result, { success: 1, fail: 0 })
-    }
-    await shared.untilConsumed(count)
   })
 
   if (report.failed > 0) process.stdout.write(`${child.lines.slice(-30).join('\n')}\n`)
