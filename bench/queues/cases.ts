@@ -123,7 +123,6 @@ async function wake(service: Service, scale: number): Promise<Figures> {
 }
 
 async function backlog(service: Service, scale: number): Promise<Figures> {
-  const connection = await service.connect()
   const filled = async (name: string, count: number) => {
     const queue = await service.createQueue(name)
     await service.fill(queue, { count, recordSize: MESSAGE_SIZE, batchSize: 16_384 })
@@ -132,6 +131,7 @@ async function backlog(service: Service, scale: number): Promise<Figures> {
   const long = await filled('long', Math.max(10_000, 10_000_000 * scale))
   const warmUp = await filled('warm-up', 10_000)
   const short = await filled('short', 10_000)
+  const connection = await service.connect()
   // Both backlogs are measured in turns, so that a busy moment of the machine affects both.
   for (const sides of [[warmUp], [short, long]]) {
     for (let round = 0; round < Math.min(500, 500 * scale); round++) {

@@ -13,6 +13,7 @@ export async function queues(args: readonly string[]): Promise<void> {
   for (const name of positionals.length > 0 ? positionals : Object.keys(CASES)) {
     const run = CASES[name]
     if (run === undefined) throw new Error(`${name}: one of ${Object.keys(CASES).join(', ')}`)
+    process.stderr.write(`${name} …\n`)
     const service = await Service.start()
     try {
       const figures = await run(service, Number(values.scale))
