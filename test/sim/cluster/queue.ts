@@ -1,6 +1,7 @@
 // A NORMAL or a FIFO queue over REST (../queues/workload.ts). Each call goes to a random node, whatever its state.
 
 import { strict as assert } from 'node:assert'
+import { replicationDefaults } from '../../../broker/config/local-cluster.ts'
 import type { HttpResponse } from '../../../host/http.ts'
 import { NetworkError } from '../../../host/network.ts'
 import { LOGIN, serviceProperties } from '../../clients/dms/session.ts'
@@ -14,7 +15,10 @@ const CALL_TIMEOUT_MS = 5000
 const DRAIN_LIMIT_MS = 180_000
 
 export const startQueue: StartWorkload = Object.assign(start, {
-  properties: Object.fromEntries(serviceProperties(`0.0.0.0:${PORT}`).map((setting) => setting.split('='))),
+  properties: {
+    ...replicationDefaults(3),
+    ...Object.fromEntries(serviceProperties(`0.0.0.0:${PORT}`).map((setting) => setting.split('='))),
+  },
 })
 
 async function start({ cluster, pace }: Stage): Promise<Workload> {
