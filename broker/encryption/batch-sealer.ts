@@ -6,6 +6,7 @@
 
 import { createCipheriv, createDecipheriv, createSecretKey, hkdfSync, type KeyObject } from 'node:crypto'
 import type { Random } from '../../host/host.ts'
+import { free } from '../../host/memory/free.ts'
 import { batchBaseOffset, computeCrc, viewOf } from '../../protocol/records/batch.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
 import * as at from '../../protocol/records/layout.ts'
@@ -17,6 +18,9 @@ const OFFSETS_PER_KEY = 2 ** 30
 const MAX_CACHED_KEYS = 16
 /** Random bytes are read for this many nonces at once, to save a system call for each batch. */
 const NONCES_PER_FILL = 256
+
+/** Below this size, freeing a buffer at once costs more than it saves. */
+const FREED_FROM_SIZE = 8192
 
 const associatedData = new Uint8Array(sealed.NONCE)
 
@@ -76,7 +80,9 @@ export class BatchSealer {
     target.set(nonce, sealed.NONCE)
     const cipher = createCipheriv(ALGORITHM, this.#keyFor(version, batchBaseOffset(view, 0)), nonce)
     cipher.setAAD(associatedDataOf(target))
-    target.set(cipher.update(clear.subarray(at.RECORDS)), sealed.CIPHERTEXT)
+    const ciphertext = cipher.update(clear.subarray(at.RECORDS))
+    target.set(ciphertext, sealed.CIPHERTEXT)
+    freeIfLarge(ciphertext)
     cipher.final()
     target.set(cipher.getAuthTag(), target.length - sealed.TAG_SIZE)
     view.setUint32(at.CRC, computeCrc(target, view, 0))
@@ -99,6 +105,7 @@ export class BatchSealer {
     if (!isAuthentic(decipher)) throw notAuthentic(offset)
     target.set(stored.subarray(0, at.RECORDS))
     target.set(records, at.RECORDS)
+    freeIfLarge(records)
     const clearView = viewOf(target)
     clearView.setInt32(at.BATCH_LENGTH, target.length - at.LOG_OVERHEAD)
     clearView.setInt16(at.ATTRIBUTES, view.getInt16(at.ATTRIBUTES) & ~sealed.SEALED_FLAG)
@@ -113,6 +120,10 @@ export class BatchSealer {
     if (this.#derived.unshift({ version, range, key }) > MAX_CACHED_KEYS) this.#derived.pop()
     return key
   }
+}
+
+function freeIfLarge(bytes: Uint8Array): void {
+  if (bytes.length >= FREED_FROM_SIZE) free(bytes)
 }
 
 /** Valid until the next call. */

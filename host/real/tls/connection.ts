@@ -4,6 +4,7 @@
 import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { areInMemory, type Chunk, dropChunks } from '../../file-part.ts'
+import { free } from '../../memory/free.ts'
 import { type Address, type Connection, type ConnectionEvents, NetworkError } from '../../network.ts'
 import type { FairScheduler } from '../fair-scheduler.ts'
 import { setImmediate } from '../globals.ts'
@@ -179,12 +180,4 @@ export class TlsConnection implements Connection, OutboxOwner {
     this.#hasEmittedClose = true
     this.#events.onClose(this.#error)
   }
-}
-
-/**
- * Node allocates a buffer for each TLS record. Left to the garbage collector they add up to fresh pages all the time;
- * freed at once, the next record reuses the memory.
- */
-function free({ buffer, length }: Buffer): void {
-  if (buffer instanceof ArrayBuffer && length === buffer.byteLength) buffer.transfer(0)
 }
