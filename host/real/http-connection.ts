@@ -8,7 +8,7 @@ import type { Timer } from '../host.ts'
 import { bodySize, type HttpResponse, type HttpService, parseTarget, textResponse } from '../http.ts'
 import type { Address } from '../network.ts'
 import { type BodyMemory, RealHttpRequest, type RequestOwner } from './http-request.ts'
-import { realTimers } from './time.ts'
+import { realClock, realTimers } from './time.ts'
 
 /** Node parses pipelined requests without a limit while the first has no response. */
 const MAX_PIPELINED = 16
@@ -32,7 +32,11 @@ export class HttpConnection implements RequestOwner {
   /** The first is being served. */
   readonly #exchanges: (readonly [IncomingMessage, ServerResponse])[] = []
   #request: RealHttpRequest | null = null
-  #deadline: Timer | null = null
+  /** The deadline moves several times for each request, so the timer follows only when it would fire too late. */
+  #deadlineMs = 0
+  #deadlineReason: string | null = null
+  #timer: Timer | null = null
+  #timerMs = Number.POSITIVE_INFINITY
   #isClosed = false
 
   /** `socket` is the TCP socket, also under TLS. */
@@ -67,7 +71,7 @@ export class HttpConnection implements RequestOwner {
     if (this.#isClosed) return
     this.#isClosed = true
     if (reason !== null) this.#owner.service.onDropped(this.peer, reason)
-    this.#deadline?.cancel()
+    this.#timer?.cancel()
     this.#owner.onUnsent(this, 0)
     this.#owner.onClosed(this.#socket)
     this.#socket.destroy()
@@ -87,8 +91,8 @@ export class HttpConnection implements RequestOwner {
       ...(keepAlive === undefined && { Connection: 'close' }),
     })
     // The body is in memory already and the socket queues it by reference, so waiting for 'drain' would save nothing.
-    for (const chunk of response.body) to.write(chunk)
-    to.end()
+    for (const chunk of response.body.slice(0, -1)) to.write(chunk)
+    to.end(response.body.at(-1))
     if (keepAlive === undefined) return
     to.on('finish', () => this.#onSent(keepAlive.idleTimeoutMs))
     if (to.writableLength === 0) return
@@ -98,7 +102,7 @@ export class HttpConnection implements RequestOwner {
 
   #respondTo(message: IncomingMessage, to: ServerResponse): HttpResponse | Promise<HttpResponse> {
     // RFC 9112, 3.2. Node rejects a missing Host header, but not a repeated one.
-    if ((message.headersDistinct['host']?.length ?? 0) > 1) return textResponse(400, 'more than one Host header\n')
+    if (hasSeveralHosts(message)) return textResponse(400, 'more than one Host header\n')
     const target = parseTarget(message.url ?? '')
     if (target === null) return textResponse(400, 'the request target is neither a path nor an HTTP URL\n')
     this.#request = new RealHttpRequest(message, to, target, this)
@@ -117,7 +121,26 @@ export class HttpConnection implements RequestOwner {
   }
 
   #closeAfter(delayMs: number, reason: string | null): void {
-    this.#deadline?.cancel()
-    this.#deadline = realTimers.after(delayMs, () => this.close(reason))
+    this.#deadlineMs = realClock.monotonic() + delayMs
+    this.#deadlineReason = reason
+    if (this.#deadlineMs < this.#timerMs) this.#startTimer(delayMs)
   }
+
+  #startTimer(delayMs: number): void {
+    this.#timer?.cancel()
+    this.#timerMs = this.#deadlineMs
+    this.#timer = realTimers.after(delayMs, () => {
+      const leftMs = this.#deadlineMs - realClock.monotonic()
+      if (leftMs > 0) this.#startTimer(leftMs)
+      else this.close(this.#deadlineReason)
+    })
+  }
+}
+
+function hasSeveralHosts({ rawHeaders }: IncomingMessage): boolean {
+  let count = 0
+  for (let at = 0; at < rawHeaders.length; at += 2) {
+    if (rawHeaders[at]!.length === 4 && rawHeaders[at]!.toLowerCase() === 'host') count++
+  }
+  return count > 1
 }

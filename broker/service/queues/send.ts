@@ -10,6 +10,9 @@ import { type Queue, topicOf } from './definition.ts'
 import { kafkaFailure } from './errors.ts'
 import { type MessageRecord, textHeader } from './message-format.ts'
 
+/** Sends go to one partition for this long, so that concurrent ones share a batch and an fsync. */
+const STICKY_MS = 7
+
 export interface Outgoing {
   readonly record: MessageRecord
   readonly delayMs: number
@@ -42,9 +45,9 @@ export async function append(
   return kafkaFailure(mayBeAppended ? 'The messages may not be stored' : 'The messages cannot be stored', errorCode)
 }
 
-/** A random partition that has a leader, if there is one. */
+/** The partition whose turn it is, or the next one that has a leader. */
 export function choosePartition({ services }: QueueContext, { partitions }: TopicImage): number {
-  const first = services.host.random.below(partitions.length)
+  const first = (Math.floor(services.host.clock.monotonic() / STICKY_MS) + services.nodeId) % partitions.length
   for (let step = 0; step < partitions.length; step++) {
     const index = (first + step) % partitions.length
     if (partitions[index]!.leader >= 0) return index

@@ -3,7 +3,7 @@
 import { type Static, Type } from 'typebox'
 import { MAX_DELAY_MS } from '../../../../protocol/records/queue-headers.ts'
 import { DMS_ERROR } from '../../http/failure.ts'
-import { jsonResponse } from '../../http/json-response.ts'
+import { jsonResponse, RawJson } from '../../http/json-response.ts'
 import { JsonSource } from '../../http/json-source.ts'
 import { failsWith, type Route, route } from '../../http/route.ts'
 import type { QueueContext } from '../context.ts'
@@ -76,7 +76,7 @@ export const sendRoute = (context: QueueContext): Route =>
           ? { state: 0, id: ids[at] ?? undefined }
           : { state: 1, error: failure.message, error_code: failure.code },
       )
-      return jsonResponse(201, { messages: results })
+      return jsonResponse(201, new RawJson(JSON.stringify({ messages: results })))
     },
   })
 
