@@ -444,12 +444,14 @@ function* recoverSegment(
   segment.resetForRecovery()
   const isFollowedBySynced = following !== undefined && following.baseOffset <= syncedOffset
   const endOffset = following?.baseOffset ?? activeEndOffset(options)
+  // Compaction makes gaps anywhere in the other segments.
+  const reachedOffset = following === undefined ? knownEndOffset : 0
   let from: Boundary = { position: 0, offset: segment.baseOffset }
   let next = from.offset
   let lastCrc: number | null = null
   let isSparse = false
   for (;;) {
-    const end = yield* scanSound(segment, { from, endPosition: size, endOffset }, (batch) => {
+    const end = yield* scanSound(segment, { from, endPosition: size, endOffset, reachedOffset }, (batch) => {
       isSparse ||= batch.magic === 2 && (batch.baseOffset > next || lacksRecords(batch))
       noteRecovered(batch, segment, options, producers)
       if (batch.magic === 2) lastCrc = crcOf(batch)

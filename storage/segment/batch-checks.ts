@@ -35,6 +35,8 @@ export interface ScanRange {
   readonly endPosition: number
   /** If a gap precedes the last batch, that batch must end below this offset. */
   readonly endOffset: number
+  /** The log is known to have reached this offset, so no gap contains it. A torn next batch proves nothing. */
+  readonly reachedOffset?: number
 }
 
 /** `offset`: the batch's first field, which is its last offset in the old message formats. */
@@ -55,7 +57,7 @@ export function gapFault(offset: number, expected: number): string {
 /** Visits batches until one is not sound or `onBatch` returns false. Throws DiskError. */
 export function* scanSound(
   segment: Segment,
-  { from, endPosition, endOffset }: ScanRange,
+  { from, endPosition, endOffset, reachedOffset = 0 }: ScanRange,
   onBatch: (batch: SegmentScanner) => boolean,
 ): Coroutine<ScanEnd> {
   const scanner = new SegmentScanner(segment.file(), from.position, endPosition, true)
@@ -73,7 +75,7 @@ export function* scanSound(
       if (offset > expected && scanner.magic === 2) {
         const following = yield* scanner.followingOffset()
         const isMisplaced = following === null ? lastOffset >= endOffset : beginsInGap(following, expected, lastOffset)
-        if (isMisplaced) return end(gapFault(offset, expected))
+        if (isMisplaced || (expected < reachedOffset && reachedOffset < offset)) return end(gapFault(offset, expected))
       }
       expected = lastOffset + 1
       if (!onBatch(scanner)) return { position: scanner.position + scanner.size, offset: expected, reason: null }
