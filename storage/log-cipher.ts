@@ -19,7 +19,10 @@ export interface LogCipher {
   loadKeys(): Promise<void>
   /** Seals one batch with its final header into `target`, which is SEALED_OVERHEAD larger. Throws KeyUnavailable. */
   seal(clear: Uint8Array, target: Uint8Array): void
-  /** The reverse of `seal`. Throws KeyUnavailable, or CorruptBatch if the batch was changed or belongs elsewhere. */
+  /**
+   * The reverse of `seal`; `target` may overlap `sealed`. Throws KeyUnavailable, or CorruptBatch if the batch was
+   * changed or belongs elsewhere.
+   */
   open(sealed: Uint8Array, target: Uint8Array): void
 }
 

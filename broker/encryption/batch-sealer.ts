@@ -88,7 +88,7 @@ export class BatchSealer {
     view.setUint32(at.CRC, computeCrc(target, view, 0))
   }
 
-  /** See LogCipher.open. Nothing is written to `target` unless the batch is authentic. */
+  /** See LogCipher.open. Nothing is written to `target` unless the batch is authentic. The two may overlap. */
   open(stored: Uint8Array, target: Uint8Array): void {
     const view = viewOf(stored)
     const offset = batchBaseOffset(view, 0)
@@ -103,13 +103,14 @@ export class BatchSealer {
     decipher.setAAD(associatedDataOf(stored)).setAuthTag(stored.subarray(-sealed.TAG_SIZE))
     const records = decipher.update(stored.subarray(sealed.CIPHERTEXT, -sealed.TAG_SIZE))
     if (!isAuthentic(decipher)) throw notAuthentic(offset)
+    const [attributes, clearCrc] = [view.getInt16(at.ATTRIBUTES), view.getUint32(sealed.CLEAR_CRC)]
     target.set(stored.subarray(0, at.RECORDS))
     target.set(records, at.RECORDS)
     freeIfLarge(records)
     const clearView = viewOf(target)
     clearView.setInt32(at.BATCH_LENGTH, target.length - at.LOG_OVERHEAD)
-    clearView.setInt16(at.ATTRIBUTES, view.getInt16(at.ATTRIBUTES) & ~sealed.SEALED_FLAG)
-    clearView.setUint32(at.CRC, view.getUint32(sealed.CLEAR_CRC))
+    clearView.setInt16(at.ATTRIBUTES, attributes & ~sealed.SEALED_FLAG)
+    clearView.setUint32(at.CRC, clearCrc)
   }
 
   #keyFor(version: number, baseOffset: number): KeyObject {

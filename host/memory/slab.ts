@@ -78,6 +78,11 @@ export function isPooled(bytes: Uint8Array): boolean {
   return bytes.buffer instanceof Slab
 }
 
+/** Whether the caller holds the only reference to these pooled bytes, and so may overwrite them. */
+export function isExclusive({ buffer }: Uint8Array): boolean {
+  return buffer instanceof Slab && buffer.refCount === 1
+}
+
 export function releaseAll(chunks: readonly Uint8Array[]): void {
   for (let index = 0; index < chunks.length; index++) release(chunks[index]!)
 }

@@ -1,7 +1,7 @@
-// Reading for consumers from a log that may hold sealed batches. They are opened into new memory, since the tail cache
-// shares the sealed bytes with followers. Opening only shrinks a batch, so a read stays within its size limit.
+// Reading for consumers from a log that may hold sealed batches. Opening only shrinks a batch, so a read stays within
+// its size limit, and bytes from the disk are opened in place. Those of the tail cache are shared with followers.
 
-import { release, releaseAll, type SlabPool } from '../../host/memory/slab.ts'
+import { isExclusive, release, releaseAll, retain, type SlabPool } from '../../host/memory/slab.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { batchLastOffset, batchMagic, batchSize, viewOf } from '../../protocol/records/batch.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
@@ -29,10 +29,10 @@ export function opening(log: { readonly cipher: LogCipher | null }, slabs: SlabP
       return
     }
     const attempt = (mayWait: boolean): void => {
-      const opened = openAll(log.cipher, slices, size < POOLED_FROM_SIZE ? Buffer.allocUnsafe(size) : slabs.take(size))
+      const opened = openAll(log.cipher, slices, targetFor(slices, size, slabs))
       const { bytes, error } = opened
-      const waits = error instanceof KeyUnavailable && mayWait
-      if (waits || bytes.length === 0) release(bytes)
+      const waits = error instanceof KeyUnavailable && mayWait && bytes.length === 0
+      if (bytes.length === 0) release(bytes)
       if (waits) {
         void whenKeysLoaded(log).then(() => attempt(false))
         return
@@ -45,6 +45,15 @@ export function opening(log: { readonly cipher: LogCipher | null }, slabs: SlabP
     }
     attempt(true)
   }
+}
+
+/** The result is retained. */
+function targetFor(slices: readonly Uint8Array[], size: number, slabs: SlabPool): Uint8Array {
+  const first = slices[0]!
+  if (slices.length > 1 || !isExclusive(first))
+    return size < POOLED_FROM_SIZE ? Buffer.allocUnsafe(size) : slabs.take(size)
+  retain(first)
+  return first
 }
 
 /** Runs a search that opens batches; if it lacks a key, once more after the keys are loaded. */
@@ -64,14 +73,17 @@ function openAll(cipher: LogCipher | null, slices: readonly Uint8Array[], target
   try {
     for (const slice of slices) {
       const view = viewOf(slice)
-      for (let position = 0; position < slice.length; position += batchSize(view, position)) {
+      for (let position = 0; position < slice.length; ) {
         const stored = slice.subarray(position, position + batchSize(view, position))
         const needsKey = isSealed(view, position)
         const size = needsKey ? Math.max(0, stored.length - SEALED_OVERHEAD) : stored.length
+        // Read first, because the target may overlap the batch.
+        const lastOffset = lastOffsetOf(view, position)
         if (needsKey) required(cipher).open(stored, target.subarray(filled, filled + size))
         else target.set(stored, filled)
         filled += size
-        nextOffset = lastOffsetOf(view, position) + 1
+        position += stored.length
+        nextOffset = lastOffset + 1
       }
     }
     return { bytes: target.subarray(0, filled), nextOffset, error: null }
