@@ -21,30 +21,35 @@ interface Opened {
   readonly error: KeyUnavailable | CorruptBatch | null
 }
 
-/** Wraps `done` so that it receives clear batches. A read that lacks a key waits once for the keys to be loaded. */
-export function opening(log: { readonly cipher: LogCipher | null }, slabs: SlabPool, done: ReadDone): ReadDone {
-  return (errorCode, slices, size, nextOffset) => {
-    if (!slices.some((slice) => hasSealed(viewOf(slice)))) {
-      done(errorCode, slices, size, nextOffset)
-      return
-    }
-    const attempt = (mayWait: boolean): void => {
-      const opened = openAll(log.cipher, slices, targetFor(slices, size, slabs))
-      const { bytes, error } = opened
-      const waits = error instanceof KeyUnavailable && mayWait && bytes.length === 0
-      if (bytes.length === 0) release(bytes)
-      if (waits) {
-        void whenKeysLoaded(log).then(() => attempt(false))
+type Read = (opensSealed: boolean, done: ReadDone) => void
+
+/**
+ * The first read leaves the verification of sealed batches to their authentication tags. If a batch does not open, it
+ * is read again with its checksum, which reports and repairs damage, after waiting for a key that is missing.
+ */
+export function readInClear(log: { readonly cipher: LogCipher | null }, slabs: SlabPool, read: Read, done: ReadDone) {
+  const onRead =
+    (isFirst: boolean): ReadDone =>
+    (errorCode, slices, size, nextOffset) => {
+      if (!slices.some((slice) => hasSealed(viewOf(slice)))) {
+        done(errorCode, slices, size, nextOffset)
         return
       }
+      const opened = openAll(log.cipher, slices, targetFor(slices, size, slabs))
+      const { bytes, error } = opened
       releaseAll(slices)
-      if (error === null) done(ErrorCode.NONE, [bytes], bytes.length, nextOffset)
-      // The next read begins at the error, and reports it.
-      else if (bytes.length > 0) done(ErrorCode.NONE, [bytes], bytes.length, opened.nextOffset)
-      else done(error instanceof KeyUnavailable ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.CORRUPT_MESSAGE, [], 0, 0)
+      // After some batches, the next read begins at the error.
+      if (error === null || bytes.length > 0) {
+        done(ErrorCode.NONE, [bytes], bytes.length, error === null ? nextOffset : opened.nextOffset)
+        return
+      }
+      release(bytes)
+      const lacksKey = error instanceof KeyUnavailable
+      if (!isFirst) done(lacksKey ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.CORRUPT_MESSAGE, [], 0, 0)
+      else if (lacksKey) void whenKeysLoaded(log).then(() => read(false, onRead(false)))
+      else read(false, onRead(false))
     }
-    attempt(true)
-  }
+  read(true, onRead(true))
 }
 
 /** The result is retained. */

@@ -20,6 +20,7 @@ import { type Coroutine, type CoroutineQueue, runBlocking } from '../../host/sch
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { batchBaseOffset, isTransactional, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { isSealed } from '../../protocol/records/sealed.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
 import type { ReadPolicy } from '../read/read-policy.ts'
 import type { Tail } from '../read/tail-cache.ts'
@@ -65,6 +66,7 @@ const NO_BYTES = new Uint8Array(0)
 
 const cursor = new BatchCursor()
 
+/** With `opensSealed`, the caller authenticates sealed batches, so their checksums are not verified here. */
 export function readLog(
   given: ReadLogWith,
   log: ReadableLog,
@@ -74,6 +76,7 @@ export function readLog(
   endOffset: number,
   minOneBatch: boolean,
   done: ReadDone,
+  opensSealed = false,
 ): void {
   if (offset < logStartOffset || offset > log.logEndOffset) {
     done(ErrorCode.OFFSET_OUT_OF_RANGE, NOTHING, 0, offset)
@@ -98,6 +101,7 @@ export function readLog(
   const start = (isRetry: boolean): void => {
     try {
       const cold = new ColdRead(given.host.slabs, log, offset, maxSize, writtenBound, minOneBatch)
+      cold.opensSealed = opensSealed
       startCold(cold, given.reads, () => finish(cold, isRetry), failed)
     } catch (error) {
       failed(error)
@@ -356,6 +360,7 @@ class ColdRead {
   position: number
   /** Nothing is left to read. */
   isAtEnd = false
+  opensSealed = false
   readonly #slabs: SlabPool
   readonly #log: ReadableLog
   readonly #maxSize: number
@@ -472,7 +477,8 @@ class ColdRead {
     const { lastOffset, position, size } = cursor
     const offset = batchBaseOffset(view, position)
     const expected = this.#expected
-    this.#fault = cursor.verifyCrc() ? orderFault(offset, lastOffset, expected) : 'a checksum does not match'
+    const isIntact = (this.opensSealed && isSealed(view, position)) || cursor.verifyCrc()
+    this.#fault = isIntact ? orderFault(offset, lastOffset, expected) : 'a checksum does not match'
     if (this.#entryOffset >= 0 && lastOffset > this.#entryOffset) this.#fault ??= INDEX_MISMATCH
     if (this.#fault !== null) return false
     if (lastOffset === this.#entryOffset) this.#entryOffset = -1

@@ -19,7 +19,7 @@ import { abortedTransactions } from '../segment/segment-search.ts'
 import type { AbortedTransaction } from '../segment/transaction-index.ts'
 import type { AppendResult } from './append-result.ts'
 import type { AppendOrigin } from './append-validator.ts'
-import { opening, withKeys } from './clear-read.ts'
+import { readInClear, withKeys } from './clear-read.ts'
 import type { LocalLog } from './local-log.ts'
 import { appendAsFollower, appendAsLeader, roll } from './log-append.ts'
 import { abandon, closeNow, finishClose, type PreparedClose, prepareClose } from './log-close.ts'
@@ -225,8 +225,24 @@ export class Log {
 
   /** Batches as clients know them: sealed ones are opened. To copy a log, use `readStored`. */
   read(offset: number, maxSize: number, endOffset: number, minOneBatch: boolean, done: ReadDone): void {
-    const onRead = this.cipher === null ? done : opening(this, this.#state.environment.host.slabs, done)
-    this.readStored(offset, maxSize, endOffset, minOneBatch, onRead)
+    if (this.cipher === null) {
+      this.readStored(offset, maxSize, endOffset, minOneBatch, done)
+      return
+    }
+    const { environment } = this.#state
+    const read = (opensSealed: boolean, onRead: ReadDone): void =>
+      readLog(
+        environment,
+        this.#local,
+        this.logStartOffset,
+        offset,
+        maxSize,
+        endOffset,
+        minOneBatch,
+        onRead,
+        opensSealed,
+      )
+    readInClear(this, environment.host.slabs, read, done)
   }
 
   /** As `read`, but `done` may receive parts of files instead of bytes. */
