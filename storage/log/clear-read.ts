@@ -39,7 +39,7 @@ export function readInClear(log: { readonly cipher: LogCipher | null }, slabs: S
       const { bytes, error } = opened
       releaseAll(slices)
       // After some batches, the next read begins at the error.
-      if (error === null || bytes.length > 0) {
+      if (error === null || (bytes.length > 0 && !isFirst)) {
         done(ErrorCode.NONE, [bytes], bytes.length, error === null ? nextOffset : opened.nextOffset)
         return
       }

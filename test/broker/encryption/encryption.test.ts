@@ -396,6 +396,20 @@ t.test('a batch that was changed on disk, or has a later format, is refused and 
   t.match(nodes.log(1), /sealed in format 2, and this release reads format 1/)
 })
 
+t.test('a flipped bit in a sealed batch is reported as damage, and never delivered', async (t) => {
+  const nodes = await Nodes.start(1, { ...WITH_KEY, ...ENCRYPTED, 'log.index.interval.bytes': '1' })
+  const producer = await nodes.connect(1)
+  await producer.createTopic('t')
+  for (const value of ['a', 'b', 'c', 'd']) await producer.produce('t', batchOf([value]))
+  await nodes.stop(1)
+  nodes.node(1).disk.flipBit(segmentOf('t'), sealed.CIPHERTEXT, 0)
+  await nodes.start(1)
+  const client = await nodes.connect(1)
+  t.match(await client.fetch('t', 0), { errorCode: ErrorCode.CORRUPT_MESSAGE })
+  t.match(nodes.log(1), /a checksum does not match/)
+  t.strictSame(await valuesOf(client, 't', 1), ['b', 'c', 'd'])
+})
+
 t.test('the master key moves from a file to a transit service, whose outage only delays', async (t) => {
   const nodes = await Nodes.start(1, { ...WITH_KEY, ...ENCRYPTED })
   let client = await nodes.connect(1)
