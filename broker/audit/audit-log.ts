@@ -71,16 +71,16 @@ export class AuditLog implements Audit {
       ending = outcomeOf(result)
       return result
     } finally {
-      const { outcome, errors } = ending
+      const { outcome, status, errors } = ending
       const listed = { errorCount: errors.length, errors: errors.slice(0, MAX_ERRORS) }
-      this.#record({ event: 'outcome', ...who, operation, outcome, ...listed }, maxSpoolSize)
+      this.#record({ event: 'outcome', ...who, operation, outcome, status, ...listed }, maxSpoolSize)
     }
   }
 
   denied(caller: Caller, denial: Denial): void {
     const { api, operation, resourceType, resourceName, reason, acl } = denial
     const source = { event: 'denial', principal: caller.principal, clientHost: caller.clientHost }
-    const key = `${api} ${operation} ${resourceType} ${resourceName.slice(0, MAX_KEY_LENGTH)}`
+    const key = `${caller.auditProjectId} ${api} ${operation} ${resourceType} ${resourceName.slice(0, MAX_KEY_LENGTH)}`
     this.#repeats.add(source, key, () => ({
       ...callerFields(caller),
       api,
@@ -154,8 +154,8 @@ export class AuditLog implements Audit {
   }
 }
 
-function callerFields({ principal, clientHost, clientPort, listener, clientId, isForwarded }: Caller) {
-  return { principal, clientHost, clientPort, listener, clientId, forwarded: isForwarded }
+function callerFields({ principal, clientHost, clientPort, listener, clientId, isForwarded, auditProjectId }: Caller) {
+  return { principal, clientHost, clientPort, listener, clientId, forwarded: isForwarded, project: auditProjectId }
 }
 
 function inParts(resources: readonly AuditedResource[]): { resources: AuditedResource[]; omitted?: number }[] {

@@ -12,6 +12,8 @@ export interface Caller {
   readonly clientId: string | null
   /** Another broker passed the request on, and named the principal and the host. */
   readonly isForwarded?: true
+  /** Set for a REST call under a project's path. The members of that project can read the call's records. */
+  readonly auditProjectId?: string | undefined
 }
 
 export interface Denial {
@@ -46,6 +48,8 @@ export interface Outcome {
   /** `unknown`: the operation may have taken effect, as after a timeout. */
   readonly outcome: 'success' | 'partial' | 'failure' | 'unknown'
   readonly errors: readonly AuditedResource[]
+  /** The HTTP status of a REST call. */
+  readonly status?: number
 }
 
 export interface Audit {

@@ -1,5 +1,7 @@
 // All routes of the REST API. This module, and with it the router and the validators, is loaded by the first request.
 
+import type { AdminContext } from './admin/context.ts'
+import { sessionRoutes } from './admin/session.ts'
 import type { CallCounts } from './http/call-counts.ts'
 import { Dispatcher } from './http/dispatcher.ts'
 import { withOpenApi } from './http/openapi.ts'
@@ -26,6 +28,7 @@ export function createDispatcher({ identity, counts, queues }: RunningParts): Di
   const { services, passwords } = identity
   const authenticator = new Authenticator(identity)
   const context = { identity, authenticator, passwordChecks: new PasswordChecks(services, passwords) }
+  const admin: AdminContext = queues
   const routes = [
     ...discoveryRoutes(context),
     ...tokenRoutes(context),
@@ -34,6 +37,7 @@ export function createDispatcher({ identity, counts, queues }: RunningParts): Di
     ...roleRoutes(context),
     ...accessKeyRoutes(context),
     ...queueRoutes(queues),
+    ...sessionRoutes(admin),
   ]
   return new Dispatcher(services, withOpenApi(routes), authenticator, counts)
 }

@@ -11,7 +11,16 @@ import type { Services } from '../../services.ts'
 import type { CallCounts } from './call-counts.ts'
 import { ApiFailure, DMS_ERROR, failureResponse, unavailable } from './failure.ts'
 import { JsonSource } from './json-source.ts'
-import { type Call, type Caller, DEFAULT_MAX_BODY_SIZE, includesRole, type Route } from './route.ts'
+import {
+  type Call,
+  type Caller,
+  DEFAULT_MAX_BODY_SIZE,
+  DOMAIN_ACCESS,
+  includesRole,
+  isDomainAccess,
+  type Role,
+  type Route,
+} from './route.ts'
 import { type Match, Router } from './router.ts'
 import { UntrustedBodies } from './untrusted-bodies.ts'
 import { checkParams, parseBody, parseQuery } from './validation.ts'
@@ -87,8 +96,7 @@ export class Dispatcher {
 
   async #run(route: Route, call: Call): Promise<HttpResponse> {
     if (route.audit === null || call.caller === null) return route.handle(call)
-    const project = call.caller.project?.id ?? null
-    const resources = route.audit.resources(call).map((resource) => ({ project, ...resource }))
+    const resources = route.audit.resources(call)
     const attempt = async () => {
       try {
         return await route.handle(call)
@@ -132,7 +140,7 @@ export class Dispatcher {
 /** Nobody receives this response; it is only counted. */
 const clientGone = () => new ApiFailure(400, DMS_ERROR.requestFormat, 'The connection was closed.')
 
-function denialOf({ project, role }: Caller, { route: { access }, params }: Match): ApiFailure | null {
+function denialOf({ project, role, domainRole }: Caller, { route: { access }, params }: Match): ApiFailure | null {
   const projectId = params['project_id']
   if (projectId !== undefined && projectId !== project?.id) {
     return /^[0-9a-f]{32}$/.test(projectId)
@@ -140,12 +148,18 @@ function denialOf({ project, role }: Caller, { route: { access }, params }: Matc
       : new ApiFailure(400, DMS_ERROR.invalidProjectId, 'A project id consists of 32 hexadecimal digits.')
   }
   if (access === 'public' || access === 'authenticated') return null
-  if (access !== 'admin' && project === null) {
+  if (access === 'admin') return roleDenial(role, access, '')
+  if (isDomainAccess(access)) return roleDenial(domainRole, DOMAIN_ACCESS[access], ' on the domain')
+  if (project === null) {
     return new ApiFailure(403, DMS_ERROR.role, 'This call needs credentials that are scoped to a project.')
   }
-  if (includesRole(role, access)) return null
-  const code = role === 'read-only' ? DMS_ERROR.readOnly : DMS_ERROR.role
-  return new ApiFailure(403, code, `This call needs the role ${access}; the caller has ${role ?? 'none'}.`)
+  return roleDenial(role, access, '')
+}
+
+function roleDenial(held: Role | null, needed: Role, where: string): ApiFailure | null {
+  if (includesRole(held, needed)) return null
+  const code = held === 'read-only' ? DMS_ERROR.readOnly : DMS_ERROR.role
+  return new ApiFailure(403, code, `This call needs the role ${needed}${where}; the caller has ${held ?? 'none'}.`)
 }
 
 function validCall(
@@ -164,7 +178,7 @@ function validCall(
 
 function outcomeOf(result: HttpResponse | ApiFailure): Outcome {
   const { status } = result
-  if (status < 400) return { outcome: 'success', errors: [] }
+  if (status < 400) return { outcome: 'success', status, errors: [] }
   const errors = [{ status, code: result instanceof ApiFailure ? result.code : null }]
-  return { outcome: status < 500 ? 'failure' : 'unknown', errors }
+  return { outcome: status < 500 ? 'failure' : 'unknown', status, errors }
 }

@@ -35,6 +35,8 @@ export interface Caller extends AuditCaller {
   readonly project: Named | null
   /** The highest role that the user has in that scope. */
   readonly role: Role | null
+  /** The highest role that the user has on the domain; null also for credentials without a scope. */
+  readonly domainRole: Role | null
 }
 
 export interface ProjectCaller extends Caller {
@@ -43,14 +45,28 @@ export interface ProjectCaller extends Caller {
 }
 
 /**
- * Who may call a route: anybody, any user, or a user with at least this role. Wherever a path has `{project_id}`, the
- * credentials have to be for that project.
+ * For what belongs to the whole cluster: the role that the user needs on the domain. A role in a project does not
+ * count, because the cluster's topics include the queues of other projects.
  */
-export type RouteAccess = 'public' | 'authenticated' | Role
+export const DOMAIN_ACCESS = {
+  'domain:read-only': 'read-only',
+  'domain:user': 'user',
+  'domain:full': 'full',
+  admin: 'admin',
+} as const satisfies Record<string, Role>
+export type DomainAccess = keyof typeof DOMAIN_ACCESS
+
+export const isDomainAccess = (access: string): access is DomainAccess => Object.hasOwn(DOMAIN_ACCESS, access)
+
+/**
+ * Who may call a route: anybody, any user, or a user with at least this role, in the credentials' project or on the
+ * domain. Wherever a path has `{project_id}`, the credentials have to be for that project.
+ */
+export type RouteAccess = 'public' | 'authenticated' | Role | DomainAccess
 
 type CallerOf<Access extends RouteAccess> = Access extends 'public'
   ? null
-  : Access extends 'authenticated' | 'admin'
+  : Access extends 'authenticated' | DomainAccess
     ? Caller
     : ProjectCaller
 
@@ -90,7 +106,7 @@ interface RouteOf<Access, Params, Query, Body, TypedCall> {
     readonly name: string | ((call: TypedCall) => string)
     resources(call: TypedCall): readonly AuditedResource[]
   } | null
-  /** Throws ApiFailure. CatalogUnavailable and KeyUnavailable become a 503; anything else is a bug, and a 500. */
+  /** Throws ApiFailure or ClientError. CatalogUnavailable and KeyUnavailable become a 503; anything else is a 500. */
   handle(call: TypedCall): HttpResponse | Promise<HttpResponse>
 }
 

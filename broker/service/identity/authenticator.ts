@@ -53,11 +53,11 @@ export class Authenticator implements Authentication {
     try {
       const scope = projectId ?? (request.headers['x-project-id'] || DOMAIN.id)
       const lookUp = token ? this.#byToken(token) : await this.#bySignature(signature, request, scope, readBody)
-      const known = callerOf(lookUp(), request)
+      const known = callerOf(lookUp(), request, projectId)
       if (known !== null && isSufficient(known)) return known
       // The user or the role may have been created at another node a moment ago.
       await this.#identity.sync()
-      const caller = callerOf(lookUp(), request)
+      const caller = callerOf(lookUp(), request, projectId)
       if (caller === null) throw token ? invalid('The token is no longer valid.') : wrongSignature()
       return caller
     } catch (error) {
@@ -132,7 +132,7 @@ export class Authenticator implements Authentication {
   }
 }
 
-function callerOf(session: Session | null, { peer }: HttpRequest): Caller | null {
+function callerOf(session: Session | null, { peer }: HttpRequest, pathProjectId: string | undefined): Caller | null {
   if (session === null) return null
   const { user, project, role } = session
   return {
@@ -141,8 +141,10 @@ function callerOf(session: Session | null, { peer }: HttpRequest): Caller | null
     clientPort: peer.port,
     listener: LISTENER_NAME,
     clientId: null,
+    auditProjectId: pathProjectId === project?.id ? pathProjectId : undefined,
     user: { id: user.key, name: user.value.name },
     project,
     role,
+    domainRole: role === null ? null : roleOf(user.value, null),
   }
 }
