@@ -28,8 +28,8 @@ const SHORT_TIMEOUTS = [
 /** A second of the producer's load. */
 const STEADY_ACKNOWLEDGEMENTS = 100
 const POLL_MS = 50
-/** Three JVMs on two cores take long to compile their hot paths. */
-const FIRST_WARM_UP_FACTOR = 4
+/** Three JVMs on two cores take minutes to compile their hot paths, and they do so by the number of calls. */
+const FIRST_WARM_UP = { seconds: 300, maxBytes: 4e9 }
 const warmClusters = new WeakSet<ThreeNodes>()
 
 const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0)
@@ -43,13 +43,14 @@ function throughput(isSynced: boolean): Case {
     const ofMilena: Record<string, string> = isSynced ? {} : { 'milena.flush.on.acks.all': 'false' }
     await cluster.createTopic(topic, 12, cluster.kind === 'kafka' ? ofKafka : ofMilena)
     const shape = { partitions: 12, acks: -1, recordSize: 1024, batchSize: 16_384, connections: 3, inFlight: 5 }
-    const load = (seconds: number) =>
-      produce(cluster.addresses, { ...shape, topic, codec: 'none', shape: 'each partition', seconds, maxBytes: 2e9 })
-    await load(warmClusters.has(cluster) ? seconds : FIRST_WARM_UP_FACTOR * seconds)
+    const load = (size = { seconds, maxBytes: 2e9 }) =>
+      produce(cluster.addresses, { ...shape, ...size, topic, codec: 'none', shape: 'each partition' })
+    await load(warmClusters.has(cluster) ? undefined : FIRST_WARM_UP)
     warmClusters.add(cluster)
+    await run('sync', ['--file-system', cluster.root])
     for (const pid of cluster.pids) resetPeak(pid)
     const cpuBefore = clusterCpuSeconds(cluster)
-    const { bytes = 0, figures } = await load(seconds)
+    const { bytes = 0, figures } = await load()
     const result = {
       'MB/s': figures['MB/s']!,
       'CPU s/GB': ((clusterCpuSeconds(cluster) - cpuBefore) * 1e9) / bytes,
