@@ -14,6 +14,9 @@ import { projectRoutes } from './identity/routes/projects.ts'
 import { roleRoutes } from './identity/routes/roles.ts'
 import { tokenRoutes } from './identity/routes/tokens.ts'
 import { userRoutes } from './identity/routes/users.ts'
+import { dataKeyRoutes } from './kms/data-key-routes.ts'
+import { keyRoutes } from './kms/key-routes.ts'
+import type { Keys } from './kms/keys.ts'
 import type { QueueContext } from './queues/context.ts'
 import { queueRoutes } from './queues/routes/table.ts'
 
@@ -21,10 +24,11 @@ import { queueRoutes } from './queues/routes/table.ts'
 export interface RunningParts {
   readonly identity: Identity
   readonly counts: CallCounts
+  readonly keys: Keys
   readonly queues: QueueContext
 }
 
-export function createDispatcher({ identity, counts, queues }: RunningParts): Dispatcher {
+export function createDispatcher({ identity, counts, keys, queues }: RunningParts): Dispatcher {
   const { services, passwords } = identity
   const authenticator = new Authenticator(identity)
   const context = { identity, authenticator, passwordChecks: new PasswordChecks(services, passwords) }
@@ -38,6 +42,8 @@ export function createDispatcher({ identity, counts, queues }: RunningParts): Di
     ...accessKeyRoutes(context),
     ...queueRoutes(queues),
     ...sessionRoutes(admin),
+    ...keyRoutes(identity, keys),
+    ...dataKeyRoutes(identity, keys),
   ]
   return new Dispatcher(services, withOpenApi(routes), authenticator, counts)
 }

@@ -6,6 +6,8 @@ import type { Services } from '../services.ts'
 import { CallCounts } from './http/call-counts.ts'
 import { PROJECTS } from './identity/directory.ts'
 import { Identity } from './identity/identity.ts'
+import { Keys } from './kms/keys.ts'
+import { startKeyPurge } from './kms/purge.ts'
 import { ServiceListeners } from './listeners.ts'
 import type { ServiceParts } from './parts.ts'
 import { startQueues } from './queues/queues.ts'
@@ -36,8 +38,10 @@ export async function openService(options: ServiceOptions): Promise<readonly str
   catalog.subscribe(PROJECTS, (id, project) => {
     if (project === undefined) counts.forget(id)
   })
+  const keys = new Keys(services)
+  shutdownHooks.push(startKeyPurge(services, keys))
   const queues = startQueues({ ...options, directory: identity.directory, signingKey: identity.signingKey })
-  listeners.serve(async () => (await import('./route-table.ts')).createDispatcher({ identity, counts, queues }))
+  listeners.serve(async () => (await import('./route-table.ts')).createDispatcher({ identity, counts, keys, queues }))
   // Again, so that the listeners close before the parts that requests use.
   shutdownHooks.push(() => listeners.close())
 

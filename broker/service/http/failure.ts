@@ -57,8 +57,14 @@ const TITLES: Readonly<Record<number, string>> = {
   503: 'Service Unavailable',
 }
 
-/** Under /v3 the body is Keystone's; elsewhere it has the members of both generations of the DMS API. */
+const KMS_PATH = /^\/v1\.0\/[^/]+\/kms\//
+
+/** Keystone and KMS have bodies of their own; elsewhere it has the members of both generations of the DMS API. */
 export function failureResponse({ status, code, message, headers }: ApiFailure, path: string) {
+  if (KMS_PATH.test(path)) {
+    const error = { error_code: `KMS.${String(code).padStart(4, '0')}`, error_msg: message }
+    return jsonResponse(status, { error, ...error }, headers)
+  }
   const vendor = { error_code: `DMS.${String(code).padStart(8, '0')}`, error_msg: message }
   const body = path.startsWith('/v3')
     ? { error: { code: status, title: TITLES[status] ?? 'Error', message }, ...vendor }

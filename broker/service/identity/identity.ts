@@ -6,6 +6,7 @@ import { KeyUnavailable } from '../../../storage/log-cipher.ts'
 import { CatalogUnavailable, type Change } from '../../catalog/entries.ts'
 import { pause } from '../../metadata/pause.ts'
 import type { Services } from '../../services.ts'
+import { changeCatalog } from '../catalog-changes.ts'
 import { unavailable } from '../http/failure.ts'
 import { Directory } from './directory.ts'
 import { Passwords } from './passwords.ts'
@@ -18,7 +19,6 @@ const SETUP_WAIT_MS = 10_000
 const SYNC_AFTER_MS = 5_000
 /** A node that is cut off cannot learn of revocations, so it stops accepting credentials at this age. */
 const MAX_VIEW_AGE_MS = 30_000
-const MAX_WRITE_ATTEMPTS = 20
 
 export class Identity {
   readonly services: Services
@@ -73,10 +73,7 @@ export class Identity {
   /** Writes the changes that `plan` derives from a current view, and plans again after a conflicting write. */
   async change(plan: () => readonly Change[]): Promise<void> {
     await this.sync()
-    for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
-      if (await this.services.catalog.write(plan())) return
-    }
-    throw unavailable('Too many concurrent changes; try again.')
+    await changeCatalog(this.services.catalog, plan)
   }
 
   close(): void {

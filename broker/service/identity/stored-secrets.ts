@@ -13,7 +13,9 @@ export async function storeSecret({ config, encryption }: SecretServices, secret
   return hasMasterKey ? encryption.secrets.seal(secret, context) : CLEAR + secret
 }
 
+export const isSealed = (stored: string): boolean => !stored.startsWith(CLEAR)
+
 /** Rejects with KeyUnavailable. */
 export async function readSecret({ encryption }: SecretServices, stored: string, context: string): Promise<string> {
-  return stored.startsWith(CLEAR) ? stored.slice(CLEAR.length) : encryption.secrets.open(stored, context)
+  return isSealed(stored) ? encryption.secrets.open(stored, context) : stored.slice(CLEAR.length)
 }

@@ -8,7 +8,15 @@ import type { Identity } from '../identity.ts'
 import { ById, baseUrl, type IdentityContext, NamedView, NameFilter, notFound, ONE_PAGE, withName } from './common.ts'
 
 /** The path of each type of service. An old Go SDK derives the address of DMS from that of `network`. */
-const ENDPOINTS = { identity: '/v3', dms: '/v1.0', dmsv1: '/v1.0/{project}', dmsv2: '/v2/{project}', network: '' }
+const ENDPOINTS = {
+  identity: '/v3',
+  dms: '/v1.0',
+  dmsv1: '/v1.0/{project}',
+  dmsv2: '/v2/{project}',
+  kms: '/v1.0',
+  kmsv1: '/v1.0/{project}',
+  network: '',
+}
 const DOMAIN_VIEW = { ...DOMAIN, enabled: true, description: '' }
 
 const Version = Type.Object({ id: Type.String(), status: Type.String() })
