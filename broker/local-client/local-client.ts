@@ -4,10 +4,12 @@
 //   await client.send(BROKER, 'DeleteTopics', request)                        this node, which asks the controller
 //   await client.toLeader(caller, topic, 0, 'ListOffsets', request)
 //   await client.toGroupCoordinator(caller, groupId, 'DeleteGroups', request)
+//   await listTopics(client.as(caller))                                       the operations in client/admin/
 //
 // Requests use the highest version that this node serves. Each has a connection of its own, so fetch and share sessions
 // do not outlive it. Nothing is retried: null means that no response arrived, and the request may have taken effect.
 
+import type { KafkaClient, RequestOptions } from '../../client/kafka-client.ts'
 import { DiskError } from '../../host/disk.ts'
 import { type Api, type ApiName, apis, type RequestInputOf, type ResponseOf } from '../../protocol/apis.ts'
 import { RequestHeader, ResponseHeader } from '../../protocol/messages/headers.ts'
@@ -22,6 +24,7 @@ import { BROKER_PRINCIPAL } from '../metadata/acl.ts'
 import { GROUP_TOPIC } from '../metadata/internal-topics.ts'
 import { type Body, privateCall } from '../peers/private-calls.ts'
 import type { Services } from '../services.ts'
+import { CallerClient } from './caller-client.ts'
 import { dispatchInProcess } from './in-process.ts'
 
 /** The broker as a caller. ACLs do not restrict it. */
@@ -39,6 +42,7 @@ const ForwardRequest = privateCall('ForwardRequest', versions(0, 0, { flexible: 
 })
 
 const TIMEOUT_MS = 30_000
+const NAMES_ENDPOINTS: ReadonlySet<ApiName> = new Set(['Metadata', 'DescribeCluster', 'FindCoordinator'])
 
 export class LocalClient {
   readonly #services: Services
@@ -50,6 +54,20 @@ export class LocalClient {
   constructor(services: Services) {
     this.#services = services
     services.privateCalls.serve(ForwardRequest, (request) => this.#handle(request))
+  }
+
+  /** Unlike the methods below, this client rejects with ClientError and retries at a group's coordinator. */
+  as(caller: Caller): KafkaClient {
+    const { host, nodeId, metadata } = this.#services
+    return new CallerClient(host, {
+      nodeId,
+      isLive: (brokerId) => metadata.image.brokers.get(brokerId)?.fenced === false,
+      coordinatorOf: (groupId) => this.#coordinatorOf(groupId),
+      toBroker: (brokerId, name, request, options) => {
+        const sender = NAMES_ENDPOINTS.has(name) ? this.#onKafkaListener(caller) : caller
+        return this.toBroker(sender, brokerId, name, request, options)
+      },
+    })
   }
 
   /** For requests that any node can handle. Responses name the endpoints of `caller.listener`. */
@@ -74,13 +92,8 @@ export class LocalClient {
     name: Name,
     request: RequestInputOf<Name>,
   ): Promise<ResponseOf<Name> | null> {
-    const { groups, coordinators, metadata } = this.#services
-    if (groups.partitionOf(groupId) === undefined) {
-      await coordinators.createTopic(GROUP_TOPIC)
-      await metadata.catchUp(TIMEOUT_MS)
-    }
-    const index = groups.partitionOf(groupId)
-    return index === undefined ? null : await this.toLeader(caller, GROUP_TOPIC, index, name, request)
+    const brokerId = await this.#coordinatorOf(groupId)
+    return brokerId < 0 ? null : await this.toBroker(caller, brokerId, name, request)
   }
 
   async toBroker<Name extends ApiName>(
@@ -88,22 +101,40 @@ export class LocalClient {
     brokerId: number,
     name: Name,
     request: RequestInputOf<Name>,
+    { maxVersion = Number.POSITIVE_INFINITY, timeoutMs = TIMEOUT_MS }: RequestOptions = {},
   ): Promise<ResponseOf<Name> | null> {
     const api: Api = apis[name]
     const row = handlers.find((one) => one.name === name)
     if (row === undefined) throw new Error(`assertion: ${name} is not served to clients`)
-    const version = servedVersions(row).maxVersion
+    const version = Math.min(servedVersions(row).maxVersion, maxVersion)
     const writer = new Writer()
     const header = { requestApiKey: api.key, requestApiVersion: version, correlationId: 0, clientId }
     RequestHeader.encodeTo(writer, header, api.requestHeaderVersion(version))
     // `Api` has lost the link between a name and its messages, hence the casts.
     api.request.encodeTo(writer, request as never, version)
     const body = { principal, host, port, listener, frame: writer.toBytes() }
-    const reply = await this.#services.privateCalls.toBroker(brokerId, ForwardRequest, body, TIMEOUT_MS)
+    const reply = await this.#services.privateCalls.toBroker(brokerId, ForwardRequest, body, timeoutMs)
     if (reply?.frame == null) return null
     const reader = new Reader(reply.frame)
     ResponseHeader.decode(reader, api.responseHeaderVersion(version))
     return api.response.decode(reader, version) as ResponseOf<Name>
+  }
+
+  /** No broker advertises the listener of a REST caller, who would see neither brokers nor leaders on it. */
+  #onKafkaListener(caller: Caller): Caller {
+    const { metadata, nodeId } = this.#services
+    const names = metadata.image.brokers.get(nodeId)?.endPoints.map(({ name }) => name) ?? []
+    return names.includes(caller.listener) ? caller : { ...caller, listener: names[0] ?? caller.listener }
+  }
+
+  async #coordinatorOf(groupId: string): Promise<number> {
+    const { groups, coordinators, metadata, router } = this.#services
+    if (groups.partitionOf(groupId) === undefined) {
+      await coordinators.createTopic(GROUP_TOPIC)
+      await metadata.catchUp(TIMEOUT_MS)
+    }
+    const index = groups.partitionOf(groupId)
+    return index === undefined ? -1 : router.leaderOf(GROUP_TOPIC, index)
   }
 
   async #handle({ principal, frame, ...address }: Body<typeof forwarded>) {

@@ -64,7 +64,7 @@ export class PeerClient {
   readonly #attempts = new Set<Attempt>()
   #idle: PeerConnection[] = []
   /** After a failed connection attempt, requests that need a new connection fail at once until then. */
-  #backoff: { readonly untilMs: number; readonly delayMs: number; readonly cause: string } | null = null
+  #backoff: { readonly untilMs: number; readonly delayMs: number; readonly error: PeerError } | null = null
   /** As of the latest connection. */
   #versions: PeerConnection['versions'] | null = null
   #isClosed = false
@@ -200,9 +200,8 @@ export class PeerClient {
       connection.retiresAtMs = startMs + SESSION_USE * (await logIn(connection, sasl))
     } catch (error) {
       if (!(error instanceof SaslClientError)) throw error
-      const cause = `the SASL login failed: ${error.message}`
-      this.#backoff = { untilMs: clock.monotonic() + MAX_BACKOFF_MS, delayMs: MAX_BACKOFF_MS, cause }
-      const failure = this.#error('unreachable', cause)
+      const failure = this.#error('unreachable', `the SASL login failed: ${error.message}`, { cause: error })
+      this.#backoff = { untilMs: clock.monotonic() + MAX_BACKOFF_MS, delayMs: MAX_BACKOFF_MS, error: failure }
       connection.close(failure)
       throw failure
     }
@@ -211,7 +210,9 @@ export class PeerClient {
   async #openSocket(): Promise<Connection> {
     const { clock, network } = this.#host
     const backoff = this.#backoff
-    if (backoff !== null && clock.monotonic() < backoff.untilMs) throw this.#error('unreachable', backoff.cause)
+    if (backoff !== null && clock.monotonic() < backoff.untilMs) {
+      throw new PeerError('unreachable', backoff.error.message, { cause: backoff.error.cause })
+    }
     try {
       const socket = await network.connect(this.address, this.#security.tls?.())
       this.#backoff = null
@@ -219,8 +220,10 @@ export class PeerClient {
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error
       const delayMs = backoff === null ? FIRST_BACKOFF_MS : Math.min(MAX_BACKOFF_MS, backoff.delayMs * 2)
-      this.#backoff = { untilMs: clock.monotonic() + delayMs, delayMs, cause: error.message }
-      throw this.#error(error.code === 'ECONNREFUSED' ? 'refused' : 'unreachable', error.message)
+      const reason = error.code === 'ECONNREFUSED' ? 'refused' : 'unreachable'
+      const failure = this.#error(reason, error.message, { cause: error })
+      this.#backoff = { untilMs: clock.monotonic() + delayMs, delayMs, error: failure }
+      throw failure
     }
   }
 
@@ -235,8 +238,8 @@ export class PeerClient {
     throw this.#error('unsupported', `no common version of ${api.name} (the peer serves ${served})`)
   }
 
-  #error(reason: PeerError['reason'], message: string): PeerError {
-    return new PeerError(reason, `${this.address.host}:${this.address.port}: ${message}`)
+  #error(reason: PeerError['reason'], message: string, options?: ErrorOptions): PeerError {
+    return new PeerError(reason, `${this.address.host}:${this.address.port}: ${message}`, options)
   }
 }
 

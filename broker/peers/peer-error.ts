@@ -11,8 +11,8 @@ export type PeerErrorReason = 'refused' | 'unreachable' | 'unsupported' | 'overl
 export class PeerError extends Error {
   readonly reason: PeerErrorReason
 
-  constructor(reason: PeerErrorReason, message: string) {
-    super(message)
+  constructor(reason: PeerErrorReason, message: string, options?: ErrorOptions) {
+    super(message, options)
     this.name = 'PeerError'
     this.reason = reason
   }

@@ -89,9 +89,10 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   ],
   'broker/http': ['host', 'broker/network', 'broker/metrics'],
   'broker/services.ts': [...served, 'broker/metrics'],
+  client: ['host', 'protocol', 'broker/metadata', 'broker/peers', 'broker/security/sasl', ...credentials],
   'broker/service': [
     ...served,
-    'broker/local-client',
+    'client',
     'broker/services.ts',
     'broker/metrics',
     'broker/network',
@@ -100,7 +101,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   'broker/handlers': [...served, 'broker/services.ts'],
   'broker/served-call.ts': [...requestPath, 'broker/metrics', 'broker/quotas', 'broker/security/sasl'],
   'broker/dispatch.ts': [...requestPath, 'broker/served-call.ts'],
-  'broker/local-client': [...served, ...requestPath, 'broker/dispatch.ts'],
+  'broker/local-client': [...served, ...requestPath, 'broker/dispatch.ts', 'client'],
   broker: [
     'broker/local-client',
     ...served,
@@ -114,7 +115,17 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     'broker/etcd',
     'broker/service',
   ],
-  cli: ['broker/audit', 'host', 'storage', 'broker', 'broker/config', 'broker/network'],
+  cli: [
+    'client',
+    'protocol',
+    'broker/metadata',
+    'broker/audit',
+    'host',
+    'storage',
+    'broker',
+    'broker/config',
+    'broker/network',
+  ],
 }
 
 /**

@@ -18,7 +18,7 @@ export interface Import {
   readonly line: number
 }
 
-const folders = ['host', 'protocol', 'storage', 'broker', 'cli', 'bench', 'test', 'docs', 'console']
+const folders = ['host', 'protocol', 'storage', 'broker', 'client', 'cli', 'bench', 'test', 'docs', 'console']
 
 /** Files of the given endings in the source folders and the root, in order. */
 export function files(shutdownHooks: readonly string[]): SourceFile[] {

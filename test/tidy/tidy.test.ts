@@ -48,7 +48,9 @@ t.test('no files import each other in a circle', async (t) => {
 t.test('tests mirror the source: their folders are its folders', async (t) => {
   const folder = (path: string) => path.slice(0, path.lastIndexOf('/'))
   const folders = new Set(source.map(({ path }) => folder(path)))
-  const tests = source.filter(({ path }) => /^test\/(host|protocol|storage|broker|cli|bench)\/.*\.test\.ts$/.test(path))
+  const tests = source.filter(({ path }) =>
+    /^test\/(host|protocol|storage|broker|client|cli|bench)\/.*\.test\.ts$/.test(path),
+  )
   t.same(
     tests.filter(({ path }) => !folders.has(folder(path).slice('test/'.length))).map(({ path }) => path),
     [],

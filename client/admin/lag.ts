@@ -1,0 +1,161 @@
+// How far groups are behind, in messages and in seconds.
+//
+// The lag in seconds is the age of the oldest record that the group has not consumed, by the timestamp of its batch.
+// It costs one Fetch for each partition that lags, and needs permission to read the topic.
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import * as layout from '../../protocol/records/layout.ts'
+import { ClientError } from '../errors.ts'
+import type { KafkaClient } from '../kafka-client.ts'
+import { comparePartitions, partitionKey, type TopicPartition } from '../partitions.ts'
+import { mapConcurrently } from './batches.ts'
+import { type GroupOffset, type GroupRef, groupOffsets } from './group-offsets.ts'
+import type { GroupMember } from './groups.ts'
+import { type OffsetRange, offsetRanges } from './offsets.ts'
+import { findTopics } from './topics.ts'
+
+export interface PartitionLag extends TopicPartition {
+  /** The committed offset, or a share group's start offset; null if the group has none yet. */
+  readonly offset: bigint | null
+  readonly start: bigint | null
+  readonly end: bigint | null
+  /** The offsets from the group's to the end, less those that are deleted. null if either is unknown. */
+  readonly lag: bigint | null
+  /** null if it was not asked for, or cannot be read. */
+  readonly lagSeconds: number | null
+  /** Those to which the partition is assigned: several only in a share group. */
+  readonly members: readonly GroupMember[]
+  /** Why `start` and `end` are unknown. */
+  readonly error: ClientError | null
+}
+
+export interface GroupLag {
+  readonly id: string
+  readonly partitions: readonly PartitionLag[]
+  /** The sum over the partitions whose lag is known; null if there is none. */
+  readonly lag: bigint | null
+  /** The greatest of any partition. */
+  readonly lagSeconds: number | null
+  /** Why the group's offsets could not be read. */
+  readonly error: ClientError | null
+}
+
+/** With `members`, as from describeGroup, the assigned partitions without an offset are listed too. */
+export type LagGroup = GroupRef & { readonly members?: readonly GroupMember[] }
+
+export interface LagOptions {
+  readonly inSeconds?: boolean | undefined
+}
+
+/** Of one call. The partitions with the greatest lag come first. */
+const MAX_TIMED_PARTITIONS = 1000
+/** The last version that names topics. */
+const FETCH_OPTIONS = { maxVersion: 12, timeoutMs: 5000 }
+
+/** Rejects if the group's offsets cannot be read. */
+export async function groupLag(client: KafkaClient, group: LagGroup, options?: LagOptions): Promise<GroupLag> {
+  const [lag] = await groupLags(client, [group], options)
+  if (lag!.error !== null) throw lag!.error
+  return lag!
+}
+
+/** In the order of `groups`. The ends of the partitions are read once for all groups. */
+export async function groupLags(
+  client: KafkaClient,
+  groups: readonly LagGroup[],
+  { inSeconds = false }: LagOptions = {},
+): Promise<GroupLag[]> {
+  const read = await mapConcurrently(groups, (group) => readPositions(client, group))
+  const distinct = new Map(read.flatMap(({ positions }) => positions.map((one) => [partitionKey(one), one] as const)))
+  const ranges = new Map((await offsetRanges(client, [...distinct.values()])).map((one) => [partitionKey(one), one]))
+  const rows = read.map(({ positions }) => positions.map((one) => lagOf(one, ranges.get(partitionKey(one))!)))
+  const seconds = inSeconds ? await ages(client, rows.flat()) : new Map<PartitionLag, number | null>()
+  return rows.map((own, index) => {
+    const partitions = own.map((row) => ({ ...row, lagSeconds: seconds.get(row) ?? null }))
+    return { id: groups[index]!.id, partitions, ...totalLag(partitions), error: read[index]!.error }
+  })
+}
+
+export function totalLag(partitions: readonly PartitionLag[]): Pick<GroupLag, 'lag' | 'lagSeconds'> {
+  const lags = partitions.flatMap(({ lag }) => lag ?? [])
+  const seconds = partitions.flatMap(({ lagSeconds }) => lagSeconds ?? [])
+  const lag = lags.length === 0 ? null : lags.reduce((sum, one) => sum + one)
+  // The zeros of the partitions that do not lag say nothing about one whose age is unknown.
+  const isAgeKnown = partitions.some((one) => one.lagSeconds !== null && (lag === 0n || one.lag !== 0n))
+  return { lag, lagSeconds: isAgeKnown ? seconds.reduce((most, one) => Math.max(most, one)) : null }
+}
+
+interface Position extends TopicPartition {
+  readonly stored: GroupOffset | null
+  readonly members: GroupMember[]
+}
+
+async function readPositions(client: KafkaClient, group: LagGroup) {
+  const positions = new Map<string, Position>()
+  try {
+    for (const stored of await groupOffsets(client, group)) {
+      positions.set(partitionKey(stored), { topic: stored.topic, partition: stored.partition, stored, members: [] })
+    }
+  } catch (error) {
+    if (!(error instanceof ClientError)) throw error
+    return { positions: [], error }
+  }
+  for (const member of group.members ?? []) {
+    for (const assigned of member.assignment) {
+      const position = positions.get(partitionKey(assigned)) ?? { ...assigned, stored: null, members: [] }
+      position.members.push(member)
+      positions.set(partitionKey(assigned), position)
+    }
+  }
+  return { positions: [...positions.values()].sort(comparePartitions), error: null }
+}
+
+function lagOf({ topic, partition, stored, members }: Position, { start, end, error }: OffsetRange): PartitionLag {
+  const row = { topic, partition, offset: stored?.offset ?? null, start, end, lagSeconds: null, members, error }
+  if (stored === null || start === null || end === null) return { ...row, lag: null }
+  const remaining = end - clamp(stored.offset, start, end)
+  return { ...row, lag: clamp(stored.shareLag ?? remaining, 0n, remaining) }
+}
+
+export const clamp = (value: bigint, least: bigint, most: bigint): bigint =>
+  value < least ? least : value > most ? most : value
+
+async function ages(client: KafkaClient, rows: readonly PartitionLag[]): Promise<Map<PartitionLag, number | null>> {
+  const result = new Map<PartitionLag, number | null>(rows.filter(({ lag }) => lag === 0n).map((row) => [row, 0]))
+  const lagging = rows.filter(({ lag }) => lag !== null && lag > 0n).sort((a, b) => Number(b.lag! - a.lag!))
+  const timed = lagging.slice(0, MAX_TIMED_PARTITIONS)
+  if (timed.length === 0) return result
+  const names = timed.map(({ topic }) => topic)
+  const topics = new Map((await findTopics(client, names)).map((topic) => [topic.name, topic]))
+  await mapConcurrently(timed, async (row) => {
+    const leader = topics.get(row.topic)?.partitions[row.partition]?.leader ?? null
+    if (leader !== null) result.set(row, await ageAt(client, leader, row))
+  })
+  return result
+}
+
+async function ageAt(client: KafkaClient, leader: number, row: PartitionLag): Promise<number | null> {
+  const fetchOffset = clamp(row.offset!, row.start!, row.end!)
+  // A broker returns the first batch whole, however small the limit.
+  const topics = [{ topic: row.topic, partitions: [{ partition: row.partition, fetchOffset, partitionMaxBytes: 1 }] }]
+  const request = { maxWaitMs: 0, minBytes: 0, maxBytes: 1, isolationLevel: 0, topics }
+  try {
+    const data = (await client.toBroker(leader, 'Fetch', request, FETCH_OPTIONS)).responses[0]?.partitions[0]
+    if (data?.errorCode !== ErrorCode.NONE || data.records === null) return null
+    return batchAge(data.records, row.end!, client.host.clock.now())
+  } catch (error) {
+    if (error instanceof ClientError && error.isConnectionLoss) return null
+    throw error
+  }
+}
+
+function batchAge(bytes: Uint8Array, end: bigint, nowMs: number): number | null {
+  if (bytes.length < layout.RECORDS || bytes[layout.MAGIC] !== 2) return null
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  const attributes = view.getInt16(layout.ATTRIBUTES)
+  // Consumers commit the offset after their last record, which leaves a transaction's marker as a lag of one.
+  if (attributes & layout.CONTROL_FLAG && view.getBigInt64(layout.BASE_OFFSET) + 1n >= end) return 0
+  const hasBaseTimestamp = (attributes & (layout.LOG_APPEND_TIME_FLAG | layout.DELETE_HORIZON_FLAG)) === 0
+  const timestamp = Number(view.getBigInt64(hasBaseTimestamp ? layout.BASE_TIMESTAMP : layout.MAX_TIMESTAMP))
+  return timestamp < 0 ? null : Math.max(0, Math.round((nowMs - timestamp) / 1000))
+}

@@ -1,0 +1,116 @@
+// Starts, lists and cancels reassignments, and hands leaderships to the preferred replicas. Plans come from plans.ts.
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { type ClientError, type Coded, checked, responseError } from '../errors.ts'
+import type { KafkaClient } from '../kafka-client.ts'
+import { subjectOf } from '../leaders.ts'
+import { byTopic, comparePartitions, type TopicPartition } from '../partitions.ts'
+import { batchesOf } from './batches.ts'
+import { replicaSizes } from './log-dirs.ts'
+import { flatten } from './offsets.ts'
+import type { Move } from './plans.ts'
+import { removeThrottles, setThrottles } from './throttles.ts'
+import { CONTROLLER_TIMEOUT_MS } from './topics.ts'
+
+export interface Reassignment extends Move {
+  readonly adding: readonly number[]
+  readonly removing: readonly number[]
+}
+
+export interface ReassignmentProgress extends Reassignment {
+  /** The partition's size times the number of new replicas; null if no broker reported a size. */
+  readonly totalBytes: number | null
+  readonly copiedBytes: number
+}
+
+export interface PartitionFailure extends TopicPartition {
+  readonly error: ClientError
+}
+
+const PREFERRED_ELECTION = 0
+
+/** Sorted. The order of `from` is not known, because the controller reports only the union of both lists. */
+export async function listReassignments(client: KafkaClient): Promise<Reassignment[]> {
+  const response = await client.send('ListPartitionReassignments', { timeoutMs: CONTROLLER_TIMEOUT_MS })
+  const ongoing = flatten(checked(response, 'reassignments').topics)
+  return ongoing.sort(comparePartitions).map(({ topic, partition, replicas, addingReplicas, removingReplicas }) => ({
+    topic,
+    partition,
+    from: replicas.filter((id) => !addingReplicas.includes(id)),
+    to: replicas.filter((id) => !removingReplicas.includes(id)),
+    adding: addingReplicas,
+    removing: removingReplicas,
+  }))
+}
+
+export async function reassignmentProgress(client: KafkaClient): Promise<ReassignmentProgress[]> {
+  const ongoing = await listReassignments(client)
+  const sizes = await replicaSizes(client, ongoing)
+  return ongoing.map((one) => {
+    const size = sizes.of(one)
+    const copiedBytes = one.adding.reduce((sum, brokerId) => sum + (sizes.onBroker(one, brokerId) ?? 0), 0)
+    return { ...one, totalBytes: size === null ? null : size * one.adding.length, copiedBytes }
+  })
+}
+
+/**
+ * Resolves to the moves that the controller refused; the others run. `throttle` is in bytes per second for each broker,
+ * and stays until removeFinishedThrottles is called.
+ */
+export async function startReassignments(
+  client: KafkaClient,
+  moves: readonly Move[],
+  { throttle }: { readonly throttle?: number | null | undefined } = {},
+): Promise<PartitionFailure[]> {
+  if (throttle != null) await setThrottles(client, moves, throttle)
+  return failuresOf(await alter(client, moves))
+}
+
+/** The partitions return to their old replicas. One that has finished meanwhile is not a failure. */
+export async function cancelReassignments(client: KafkaClient, partitions: readonly TopicPartition[]) {
+  const cancellations = partitions.map(({ topic, partition }) => ({ topic, partition, to: null }))
+  return failuresOf(await alter(client, cancellations), ErrorCode.NO_REASSIGNMENT_IN_PROGRESS)
+}
+
+/** Does nothing while a reassignment is in progress. Resolves to whether it removed any throttle. */
+export async function removeFinishedThrottles(client: KafkaClient): Promise<boolean> {
+  return (await listReassignments(client)).length === 0 && (await removeThrottles(client))
+}
+
+export async function electPreferredLeaders(client: KafkaClient, partitions: readonly TopicPartition[]) {
+  const results: (TopicPartition & Coded)[] = []
+  for (const batch of batchesOf(partitions)) {
+    const topicPartitions = byTopic(batch).map(([topic, list]) => ({ topic, partitions: list.map(indexOf) }))
+    const request = { electionType: PREFERRED_ELECTION, topicPartitions, timeoutMs: CONTROLLER_TIMEOUT_MS }
+    const { replicaElectionResults } = checked(await client.send('ElectLeaders', request), 'the election')
+    for (const { topic, partitionResult } of replicaElectionResults) {
+      results.push(...partitionResult.map((result) => ({ ...result, topic, partition: result.partitionId })))
+    }
+  }
+  const elected: TopicPartition[] = results
+    .filter(({ errorCode }) => errorCode === ErrorCode.NONE)
+    .map(({ topic, partition }) => ({ topic, partition }))
+  return { elected, failures: failuresOf(results, ErrorCode.ELECTION_NOT_NEEDED) }
+}
+
+const indexOf = ({ partition }: TopicPartition): number => partition
+
+async function alter(client: KafkaClient, moves: readonly (TopicPartition & { to: readonly number[] | null })[]) {
+  const results: (TopicPartition & Coded)[] = []
+  for (const batch of batchesOf(moves)) {
+    const topics = byTopic(batch).map(([name, list]) => ({
+      name,
+      partitions: list.map(({ partition, to }) => ({ partitionIndex: partition, replicas: to })),
+    }))
+    const response = await client.send('AlterPartitionReassignments', { timeoutMs: CONTROLLER_TIMEOUT_MS, topics })
+    results.push(...flatten(checked(response, 'reassignments').responses))
+  }
+  return results
+}
+
+function failuresOf(results: readonly (TopicPartition & Coded)[], harmless: number = ErrorCode.NONE) {
+  const failed = results.filter(({ errorCode }) => errorCode !== ErrorCode.NONE && errorCode !== harmless)
+  return failed.map((result): PartitionFailure => {
+    return { topic: result.topic, partition: result.partition, error: responseError(result, subjectOf(result)) }
+  })
+}

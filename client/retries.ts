@@ -1,0 +1,94 @@
+// Waiting and retrying, for both implementations of KafkaClient and for the operations on top of them.
+
+import type { ApiName } from '../protocol/apis.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import { ClientError } from './errors.ts'
+import type { ClientHost } from './kafka-client.ts'
+
+/** Long enough for an election or a coordinator's load, short enough for a person who waits. */
+export const RETRY_FOR_MS = 10_000
+const FIRST_DELAY_MS = 20
+const MAX_DELAY_MS = 500
+
+export function sleep(host: ClientHost, delayMs: number, signal?: AbortSignal): Promise<void> {
+  const hold = host.hold?.()
+  const { promise, resolve } = Promise.withResolvers<void>()
+  const timer = host.timers.after(delayMs, resolve)
+  return abortable(promise, signal).finally(() => {
+    timer.cancel()
+    hold?.cancel()
+  })
+}
+
+/** Rejects with the signal's reason as soon as it aborts. */
+export function abortable<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return work
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(signal.reason)
+    if (signal.aborted) abort()
+    signal.addEventListener('abort', abort, { once: true })
+    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort))
+  })
+}
+
+/** The delays between the attempts of one operation. They double, and end at a deadline. */
+export class Backoff {
+  readonly #host: ClientHost
+  readonly #untilMs: number
+  #delayMs = FIRST_DELAY_MS
+
+  constructor(host: ClientHost, retryForMs = RETRY_FOR_MS) {
+    this.#host = host
+    this.#untilMs = host.clock.monotonic() + retryForMs
+  }
+
+  /** Resolves to false, at once, if no time is left for another attempt. */
+  async wait(signal?: AbortSignal): Promise<boolean> {
+    if (this.#host.clock.monotonic() + this.#delayMs > this.#untilMs) return false
+    await sleep(this.#host, this.#delayMs, signal)
+    this.#delayMs = Math.min(MAX_DELAY_MS, this.#delayMs * 2)
+    return true
+  }
+}
+
+const READ_ONLY = /^(Describe|List)|Describe$|^(ApiVersions|Metadata|FindCoordinator|OffsetFetch|Fetch)$/
+
+export const isReadOnly = (name: ApiName): boolean => READ_ONLY.test(name)
+
+/** Whether a request that failed with `error` can be sent again without the risk of taking effect twice. */
+export function canResend(name: ApiName, error: unknown): error is ClientError {
+  return error instanceof ClientError && error.isConnectionLoss && (!error.mayHaveTakenEffect || isReadOnly(name))
+}
+
+/** Whether a response has one of the error codes, at its top or in any entry. */
+export function containsCode(value: unknown, codes: readonly number[]): boolean {
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return false
+  if ('errorCode' in value && codes.some((code) => code === value.errorCode)) return true
+  return Object.values(value).some((member) => containsCode(member, codes))
+}
+
+export const COORDINATOR_ERRORS: readonly number[] = [
+  ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+  ErrorCode.COORDINATOR_NOT_AVAILABLE,
+  ErrorCode.NOT_COORDINATOR,
+]
+
+/** Repeats `attempt` while the coordinator is not ready. The last response is returned with its error codes. */
+export async function retryAtCoordinator<Response>(
+  host: ClientHost,
+  name: ApiName,
+  signal: AbortSignal | undefined,
+  attempt: (isRetry: boolean) => Promise<Response>,
+): Promise<Response> {
+  const backoff = new Backoff(host)
+  for (let isRetry = false; ; isRetry = true) {
+    try {
+      const response = await attempt(isRetry)
+      if (!containsCode(response, COORDINATOR_ERRORS) || !(await backoff.wait(signal))) return response
+    } catch (error) {
+      // An error without a broker id concerns the bootstrap addresses, and waiting does not correct those.
+      const isMoving = canResend(name, error) ? error.brokerId !== undefined : containsCode(error, COORDINATOR_ERRORS)
+      if (!isMoving || !(await backoff.wait(signal))) throw error
+    }
+  }
+}
