@@ -16,8 +16,8 @@ export type SaslLogin =
 export interface WireSecurity {
   /** Absent: no TLS. The defaults are the authorities that Node.js trusts, a verified host name and TLS 1.2 or 1.3. */
   readonly tls?: Partial<TlsClientOptions> | undefined
-  /** Absent: no SASL. */
-  readonly sasl?: SaslLogin | undefined
+  /** Absent: no SASL. A SaslClient is for the other ways to log in, such as a token endpoint. */
+  readonly sasl?: SaslLogin | SaslClient | undefined
 }
 
 export function peerSecurity(host: ClientHost, { tls, sasl }: WireSecurity): PeerSecurity {
@@ -29,7 +29,10 @@ export function peerSecurity(host: ClientHost, { tls, sasl }: WireSecurity): Pee
     ciphers: tls?.ciphers ?? null,
     verifiesHostName: tls?.verifiesHostName ?? true,
   }
-  return { tls: tls && (() => options), sasl: sasl && lazySaslClient(host, sasl) }
+  return {
+    tls: tls && (() => options),
+    sasl: sasl === undefined || 'begin' in sasl ? sasl : lazySaslClient(host, sasl),
+  }
 }
 
 /** The mechanisms load at the first login, so that a client without SASL starts sooner. */
