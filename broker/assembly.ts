@@ -49,6 +49,7 @@ import type { PeerSecurity } from './peers/peer-security.ts'
 import { PrivateCalls } from './peers/private-calls.ts'
 import { Router } from './peers/router.ts'
 import { BrokerProducer } from './produce/broker-producer.ts'
+import { StorageLimit } from './produce/storage-limit.ts'
 import { ValidationQueue } from './produce/validation-queue.ts'
 import { Quotas } from './quotas/quotas.ts'
 import { createReplicaManager } from './replication/create-replicas.ts'
@@ -350,6 +351,7 @@ function createControlServices(
     if (config.text('cordoned.log.dirs') !== cordoned) lifecycle.report()
     environment.options.producerIdExpirationMs = config.get('producer.id.expiration.ms')
     if (delta.quotasChanged) quotas.apply(image)
+    quotas.limitBandwidth(config.get('milena.limit.bytes.per.second'))
     telemetry.apply(image, delta.changedConfigs)
   })
   return {
@@ -489,6 +491,8 @@ function createServices(
   const { encryption } = cataloged
   const delay = new Delay({ host, config, metadata, replicas, calls, producerIds, encryption, createTopics })
   shutdownHooks.push(() => delay.close())
+  const storageLimit = new StorageLimit({ host: hostOf('storage'), config, metadata, replicas })
+  shutdownHooks.push(() => storageLimit.stop())
   return {
     ...controlServices,
     ...producing,
@@ -502,6 +506,7 @@ function createServices(
     leases,
     producer,
     delay,
+    storageLimit,
   }
 }
 

@@ -28,7 +28,7 @@ export function embedded({ host, properties }: CheckedOptions): {
   if (isOnDisk) return { host: real, properties: { ...PROPERTIES, ...properties }, isInMemory: false }
   const inMemory = { ...IN_MEMORY_PROPERTIES, ...properties }
   return {
-    host: { ...real, disk: memoryDisk(real.timers), configDisk: real.disk },
+    host: { ...real, disk: memoryDisk(real.timers), configDisk: real.disk, startBroker: undefined },
     properties: inMemory,
     isInMemory: true,
   }

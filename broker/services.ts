@@ -28,6 +28,7 @@ import type { RequestMetrics } from './metrics/request-metrics.ts'
 import type { PrivateCalls } from './peers/private-calls.ts'
 import type { Router } from './peers/router.ts'
 import type { BrokerProducer } from './produce/broker-producer.ts'
+import type { StorageLimit } from './produce/storage-limit.ts'
 import type { ValidationQueue } from './produce/validation-queue.ts'
 import type { Quotas } from './quotas/quotas.ts'
 import type { ReplicaManager } from './replication/replica-manager.ts'
@@ -65,6 +66,7 @@ export interface Services {
   readonly catalog: Catalog
   readonly encryption: Encryption
   readonly validations: ValidationQueue
+  readonly storageLimit: StorageLimit
   readonly fetches: FetchService
   readonly fetchSessions: FetchSessions
   /** The budget for records that consumers' fetches read from disk, or that wait for slow clients. */

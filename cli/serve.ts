@@ -4,6 +4,7 @@ import { relative } from 'node:path'
 import { Broker, hostAndPort } from '../broker/broker.ts'
 import { printable } from '../broker/config/properties.ts'
 import { ConfigError } from '../broker/options.ts'
+import { SUPERVISED_VARIABLE } from '../host/broker-process.ts'
 import { DiskError, type DiskErrorReason } from '../host/disk.ts'
 import { NetworkError } from '../host/network.ts'
 import { realHost } from '../host/real/host.ts'
@@ -19,9 +20,11 @@ const START_GRACE_MS = 3_000
 /** Resolves to the exit code once the broker has stopped. `whenUp` is called when it accepts requests. */
 export async function serve(command: ServeCommand, whenUp: () => void): Promise<number> {
   ignoreOutputErrors()
+  const parent = process.env[SUPERVISED_VARIABLE] ? await (await import('./parent.ts')).connectParent() : undefined
+  if (parent === null) return 0
   const configuration = loadConfiguration(command, process.env)
   const { warnings, variables } = configuration
-  const properties = withDefaultService(command, configuration)
+  const properties = { ...withDefaultService(command, configuration), ...parent?.properties }
   const host = realHost({ logFormat: properties['milena.log.format']?.trim() === 'json' ? 'json' : 'text' })
   for (const { variable, property, isUsed } of variables) {
     host.logger.info(`environment variable ${isUsed ? 'used' : 'overridden'}`, { variable, property })
@@ -38,6 +41,7 @@ export async function serve(command: ServeCommand, whenUp: () => void): Promise<
       setTimeout(() => isUp || process.exit(exitCode), START_GRACE_MS).unref()
     }
     onStopSignals(process, host.clock.monotonic, stop, (exitCode) => process.exit(exitCode))
+    void parent?.gone.then(() => stop(1))
   })
   const broker = await Broker.start({ host, properties, signal: start.signal }).catch((error: unknown) => {
     if (start.signal.aborted && error === start.signal.reason) return null

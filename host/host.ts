@@ -2,6 +2,7 @@
 // timers, the clock or randomness, so that a whole cluster runs in one process on simulated time, disks and networks
 // (host/simulated/).
 
+import type { StartBrokerProcess } from './broker-process.ts'
 import type { Disk } from './disk.ts'
 import type { Http } from './http.ts'
 import type { SlabPool } from './memory/slab.ts'
@@ -30,6 +31,8 @@ export interface Host {
   readonly usage?: () => Usage
   /** Keeps the process alive until cancelled, for work that must finish and may wait on nothing but timers. */
   readonly hold?: () => Timer
+  /** Absent on a simulated host, and where the disk is only in memory. */
+  readonly startBroker?: StartBrokerProcess | undefined
 }
 
 /** The process's limit of open files (ulimit -n), which files and connections share. */

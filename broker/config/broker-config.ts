@@ -139,7 +139,10 @@ export class BrokerConfig {
   }
 
   #logConfigOf(own: ReadonlyMap<string, string>): LogConfig {
-    return toLogConfig(topicConfigValues(this, own), { validatesRecords: this.get('milena.validate.records') })
+    const config = toLogConfig(topicConfigValues(this, own), { validatesRecords: this.get('milena.validate.records') })
+    if (this.get('milena.limit.storage.bytes') === null) return config
+    // Deleted segments do not count towards the limit, so a topic must not keep them longer than the broker does.
+    return { ...config, fileDeleteDelayMs: Math.min(config.fileDeleteDelayMs, this.get('log.segment.delete.delay.ms')) }
   }
 
   /** The values that the topic itself sets, as text. The object stays the same until a change. */

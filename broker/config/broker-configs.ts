@@ -4,6 +4,7 @@ import type { ConfigRow, ConfigTable, ValueOf } from './config-row.ts'
 import { clusterConfigs } from './tables/cluster.ts'
 import { coordinatorConfigs } from './tables/coordinators.ts'
 import { etcdConfigs } from './tables/etcd.ts'
+import { instanceConfigs } from './tables/instances.ts'
 import { logConfigs } from './tables/log.ts'
 import { milenaConfigs } from './tables/milena.ts'
 import { networkConfigs } from './tables/network.ts'
@@ -26,6 +27,7 @@ export const brokerConfigs = {
   ...remoteStorageConfigs,
   ...milenaConfigs,
   ...serviceConfigs,
+  ...instanceConfigs,
   ...etcdConfigs,
 }
 

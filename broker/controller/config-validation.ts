@@ -66,7 +66,7 @@ export function topicConfigError(state: ControllerState, topic: string, values: 
     const sources = ['milena.encryption.key.file', 'milena.encryption.transit.url'] as const
     if (!mayBeEncrypted(topic)) return invalid('An internal topic cannot be encrypted.')
     const isBroker = state.config.get('process.roles')?.includes('broker')
-    if (isBroker && sources.every((name) => state.config.get(name) === null)) {
+    if (isBroker && [...sources, 'milena.encryption.key' as const].every((name) => state.config.get(name) === null)) {
       return invalid(`milena.encryption.enable needs a master key: set ${sources.join(' or ')} on every node.`)
     }
   }

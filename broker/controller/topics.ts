@@ -14,6 +14,7 @@ import type { MetadataRecord } from '../metadata/records.ts'
 import { nullConfigs, topicConfigError } from './config-validation.ts'
 import { type ControllerState, type Decision, isActive, NO_ERROR, QUOTA_EXCEEDED, recordMaker } from './decision.ts'
 import { derivedOnCreate, derivedTopicError, inletIdOf } from './derived-topics.ts'
+import { partitionAllowance } from './partition-limit.ts'
 import { newPartition, placeReplicas } from './placement.ts'
 import { MAX_TOPIC_NAME_LENGTH, topicNameError } from './topic-names.ts'
 
@@ -48,6 +49,7 @@ export function createTopics(
     return { records, response: { throttleTimeMs: state.mutations.throttleTimeMs, topics } }
   }
   let left = MAX_PARTITIONS_PER_REQUEST
+  const take = partitionAllowance(state)
   const inlets = new Set(wanted.filter(isDelayed).map(({ name }) => collisionKey(inletName(name))))
   for (const topic of request.topics) {
     if (duplicates.has(topic.name)) continue
@@ -55,6 +57,11 @@ export function createTopics(
     const outcome = nameError ?? createTopic(state, topic, left)
     if ('errorCode' in outcome) {
       results.push(refusal(topic.name, outcome))
+      continue
+    }
+    const overLimit = take(topic.name, outcome.partitionCount)
+    if (overLimit !== null) {
+      results.push(refusal(topic.name, overLimit))
       continue
     }
     left -= outcome.partitionCount
@@ -228,11 +235,17 @@ export function createPartitions(
   }))
   const responses: ResponseInputOf<'CreatePartitions'>['results'][number][] = [...results]
   let left = MAX_PARTITIONS_PER_REQUEST
+  const take = partitionAllowance(state)
   for (const topic of request.topics) {
     if (duplicates.has(topic.name)) continue
     const added = addPartitions(state, topic, left)
     if ('errorCode' in added) {
       responses.push({ name: topic.name, ...added })
+      continue
+    }
+    const overLimit = take(topic.name, added.length)
+    if (overLimit !== null) {
+      responses.push({ name: topic.name, ...overLimit })
       continue
     }
     left -= added.length

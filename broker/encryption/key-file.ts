@@ -17,11 +17,13 @@ const KEY_PATTERN = /^[A-Za-z0-9+/]{43}=?$/
 export class KeyFile {
   readonly #host: Host
   readonly #path: string
+  readonly #text: string | null
 
-  /** Throws KeyUnavailable if the file cannot be used. */
-  constructor(host: Host, path: string) {
+  /** With `text` no file is read, and `path` only names it. Throws KeyUnavailable if the keys cannot be used. */
+  constructor(host: Host, path: string, text: string | null = null) {
     this.#host = host
     this.#path = path
+    this.#text = text
     this.#read()
   }
 
@@ -45,7 +47,7 @@ export class KeyFile {
   }
 
   #read(): Buffer[] {
-    const lines = readSmallFile(this.#host, KEY_FILE, this.#path).split('\n')
+    const lines = (this.#text ?? readSmallFile(this.#host, KEY_FILE, this.#path)).split('\n')
     const keys = lines.flatMap((text, index) => {
       const line = text.trim()
       if (line === '' || line.startsWith('#')) return []

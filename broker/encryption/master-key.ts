@@ -8,14 +8,17 @@ import { KEY_SIZE } from './aes-gcm.ts'
 import { FILE_PREFIX, KEY_FILE, KeyFile } from './key-file.ts'
 import { TRANSIT_URL, Transit } from './transit.ts'
 
+const KEY_TEXT = 'milena.encryption.key'
+
 export class MasterKey {
   readonly #file: KeyFile | null
   readonly #transit: Transit | null
 
   /** Throws KeyUnavailable for settings that cannot work, so that they stop the start. */
   constructor(host: Host, config: BrokerConfig) {
-    const [path, url] = [config.get(KEY_FILE), config.get(TRANSIT_URL)]
-    this.#file = path === null ? null : new KeyFile(host, path)
+    const [text, url] = [config.get(KEY_TEXT), config.get(TRANSIT_URL)]
+    const path = text === null ? config.get(KEY_FILE) : KEY_TEXT
+    this.#file = path === null ? null : new KeyFile(host, path, text)
     this.#transit = url === null ? null : new Transit(host, config, url)
     if (config.get('milena.encryption.enable') && !this.isConfigured) {
       throw new KeyUnavailable(`milena.encryption.enable=true needs ${KEY_FILE} or ${TRANSIT_URL}`)

@@ -22,11 +22,14 @@ import {
   transactionGuard,
 } from './produce-in-transaction.ts'
 import { isCompressed, producedBatch, requestError } from './produced-records.ts'
+import type { StorageLimit } from './storage-limit.ts'
 import type { ValidationQueue } from './validation-queue.ts'
 
 export interface ProduceContext extends TransactionalProduceContext {
   readonly host: Host
   readonly validations: ValidationQueue
+  /** Absent for the broker's own writes, which are not refused. */
+  readonly storageLimit?: StorageLimit
 }
 
 /** The topics of a request that are refused before anything else is done, with their error codes. */
@@ -106,6 +109,12 @@ export abstract class Produce extends DelayedProduce {
     const batch = records === null ? ErrorCode.INVALID_RECORD : producedBatch(records, this.#apiVersion)
     if (typeof batch === 'number') {
       produced.errorCode = batch
+      return
+    }
+    const overLimit = this.#context.storageLimit?.admit(batch.length) ?? null
+    if (overLimit !== null) {
+      produced.errorCode = ErrorCode.POLICY_VIOLATION
+      produced.errorMessage = overLimit
       return
     }
     if (isCompressed(batch) || this.#context.validations.mayConcern(partition)) {

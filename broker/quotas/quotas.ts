@@ -3,6 +3,7 @@
 import type { Clock } from '../../host/host.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { MetadataImage } from '../metadata/image.ts'
+import { BandwidthLimit } from './bandwidth-limit.ts'
 import { Bounds } from './bounds.ts'
 import { ClientQuota } from './client-quota.ts'
 import { ConnectionRates } from './connection-rates.ts'
@@ -15,15 +16,19 @@ const NO_CONNECTION_LIMIT = 2_147_483_647
 
 export class Quotas {
   /** Bytes of requests. */
-  produce: ClientQuota | null = null
+  produce: ClientQuota | BandwidthLimit | null = null
   /** Bytes of responses. */
-  fetch: ClientQuota | null = null
+  fetch: ClientQuota | BandwidthLimit | null = null
   /** Percent of the main thread's time. */
   request: ClientQuota | null = null
   mutations: MutationQuota | null = null
   readonly connections: ConnectionRates
   /** At least one of the four quotas above is set, so responses may have to be throttled. */
   isActive = false
+  /** The limits for all clients together. If they are set, `produce` and `fetch` are these. */
+  bandwidth: { readonly produce: BandwidthLimit; readonly fetch: BandwidthLimit } | null = null
+  #ownProduce: ClientQuota | null = null
+  #ownFetch: ClientQuota | null = null
   readonly #clock: Clock
   readonly #windows: Windows
   readonly #mutationWindows: Windows
@@ -48,8 +53,8 @@ export class Quotas {
   /** The quotas of a new image. */
   apply(image: MetadataImage): void {
     const { sizeMs } = this.#windows
-    this.produce = this.#rated(this.produce, Bounds.of(image, QUOTA.produce))
-    this.fetch = this.#rated(this.fetch, Bounds.of(image, QUOTA.fetch))
+    this.#ownProduce = this.#rated(this.#ownProduce, Bounds.of(image, QUOTA.produce))
+    this.#ownFetch = this.#rated(this.#ownFetch, Bounds.of(image, QUOTA.fetch))
     // Kafka mutes for request time no longer than a window.
     this.request = this.#rated(this.request, Bounds.of(image, QUOTA.request), sizeMs)
     const mutations = Bounds.of(image, QUOTA.mutations)
@@ -57,6 +62,24 @@ export class Quotas {
     else if (this.mutations !== null) this.mutations.bounds = mutations
     else this.mutations = new MutationQuota(this.#clock, this.#mutationWindows, mutations)
     this.connections.bounds = Bounds.of(image, QUOTA.connections)
+    this.#combine()
+  }
+
+  /** milena.limit.bytes.per.second. */
+  limitBandwidth(bytesPerSecond: number | null): void {
+    if (bytesPerSecond === (this.bandwidth?.produce.bytesPerSecond ?? null)) return
+    const limit = (rate: number) => new BandwidthLimit(this.#clock, rate)
+    this.bandwidth = bytesPerSecond === null ? null : { produce: limit(bytesPerSecond), fetch: limit(bytesPerSecond) }
+    this.#combine()
+  }
+
+  #combine(): void {
+    if (this.bandwidth !== null) {
+      this.bandwidth.produce.inner = this.#ownProduce
+      this.bandwidth.fetch.inner = this.#ownFetch
+    }
+    this.produce = this.bandwidth?.produce ?? this.#ownProduce
+    this.fetch = this.bandwidth?.fetch ?? this.#ownFetch
     this.isActive = this.produce !== null || this.fetch !== null || this.request !== null || this.mutations !== null
   }
 

@@ -14,6 +14,8 @@ import { projectRoutes } from './identity/routes/projects.ts'
 import { roleRoutes } from './identity/routes/roles.ts'
 import { tokenRoutes } from './identity/routes/tokens.ts'
 import { userRoutes } from './identity/routes/users.ts'
+import { createInstanceContext } from './instances/context.ts'
+import { instanceRoutes } from './instances/routes/table.ts'
 import { dataKeyRoutes } from './kms/data-key-routes.ts'
 import { keyRoutes } from './kms/key-routes.ts'
 import type { Keys } from './kms/keys.ts'
@@ -33,6 +35,7 @@ export function createDispatcher({ identity, counts, keys, queues }: RunningPart
   const authenticator = new Authenticator(identity)
   const context = { identity, authenticator, passwordChecks: new PasswordChecks(services, passwords) }
   const admin: AdminContext = queues
+  const instances = createInstanceContext(admin)
   const routes = [
     ...discoveryRoutes(context),
     ...tokenRoutes(context),
@@ -41,6 +44,7 @@ export function createDispatcher({ identity, counts, keys, queues }: RunningPart
     ...roleRoutes(context),
     ...accessKeyRoutes(context),
     ...queueRoutes(queues),
+    ...instanceRoutes(instances),
     ...sessionRoutes(admin),
     ...keyRoutes(identity, keys),
     ...dataKeyRoutes(identity, keys),

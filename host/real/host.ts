@@ -46,6 +46,7 @@ export function realHost(options: RealHostOptions = {}): Host {
     descriptors: watchDescriptors(),
     usage,
     hold: holdProcess,
+    startBroker: async (options) => (await import('./broker-process.ts')).startBrokerProcess(options),
   }
 }
 

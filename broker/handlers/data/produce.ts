@@ -24,12 +24,15 @@ class ProduceCall extends Produce {
   readonly #services: Services
   readonly #call: Call<'Produce'>
   readonly #transactionalId: string | null
+  /** A request that is refused for the broker's bandwidth must not deepen the debt. */
+  readonly isOverBandwidth: boolean
 
   constructor(services: Services, call: Call<'Produce'>, { acks, transactionalId }: ProduceRequest) {
     super(services, acks, call.apiVersion)
     this.#services = services
     this.#call = call
     this.#transactionalId = transactionalId
+    this.isOverBandwidth = services.quotas.bandwidth?.produce.isExhausted === true
   }
 
   protected override mayWriteInternal(topic: string): boolean {
@@ -46,7 +49,8 @@ class ProduceCall extends Produce {
     const isFine = isGood(responses)
     if (!isFine && hasFailed(responses)) this.#services.requestMetrics.failedProduces++
     const { produce: quota } = this.#services.quotas
-    const throttleTimeMs = quota === null ? NOT_THROTTLED : quota.record(this.#call.quotaClient, this.#call.requestSize)
+    const size = this.isOverBandwidth ? 0 : this.#call.requestSize
+    const throttleTimeMs = quota === null ? NOT_THROTTLED : quota.record(this.#call.quotaClient, size)
     if (this.acks === 0) {
       if (throttleTimeMs > 0) this.#call.mute(throttleTimeMs)
       if (isFine) this.#call.respondWithNothing()
@@ -59,8 +63,12 @@ class ProduceCall extends Produce {
 }
 
 export const produce = deferredHandler('Produce', (services, request, call) => {
-  new ProduceCall(services, call, request).start(request, deniedTopics(services, request, call))
+  const produce = new ProduceCall(services, call, request)
+  produce.start(request, produce.isOverBandwidth ? allThrottled(request) : deniedTopics(services, request, call))
 })
+
+const allThrottled = ({ topicData }: ProduceRequest) =>
+  new Map(topicData.map((topic) => [topic, ErrorCode.THROTTLING_QUOTA_EXCEEDED]))
 
 /** Adds leader hints to partitions that are not led here, and returns the leaders' endpoints. */
 function nameLeaders(responses: readonly ProducedTopic[], services: Services, { listener }: Call<'Produce'>) {

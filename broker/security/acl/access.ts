@@ -9,6 +9,7 @@ import { delayTargetOf, viewSourceOf } from '../../metadata/derived-topics.ts'
 import { collisionKey, type MetadataImage } from '../../metadata/image.ts'
 import { CATALOG_TOPIC, isReservedTopic } from '../../metadata/internal-topics.ts'
 import type { AccessDecision, Authorizer } from './authorizer.ts'
+import { isOperatorOnly } from './tenants.ts'
 
 export interface AccessServices {
   readonly authorizer: Authorizer
@@ -17,6 +18,7 @@ export interface AccessServices {
 }
 
 const RESERVED: AccessDecision = { isAllowed: false, reason: 'reserved topic', acl: null }
+const OPERATOR_ONLY: AccessDecision = { isAllowed: false, reason: 'operator only', acl: null }
 
 const CONFIGS = ['describeConfigs', 'alterConfigs'] as const
 /** The operations that responses report for each resource type (KIP-430). */
@@ -50,6 +52,7 @@ export class Access {
   /** The decision with its reason, and the deciding ACL if there is one. */
   decide(operation: Operation, type: ResourceType, name: string): AccessDecision {
     if (type === 'topic' && isReservedOperation(operation, name)) return RESERVED
+    if (this.#isOperatorOnly(operation, type, name)) return OPERATOR_ONLY
     if (type === 'topic' && this.isRestricted) return this.#decideOnTopic(operation, name)
     // The subscribers of a broadcast group have ids of their own, and the ACLs of that group.
     const resource = type === 'group' ? owningGroup(name) : name
@@ -80,7 +83,8 @@ export class Access {
 
   /** Create on the cluster covers every topic that is not reserved. */
   checkTopicCreation(name: string): boolean {
-    return (!isReservedOperation('create', name) && this.allowsCluster('create')) || this.check('create', 'topic', name)
+    const isReserved = isReservedOperation('create', name) || this.#isOperatorOnly('create', 'topic', name)
+    return (!isReserved && this.allowsCluster('create')) || this.check('create', 'topic', name)
   }
 
   checkIdempotentWrite(): boolean {
@@ -97,6 +101,11 @@ export class Access {
 
   clusterOperations(): number {
     return this.allowsCluster('describe') ? this.operationsOn('cluster', CLUSTER_NAME) : 0
+  }
+
+  #isOperatorOnly(operation: Operation, type: ResourceType, name: string): boolean {
+    const isTenant = this.#services.authorizer.isTenant(this.#caller.principal)
+    return isTenant && isOperatorOnly(this.#api, operation, type, name)
   }
 
   /** An inlet has the ACLs of its topic. A view holds its source's records, so reading it needs Read on both. */

@@ -21,6 +21,7 @@ import {
 import { matchesHost } from '../../metadata/acl-hosts.ts'
 import type { AclsImage, PatternAcls } from '../../metadata/acls-image.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
+import { needsAcl } from './tenants.ts'
 
 export interface Identity {
   /** As `Type:name`. */
@@ -39,6 +40,7 @@ export interface AccessDecision {
     | 'resource without ACLs'
     | 'ACLs not loaded'
     | 'reserved topic'
+    | 'operator only'
   /** The deciding ACL, if the reason is `ACL`. */
   readonly acl: Acl | null
 }
@@ -63,6 +65,7 @@ const MAX_CACHED_NAME_LENGTH = 249
 export class Authorizer {
   readonly isEnabled: boolean
   readonly #metadata: { readonly image: MetadataImage }
+  readonly #hasTenants: boolean
   readonly #superUsers: ReadonlySet<string>
   readonly #withoutAcls: AccessDecision
   /** The patterns that apply to each topic, valid for `#cachedAcls`. Produce and Fetch ask for every request. */
@@ -72,23 +75,30 @@ export class Authorizer {
   constructor(config: BrokerConfig, metadata: { readonly image: MetadataImage }) {
     this.isEnabled = config.get('authorizer.class.name') !== ''
     this.#metadata = metadata
+    this.#hasTenants = this.isEnabled && config.get('milena.operator.listener') !== null
     this.#superUsers = new Set([BROKER_PRINCIPAL, ...parseSuperUsers(config.get('super.users'))])
     const isAllowed = config.get('allow.everyone.if.no.acl.found')
     this.#withoutAcls = { isAllowed, reason: 'resource without ACLs', acl: null }
   }
 
-  /** False if ACLs can deny this principal nothing. */
+  /** False if this principal can be denied nothing but a change of a reserved topic. */
   restricts(principal: string): boolean {
-    return this.isEnabled && !this.#superUsers.has(principal)
+    return this.isEnabled && (!this.#superUsers.has(principal) || this.isTenant(principal))
+  }
+
+  /** Whether the rules of tenants.ts apply, as they do to super users too. */
+  isTenant(principal: string): boolean {
+    return this.#hasTenants && principal !== BROKER_PRINCIPAL
   }
 
   decide({ principal, clientHost }: Identity, operation: Operation, type: ResourceType, name: string): AccessDecision {
-    if (!this.restricts(principal)) return this.isEnabled ? SUPER_USER : NO_AUTHORIZER
+    if (!this.isEnabled) return NO_AUTHORIZER
+    if (this.#superUsers.has(principal)) return SUPER_USER
     const { image } = this.#metadata
     // The first image is published only when it has caught up with the controller.
     if (image.offset < 0) return NOT_LOADED
     const patterns = this.#patternsOf(image.acls, type, name)
-    if (patterns.length === 0) return this.#withoutAcls
+    if (patterns.length === 0) return this.#hasTenants && needsAcl(operation, type) ? NO_MATCH : this.#withoutAcls
     const code = OPERATION[operation]
     let allowing: Acl | null = null
     for (const pattern of patterns) {

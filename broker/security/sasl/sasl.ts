@@ -21,6 +21,7 @@ import { ignoredSettings } from './ignored-settings.ts'
 import type { JaasEntry } from './jaas.ts'
 import type { ServerExchange, ServerMechanism } from './mechanism.ts'
 import { oauthBearerServer } from './oauthbearer-server.ts'
+import { operatorLogins } from './operator.ts'
 import { plainServer, plainUsers } from './plain.ts'
 import { scramAccounts } from './scram-accounts.ts'
 import { newNonce } from './scram-messages.ts'
@@ -161,7 +162,9 @@ export class Sasl {
     const mechanisms: ServerMechanism[] = []
     for (const own of mechanismsOf(settings)) {
       const maxSessionMs = own.get('connections.max.reauth.ms')
-      mechanisms.push({ name: own.mechanism, maxSessionMs, begin: await this.#serverOf(own) })
+      const server = await this.#serverOf(own)
+      const isOperator = listener === config.get('milena.operator.listener')?.toUpperCase()
+      mechanisms.push({ name: own.mechanism, maxSessionMs, begin: isOperator ? operatorLogins(own, server) : server })
     }
     const failureDelayMs = config.get('connection.failed.authentication.delay.ms')
     const maxFrameSize = settings.get('sasl.server.max.receive.size')

@@ -47,6 +47,8 @@ export function explanationOf({ isAllowed, reason, acl }: AccessDecision): strin
       return `the resource has no ACLs, and allow.everyone.if.no.acl.found is ${isAllowed}`
     case 'ACLs not loaded':
       return 'this node has not loaded the ACLs yet'
+    case 'operator only':
+      return 'only the operator may do this'
     case 'reserved topic':
       return 'the topic is reserved for the brokers'
     default:

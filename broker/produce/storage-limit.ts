@@ -1,0 +1,142 @@
+// milena.limit.storage.bytes: the limit for all logs of a broker together. At the limit producers are refused. With the
+// policy `delete` the oldest segments go first, on leaders and followers alike, as with retention.
+
+import { DiskError } from '../../host/disk.ts'
+import type { Host, Timer } from '../../host/host.ts'
+import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
+import { every } from '../../host/scheduling/every.ts'
+import type { Log } from '../../storage/log/log.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import { delayTargetOf } from '../metadata/derived-topics.ts'
+import { isInternalTopic } from '../metadata/internal-topics.ts'
+import type { MetadataLoader } from '../metadata/loader.ts'
+import type { ReplicaManager } from '../replication/replica-manager.ts'
+
+/** Parts of the limit. */
+const DELETE_FROM = 0.95
+const DELETE_TO = 0.85
+/** The measurement finds what followers have copied and what was deleted. Producers' bytes count as they arrive. */
+const MEASURE_INTERVAL_MS = 1000
+const MIN_MEASURE_INTERVAL_MS = 50
+
+export interface StorageLimitOptions {
+  readonly host: Host
+  readonly config: BrokerConfig
+  readonly metadata: Pick<MetadataLoader, 'image' | 'subscribe'>
+  readonly replicas: Pick<ReplicaManager, 'directories'>
+}
+
+/** The part of a log that deleting one more segment removes. */
+interface Piece {
+  readonly log: Log
+  readonly endOffset: number
+  readonly size: number
+  readonly timeMs: number
+}
+
+export class StorageLimit {
+  readonly #options: StorageLimitOptions
+  #log: RateLimitedLog | null = null
+  #limit: number | null = null
+  #timer: Timer | null = null
+  #measuredSize = 0
+  #addedSize = 0
+  #measuredAtMs = 0
+
+  constructor(options: StorageLimitOptions) {
+    this.#options = options
+    this.#configure()
+    options.metadata.subscribe(() => this.#configure())
+  }
+
+  /** Charges a producer's batch. Returns why it is refused, or null. */
+  admit(size: number): string | null {
+    const limit = this.#limit
+    if (limit === null) return null
+    const isDue = () => this.#options.host.clock.monotonic() - this.#measuredAtMs >= MIN_MEASURE_INTERVAL_MS
+    if (this.#measuredSize + this.#addedSize >= limit * DELETE_FROM && isDue()) this.#measure(limit)
+    if (this.#measuredSize + (this.#deletes ? 0 : this.#addedSize) >= limit) {
+      return `The broker's storage of ${limit} bytes is full: delete records or topics, or extend the storage`
+    }
+    this.#addedSize += size
+    return null
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+    this.#log?.flush()
+  }
+
+  get #deletes(): boolean {
+    return this.#options.config.get('milena.limit.storage.policy') === 'delete'
+  }
+
+  #configure(): void {
+    const { config, host } = this.#options
+    const limit = config.get('milena.limit.storage.bytes')
+    if (limit === this.#limit) return
+    this.#limit = limit
+    this.#timer?.cancel()
+    if (limit === null) return
+    this.#timer = every(host.timers, MEASURE_INTERVAL_MS, () => this.#measure(limit))
+    this.#measure(limit)
+  }
+
+  #measure(limit: number): void {
+    const { host, replicas } = this.#options
+    const directories = replicas.directories.filter(({ isOffline }) => !isOffline)
+    const logs = directories.flatMap((directory) => [...directory.logs()]).filter((log) => !log.isEnding)
+    this.#measuredAtMs = host.clock.monotonic()
+    try {
+      const sizeOnDisk = sum(logs)
+      let size = sizeOnDisk < limit * DELETE_FROM ? sizeOnDisk : sum(logs.flatMap(piecesOf))
+      if (size >= limit * DELETE_FROM && this.#deletes) size -= this.#deleteOldest(logs, size - limit * DELETE_TO)
+      if (size < sizeOnDisk) for (const directory of directories) directory.applyRetention()
+      if (size >= limit) this.#warn('the storage limit is reached, and producers are refused', { size, limit })
+      this.#measuredSize = size
+      this.#addedSize = 0
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      this.#warn('the size of the logs cannot be measured', { error: error.message })
+    }
+  }
+
+  /** Returns the size of what it has deleted. */
+  #deleteOldest(logs: readonly Log[], wantedSize: number): number {
+    const { configs } = this.#options.metadata.image
+    const isDeletable = ({ topic, config }: Log) =>
+      config.cleanupPolicy.includes('delete') && !isInternalTopic(topic) && delayTargetOf(configs, topic) === null
+    const pieces = logs.filter(isDeletable).flatMap(piecesOf)
+    let size = 0
+    for (const { log, endOffset, size: pieceSize } of pieces.sort((a, b) => a.timeMs - b.timeMs)) {
+      if (size >= wantedSize) break
+      if (endOffset > log.highWatermark) continue
+      // The active segment would otherwise stay, with the records that are appended next.
+      if (endOffset > log.segments.at(-1)!.baseOffset) log.roll()
+      log.deleteRecordsBefore(endOffset)
+      size += pieceSize
+    }
+    if (size > 0) this.#warn('the oldest records are deleted, because the storage limit is near', { size })
+    return size
+  }
+
+  #warn(message: string, fields: Record<string, unknown>): void {
+    const { logger, timers } = this.#options.host
+    this.#log ??= new RateLimitedLog(logger, timers)
+    this.#log.write('warn', message, '', fields)
+  }
+}
+
+const sum = (items: readonly { readonly size: number }[]): number => items.reduce((all, { size }) => all + size, 0)
+
+/** Without the segments below the log start offset. The times never decrease, so sorting keeps a log's order. */
+function piecesOf(log: Log): Piece[] {
+  const { segments } = log
+  let timeMs = 0
+  return segments.flatMap((segment, index) => {
+    const endOffset = segments[index + 1]?.baseOffset ?? log.logEndOffset
+    if (endOffset <= log.logStartOffset) return []
+    timeMs = Math.max(timeMs, segment.maxTimestamp)
+    return { log, endOffset, size: segment.size, timeMs }
+  })
+}

@@ -1,0 +1,19 @@
+// The logins at milena.operator.listener. They get the brokers' own principal, which no other login can produce.
+
+import { BROKER_PRINCIPAL } from '../../metadata/acl.ts'
+import type { ServerExchange } from './mechanism.ts'
+import type { SaslSettings } from './settings.ts'
+
+/** Throws ListenerError for a mechanism that would accept users whom tenants can create. */
+export function operatorLogins(settings: SaslSettings, begin: () => ServerExchange): () => ServerExchange {
+  if (settings.mechanism !== 'PLAIN') {
+    throw settings.error('milena.operator.listener takes only PLAIN, with the users of its JAAS entry')
+  }
+  return () => {
+    const exchange = begin()
+    return async (token) => {
+      const step = await exchange(token)
+      return step.kind === 'accepted' ? { ...step, identity: { principal: BROKER_PRINCIPAL } } : step
+    }
+  }
+}

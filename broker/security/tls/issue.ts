@@ -1,0 +1,87 @@
+// Makes a certificate authority, and certificates for servers. The package node-forge encodes and signs them, which
+// it can do only with RSA keys.
+
+import { generateKeyPair } from 'node:crypto'
+import { createRequire } from 'node:module'
+import type Forge from 'node-forge'
+import type { Host } from '../../../host/host.ts'
+
+/** Both in PEM. */
+export interface Issued {
+  readonly key: string
+  readonly certificate: string
+}
+
+type IssuingHost = Pick<Host, 'clock' | 'random'>
+
+const DAY_MS = 86_400_000
+const AUTHORITY_LIFETIME_MS = 30 * 365 * DAY_MS
+/** A server gets a new certificate only when its node restarts. */
+const SERVER_LIFETIME_MS = 10 * 365 * DAY_MS
+const ALTERNATIVE_NAME = { dns: 2, ip: 7 }
+
+const library = (): typeof Forge => createRequire(import.meta.url)('node-forge')
+
+export function newAuthority(host: IssuingHost, name: string): Promise<Issued> {
+  return issue(host, name, AUTHORITY_LIFETIME_MS, null, [
+    { name: 'basicConstraints', cA: true, pathLenConstraint: 0, critical: true },
+    { name: 'keyUsage', keyCertSign: true, cRLSign: true, critical: true },
+  ])
+}
+
+/** `names` are host names and IP addresses. */
+export function newServerCertificate(host: IssuingHost, authority: Issued, names: readonly string[]): Promise<Issued> {
+  const altNames = [...new Set(names)].map((name) =>
+    /^[\d.]+$|:/.test(name) ? { type: ALTERNATIVE_NAME.ip, ip: name } : { type: ALTERNATIVE_NAME.dns, value: name },
+  )
+  return issue(host, 'Milena instance broker', SERVER_LIFETIME_MS, authority, [
+    { name: 'basicConstraints', cA: false },
+    { name: 'keyUsage', digitalSignature: true, keyEncipherment: true, critical: true },
+    { name: 'extKeyUsage', serverAuth: true },
+    { name: 'subjectAltName', altNames },
+  ])
+}
+
+/** Without an authority the certificate signs itself. */
+async function issue(
+  { clock, random }: IssuingHost,
+  commonName: string,
+  lifetimeMs: number,
+  authority: Issued | null,
+  extensions: readonly object[],
+): Promise<Issued> {
+  const keys = newKeys()
+  const { pki, md } = library()
+  const { publicKey, privateKey: key } = await keys
+  const certificate = pki.createCertificate()
+  certificate.publicKey = pki.publicKeyFromPem(publicKey)
+  // The first byte keeps the number positive and its encoding minimal.
+  certificate.serialNumber = `01${Buffer.from(random.fill(new Uint8Array(15))).toString('hex')}`
+  // Clients' clocks may be behind.
+  certificate.validity.notBefore = new Date(clock.now() - DAY_MS)
+  certificate.validity.notAfter = new Date(clock.now() + lifetimeMs)
+  certificate.setSubject([{ name: 'commonName', value: commonName }])
+  const issuer = authority === null ? certificate : pki.certificateFromPem(authority.certificate)
+  certificate.setIssuer(issuer.subject.attributes)
+  certificate.setExtensions([
+    ...extensions,
+    { name: 'subjectKeyIdentifier' },
+    { name: 'authorityKeyIdentifier', keyIdentifier: issuer.generateSubjectKeyIdentifier().getBytes() },
+  ])
+  certificate.sign(pki.privateKeyFromPem(authority?.key ?? key), md.sha256.create())
+  return { key, certificate: pki.certificateToPem(certificate).replaceAll('\r', '') }
+}
+
+function newKeys(): Promise<{ publicKey: string; privateKey: string }> {
+  return new Promise((resolve, reject) => {
+    generateKeyPair(
+      'rsa',
+      {
+        modulusLength: 2048,
+        publicKeyEncoding: { type: 'spki', format: 'pem' },
+        privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+      },
+      (error, publicKey, privateKey) => (error === null ? resolve({ publicKey, privateKey }) : reject(error)),
+    )
+  })
+}

@@ -1,0 +1,87 @@
+// Keys and values by which a project sorts its instances.
+
+import { type Static, Type } from 'typebox'
+import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
+import { failsWith, type Route, route } from '../../http/route.ts'
+import { oneOf } from '../../queues/routes/schemas.ts'
+import type { InstanceContext } from '../context.ts'
+import type { Instance } from '../definition.ts'
+import { badRequest, INSTANCE_ERROR } from '../errors.ts'
+import { auditedInstance, InstanceParams } from './schemas.ts'
+
+const MAX_TAGS = 20
+const NO_CONTROL_CHARACTERS = String.raw`^[^\x00-\x1f\x7f]*$`
+
+export const Tags = Type.Array(
+  Type.Object({
+    key: Type.String({ minLength: 1, maxLength: 128, pattern: NO_CONTROL_CHARACTERS }),
+    value: Type.Optional(Type.String({ maxLength: 255, pattern: NO_CONTROL_CHARACTERS })),
+  }),
+  { maxItems: MAX_TAGS, ...failsWith(INSTANCE_ERROR.parameter) },
+)
+
+const paths = (path: string) => [`/v1.0/{project_id}/kafka${path}`, `/v2/{project_id}/kafka${path}`]
+
+export const tagRoutes = ({ services, store }: InstanceContext): Route[] => [
+  route({
+    method: 'POST',
+    paths: paths('/{instance_id}/tags/action'),
+    summary: 'Sets or deletes tags of an instance',
+    access: 'full',
+    params: InstanceParams,
+    body: Type.Object({ action: oneOf(['create', 'delete'], INSTANCE_ERROR.action), tags: Tags }),
+    responses: { 204: null },
+    audit: { name: 'modifyDMSInstanceInfo', resources: auditedInstance },
+    handle: async ({ caller, params, body }) => {
+      const { id } = await store.require(caller.project.id, params.instance_id)
+      const isKept = ({ key }: Instance['tags'][number]) => !body.tags.some((tag) => tag.key === key)
+      await store.update(id, ({ tags, ...instance }) => ({
+        ...instance,
+        tags: body.action === 'create' ? withTags(tags, body.tags) : tags.filter(isKept),
+      }))
+      return NO_CONTENT
+    },
+  }),
+  route({
+    method: 'GET',
+    paths: paths('/{instance_id}/tags'),
+    summary: 'Lists the tags of an instance',
+    access: 'read-only',
+    params: InstanceParams,
+    responses: { 200: Type.Object({ tags: Tags }) },
+    audit: null,
+    handle: async ({ caller, params }) => {
+      const { tags } = await store.require(caller.project.id, params.instance_id)
+      return jsonResponse(200, { tags })
+    },
+  }),
+  route({
+    method: 'GET',
+    paths: paths('/tags'),
+    summary: "Lists the tags of all the project's instances",
+    access: 'read-only',
+    responses: {
+      200: Type.Object({ tags: Type.Array(Type.Object({ key: Type.String(), values: Type.Array(Type.String()) })) }),
+    },
+    audit: null,
+    handle: async ({ caller }) => {
+      await services.catalog.sync()
+      const all = store.ofProject(caller.project.id).flatMap(({ tags }) => tags)
+      const tags = Array.from(
+        Map.groupBy(all, ({ key }) => key),
+        ([key, same]) => ({ key, values: [...new Set(same.map(({ value }) => value))] }),
+      )
+      return jsonResponse(200, { tags })
+    },
+  }),
+]
+
+/** A key that is there already gets the new value. */
+export function withTags(tags: Instance['tags'], asked: Static<typeof Tags>): Instance['tags'] {
+  if (new Set(asked.map(({ key }) => key)).size < asked.length) {
+    throw badRequest(INSTANCE_ERROR.parameter, 'The request names a tag key twice.')
+  }
+  const values = new Map([...tags, ...asked].map(({ key, value = '' }) => [key, value]))
+  if (values.size > MAX_TAGS) throw badRequest(INSTANCE_ERROR.parameter, `An instance may have ${MAX_TAGS} tags.`)
+  return Array.from(values, ([key, value]) => ({ key, value }))
+}

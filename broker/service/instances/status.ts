@@ -1,0 +1,32 @@
+// The status that the API shows, from an instance's state and from what the nodes report.
+
+import type { Instance, InstanceState } from './definition.ts'
+import type { BrokerView } from './store.ts'
+
+const OF_STATE: Readonly<Partial<Record<InstanceState, string>>> = {
+  creating: 'CREATING',
+  restarting: 'RESTARTING',
+  extending: 'EXTENDING',
+  failed: 'CREATEFAILED',
+  deleting: 'DELETING',
+  deleted: 'DELETING',
+}
+
+export function statusOf(
+  instance: Instance,
+  brokers: readonly BrokerView[],
+): { status: string; reason: string | null } {
+  const status = OF_STATE[instance.state]
+  if (status !== undefined) return { status, reason: instance.state === 'failed' ? instance.failure : null }
+  const reason = problemOf(brokers)
+  if (reason !== null) return { status: 'ERROR', reason }
+  return { status: brokers.every(({ state }) => state === 'running') ? 'RUNNING' : 'STARTING', reason }
+}
+
+/** Why the first broker that neither runs nor starts does not. */
+export function problemOf(brokers: readonly BrokerView[]): string | null {
+  const broker = brokers.find(({ state }) => state === 'down' || state === 'unreachable')
+  if (broker === undefined) return null
+  const { id, nodeId, state, report } = broker
+  return `broker ${id} on node ${nodeId}: ${state === 'down' ? report?.problem : 'the node is down'}`
+}

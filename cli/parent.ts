@@ -1,0 +1,25 @@
+// The side of `milena serve` when a node runs it as a broker of an instance (host/real/broker-process.ts).
+
+import { createInterface } from 'node:readline'
+import type { Properties } from '../broker/config/properties.ts'
+
+/** Nobody is left to kill a process whose parent has died, and it would keep its ports and its directory. */
+const EXIT_AFTER_MS = 30_000
+
+export interface Parent {
+  readonly properties: Properties
+  /** Resolves when the parent asks for a stop, or has died. */
+  readonly gone: Promise<void>
+}
+
+/** Resolves to null if the parent has gone before it sent the properties. */
+export async function connectParent(): Promise<Parent | null> {
+  const lines = createInterface({ input: process.stdin })
+  const gone = new Promise<void>((resolve) => lines.once('close', resolve))
+  const line = await Promise.race([new Promise<string>((resolve) => lines.once('line', resolve)), gone])
+  if (line === undefined) return null
+  void gone.then(() => setTimeout(() => process.exit(1), EXIT_AFTER_MS).unref())
+  // The open pipe must not keep a process alive whose start has failed.
+  process.stdin.unref()
+  return { properties: JSON.parse(line), gone }
+}
