@@ -7,7 +7,7 @@
 //
 //   dist/cli/milena.js      the command
 //   dist/broker/index.js    the library
-//   dist/chunks/            what both share; the broker, which `milena --help` does not load
+//   dist/chunks/            what both share; the broker, which `milena --help` does not load; the console
 //
 // With --package also the library as CommonJS, with types of that kind, for who cannot load ES modules: Jest, as it
 // comes.
@@ -18,6 +18,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, w
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
+import { bundleConsole } from '../console/bundle.mjs'
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
 const dist = join(root, 'dist')
@@ -33,12 +34,25 @@ const bundleTypeBox = {
     })),
 }
 
+/** The console's files become data in a chunk of their own, so serving them needs neither a path nor esbuild. */
+const consoleFiles = bundleConsole().catch((error) => {
+  if (error.errors === undefined) throw error
+  process.exit(1) // esbuild has printed its errors
+})
+const embedConsole = {
+  name: 'embed-console',
+  setup: (build) =>
+    build.onLoad({ filter: /console[\\/]bundle\.mjs$/ }, async () => ({
+      contents: `export const bundleConsole = async () => ${JSON.stringify(await consoleFiles)}`,
+    })),
+}
+
 const options = {
   absWorkingDir: root,
   outdir: dist,
   bundle: true,
   packages: 'external',
-  plugins: [bundleTypeBox],
+  plugins: [bundleTypeBox, embedConsole],
   platform: 'node',
   target: 'node22.18',
   legalComments: 'none',

@@ -77,6 +77,7 @@ const names = process.argv.slice(2)
 let failed = 0
 if (names.length === 0) {
   if (!check('types', 'typescript/bin/tsc', [])) failed++
+  if (!check('types of the console', 'typescript/bin/tsc', ['-p', 'console'])) failed++
   if (!check('lint', '@biomejs/biome/bin/biome', ['check'])) failed++
 }
 const files = testFiles(names.length === 0 ? ['test'] : names)

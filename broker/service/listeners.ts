@@ -7,7 +7,9 @@ import type { TlsServerOptions } from '../../host/tls.ts'
 import { parseServiceListener } from '../config/tables/service.ts'
 import type { NodeTls } from '../security/tls/node-tls.ts'
 import type { Services } from '../services.ts'
-import { failureResponse, unavailable } from './http/failure.ts'
+import { consoleFileOf, isCrossSiteChange } from './console/browsers.ts'
+import type { ConsoleFiles } from './console/files.ts'
+import { ApiFailure, DMS_ERROR, failureResponse, unavailable } from './http/failure.ts'
 
 /** In audit records, and in `listener.name.service.ssl.…`. */
 export const LISTENER_NAME = 'SERVICE'
@@ -21,6 +23,9 @@ const LIMITS = {
   keepAlive: { idleTimeoutMs: 75_000, transferTimeoutMs: 30_000, maxBufferedSize: 64 * 1024 * 1024 },
 }
 
+const CROSS_SITE =
+  'Requests from pages of other sites are refused. Behind a proxy, pass the Host header on or set milena.service.url.'
+
 type Handler = Pick<HttpService, 'handle'>
 
 export class ServiceListeners implements HttpService {
@@ -33,6 +38,7 @@ export class ServiceListeners implements HttpService {
   readonly #handler = Promise.withResolvers<() => Promise<Handler>>()
   #loading: Promise<Handler> | null = null
   #loaded: Handler | null = null
+  #console: Promise<ConsoleFiles> | null = null
   #tls: NodeTls | null = null
 
   constructor(services: Services) {
@@ -66,6 +72,11 @@ export class ServiceListeners implements HttpService {
   }
 
   handle(request: HttpRequest): Promise<HttpResponse> {
+    const file = consoleFileOf(request)
+    if (file !== null) return this.#serveConsole(file, request)
+    if (isCrossSiteChange(request, this.#services.config.get('milena.service.url'))) {
+      return Promise.resolve(failureResponse(new ApiFailure(403, DMS_ERROR.denied, CROSS_SITE), request.path))
+    }
     return this.#loaded?.handle(request) ?? this.#loadAndHandle(request)
   }
 
@@ -78,6 +89,17 @@ export class ServiceListeners implements HttpService {
     this.#tls?.close()
     await Promise.all(this.#listeners.splice(0).map((listener) => listener.close()))
     this.#log.flush()
+  }
+
+  async #serveConsole(file: string, request: HttpRequest): Promise<HttpResponse> {
+    this.#console ??= import('./console/files.ts').then(({ loadConsoleFiles }) => loadConsoleFiles())
+    try {
+      return (await this.#console)(file, request)
+    } catch (error) {
+      this.#console = null
+      this.#log.write('warn', 'the console cannot be loaded', '', { error })
+      return failureResponse(unavailable("The console cannot be loaded; see the broker's log."), request.path)
+    }
   }
 
   async #loadAndHandle(request: HttpRequest): Promise<HttpResponse> {

@@ -45,7 +45,7 @@ export async function openService(options: ServiceOptions): Promise<readonly str
   // Again, so that the listeners close before the parts that requests use.
   shutdownHooks.push(() => listeners.close())
 
-  for (const url of listeners.urls) host.logger.info('the REST API is served', { at: url })
+  for (const url of listeners.urls) host.logger.info('the console and the REST API are served', { at: url })
   warnOfExposure(services, listeners.urls)
   // A script may read the password file as soon as the node is up. In a cluster the setup may need later nodes.
   if (isFirstStart && options.isSingleNode) await identity.attempted

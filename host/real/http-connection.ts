@@ -87,7 +87,7 @@ export class HttpConnection implements RequestOwner {
     const size = bodySize(response)
     to.writeHead(response.status, {
       ...response.headers,
-      ...(response.status !== 204 && { 'Content-Length': size }),
+      ...(response.status !== 204 && response.status !== 304 && { 'Content-Length': size }),
       ...(keepAlive === undefined && { Connection: 'close' }),
     })
     // The body is in memory already and the socket queues it by reference, so waiting for 'drain' would save nothing.

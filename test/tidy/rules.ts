@@ -38,6 +38,7 @@ const requestPath = ['host', 'protocol', 'broker/handlers', 'broker/network', 'b
 const arrows: Readonly<Record<string, readonly string[]>> = {
   host: [],
   protocol: [],
+  console: [],
   storage: ['host', 'protocol'],
   'broker/network': ['host'],
   'broker/network/server-limits.ts': ['host', 'broker/network', 'broker/config'],
@@ -203,7 +204,13 @@ const coordinatorArrows: Readonly<Record<string, readonly string[]>> = {
 const modules: Readonly<Record<string, readonly string[]>> = {
   '@node-rs/crc32': ['protocol/records'],
   'crc-32/crc32c.js': ['protocol/records'],
-  esbuild: ['cli/build.mjs', 'bench/load/preload.ts'],
+  esbuild: ['cli/build.mjs', 'console/bundle.mjs', 'bench/load/preload.ts'],
+  preact: ['console'],
+  'preact/hooks': ['console'],
+  '@preact/signals': ['console'],
+  uplot: ['console/ui'],
+  'playwright-core': ['test/console'],
+  'axe-core': ['test/console'],
   'find-my-way': ['broker/service'],
   typebox: ['broker/service', 'test'],
   'typebox/schema': ['broker/service', 'test'],
@@ -214,7 +221,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   'node-forge': ['broker/security/tls', 'test'],
   re2js: ['broker/security/tls', 'broker/coordinator/group/consumer', 'broker/telemetry'],
   snappy: ['protocol/records'],
-  'node:zlib': ['protocol/records'],
+  'node:zlib': ['protocol/records', 'broker/service/console'],
   'node:crypto': [
     'broker/audit',
     'broker/controller',
@@ -235,7 +242,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** May use what the machine offers. */
-const isRim = (path: string) => /^(host\/real|cli|bench|test|docs)\//.test(path)
+const isRim = (path: string) => /^(host\/real|cli|console|bench|test|docs)\//.test(path)
 
 const isWithin = (path: string, area: string) => path === area || path.startsWith(`${area}/`)
 
@@ -297,7 +304,7 @@ export function circles(files: readonly SourceFile[]): string[] {
 
 export const importedModules: Rule = (file) =>
   importsOf(file).flatMap(({ target, line }) => {
-    if (target.endsWith('.ts') || target.endsWith('.mjs')) return []
+    if (/\.(tsx?|mjs)$/.test(target)) return []
     if (target.startsWith('node:') && isRim(file.path)) return []
     if (modules[target]?.some((area) => isWithin(file.path, area))) return []
     return [`${file.path}:${line}: ${target} has no place here`]
@@ -319,6 +326,11 @@ export const noMachineGlobals: Rule = (file) => {
     (line) => `${file.path}:${line}: time, timers, randomness and the process come from the host`,
   )
 }
+
+export const noRawMarkup: Rule = (file) =>
+  isWithin(file.path, 'console')
+    ? linesWith(codeOf(file), /(inner|outer|Adjacent)HTML/i).map((line) => `${file.path}:${line}: text stays text`)
+    : []
 
 const maxLineLength = 120
 
@@ -359,7 +371,7 @@ export const noBarrels: Rule = (file) => {
 }
 
 /** A file of ours in a comment or a document, whole or by the end of its path; `*.ts` and `KIND/x.ts` are patterns. */
-const fileName = /(?<![\w*.{}/-])(?:\.{0,2}\/)?[a-z][\w./-]*\.(?:ts|mjs)\b/g
+const fileName = /(?<![\w*.{}/-])(?:\.{0,2}\/)?[a-z][\w./-]*\.(?:tsx?|mjs)\b/g
 
 /** A comment that sends its reader to a file which has been moved since. */
 export function missingFiles(files: readonly SourceFile[]): string[] {

@@ -13,13 +13,14 @@ import {
   noEmptyPatterns,
   noMachineGlobals,
   noPlaceNames,
+  noRawMarkup,
   nothingUnfinished,
   type Rule,
   storageLayers,
 } from './rules.ts'
 import { files } from './source-files.ts'
 
-const source = files(['ts', 'mjs'])
+const source = files(['ts', 'tsx', 'mjs'])
 const texts = [...source, ...files(['md', 'json', 'yml', 'sh', 'py', 'go'])]
 
 function holds(name: string, rule: Rule, among = source): void {
@@ -37,6 +38,7 @@ holds('only the host touches time, timers, randomness and the process', noMachin
 holds('lines are within 120 columns', lineLengths)
 holds('every file opens by saying what it is', headComment)
 holds('nothing is left unfinished', nothingUnfinished)
+holds('the console never turns text into markup', noRawMarkup)
 holds('no barrels', noBarrels)
 holds('no test looks for nothing with a pattern that matches anything', noEmptyPatterns)
 holds('nothing names a place outside the repository', noPlaceNames, texts)
@@ -89,6 +91,8 @@ t.test('the rules see what they forbid', async (t) => {
   t.ok(complains(noMachineGlobals, 'broker/a.ts', 'const now = Date.now()'))
   t.ok(complains(noMachineGlobals, 'storage/a.ts', 'setTimeout(run, 5)'))
   t.notOk(complains(noMachineGlobals, 'storage/a.ts', "// as Date.now() does\nconst x = 'Date.now'"))
+  t.ok(complains(noRawMarkup, 'console/a.tsx', '<p dangerouslySetInnerHTML={html} />'))
+  t.ok(complains(importArrows, 'console/a.tsx', "import { x } from '../broker/broker.ts'"))
   t.ok(complains(lineLengths, 'a.ts', 'x'.repeat(121)))
   t.ok(complains(headComment, 'a.ts', 'import x'))
   t.ok(complains(nothingUnfinished, 'a.ts', `// TO${'DO'}: later`))

@@ -49,7 +49,7 @@ export const discoveryRoutes = ({ identity }: IdentityContext): Route[] => [
   route({
     method: 'GET',
     paths: ['/'],
-    summary: 'Lists the versions of the identity API',
+    summary: 'Lists the versions of the identity API, with Accept: application/json; other requests get the console',
     access: 'public',
     responses: { 300: Type.Object({ versions: Type.Object({ values: Type.Array(Version) }) }) },
     audit: null,

@@ -1,0 +1,10 @@
+// The types of bundle.mjs.
+
+export interface ConsoleFile {
+  readonly name: string
+  /** Of the uncompressed contents. */
+  readonly hash: string
+  readonly gzipBase64: string
+}
+
+export function bundleConsole(): Promise<readonly ConsoleFile[]>

@@ -1,0 +1,52 @@
+// The login page. It leaves the URL alone, so that the view which a link names opens after the login.
+
+import { useEffect, useState } from 'preact/hooks'
+import { ApiError } from '../core/http.ts'
+import { useAction } from '../core/resource.ts'
+import { logIn, loginNotice } from '../core/session.ts'
+import { Button } from '../ui/button.tsx'
+import { Form, TextField } from '../ui/fields.tsx'
+import { Logo } from '../ui/icon.tsx'
+import { Card } from '../ui/layout.tsx'
+import { ErrorNotice, Notice } from '../ui/states.tsx'
+
+export function Login() {
+  const [name, setName] = useState('')
+  const [password, setPassword] = useState('')
+  const { run, isBusy, error } = useAction(() => logIn(name.trim(), password))
+  useEffect(() => {
+    document.title = 'Log in · Milena'
+    if (document.activeElement === document.body) document.querySelector('input')?.focus()
+  }, [])
+  const isRefused = error instanceof ApiError && error.status === 401
+  return (
+    <main class="login">
+      <div class="login-box">
+        <Logo />
+        <h1>Log in to Milena</h1>
+        <Card>
+          <Form onSubmit={run}>
+            {loginNotice.value && !error && <Notice>{loginNotice.value}</Notice>}
+            <ErrorNotice error={isRefused ? 'The user name or the password is wrong.' : error} />
+            <TextField label="User name" autocomplete="username" required value={name} onChange={setName} />
+            <TextField
+              label="Password"
+              type="password"
+              autocomplete="current-password"
+              required
+              value={password}
+              onChange={setPassword}
+            />
+            <Button type="submit" kind="primary" busy={isBusy}>
+              Log in
+            </Button>
+          </Form>
+        </Card>
+        <p class="muted">
+          First time here? The user is <code>admin</code>. Unless a password was configured, it is in the file{' '}
+          <code class="nowrap">milena-admin-password</code> in the broker’s data directory.
+        </p>
+      </div>
+    </main>
+  )
+}
