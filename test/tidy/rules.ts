@@ -9,6 +9,7 @@ export type Rule = (file: SourceFile) => string[]
 const base = ['host', 'protocol', 'broker/metadata', 'broker/config']
 /** What the controller, the handlers and SASL share of SCRAM and delegation tokens. */
 const credentials = ['broker/security/scram-keys.ts', 'broker/security/delegation-tokens.ts']
+const jsonSource = 'broker/service/http/json-source.ts'
 const partitions = [...base, 'storage', 'broker/peers', 'broker/replication']
 const dataPlane = [...partitions, 'broker/coordinator', 'broker/fetch', 'broker/produce']
 const served = [
@@ -90,10 +91,12 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   ],
   'broker/http': ['host', 'broker/network', 'broker/metrics'],
   'broker/services.ts': [...served, 'broker/metrics'],
-  client: ['host', 'protocol', 'broker/metadata', 'broker/peers', 'broker/security/sasl', ...credentials],
+  [jsonSource]: [],
+  client: ['host', 'protocol', 'broker/metadata', 'broker/peers', 'broker/security/sasl', ...credentials, jsonSource],
   'broker/service': [
     ...served,
     'client',
+    jsonSource,
     'broker/services.ts',
     'broker/metrics',
     'broker/network',
@@ -118,6 +121,11 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   ],
   cli: [
     'client',
+    jsonSource,
+    ...credentials,
+    'broker/peers',
+    'broker/security/sasl',
+    'broker/security/tls',
     'protocol',
     'broker/metadata',
     'broker/audit',
@@ -211,6 +219,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   uplot: ['console/ui'],
   'playwright-core': ['test/console'],
   'axe-core': ['test/console'],
+  commander: ['cli'],
   'find-my-way': ['broker/service'],
   typebox: ['broker/service', 'test'],
   'typebox/schema': ['broker/service', 'test'],

@@ -1,0 +1,133 @@
+// Turns one partition of a Fetch response into records: verifies checksums, decompresses, and drops control batches and
+// the records of aborted transactions.
+
+import * as batch from '../../protocol/records/batch.ts'
+import { controlTypeOf } from '../../protocol/records/control.ts'
+import { BatchCursor } from '../../protocol/records/cursor.ts'
+import { CorruptBatch } from '../../protocol/records/errors.ts'
+import * as at from '../../protocol/records/layout.ts'
+import { plainRecords, readBatch } from '../../protocol/records/record.ts'
+import type { RecordReader } from '../../protocol/records/varint.ts'
+import type { TopicPartition } from '../partitions.ts'
+import { type ConsumedRecord, headerOf, type RecordHeader } from './record.ts'
+
+export interface FetchedPartition {
+  readonly records: Uint8Array | null
+  readonly abortedTransactions: readonly { readonly producerId: bigint; readonly firstOffset: bigint }[] | null
+}
+
+/** Consecutive records of one partition; possibly none, where offsets hold nothing for consumers. */
+export interface RecordChunk {
+  readonly partition: number
+  readonly records: readonly ConsumedRecord[]
+  /** Where reading continues. */
+  readonly nextOffset: bigint
+}
+
+/** A small compressed batch can hold millions of records, so they become objects a chunk at a time. */
+const MAX_CHUNK_RECORDS = 2000
+const MAX_CHUNK_SIZE = 1024 * 1024
+const NO_HEADERS: readonly RecordHeader[] = []
+
+/** The records from `offset` up to `endOffset`. Throws CorruptBatch, after yielding the batches before the bad one. */
+export function* decodeChunks(
+  place: TopicPartition,
+  fetched: FetchedPartition,
+  offset: bigint,
+  endOffset: bigint | null,
+): Generator<RecordChunk> {
+  const { partition } = place
+  const bytes = fetched.records ?? new Uint8Array(0)
+  const cursor = new BatchCursor()
+  cursor.reset(bytes, batch.viewOf(bytes), 0, bytes.length)
+  const isHidden = hiddenBatches(fetched)
+  let records: ConsumedRecord[] = []
+  let size = 0
+  let nextOffset = offset
+  try {
+    while (nextOffset !== endOffset && cursor.next()) {
+      if (!cursor.verifyCrc()) throw new CorruptBatch('the checksum does not match')
+      for (const record of isHidden(cursor) ? [] : recordsOf(place, cursor)) {
+        if (record.offset < nextOffset || (endOffset !== null && record.offset >= endOffset)) continue
+        records.push(record)
+        nextOffset = record.offset + 1n
+        size += (record.key?.length ?? 0) + (record.value?.length ?? 0) + record.headers.length
+        if (records.length < MAX_CHUNK_RECORDS && size < MAX_CHUNK_SIZE) continue
+        yield { partition, records, nextOffset }
+        records = []
+        size = 0
+      }
+      const after = BigInt(cursor.lastOffset) + 1n
+      if (after > nextOffset) nextOffset = endOffset !== null && after > endOffset ? endOffset : after
+    }
+    // A response may end in the middle of a batch, which the next fetch gets whole.
+    if (cursor.fault !== null && cursor.fault !== 'truncated') throw new CorruptBatch(`bad batch ${cursor.fault}`)
+  } catch (error) {
+    yield { partition, records, nextOffset }
+    throw error
+  }
+  if (nextOffset > offset) yield { partition, records, nextOffset }
+}
+
+/** The function must see each batch, in order: an aborted transaction lasts from its first offset to its marker. */
+function hiddenBatches({ abortedTransactions }: FetchedPartition): (cursor: BatchCursor) => boolean {
+  const upcoming = (abortedTransactions ?? []).toSorted((a, b) => Number(b.firstOffset - a.firstOffset))
+  const aborting = new Set<bigint>()
+  return ({ bytes, view, position, magic, lastOffset }) => {
+    if (magic < 2) return false
+    const isControl = batch.isControl(view, position)
+    if (!batch.isTransactional(view, position)) return isControl
+    while (upcoming.length > 0 && upcoming.at(-1)!.firstOffset <= lastOffset) aborting.add(upcoming.pop()!.producerId)
+    const producerId = batch.batchProducerId(view, position)
+    if (!isControl) return aborting.has(producerId)
+    if (controlTypeOf(readBatch(bytes, view, position)[0]?.key ?? null) === 'abort') aborting.delete(producerId)
+    return true
+  }
+}
+
+/** Unlike the broker's `readBatch`, this keeps 64-bit timestamps and the bytes of header keys exact. */
+function* recordsOf({ topic, partition }: TopicPartition, cursor: BatchCursor): Generator<ConsumedRecord> {
+  const { bytes, view, position } = cursor
+  if (cursor.magic < 2) {
+    for (const { offset, timestamp, key, value } of readBatch(bytes, view, position)) {
+      yield { topic, partition, offset: BigInt(offset), timestamp: BigInt(timestamp), key, value, headers: NO_HEADERS }
+    }
+    return
+  }
+  const reader = plainRecords(bytes, view, position, at.MAX_DECOMPRESSED_SIZE)
+  const baseOffset = view.getBigInt64(position + at.BASE_OFFSET)
+  const baseTimestamp = view.getBigInt64(position + at.BASE_TIMESTAMP)
+  const appendTime = batch.isLogAppendTime(view, position) ? view.getBigInt64(position + at.MAX_TIMESTAMP) : null
+  for (let left = batch.batchRecordCount(view, position); left > 0; left--) {
+    const length = reader.varint()
+    const end = reader.position + length
+    reader.position++ // attributes: unused
+    const createTime = BigInt.asIntN(64, baseTimestamp + exactVarlong(reader))
+    const offset = baseOffset + BigInt(reader.varint())
+    const key = reader.nullableBytes()
+    const value = reader.nullableBytes()
+    const headers = readHeaders(reader)
+    if (reader.position !== end) throw new CorruptBatch('a record whose length does not match its fields')
+    yield { topic, partition, offset, timestamp: appendTime ?? createTime, key, value, headers }
+  }
+}
+
+function exactVarlong(reader: RecordReader): bigint {
+  const start = reader.position
+  const rounded = reader.varlong()
+  if (Number.isSafeInteger(rounded)) return BigInt(rounded)
+  const groups = reader.bytes.subarray(start, reader.position)
+  const zigzag = groups.reduceRight((sum, byte) => (sum << 7n) | BigInt(byte & 0x7f), 0n)
+  return (zigzag >> 1n) ^ -(zigzag & 1n)
+}
+
+function readHeaders(reader: RecordReader): readonly RecordHeader[] {
+  const count = reader.varint()
+  if (count === 0) return NO_HEADERS
+  if (count < 0 || count * 2 > reader.left) throw new CorruptBatch(`a record states ${count} headers`)
+  return Array.from({ length: count }, () => {
+    const key = reader.nullableBytes()
+    if (key === null) throw new CorruptBatch('a header without a key')
+    return headerOf(key, reader.nullableBytes())
+  })
+}
