@@ -1,4 +1,5 @@
-// Parses the command line. A mistake is reported in one line that says how to correct it.
+// Parses the command lines of `serve`, `cluster` and `audit verify`. A mistake is reported in one line that says how to
+// correct it.
 
 import { parseArgs } from 'node:util'
 import { isNodeCount, MAX_NODE_COUNT } from '../broker/config/local-cluster.ts'
@@ -45,39 +46,6 @@ export type Command =
   | ClusterCommand
   | { readonly name: 'help' }
   | { readonly name: 'version' }
-
-export const helpText = `Milena is a message broker compatible with Apache Kafka's protocol and data format.
-
-Usage:
-  milena serve [options] [FILE] [key=value ...]
-  milena cluster [options] [FILE] [key=value ...]
-  milena audit verify [FILE]
-  milena --help
-  milena --version
-
-Options:
-  --listen HOST:PORT     Address to listen on. Port 0 picks a free port. Default: 127.0.0.1:9092
-  --service HOST:PORT    Address of the REST API, or its https:// URL. Default: 127.0.0.1:9292 if
-                         nothing at all is configured, and otherwise none
-  --data DIR             Data directory. Default: ./data
-  --config FILE          A Kafka server.properties file. Same as FILE.
-  --override key=value   Sets a Kafka broker property. Same as key=value.
-
-milena cluster runs several brokers on this machine, on consecutive ports from that of --listen:
-  --nodes N              Number of brokers. Default: 3, or as many as the directory has
-  --data DIR             Holds a directory for each broker. Default: ./cluster-data
-  --metadata KIND        etcd, or controller (one, in node 1). Default: etcd if it is installed
-
-milena audit verify checks the records of the topic __milena_audit, one a line, from FILE or the standard input.
-
-Environment:
-  KAFKA_*, KAFKA_CFG_*   Broker properties, as in Kafka's container images:
-                         KAFKA_NUM_PARTITIONS=3 sets num.partitions.
-  CLUSTER_ID             Cluster id for a new data directory. Default: random
-
-Arguments override the file, and the file overrides the environment.
-Press Ctrl-C to shut down cleanly. Press it again to exit at once.
-`
 
 export function parseArguments(words: readonly string[]): Command {
   let parsed: ReturnType<typeof parseWords>

@@ -1,11 +1,12 @@
-// Runs a command line. The broker's modules are loaded only for `serve`.
+// Runs a command line. The broker's modules are loaded only for `serve`, and commander only for the client commands.
 
-import { helpText, parseArguments, UsageError } from './arguments.ts'
+import { parseArguments, UsageError } from './arguments.ts'
+import { isClientCommand } from './routing.ts'
 import { version } from './version.ts'
 
 /** Hooks into the phases of a broker's start. */
 export interface Phases {
-  /** Called when the broker's modules are loaded, before it starts. */
+  /** Called when the command's modules are loaded, before it starts. */
   readonly whenLoaded: () => void
   /** Called when the broker accepts requests. */
   readonly whenUp: () => void
@@ -13,9 +14,14 @@ export interface Phases {
 
 /** Resolves to the exit code. */
 export async function run(words: readonly string[], { whenLoaded, whenUp }: Phases): Promise<number> {
+  if (isClientCommand(words)) {
+    const { runClientCommand } = await import('./program.ts')
+    whenLoaded()
+    return await runClientCommand(words)
+  }
   try {
     const command = parseArguments(words)
-    if (command.name === 'help') process.stdout.write(helpText)
+    if (command.name === 'help') process.stdout.write((await import('./help.ts')).helpText)
     if (command.name === 'version') process.stdout.write(`${version()}\n`)
     if (command.name === 'cluster') return await (await import('./cluster.ts')).cluster(command)
     if (command.name === 'audit') return await (await import('./audit.ts')).verifyAudit(command)

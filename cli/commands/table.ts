@@ -1,0 +1,35 @@
+// The client commands. A command's module is loaded only when that command runs. It exports `register`:
+//
+//   export function register(topics: Command, context: Context): void {
+//     destructive(topics.command('delete'))
+//       .description('Delete a topic')
+//       .argument('<topic>')                       the shell completes <topic> and <group> with live names
+//       .option('--wait <duration>', '…', duration)
+//       .action(async (topic: string, options: { wait?: number }) => {
+//         const client = await context.kafka()
+//         if (context.isDryRun) return context.output.result({ topic, dry_run: true }, `Would delete ${topic}.`)
+//         await context.confirm(`Delete the topic ${topic} and its records?`)
+//         …
+//       })
+//   }
+//
+// An action fails by throwing CommandFailure, UsageError or ClientError. cli/options.ts has the parsers of values.
+
+import type { Command } from 'commander'
+import type { Context } from '../context.ts'
+
+export interface CommandModule {
+  register(command: Command, context: Context): void
+}
+
+export interface CommandRow {
+  readonly name: string
+  readonly summary: string
+  readonly load: () => Promise<CommandModule>
+}
+
+/** In the order of `milena --help`. */
+export const commands: readonly CommandRow[] = [
+  { name: 'profiles', summary: 'Keep addresses and credentials under a name', load: () => import('./profiles.ts') },
+  { name: 'completion', summary: 'Print a completion script for a shell', load: () => import('./completion.ts') },
+]

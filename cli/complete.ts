@@ -1,0 +1,72 @@
+// `milena __complete WORD… PARTIAL`, which the scripts of `milena completion` call: prints the candidates for the last
+// word, one a line. A value whose placeholder is <topic>, <group> or <profile> is completed with live names.
+
+import { setTimeout } from 'node:timers/promises'
+import type { Argument, Command, Option } from 'commander'
+import { commandTree } from './command-tree.ts'
+import { readProfiles } from './connection/profile-file.ts'
+import type { Context } from './context.ts'
+import { plainWords } from './routing.ts'
+
+/** The shell is frozen meanwhile. */
+const LOOK_UP_TIMEOUT_MS = 3000
+
+export async function complete(words: readonly string[], context: Context): Promise<void> {
+  const typed = words.slice(0, -1)
+  const partial = words.at(-1) ?? ''
+  const root = await commandTree(plainWords(typed)[0], context)
+  const { command, options, option, argumentCount } = locate(root, typed)
+  let candidates: readonly string[]
+  if (option === undefined && partial.startsWith('-')) {
+    candidates = [...options.flatMap(({ long, hidden }) => (long === undefined || hidden ? [] : [long])), '--help']
+  } else if (option === undefined && command.commands.length > 0) {
+    candidates = command.commands.map((one) => one.name())
+  } else {
+    const last = command.registeredArguments.at(-1)
+    const value = option ?? command.registeredArguments[argumentCount] ?? (last?.variadic ? last : undefined)
+    root.parseOptions(option === undefined ? typed : typed.slice(0, -1))
+    context.options = root.opts()
+    candidates = value === undefined ? [] : await valuesOf(value, context)
+  }
+  // A shell inserts a candidate as it is, so names with characters that it would interpret are left out.
+  const matching = candidates.filter((one) => one.startsWith(partial) && /^[\p{L}\p{N}_.,:@%+/-]+$/u.test(one))
+  for (const candidate of matching) context.output.line(candidate)
+}
+
+/** The command that the words lead to, and the option whose value comes next, if any. */
+function locate(root: Command, words: readonly string[]) {
+  let command = root
+  let options = [...root.options]
+  let option: Option | undefined
+  let argumentCount = 0
+  for (const word of words) {
+    const child = command.commands.find((one) => one.name() === word || one.aliases().includes(word))
+    if (option !== undefined) option = undefined
+    else if (word.startsWith('-')) option = options.find((one) => one.required && [one.long, one.short].includes(word))
+    else if (child === undefined) argumentCount++
+    else {
+      command = child
+      options = [...child.options, ...options]
+    }
+  }
+  return { command, options, option, argumentCount }
+}
+
+async function valuesOf(value: Option | Argument, context: Context): Promise<readonly string[]> {
+  if (value.argChoices !== undefined) return value.argChoices
+  const placeholder = 'flags' in value ? /<(\w+)/.exec(value.flags)?.[1] : value.name()
+  const kind = placeholder?.replace(/s$/, '')
+  if (kind === 'profile') return [...(await readProfiles(() => {})).byName.keys()]
+  if (kind !== 'topic' && kind !== 'group') return []
+  return await Promise.race([liveNames(kind, context), setTimeout(LOOK_UP_TIMEOUT_MS, [])])
+}
+
+async function liveNames(kind: 'topic' | 'group', context: Context): Promise<string[]> {
+  const client = await context.kafka()
+  if (kind === 'group') {
+    const { listGroups } = await import('../client/admin/groups.ts')
+    return (await listGroups(client)).groups.map(({ id }) => id)
+  }
+  const { listTopics } = await import('../client/admin/topics.ts')
+  return (await listTopics(client)).map(({ name }) => name)
+}

@@ -1,0 +1,74 @@
+// The settings that say where a cluster is and how to log in. A profile, an environment variable or `-X` gives each.
+
+import type { Address } from '../../host/network.ts'
+import { UsageError } from '../arguments.ts'
+
+export const DEFAULT_BOOTSTRAP = '127.0.0.1:9092'
+export const DEFAULT_SERVICE = 'http://127.0.0.1:9292'
+export const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER']
+
+/** A `secret` is never taken from the command line, where other users can see it, and never printed. */
+type Kind = 'text' | 'flag' | 'file' | 'secret'
+
+export const settingRows = {
+  bootstrap: { kind: 'text', summary: 'Kafka addresses: HOST:PORT, separated by commas' },
+  'command-config': { kind: 'file', summary: "A Kafka client's .properties file" },
+  tls: { kind: 'flag', summary: 'Connect to Kafka listeners with TLS; implied by ca and cert, unless false' },
+  ca: { kind: 'file', summary: 'PEM file of the certificate authorities to trust' },
+  cert: { kind: 'file', summary: 'PEM file of the client certificate' },
+  key: { kind: 'file', summary: "PEM file of the client certificate's private key" },
+  mechanism: { kind: 'text', summary: `Log in to Kafka listeners by SASL: ${MECHANISMS.join(', ')}` },
+  user: { kind: 'text', summary: 'User name, for SASL and the REST API' },
+  password: { kind: 'secret', summary: "The user's password" },
+  'oauth-token': { kind: 'secret', summary: 'Access token for OAUTHBEARER' },
+  service: { kind: 'text', summary: 'URL of the REST API' },
+  project: { kind: 'text', summary: 'Project of the REST API' },
+  token: { kind: 'secret', summary: 'Token for the REST API, instead of a password' },
+  'access-key': { kind: 'text', summary: 'Access key for the REST API, instead of a password' },
+  'secret-key': { kind: 'secret', summary: "The access key's secret" },
+} as const satisfies Record<string, { kind: Kind; summary: string }>
+
+export type SettingName = keyof typeof settingRows
+export type Settings = { [Name in SettingName]?: string }
+
+export const settingNames = Object.keys(settingRows) as SettingName[]
+
+export const isSettingName = (name: string): name is SettingName => Object.hasOwn(settingRows, name)
+
+export const variableOf = (name: SettingName): string => `MILENA_${name.toUpperCase().replaceAll('-', '_')}`
+
+/** The value in its normal form. `source` names where it was given. Throws UsageError. */
+export function checkSetting(name: SettingName, value: string, source: string): string {
+  const refuse = (advice: string) => new UsageError(`${source}: '${value}' is not valid; ${advice}`)
+  if (value === '') throw new UsageError(`${source}: the value is empty`)
+  if (name === 'bootstrap' && parseBootstrap(value) === null) {
+    const http = /^https?:/i.test(value) ? '; the URL of the REST API belongs in --service' : ''
+    throw refuse(`write HOST:PORT, for example ${DEFAULT_BOOTSTRAP}${http}`)
+  }
+  if (name === 'tls' && value !== 'true' && value !== 'false') throw refuse('write true or false')
+  if (name === 'mechanism') {
+    if (!MECHANISMS.includes(value.toUpperCase())) throw refuse(`write one of ${MECHANISMS.join(', ')}`)
+    return value.toUpperCase()
+  }
+  if (name !== 'service') return value
+  const url = URL.parse(value.includes('://') ? value : `http://${value.replace(/^:?(?=\d+$)/, '127.0.0.1:')}`)
+  if (url?.username || url?.password) throw new UsageError(`${source}: the URL must not hold a user or a password`)
+  if (url === null || !/^https?:$/.test(url.protocol)) throw refuse(`write a URL, for example ${DEFAULT_SERVICE}`)
+  return url.origin + url.pathname.replace(/\/+$/, '')
+}
+
+/** Takes `HOST:PORT`, `[v6]:PORT`, `PORT` and `HOST`, and ignores a listener's name in front, as Kafka does. */
+export function parseBootstrap(text: string): Address[] | null {
+  const addresses: Address[] = []
+  for (const part of text.split(',')) {
+    const bare = part.trim().replace(/^(?!https?:)\w+:\/\//i, '')
+    const address = bare.replace(/^:?(?=\d+$)/, '127.0.0.1:')
+    const [, v6, name, port = '9092'] = /^(?:\[([\da-f:.]+(?:%[\w.-]+)?)\]|([\w.-]+))(?::(\d+))?$/i.exec(address) ?? []
+    const host = v6 ?? name
+    if (host === undefined || Number(port) < 1 || Number(port) > 65_535) return null
+    addresses.push({ host, port: Number(port) })
+  }
+  return addresses
+}
+
+export const addressText = ({ host, port }: Address): string => `${host.includes(':') ? `[${host}]` : host}:${port}`

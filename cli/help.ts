@@ -1,0 +1,50 @@
+// What `milena --help` prints. Commander prints the help of each client command.
+
+import { commands } from './commands/table.ts'
+
+export const helpText = `Milena is a message broker compatible with Apache Kafka's protocol and data format.
+
+Usage:
+  milena COMMAND [VERB] [options]
+  milena serve [options] [FILE] [key=value ...]
+  milena cluster [options] [FILE] [key=value ...]
+  milena audit verify [FILE]
+  milena [COMMAND] --help
+  milena --version
+
+Commands that work with a running cluster:
+${commands.map(({ name, summary }) => `  ${name.padEnd(23)}${summary}`).join('\n')}
+
+Their options, before or after the verb:
+  --bootstrap HOST:PORT  Kafka address of the cluster. Default: 127.0.0.1:9092
+  --profile NAME         Takes addresses and credentials from a profile.
+  --json                 Prints JSON instead of tables.
+
+For example:
+  milena topics create greetings --partitions 3
+  echo hello | milena produce greetings
+  milena consume greetings --from beginning --until end
+
+milena serve runs a broker:
+  --listen HOST:PORT     Address to listen on. Port 0 picks a free port. Default: 127.0.0.1:9092
+  --service HOST:PORT    Address of the REST API, or its https:// URL. Default: 127.0.0.1:9292 if
+                         nothing at all is configured, and otherwise none
+  --data DIR             Data directory. Default: ./data
+  --config FILE          A Kafka server.properties file. Same as FILE.
+  --override key=value   Sets a Kafka broker property. Same as key=value.
+
+milena cluster runs several brokers on this machine, on consecutive ports from that of --listen:
+  --nodes N              Number of brokers. Default: 3, or as many as the directory has
+  --data DIR             Holds a directory for each broker. Default: ./cluster-data
+  --metadata KIND        etcd, or controller (one, in node 1). Default: etcd if it is installed
+
+milena audit verify checks the records of the topic __milena_audit, one a line, from FILE or the standard input.
+
+Environment:
+  KAFKA_*, KAFKA_CFG_*   Broker properties, as in Kafka's container images:
+                         KAFKA_NUM_PARTITIONS=3 sets num.partitions.
+  CLUSTER_ID             Cluster id for a new data directory. Default: random
+
+Arguments override the file, and the file overrides the environment.
+Press Ctrl-C to shut down cleanly. Press it again to exit at once.
+`

@@ -1,0 +1,148 @@
+// Reads a file or the standard input as lines of bytes, as they arrive. Unless the input is raw, text reads the same
+// however it was saved: with byte order marks, in UTF-8 or UTF-16, with any line ending and with blank lines.
+
+import { createReadStream, fstatSync, openSync } from 'node:fs'
+import { addAbortSignal, type Readable } from 'node:stream'
+import { UsageError } from '../arguments.ts'
+import { CommandFailure } from '../failure.ts'
+
+export interface Line {
+  /** From 1; blank lines count. */
+  readonly number: number
+  readonly bytes: Buffer
+}
+
+export interface LineOptions {
+  /** Splits at line feeds, and changes or skips nothing. */
+  readonly isRaw?: boolean | undefined
+  readonly signal?: AbortSignal | undefined
+  readonly onWarning?: ((text: string) => void) | undefined
+}
+
+/** Kafka's default limit of a request. */
+const MAX_LINE_SIZE = 100 * 1024 * 1024
+const [TAB, LF, CR, CTRL_Z, SPACE] = [0x09, 0x0a, 0x0d, 0x1a, 0x20]
+
+/** No file, or `-`, is the standard input. Throws UsageError. */
+export function openInput(file: string | undefined): Readable {
+  const isStandard = file === undefined || file === '-'
+  let fd: number
+  try {
+    fd = isStandard ? 0 : openSync(file, 'r')
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException
+    throw new UsageError(code === 'ENOENT' ? `${file}: no such file` : message)
+  }
+  if (fstatSync(fd).isDirectory()) throw new UsageError(`${file ?? 'the standard input'} is a directory`)
+  return isStandard ? process.stdin : createReadStream(file, { fd })
+}
+
+/** Yields the lines of each chunk together. Rejects with CommandFailure, or with an AbortError. */
+export async function* readLines(input: Readable, options: LineOptions = {}): AsyncGenerator<Line[]> {
+  const { isRaw = false, signal } = options
+  let number = 0
+  const linesOf = (pieces: readonly Buffer[]): Line[] => {
+    const lines = pieces.map((bytes) => ({ number: ++number, bytes: isRaw ? bytes : cleaned(bytes) }))
+    return isRaw ? lines : lines.filter(({ bytes }) => !isBlank(bytes))
+  }
+  const chunks = chunksOf(signal === undefined ? input : addAbortSignal(signal, input))
+  /** The pieces of a line whose end has not arrived. */
+  let open: Buffer[] = []
+  let openSize = 0
+  for await (const chunk of isRaw ? chunks : asUtf8(chunks, () => number + 1, options)) {
+    const pieces = split(chunk, LF)
+    const rest = pieces.pop()!
+    if (pieces.length > 0) {
+      if (openSize > 0) pieces[0] = Buffer.concat([...open, pieces[0]!])
+      open = []
+      openSize = 0
+      yield linesOf(pieces)
+    }
+    open.push(rest)
+    openSize += rest.length
+    if (openSize > MAX_LINE_SIZE) throw new CommandFailure(`line ${number + 1} is longer than ${MAX_LINE_SIZE} bytes`)
+  }
+  if (openSize === 0) return
+  const last = Buffer.concat(open)
+  if (isRaw) return yield linesOf([last])
+  // DOS tools end a file with Ctrl-Z. A lone CR ends a line only in an input without any line feed.
+  const text = last.at(-1) === CTRL_Z ? last.subarray(0, -1) : last
+  yield linesOf(number === 0 ? split(text, CR) : [text])
+}
+
+export const isBlank = (bytes: Uint8Array): boolean => bytes.every((byte) => byte === SPACE || byte === TAB)
+
+export const startsWithBom = (bytes: Uint8Array): boolean => bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf
+
+/** Concatenated files have byte order marks on later lines too, and a file that was converted twice has two CRs. */
+function cleaned(bytes: Buffer): Buffer {
+  let line = bytes
+  while (startsWithBom(line)) line = line.subarray(3)
+  while (line.at(-1) === CR) line = line.subarray(0, -1)
+  return line
+}
+
+function split(bytes: Buffer, separator: number): Buffer[] {
+  const pieces: Buffer[] = []
+  let start = 0
+  for (let end = bytes.indexOf(separator); end !== -1; end = bytes.indexOf(separator, start)) {
+    pieces.push(bytes.subarray(start, end))
+    start = end + 1
+  }
+  pieces.push(bytes.subarray(start))
+  return pieces
+}
+
+async function* chunksOf(input: Readable): AsyncGenerator<Buffer> {
+  try {
+    yield* input
+  } catch (error) {
+    if (!(error instanceof Error && 'syscall' in error)) throw error
+    throw new CommandFailure(`the input cannot be read: ${error.message}`)
+  }
+}
+
+/** Converts UTF-16. Any other bytes pass unchanged, valid UTF-8 or not. */
+async function* asUtf8(
+  chunks: AsyncGenerator<Buffer>,
+  lineNumber: () => number,
+  { onWarning }: LineOptions,
+): AsyncGenerator<Buffer> {
+  let head = Buffer.alloc(0)
+  while (head.length < 4 && !head.includes(LF)) {
+    const { done, value } = await chunks.next()
+    if (done) break
+    head = Buffer.concat([head, value])
+  }
+  const encoding = utf16Of(head, onWarning)
+  if (encoding === null) {
+    yield head
+    return yield* chunks
+  }
+  const decoder = new TextDecoder(encoding, { fatal: true })
+  const convert = (chunk?: Buffer): Buffer => {
+    try {
+      return Buffer.from(decoder.decode(chunk, { stream: chunk !== undefined }))
+    } catch {
+      throw new CommandFailure(`line ${lineNumber()} or a later one is not valid UTF-16; save the input as UTF-8`)
+    }
+  }
+  yield convert(head)
+  for await (const chunk of chunks) yield convert(chunk)
+  yield convert()
+}
+
+/** Throws CommandFailure for an input that is no lines of text at all. */
+function utf16Of(head: Buffer, onWarning: LineOptions['onWarning']): 'utf-16le' | 'utf-16be' | null {
+  const start = head.toString('hex', 0, 4)
+  if (start === 'fffe0000' || start === '0000feff') throw new CommandFailure('the input is UTF-32; save it as UTF-8')
+  if (start.startsWith('1f8b08') || start === '504b0304' || start === '28b52ffd') {
+    throw new CommandFailure('the input is compressed; decompress it first')
+  }
+  if (start.startsWith('fffe')) return 'utf-16le'
+  if (start.startsWith('feff')) return 'utf-16be'
+  const zeros = [...head.subarray(0, 4)].map((byte) => (byte === 0 ? '0' : 'x')).join('')
+  if (zeros !== 'x0x0' && zeros !== '0x0x') return null
+  onWarning?.('the input looks like UTF-16 without a byte order mark, and is converted to UTF-8')
+  return zeros === 'x0x0' ? 'utf-16le' : 'utf-16be'
+}
