@@ -58,6 +58,10 @@ export function existingProject({ directory }: Identity, id: string): Entry<Proj
   return project
 }
 
+/** For audit records, which must stay readable after a deletion. */
+export const userName = ({ directory }: Identity, id: string) => directory.user(id)?.value.name ?? null
+export const projectName = ({ directory }: Identity, id: string) => directory.project(id)?.value.name ?? null
+
 /** In the order of their names. */
 export function withName<View extends { name: string }>(views: readonly View[], name: string | undefined): View[] {
   return views.filter((view) => name === undefined || view.name === name).sort((a, b) => (a.name < b.name ? -1 : 1))

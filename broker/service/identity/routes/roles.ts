@@ -16,7 +16,9 @@ import {
   NameFilter,
   notFound,
   ONE_PAGE,
+  projectName,
   Text,
+  userName,
   withName,
 } from './common.ts'
 
@@ -34,8 +36,8 @@ const assignment = {
   responses: { 204: null },
 } as const
 
-const audited = ({ params }: { params: Assignment }) => [
-  { type: 'role', name: params.role_id, user: params.user_id, target: params.id },
+const audited = (identity: Identity, { id, user_id, role_id }: Assignment) => [
+  { type: 'role', name: role_id, user: userName(identity, user_id) ?? user_id, project: projectName(identity, id), target: id },
 ]
 
 const exists = ({ directory }: Identity, target: string) =>
@@ -106,7 +108,7 @@ export const roleRoutes = ({ identity }: IdentityContext): Route[] => [
     ...assignment,
     method: 'PUT',
     summary: 'Gives a user a role in a project or on the domain',
-    audit: { name: 'grantRole', resources: audited },
+    audit: { name: 'grantRole', resources: ({ params }) => audited(identity, params) },
     handle: async ({ params }) => {
       const { id: target, role_id: role } = params
       if (role === 'admin' && target !== DOMAIN.id) {
@@ -123,7 +125,7 @@ export const roleRoutes = ({ identity }: IdentityContext): Route[] => [
     ...assignment,
     method: 'DELETE',
     summary: 'Takes a role from a user',
-    audit: { name: 'revokeRole', resources: audited },
+    audit: { name: 'revokeRole', resources: ({ params }) => audited(identity, params) },
     handle: async ({ caller, params }) => {
       if (params.user_id === caller.user.id && params.role_id === 'admin') {
         throw conflict('The caller cannot give up the role admin.')
