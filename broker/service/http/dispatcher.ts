@@ -2,6 +2,7 @@
 //
 //   route ─▶ authenticate, check the role ─▶ read the body ─▶ validate ─▶ audit ─▶ handler ─▶ count
 
+import { ClientError } from '../../../client/errors.ts'
 import { DiskError } from '../../../host/disk.ts'
 import type { HttpRequest, HttpResponse } from '../../../host/http.ts'
 import { KeyUnavailable } from '../../../storage/log-cipher.ts'
@@ -9,6 +10,7 @@ import type { Outcome } from '../../audit/audit.ts'
 import { CatalogUnavailable } from '../../catalog/entries.ts'
 import type { Services } from '../../services.ts'
 import type { CallCounts } from './call-counts.ts'
+import { clientFailure } from './client-failure.ts'
 import { ApiFailure, DMS_ERROR, failureResponse, unavailable } from './failure.ts'
 import { JsonSource } from './json-source.ts'
 import {
@@ -113,6 +115,7 @@ export class Dispatcher {
 
   #failureOf(error: unknown, { method, path, signal }: HttpRequest): ApiFailure {
     if (error instanceof ApiFailure) return error
+    if (error instanceof ClientError) return clientFailure(error)
     if (error instanceof CatalogUnavailable) return unavailable(`Try again: ${error.message}.`)
     if (signal.aborted && error === signal.reason) return clientGone()
     const { logger } = this.#services.host

@@ -9,7 +9,16 @@ import { accessKeyContext } from '../authenticator.ts'
 import { ACCESS_KEYS, type AccessKey, USERS } from '../directory.ts'
 import type { Identity } from '../identity.ts'
 import { storeSecret } from '../stored-secrets.ts'
-import { ById, checkLimit, checkSelfOrAdmin, existingUser, type IdentityContext, notFound, Text, userName } from './common.ts'
+import {
+  ById,
+  checkLimit,
+  checkSelfOrAdmin,
+  existingUser,
+  type IdentityContext,
+  notFound,
+  Text,
+  userName,
+} from './common.ts'
 import { keystoneTime } from './tokens.ts'
 import { checkNoEscalation } from './users.ts'
 
@@ -50,7 +59,12 @@ export const accessKeyRoutes = ({ identity }: IdentityContext): Route[] => [
     responses: { 201: Type.Object({ credential: Type.Object({ ...keyView, secret: Type.String() }) }) },
     audit: {
       name: 'createAccessKey',
-      resources: ({ caller, body: { credential: { user_id: id = caller.user.id } } }) => [{ type: 'access-key', user: userName(identity, id) ?? id }],
+      resources: ({
+        caller,
+        body: {
+          credential: { user_id: id = caller.user.id },
+        },
+      }) => [{ type: 'access-key', user: userName(identity, id) ?? id }],
     },
     handle: async ({ caller, body }) => {
       const { random, clock } = identity.services.host

@@ -117,7 +117,9 @@ export const projectRoutes = ({ identity }: IdentityContext): Route[] => [
     responses: { 200: OneProject },
     audit: {
       name: 'updateProject',
-      resources: ({ params: { id }, body }) => [{ type: 'project', name: projectName(identity, id), id, enabled: body.project.enabled ?? null }],
+      resources: ({ params: { id }, body }) => [
+        { type: 'project', name: projectName(identity, id), id, enabled: body.project.enabled ?? null },
+      ],
     },
     handle: async ({ params: { id }, body }) => {
       await identity.change(() => {
@@ -136,7 +138,10 @@ export const projectRoutes = ({ identity }: IdentityContext): Route[] => [
     access: 'admin',
     params: ById,
     responses: { 204: null },
-    audit: { name: 'deleteProject', resources: ({ params: { id } }) => [{ type: 'project', name: projectName(identity, id), id }] },
+    audit: {
+      name: 'deleteProject',
+      resources: ({ params: { id } }) => [{ type: 'project', name: projectName(identity, id), id }],
+    },
     handle: async ({ params: { id } }) => {
       await identity.change(() => {
         const { value, revision } = existingProject(identity, id)

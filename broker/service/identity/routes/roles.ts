@@ -37,7 +37,13 @@ const assignment = {
 } as const
 
 const audited = (identity: Identity, { id, user_id, role_id }: Assignment) => [
-  { type: 'role', name: role_id, user: userName(identity, user_id) ?? user_id, project: projectName(identity, id), target: id },
+  {
+    type: 'role',
+    name: role_id,
+    user: userName(identity, user_id) ?? user_id,
+    project: projectName(identity, id),
+    target: id,
+  },
 ]
 
 const exists = ({ directory }: Identity, target: string) =>

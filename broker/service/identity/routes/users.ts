@@ -108,7 +108,13 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
     audit: {
       name: 'updateUser',
       resources: ({ params: { id }, body: { user } }) => [
-        { type: 'user', name: userName(identity, id), id, enabled: user.enabled ?? null, setsPassword: user.password !== undefined },
+        {
+          type: 'user',
+          name: userName(identity, id),
+          id,
+          enabled: user.enabled ?? null,
+          setsPassword: user.password !== undefined,
+        },
       ],
     },
     handle: async ({ caller, params: { id }, body: { user } }) => {
@@ -130,7 +136,10 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
     params: ById,
     body: Type.Object({ user: Type.Object({ password: NewPassword, original_password: Text }) }),
     responses: { 204: null },
-    audit: { name: 'changePassword', resources: ({ params: { id } }) => [{ type: 'user', name: userName(identity, id), id }] },
+    audit: {
+      name: 'changePassword',
+      resources: ({ params: { id } }) => [{ type: 'user', name: userName(identity, id), id }],
+    },
     handle: async ({ caller, params: { id }, body: { user }, request }) => {
       checkSelfOrAdmin(caller, id)
       await identity.sync()
@@ -152,7 +161,10 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
     access: 'admin',
     params: ById,
     responses: { 204: null },
-    audit: { name: 'deleteUser', resources: ({ params: { id } }) => [{ type: 'user', name: userName(identity, id), id }] },
+    audit: {
+      name: 'deleteUser',
+      resources: ({ params: { id } }) => [{ type: 'user', name: userName(identity, id), id }],
+    },
     handle: async ({ caller, params: { id } }) => {
       if (id === caller.user.id) throw conflict('The caller cannot delete the own user.')
       await identity.change(() => {
