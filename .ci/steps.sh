@@ -33,6 +33,9 @@ install_clients() {
   command -v ip >/dev/null ||
     step 'iproute2 package' sh -c 'apt-get -qq update &&
       apt-get -qq install -y --no-install-recommends iproute2 >/dev/null'
+  command -v chromium >/dev/null ||
+    step 'Chromium package' sh -c 'apt-get -qq update &&
+      apt-get -qq install -y --no-install-recommends chromium fonts-inter >/dev/null'
   step 'Kafka jars' node_modules/.bin/node test/clients/java/install.ts
 }
 

@@ -95,7 +95,7 @@ function UserMenu({ session: { user, role, domainRole } }: { session: Session })
           { label: 'Log out', icon: 'logout', onSelect: logOut },
         ]}
       >
-        <span class="switcher-icon avatar">{[...user.name][0]}</span>
+        <span class="switcher-icon avatar" data-initial={[...user.name][0]} aria-hidden="true" />
         <span class="switcher-text">
           <strong>{user.name}</strong> <small>Role: {role ?? domainRole ?? 'none'}</small>
         </span>

@@ -16,7 +16,7 @@ export interface MenuItem {
 }
 
 export interface MenuProps {
-  /** The button's name, such as "Actions for orders". */
+  /** The name of the list, and of a button without content, such as "Actions for orders". */
   label: string
   /** Entries that are false are left out; with none left there is no button. */
   items: readonly (MenuItem | 'separator' | false)[]
@@ -74,7 +74,7 @@ export function Menu({ label, items, children, class: className = 'button ghost 
         ref={button}
         type="button"
         class={className}
-        aria-label={label}
+        aria-label={children === undefined ? label : undefined}
         aria-haspopup="menu"
         aria-expanded={isOpen}
         popovertarget={id}

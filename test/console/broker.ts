@@ -1,0 +1,88 @@
+// The broker that the browser tests share: the built command in a process of its own, on free ports.
+
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { WireClient } from '../../client/wire-client.ts'
+import { realHost } from '../../host/real/host.ts'
+import { milenaCommand } from '../clients/built.ts'
+import { logIn, serviceProperties } from '../clients/dms/session.ts'
+
+export const USER_PASSWORD = 'User-password-1'
+
+/** ACLs are enforced, but only on resources that have one. */
+const PROPERTIES = [
+  ...serviceProperties('127.0.0.1:0'),
+  'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'super.users=User:admin;User:ANONYMOUS',
+  'allow.everyone.if.no.acl.found=true',
+  'group.initial.rebalance.delay.ms=0',
+  'offsets.topic.num.partitions=2',
+  'share.coordinator.state.topic.num.partitions=2',
+]
+
+export type TestBroker = Awaited<ReturnType<typeof startBroker>>
+
+export async function startBroker() {
+  const directory = mkdtempSync(join(tmpdir(), 'milena-console-'))
+  const command = milenaCommand(join(import.meta.dirname, '..', '..'))
+  const args = [...command, 'serve', '--listen', '127.0.0.1:0', '--data', directory, ...PROPERTIES]
+  const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] })
+  const exited = once(child, 'exit')
+  process.on('exit', () => child.kill('SIGKILL'))
+
+  let log = ''
+  const { port, address } = await new Promise<{ port: number; address: string }>((resolve, reject) => {
+    const read = (text: Buffer) => {
+      log += text
+      const port = / serves \S+:(\d+) /.exec(log)?.[1]
+      const address = /the console .*http:\/\/([\d.:]+)/.exec(log)?.[1]
+      if (port !== undefined && address !== undefined) resolve({ port: Number(port), address })
+    }
+    child.stdout.on('data', read)
+    child.stderr.on('data', read)
+    exited.then(([code]) => reject(new Error(`the broker ended with ${code}: ${log}`)))
+  })
+  const admin = await logIn(address)
+  const kafka = new WireClient(realHost(), { bootstrap: [{ host: '127.0.0.1', port }] })
+
+  /** Calls the REST API as admin; `{project}` in the path is the default project. Rejects unless the status is 2xx. */
+  async function rest(method: string, path: string, body?: unknown) {
+    const response = await fetch(admin.url + path.replace('{project}', admin.projectId), {
+      method,
+      headers: { 'X-Auth-Token': admin.token },
+      body: body === undefined ? null : JSON.stringify(body),
+    })
+    const text = await response.text()
+    if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${text}`)
+    return JSON.parse(text || 'null')
+  }
+
+  return {
+    url: admin.url,
+    bootstrap: `127.0.0.1:${port}`,
+    /** With helpers that create queues and groups. */
+    admin,
+    /** A super user's client, for client/admin/ and client/records/. */
+    kafka,
+    rest,
+    log: () => log,
+
+    /** With USER_PASSWORD, and the role on the domain or in the default project. Resolves to the user's id. */
+    async createUser(name: string, role: string, scope: 'domain' | 'project'): Promise<string> {
+      const { user } = await rest('POST', '/v3/users', { user: { name, password: USER_PASSWORD } })
+      const target = scope === 'domain' ? 'domains/default' : 'projects/{project}'
+      await rest('PUT', `/v3/${target}/users/${user.id}/roles/${role}`)
+      return user.id
+    },
+
+    async stop(): Promise<void> {
+      kafka.close()
+      child.kill('SIGKILL')
+      await exited
+      rmSync(directory, { recursive: true, force: true })
+    },
+  }
+}
