@@ -82,7 +82,7 @@ for (const { path, text } of outputFiles) {
   if (existsSync(path) && readFileSync(path, 'utf8') === contents) continue
   mkdirSync(dirname(path), { recursive: true })
   const whole = join(dist, `${process.pid}.part`)
-  writeFileSync(whole, contents)
+  writeFileSync(whole, contents, { mode: contents.startsWith('#!') ? 0o755 : 0o644 })
   renameSync(whole, path)
 }
 const built = new Set(outputFiles.map(({ path }) => path))

@@ -30,6 +30,8 @@ export interface CommandRow {
 
 /** In the order of `milena --help`. */
 export const commands: readonly CommandRow[] = [
+  { name: 'produce', summary: 'Write lines to a topic', load: () => import('./produce.ts') },
+  { name: 'consume', summary: 'Print the records of a topic', load: () => import('./consume.ts') },
   { name: 'profiles', summary: 'Keep addresses and credentials under a name', load: () => import('./profiles.ts') },
   { name: 'completion', summary: 'Print a completion script for a shell', load: () => import('./completion.ts') },
 ]

@@ -1,0 +1,135 @@
+// milena consume: prints the records of a topic.
+
+import { type Command, InvalidArgumentError } from 'commander'
+import { formatRecord } from '../../client/records/json-lines.ts'
+import { type Position, type ResolvedRange, resolveRanges } from '../../client/records/ranges.ts'
+import { type ReadOptions, readChunks } from '../../client/records/reader.ts'
+import type { ConsumedRecord } from '../../client/records/record.ts'
+import { UsageError } from '../arguments.ts'
+import type { Context } from '../context.ts'
+import { examples, integer, TIME_FORMS, timeOrNull } from '../options.ts'
+import { escapeControlsInLines } from '../output/escape.ts'
+import type { Output } from '../output/output.ts'
+import { countOf } from '../output/units.ts'
+import { applyFormat, FORMAT_HELP, type Format, parseFormat } from '../records/format-string.ts'
+import { pipeReader } from '../records/pipe-reader.ts'
+import { plainLines } from '../records/plain-lines.ts'
+
+interface Options {
+  readonly from?: Position
+  readonly until?: Position
+  readonly partition?: number[]
+  readonly count?: number
+  readonly group?: string
+  readonly format?: Format
+  readonly uncommitted?: boolean
+}
+
+/** A read that has an end gives up on an unreadable partition after this long. One that follows never does. */
+const RETRY_FOR_MS = 30_000
+
+export function register(command: Command, context: Context): void {
+  examples(
+    command,
+    'milena consume orders --from beginning --until end',
+    'milena consume orders --from end                             # follows new records until Ctrl-C',
+    "milena consume orders --from -1h --format '%d %k %s\\n'",
+    'milena consume orders --until end --json > orders.jsonl      # milena produce reads it back exactly',
+  )
+    .argument('<topic>')
+    .option('--from <position>', `beginning (default), end, an offset, -N for the last N, or ${TIME_FORMS}`, position)
+    .option(
+      '--until <position>',
+      'Stop before this position, or at the end if that is sooner (default: follow)',
+      position,
+    )
+    .option('-p, --partition <numbers>', 'Only these partitions, separated by commas', partitionList)
+    .option('-n, --count <number>', 'Stop after this many records', integer(1, Number.MAX_SAFE_INTEGER))
+    .option('-g, --group <group>', "Continue at the group's offsets, and commit what was printed")
+    .option('-f, --format <format>', FORMAT_HELP, parseFormat)
+    .option('--uncommitted', 'Also print the records of open and aborted transactions')
+    .action((topic: string, options: Options) => consume(topic, options, context))
+}
+
+function position(text: string): Position {
+  if (['beginning', 'start', 'earliest'].includes(text)) return 'beginning'
+  if (['end', 'latest'].includes(text)) return 'end'
+  if (/^\d+$/.test(text)) return { offset: BigInt(text) }
+  if (/^-\d+$/.test(text)) return { last: -BigInt(text) }
+  const timeMs = timeOrNull(text)
+  if (timeMs === null) throw new InvalidArgumentError(`Write beginning, end, an offset, -N, or a time: ${TIME_FORMS}.`)
+  return { timeMs }
+}
+
+const partitionList = (text: string, earlier: number[] = []): number[] => [
+  ...earlier,
+  ...text.split(',').map(integer(0)),
+]
+
+async function consume(topic: string, options: Options, context: Context): Promise<void> {
+  const { output } = context
+  const { from, until = 'never', count = Number.POSITIVE_INFINITY } = options
+  if (options.format !== undefined && output.isJson) throw new UsageError('give --json or --format, not both')
+  const client = await context.kafka()
+  const group =
+    options.group === undefined
+      ? undefined
+      : await (await import('../records/group-position.ts')).groupPosition(client, options.group, topic)
+  const read: ReadOptions = {
+    from,
+    until,
+    partitions: options.partition,
+    offsets: group?.offsets,
+    isolation: options.uncommitted ? 'read_uncommitted' : 'read_committed',
+    retryForMs: until === 'never' ? Number.POSITIVE_INFINITY : RETRY_FOR_MS,
+    onWarning: (text) => output.warn(text),
+  }
+  const ranges = await resolveRanges(client, topic, read)
+  warnOfOffsets(ranges, read, output)
+  // Without this, records that arrive before the next run would be skipped by its `--from end`.
+  for (const { partition, offset } of ranges) if (!group?.offsets.has(partition)) await group?.commit(partition, offset)
+  const format = formatter(options, output)
+  const signal = context.interruption()
+  if (until === 'never' && output.isTerminal) output.note(`Following ${topic}. Press Ctrl-C to stop.`)
+  let printedCount = 0
+  try {
+    for await (const { partition, records, nextOffset } of readChunks(client, topic, ranges, { ...read, signal })) {
+      const wanted = records.slice(0, count - printedCount)
+      if (!(await output.write(format(wanted)))) return
+      printedCount += wanted.length
+      await group?.commit(partition, records[wanted.length]?.offset ?? nextOffset)
+      if (printedCount === count) return
+      if (until !== 'never' && !output.isTerminal) output.progress(`Read ${countOf(printedCount, 'record')}`)
+    }
+  } catch (error) {
+    // A signal is the normal end of a read that has no other.
+    if (error !== signal.reason || until !== 'never' || options.count !== undefined) throw error
+  }
+  if (printedCount === 0 && output.isTerminal) output.note('No records.')
+}
+
+function formatter({ format }: Options, output: Output): (records: readonly ConsumedRecord[]) => Uint8Array | string {
+  if (format !== undefined) return (records) => applyFormat(format, records, output.isTerminal)
+  const reader = output.isJson ? null : pipeReader()
+  if (reader === 'unknown') output.note('milena: only values are printed; use --json for a pipe into milena produce')
+  if (reader === 'unknown' || reader === 'other') return plainLines(output)
+  return (records) => {
+    const text = records.map((record) => `${formatRecord(record)}\n`).join('')
+    return output.isTerminal ? escapeControlsInLines(text) : text
+  }
+}
+
+/** A start outside the log is moved to its nearest end, which the user may not expect. */
+function warnOfOffsets(ranges: readonly ResolvedRange[], { from, offsets }: ReadOptions, output: Output): void {
+  const given = typeof from === 'object' && 'offset' in from ? from.offset : undefined
+  for (const { partition, offset, logStartOffset } of ranges) {
+    const wanted = offsets?.get(partition) ?? given ?? offset
+    if (wanted < logStartOffset) output.warn(`partition ${partition} begins at offset ${offset}, not at ${wanted}`)
+  }
+  if (given !== undefined && ranges.every(({ logEndOffset }) => given > logEndOffset)) {
+    output.warn(`offset ${given} is beyond the end of every partition; a time in milliseconds is written @${given}`)
+  }
+  if (from !== undefined && ranges.some(({ partition }) => offsets?.has(partition))) {
+    output.note('milena: the group continues at its offsets; --from applies only to partitions in which it has none')
+  }
+}

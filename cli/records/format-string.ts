@@ -1,0 +1,64 @@
+// The format strings of `milena consume --format`. The fields are kcat's, with rpk's %v and %d.
+
+import { InvalidArgumentError } from 'commander'
+import { type ConsumedRecord, textOf } from '../../client/records/record.ts'
+import { escapeControls } from '../output/escape.ts'
+
+type Field = (record: ConsumedRecord) => Uint8Array | string | number | bigint | null
+export type Format = readonly (Uint8Array | Field)[]
+
+const FIELDS: Readonly<Record<string, Field>> = {
+  s: ({ value }) => value,
+  v: ({ value }) => value,
+  k: ({ key }) => key,
+  S: ({ value }) => value?.length ?? -1,
+  K: ({ key }) => key?.length ?? -1,
+  t: ({ topic }) => topic,
+  p: ({ partition }) => partition,
+  o: ({ offset }) => offset,
+  T: ({ timestamp }) => timestamp,
+  d: ({ timestamp }) => (timestamp < 0n ? null : (new Date(Number(timestamp)).toJSON() ?? timestamp)),
+  h: ({ headers }) =>
+    Buffer.concat(
+      headers.flatMap(({ key, value }, index) => [
+        Buffer.from(`${index === 0 ? '' : ','}${key}=`),
+        value ?? Buffer.from('NULL'),
+      ]),
+    ),
+  '%': () => '%',
+}
+
+export const FORMAT_HELP =
+  '%s value, %k key, %h headers, %t topic, %p partition, %o offset, %T timestamp, %d date, %S and %K sizes, \\n, \\t'
+
+const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', 0: '\0', '\\': '\\' }
+
+/** Replaces \n, \r, \t, \0, \\ and \xNN. */
+export function unescaped(text: string): Buffer {
+  const pieces = text.split(/(\\x[\da-fA-F]{2}|\\[nrt0\\])/).map((piece, index) => {
+    if (index % 2 === 0) return Buffer.from(piece)
+    return piece[1] === 'x' ? Buffer.from(piece.slice(2), 'hex') : Buffer.from(ESCAPES[piece[1]!]!)
+  })
+  return Buffer.concat(pieces)
+}
+
+export function parseFormat(text: string): Format {
+  if (!text.includes('%')) throw new InvalidArgumentError(`It has no field. Use ${FORMAT_HELP}; for JSON use --json.`)
+  return text.split(/(%.?)/s).map((piece, index) => {
+    const part = index % 2 === 0 ? unescaped(piece) : FIELDS[piece.slice(1)]
+    if (part === undefined) throw new InvalidArgumentError(`${piece} is not a field. Use ${FORMAT_HELP}.`)
+    return part
+  })
+}
+
+/** Fields keep their bytes, except on a terminal. */
+export function applyFormat(format: Format, records: readonly ConsumedRecord[], isTerminal: boolean): Uint8Array {
+  const bytesOf = (field: ReturnType<Field>): Uint8Array => {
+    if (!(field instanceof Uint8Array)) return Buffer.from(String(field ?? ''))
+    if (!isTerminal) return field
+    return Buffer.from(escapeControls(textOf(field) ?? `0x${Buffer.from(field).toString('hex')}`))
+  }
+  return Buffer.concat(
+    records.flatMap((record) => format.map((part) => (typeof part === 'function' ? bytesOf(part(record)) : part))),
+  )
+}

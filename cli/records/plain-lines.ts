@@ -1,0 +1,42 @@
+// What `milena consume` prints by default: each value as a line. Nothing is altered or left out without a note:
+//
+//   a value that a line cannot carry      the record's JSON form, which `milena produce` recognizes; one note
+//   a key or headers                      not printed; one note
+
+import { formatRecord, isRecordLine } from '../../client/records/json-lines.ts'
+import { type ConsumedRecord, textOf } from '../../client/records/record.ts'
+import { isBlank, startsWithBom } from '../input/lines.ts'
+import { escapeControlsInLines } from '../output/escape.ts'
+import type { Output } from '../output/output.ts'
+
+/** Line breaks, and the control characters of binary data. A tab and the escape that begins a colour are text. */
+const NOT_IN_A_LINE = /[^\t -\uffff]/
+const ESCAPE = '\x1b'
+
+/** The text of a value that `milena produce` would read back from a line exactly; otherwise null. */
+function lineOf(value: Uint8Array | null): string | null {
+  if (value === null || isBlank(value) || startsWithBom(value) || isRecordLine(value)) return null
+  const text = textOf(value)
+  return text === null || NOT_IN_A_LINE.test(text.replaceAll(ESCAPE, '')) ? null : text
+}
+
+export function plainLines(output: Output): (records: readonly ConsumedRecord[]) => string {
+  const noted = new Set<string>()
+  const noteOnce = (text: string): void => {
+    if (!noted.has(text)) output.note(text)
+    noted.add(text)
+  }
+  const format = (record: ConsumedRecord): string => {
+    const line = lineOf(record.value)
+    if (line === null) {
+      noteOnce('milena: a value that is null, blank, binary or several lines is printed as a JSON record; see --format')
+    } else if (record.key !== null || record.headers.length > 0) {
+      noteOnce('milena: only values are printed; --json has the keys, headers and timestamps too')
+    }
+    return `${line ?? formatRecord(record)}\n`
+  }
+  return (records) => {
+    const text = records.map(format).join('')
+    return output.isTerminal ? escapeControlsInLines(text) : text
+  }
+}
