@@ -1,7 +1,10 @@
 // All routes of the REST API. This module, and with it the router and the validators, is loaded by the first request.
 
 import type { AdminContext } from './admin/context.ts'
+import { groupRoutes } from './admin/groups/routes.ts'
+import { messageRoutes } from './admin/messages/routes.ts'
 import { sessionRoutes } from './admin/session.ts'
+import { topicRoutes } from './admin/topics/routes.ts'
 import type { CallCounts } from './http/call-counts.ts'
 import { Dispatcher } from './http/dispatcher.ts'
 import { withOpenApi } from './http/openapi.ts'
@@ -46,6 +49,9 @@ export function createDispatcher({ identity, counts, keys, queues }: RunningPart
     ...queueRoutes(queues),
     ...instanceRoutes(instances),
     ...sessionRoutes(admin),
+    ...topicRoutes(admin),
+    ...messageRoutes(admin),
+    ...groupRoutes(admin),
     ...keyRoutes(identity, keys),
     ...dataKeyRoutes(identity, keys),
   ]

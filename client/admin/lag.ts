@@ -44,10 +44,14 @@ export interface GroupLag {
 export type LagGroup = GroupRef & { readonly members?: readonly GroupMember[] }
 
 export interface LagOptions {
-  readonly inSeconds?: boolean | undefined
+  /** A function chooses the topics, so that those which the caller may not read cause no denials. */
+  readonly inSeconds?: boolean | ((topic: string) => boolean) | undefined
+  /** Bounds the Fetch requests for `inSeconds`. The partitions with the greatest lag come first. */
+  readonly maxTimedPartitions?: number | undefined
+  /** Leaves out the partitions of other topics. */
+  readonly topics?: ReadonlySet<string> | undefined
 }
 
-/** Of one call. The partitions with the greatest lag come first. */
 const MAX_TIMED_PARTITIONS = 1000
 /** The last version that names topics. */
 const FETCH_OPTIONS = { maxVersion: 12, timeoutMs: 5000 }
@@ -63,13 +67,17 @@ export async function groupLag(client: KafkaClient, group: LagGroup, options?: L
 export async function groupLags(
   client: KafkaClient,
   groups: readonly LagGroup[],
-  { inSeconds = false }: LagOptions = {},
+  { inSeconds = false, maxTimedPartitions = MAX_TIMED_PARTITIONS, topics }: LagOptions = {},
 ): Promise<GroupLag[]> {
-  const read = await mapConcurrently(groups, (group) => readPositions(client, group))
+  const read = await mapConcurrently(groups, async (group) => {
+    const { positions, error } = await readPositions(client, group)
+    return { positions: positions.filter(({ topic }) => topics?.has(topic) ?? true), error }
+  })
   const distinct = new Map(read.flatMap(({ positions }) => positions.map((one) => [partitionKey(one), one] as const)))
   const ranges = new Map((await offsetRanges(client, [...distinct.values()])).map((one) => [partitionKey(one), one]))
   const rows = read.map(({ positions }) => positions.map((one) => lagOf(one, ranges.get(partitionKey(one))!)))
-  const seconds = inSeconds ? await ages(client, rows.flat()) : new Map<PartitionLag, number | null>()
+  const timed = rows.flat().filter(({ topic }) => (typeof inSeconds === 'function' ? inSeconds(topic) : inSeconds))
+  const seconds = await ages(client, timed, maxTimedPartitions)
   return rows.map((own, index) => {
     const partitions = own.map((row) => ({ ...row, lagSeconds: seconds.get(row) ?? null }))
     return { id: groups[index]!.id, partitions, ...totalLag(partitions), error: read[index]!.error }
@@ -120,10 +128,10 @@ function lagOf({ topic, partition, stored, members }: Position, { start, end, er
 export const clamp = (value: bigint, least: bigint, most: bigint): bigint =>
   value < least ? least : value > most ? most : value
 
-async function ages(client: KafkaClient, rows: readonly PartitionLag[]): Promise<Map<PartitionLag, number | null>> {
+async function ages(client: KafkaClient, rows: readonly PartitionLag[], maxCount: number) {
   const result = new Map<PartitionLag, number | null>(rows.filter(({ lag }) => lag === 0n).map((row) => [row, 0]))
   const lagging = rows.filter(({ lag }) => lag !== null && lag > 0n).sort((a, b) => Number(b.lag! - a.lag!))
-  const timed = lagging.slice(0, MAX_TIMED_PARTITIONS)
+  const timed = lagging.slice(0, maxCount)
   if (timed.length === 0) return result
   const names = timed.map(({ topic }) => topic)
   const topics = new Map((await findTopics(client, names)).map((topic) => [topic.name, topic]))

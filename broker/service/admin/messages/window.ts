@@ -1,0 +1,104 @@
+// One bounded read at an edge of a range. A log can be read only forwards, so going backwards reads a window of offsets
+// before the edge, and adapts the window to the size and the density of the records.
+
+import type { KafkaClient } from '../../../../client/kafka-client.ts'
+import { readChunks } from '../../../../client/records/reader.ts'
+import type { ConsumedRecord } from '../../../../client/records/record.ts'
+import type { Range } from './cursor.ts'
+
+export interface Reading<Shown> {
+  readonly kafka: KafkaClient
+  readonly topic: string
+  readonly signal: AbortSignal | undefined
+  /** Of the matches of one window. */
+  readonly limit: number
+  isMatch(record: ConsumedRecord): boolean
+  present(record: ConsumedRecord): Shown
+}
+
+export interface Window<Shown> {
+  /** In the order of the scan. */
+  readonly matches: { readonly offset: bigint; readonly timestamp: number; readonly shown: Shown }[]
+  /** Where the range begins, or ends, once the matches are taken. */
+  readonly edge: bigint
+  /** Of the last record that the scan passes on its way to `edge`. */
+  readonly edgeTimestamp: number | null
+  /** Roughly the bytes that were read. */
+  readonly cost: number
+  readonly nextWindow: number
+}
+
+const FETCH_SIZE = 256 * 1024
+const TARGET_COST = 1024 * 1024
+/** A backward window that costs more is given up for a smaller one. */
+const MAX_COST = 4 * TARGET_COST
+/** So that empty records count too, as do fetches of nothing but aborted records. */
+const RECORD_COST = 64
+const MIN_CHUNK_COST = 64 * 1024
+const MAX_GROWTH = 8
+const MAX_WINDOW = 100_000_000
+
+export async function readForwards<Shown>(reading: Reading<Shown>, range: Range): Promise<Window<Shown>> {
+  const matches: ConsumedRecord[] = []
+  let edge = range.low
+  let last: ConsumedRecord | undefined
+  let cost = 0
+  for await (const chunk of chunksOf(reading, range.partition, range.low, range.high)) {
+    cost += chunk.cost
+    edge = chunk.nextOffset
+    for (last of chunk.records) {
+      if (!reading.isMatch(last) || matches.push(last) < reading.limit) continue
+      edge = last.offset + 1n
+      break
+    }
+    if (matches.length === reading.limit || cost >= TARGET_COST) break
+  }
+  return { ...presented(reading, matches, last), edge, cost, nextWindow: range.window }
+}
+
+export async function readBackwards<Shown>(reading: Reading<Shown>, range: Range): Promise<Window<Shown>> {
+  const { partition, low, high } = range
+  const start = high - low > range.window ? high - BigInt(range.window) : low
+  const found: ConsumedRecord[] = []
+  let first: ConsumedRecord | undefined
+  let cost = 0
+  for await (const chunk of chunksOf(reading, partition, start, high)) {
+    cost += chunk.cost
+    if (cost > MAX_COST && chunk.nextOffset < high) {
+      const nextWindow = Math.ceil((Number(chunk.nextOffset - start) * TARGET_COST) / cost)
+      return { matches: [], edge: high, edgeTimestamp: null, cost, nextWindow: Math.max(1, nextWindow) }
+    }
+    first ??= chunk.records[0]
+    found.push(...chunk.records.filter(reading.isMatch))
+  }
+  const isFull = found.length >= reading.limit
+  const matches = found.slice(-reading.limit).reverse()
+  const last = isFull ? matches.at(-1) : first
+  const growth = Math.min(isFull ? 1 : MAX_GROWTH, TARGET_COST / cost)
+  const nextWindow = Math.min(MAX_WINDOW, Math.ceil(range.window * growth))
+  return { ...presented(reading, matches, last), edge: isFull ? last!.offset : start, cost, nextWindow }
+}
+
+/** A match is presented at once, because its record retains the whole batch. */
+function presented<Shown>({ present }: Reading<Shown>, records: ConsumedRecord[], last: ConsumedRecord | undefined) {
+  return {
+    matches: records.map((one) => ({ offset: one.offset, timestamp: Number(one.timestamp), shown: present(one) })),
+    edgeTimestamp: last === undefined ? null : Number(last.timestamp),
+  }
+}
+
+async function* chunksOf({ kafka, topic, signal }: Reading<unknown>, partition: number, from: bigint, to: bigint) {
+  const ranges = [{ partition, offset: from, endOffset: to }]
+  for await (const chunk of readChunks(kafka, topic, ranges, { maxBytes: FETCH_SIZE, signal })) {
+    const size = chunk.records.reduce((sum, record) => sum + costOf(record), 0)
+    yield { ...chunk, cost: Math.max(MIN_CHUNK_COST, size) }
+    // The chunks of one batch arrive without I/O, and other requests must not wait for all of them.
+    await new Promise<void>((resolve) => kafka.host.timers.endOfTurn(resolve))
+  }
+}
+
+function costOf({ key, value, headers }: ConsumedRecord): number {
+  let cost = RECORD_COST + (key?.length ?? 0) + (value?.length ?? 0)
+  for (const header of headers) cost += RECORD_COST + header.key.length + (header.value?.length ?? 0)
+  return cost
+}
