@@ -9,8 +9,8 @@ export interface RequestOptions {
   readonly query?: Query
   /** Sent as JSON. */
   readonly body?: unknown
-  /** JSON text that is sent unchanged, for numbers that JSON.stringify would round. */
-  readonly rawBody?: string
+  /** Sent unchanged: a part of a file, or JSON with numbers that JSON.stringify would round. */
+  readonly rawBody?: string | Blob
   readonly headers?: Readonly<Record<string, string>>
   readonly signal?: AbortSignal
 }

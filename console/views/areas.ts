@@ -27,12 +27,16 @@
 // `visually-hidden`. What a user chose (tab, filter, page) belongs in the URL: see core/location.ts.
 
 import type { Area } from '../core/area.ts'
+import { groupsArea } from './groups/area.ts'
 import { overviewArea } from './overview/area.ts'
+import { topicsArea } from './topics/area.ts'
 
 export const AREAS: readonly Area[] = [
   // The home page.
   overviewArea,
   // Topics and groups.
+  topicsArea,
+  groupsArea,
 
   // Queues.
 

@@ -1,0 +1,130 @@
+// The page of one group: its lag, its partitions and its members.
+
+import { useState } from 'preact/hooks'
+import { api } from '../../core/api.ts'
+import type { ViewProps } from '../../core/area.ts'
+import { formatCompact, formatDuration, formatNumber, NONE } from '../../core/format.ts'
+import { href, navigate } from '../../core/location.ts'
+import { useResource } from '../../core/resource.ts'
+import { canInCluster } from '../../core/session.ts'
+import { Button } from '../../ui/button.tsx'
+import { Chart } from '../../ui/chart.tsx'
+import { ConfirmByName } from '../../ui/dialog.tsx'
+import { Badge, Stat, Stats } from '../../ui/display.tsx'
+import { Card, Page, Tabs } from '../../ui/layout.tsx'
+import { Loaded, Notice } from '../../ui/states.tsx'
+import { toast } from '../../ui/toast.tsx'
+import { QueueLink } from '../topics/badges.tsx'
+import { type GroupDetails, groupHref, groupUrl } from './group.ts'
+import { StateBadge } from './list.tsx'
+import { ResetDialog } from './reset-dialog.tsx'
+import { formatLagTime, MemberTable, PositionTable } from './tables.tsx'
+import { directionOf, recordLags, type Sample, samplesOf, slopeOf } from './trend.ts'
+
+export function GroupPage({ params: { id = '', tab } }: ViewProps) {
+  const load = async (signal: AbortSignal) => {
+    const group = await api<GroupDetails>('GET', groupUrl(id), { signal })
+    recordLags([group])
+    return group
+  }
+  const resource = useResource(load, [], { pollMs: 3000 })
+  const [dialog, setDialog] = useState<'reset' | 'delete' | null>(null)
+  const close = () => setDialog(null)
+  const group = resource.data
+  const badges = group && (
+    <>
+      <Badge>{group.type}</Badge>
+      <StateBadge state={group.state} />
+    </>
+  )
+  const actions = group?.queue === null && canInCluster('full') && (
+    <>
+      <Button icon="undo" onClick={() => setDialog('reset')}>
+        Reset offsets
+      </Button>
+      <Button icon="trash" onClick={() => setDialog('delete')}>
+        Delete
+      </Button>
+    </>
+  )
+  return (
+    <Page title={id} crumbs={[{ label: 'Groups', href: href('/groups') }]} badges={badges} actions={actions}>
+      <Loaded resource={resource}>{(loaded) => <Content group={loaded} showsMembers={tab === 'members'} />}</Loaded>
+      {group && dialog === 'reset' && <ResetDialog group={group} onReset={resource.reload} onClose={close} />}
+      {group && dialog === 'delete' && <DeleteDialog group={group} onClose={close} />}
+    </Page>
+  )
+}
+
+function Content({ group, showsMembers }: { group: GroupDetails; showsMembers: boolean }) {
+  const { id, queue, members, partitions } = group
+  const samples = samplesOf(id)
+  return (
+    <>
+      {queue && (
+        <Notice>
+          This group belongs to the queue <QueueLink queue={queue} />. Reset and delete it there.
+        </Notice>
+      )}
+      <Stats>
+        <Stat label="Lag" value={formatNumber(group.lag)} hint="messages" />
+        <Stat label="Time behind" value={formatLagTime(group.lag_seconds)} hint="age of the oldest waiting message" />
+        <TrendStat samples={samples} />
+        <Stat
+          label="Members"
+          value={formatNumber(members.length)}
+          hint={group.assignor && `${group.assignor} assignor`}
+        />
+      </Stats>
+      {samples.length > 0 && (
+        <Card title="Lag" description="Sampled while this page is open, for up to 10 minutes">
+          <Chart
+            label="Lag over time"
+            times={samples.map(({ time }) => time)}
+            series={[{ label: 'Messages', values: samples.map(({ lag }) => lag) }]}
+            spanMs={60_000}
+            height={130}
+          />
+        </Card>
+      )}
+      <Tabs
+        label="Parts of the group"
+        tabs={[
+          { label: 'Partitions', href: groupHref(id), isCurrent: !showsMembers, count: partitions.length },
+          { label: 'Members', href: groupHref(id, 'members'), isCurrent: showsMembers, count: members.length },
+        ]}
+      />
+      {showsMembers ? <MemberTable members={members} /> : <PositionTable group={group} />}
+    </>
+  )
+}
+
+function TrendStat({ samples }: { samples: readonly Sample[] }) {
+  const slope = slopeOf(samples)
+  if (slope === null) return <Stat label="Trend" value={NONE} hint={samples.length > 0 && 'measuring'} />
+  const rate = `${formatCompact(Math.abs(slope))} per second`
+  const { lag } = samples.at(-1)!
+  const end = slope < 0 && lag > 0 ? `, done in ${formatDuration((lag / -slope) * 1000, 1)}` : ''
+  return (
+    <Stat
+      label="Trend"
+      value={directionOf(slope)}
+      tone={slope > 0 ? 'warning' : 'neutral'}
+      hint={slope !== 0 && rate + end}
+    />
+  )
+}
+
+function DeleteDialog({ group: { id, members }, onClose }: { group: GroupDetails; onClose(): void }) {
+  const remove = async () => {
+    await api('DELETE', groupUrl(id))
+    toast(`Deleted the group ${id}`)
+    navigate(href('/groups'), { replace: true })
+  }
+  return (
+    <ConfirmByName title="Delete the group" name={id} confirmLabel="Delete group" onConfirm={remove} onClose={onClose}>
+      <p>This deletes the group's offsets. Its next consumers start where their auto.offset.reset says.</p>
+      {members.length > 0 && <Notice tone="warning">The group has active members. Stop them first.</Notice>}
+    </ConfirmByName>
+  )
+}

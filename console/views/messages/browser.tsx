@@ -1,0 +1,189 @@
+// Browses, searches, tails and exports the messages of a topic or a queue. It consumes nothing.
+
+import type { ComponentChildren } from 'preact'
+import { useEffect, useMemo, useState } from 'preact/hooks'
+import { formatBytes, formatCount, formatNumber } from '../../core/format.ts'
+import { here, href, queryParam, setQuery } from '../../core/location.ts'
+import { Button } from '../../ui/button.tsx'
+import { Badge, Progress, Time } from '../../ui/display.tsx'
+import { Row } from '../../ui/layout.tsx'
+import { EmptyState, ErrorNotice, Loading } from '../../ui/states.tsx'
+import { type Column, Table } from '../../ui/table.tsx'
+import { ExportDialog } from './export-dialog.tsx'
+import { type Message, messageId } from './message.ts'
+import { Labels, MessagePanel } from './message-panel.tsx'
+import { PayloadLine } from './payload-view.tsx'
+import { MAX_ROWS, Scanner, type ScanState } from './scanner.ts'
+import { SearchForm } from './search-form.tsx'
+import { clearSelection, isNarrowed, scanRequestOf, selectionInUrl } from './selection.ts'
+
+export interface MessageBrowserProps<Shown extends Message> {
+  /** The browser calls POST `url/search`, POST `url/export` and GET `url/{partition}/{offset}`. */
+  url: string
+  /** For the names of files. */
+  name: string
+  partitionCount: number
+  /** A change loads the messages again, as after a send. */
+  version?: unknown
+  /** Shown when there is no message at all. */
+  empty: ComponentChildren
+  /** More buttons for the toolbar. */
+  actions?: ComponentChildren
+  /** More columns, before the value. */
+  columns?: readonly Column<Shown>[]
+  /** Check boxes; the keys are from `messageId`. */
+  selection?: { readonly keys: ReadonlySet<string>; onChange(keys: Set<string>): void }
+  /** More content for the panel of a message. */
+  extra?(message: Message): ComponentChildren
+  onResend?(message: Message): void
+}
+
+export function MessageBrowser<Shown extends Message = Message>(props: MessageBrowserProps<Shown>) {
+  const { url, name, partitionCount, version, extra, onResend } = props
+  const selection = selectionInUrl()
+  const request = scanRequestOf(selection)
+  const canFollow = request.order === 'newest' && selection.offset === '' && selection.time === ''
+  const isLive = canFollow && queryParam('live') !== ''
+  const scanner = useMemo(() => new Scanner<Shown>(`${url}/search`, request), [url, JSON.stringify(request), version])
+  useEffect(() => {
+    if (isLive) void scanner.follow()
+    else if (scanner.state.peek().activity === 'scanning') void scanner.more()
+    return () => scanner.stop()
+  }, [scanner, isLive])
+  const [isExporting, setExporting] = useState(false)
+  const state = scanner.state.value
+  const opened = queryParam('message')
+  const close = () => setQuery({ message: null })
+  const resend = (message: Message) => {
+    close()
+    onResend?.(message)
+  }
+
+  const toggleLive = () => setQuery(isLive ? { live: null } : { live: 1, order: null, offset: null, time: null })
+  const actions = (
+    <>
+      <Button icon={isLive ? 'pause' : 'play'} onClick={toggleLive}>
+        {isLive ? 'Pause' : 'Live'}
+      </Button>
+      <Button icon="download" onClick={() => setExporting(true)}>
+        Export
+      </Button>
+      {props.actions}
+    </>
+  )
+  const retry = <Button onClick={() => (isLive ? scanner.follow() : scanner.more())}>Try again</Button>
+  return (
+    <>
+      <SearchForm selection={selection} partitionCount={partitionCount} actions={actions} />
+      <ErrorNotice error={state.error} />
+      <Table
+        label="Messages"
+        rows={state.rows}
+        rowKey={messageId}
+        selection={props.selection}
+        columns={columnsOf(state.rows, partitionCount, props.columns ?? [])}
+        empty={<NoMessages state={state} isNarrowed={isNarrowed(selection)} empty={props.empty} />}
+        footer={state.error ? retry : <Status scanner={scanner} isSearch={Object.keys(request.filter).length > 0} />}
+      />
+      {opened !== '' && (
+        <MessagePanel {...{ url, name, extra }} id={opened} onResend={onResend && resend} onClose={close} />
+      )}
+      {isExporting && (
+        <ExportDialog
+          {...{ name, request }}
+          url={`${url}/export`}
+          isNarrowed={isNarrowed(selection)}
+          onClose={() => setExporting(false)}
+        />
+      )}
+    </>
+  )
+}
+
+function columnsOf<Shown extends Message>(
+  rows: readonly Shown[],
+  partitionCount: number,
+  more: readonly Column<Shown>[],
+): (Column<Shown> | false)[] {
+  const { path, query } = here.value
+  const linkTo = (message: Message) => href(path, { ...Object.fromEntries(query), message: messageId(message) })
+  return [
+    {
+      title: 'Time',
+      kind: 'narrow',
+      cell: ({ timestamp }) => <Time value={timestamp < 0 ? null : timestamp} millis />,
+    },
+    partitionCount > 1 && { title: 'Partition', kind: 'number', cell: ({ partition }) => partition },
+    { title: 'Offset', kind: 'number', cell: ({ offset }) => offset },
+    rows.some(({ key }) => key !== null) && {
+      title: 'Key',
+      kind: 'narrow',
+      cell: ({ key }) => <PayloadLine payload={key} length={24} />,
+    },
+    ...more,
+    {
+      title: 'Value',
+      kind: 'fill',
+      cell: (message) => (
+        <a href={linkTo(message)} title="Open the message">
+          <span class="visually-hidden">Open {messageId(message)} </span>
+          <PayloadLine payload={message.value} length={200} />
+        </a>
+      ),
+    },
+    rows.some(({ labels }) => labels.length > 0) && {
+      title: 'Labels',
+      kind: 'narrow',
+      cell: ({ labels }) => <Labels labels={labels.slice(0, 3).map((label) => label.slice(0, 24))} />,
+    },
+    { title: 'Size', kind: 'number', cell: ({ value }) => formatBytes(value?.size) },
+  ]
+}
+
+function NoMessages(props: { state: ScanState<Message>; isNarrowed: boolean; empty: ComponentChildren }) {
+  const { activity, hasMore, error } = props.state
+  if (activity === 'scanning') return <Loading />
+  if (error) return null
+  if (activity === 'live') return <EmptyState icon="message" title="Waiting for messages" />
+  if (hasMore) return <EmptyState icon="search" title="No match so far" />
+  if (!props.isNarrowed) return <>{props.empty}</>
+  return (
+    <EmptyState
+      icon="search"
+      title="No message matches"
+      action={<Button onClick={clearSelection}>Clear the search</Button>}
+    />
+  )
+}
+
+function Status({ scanner, isSearch }: { scanner: Scanner<Message>; isSearch: boolean }) {
+  const { rows, activity, scanned, remaining, hasMore, hasDroppedRows, skipped } = scanner.state.value
+  const total = scanned + remaining
+  const notes = [
+    formatCount(rows.length, 'message'),
+    isSearch && total > 0 && `searched ${formatNumber(scanned)} of ${formatNumber(total)}`,
+    !isSearch && hasMore && remaining > 0 && `about ${formatNumber(remaining)} more`,
+    hasDroppedRows && `the page keeps ${MAX_ROWS} rows`,
+    skipped > 0 && `${formatNumber(skipped)} arrived too fast to be shown`,
+  ]
+  const text = notes.filter((note) => note !== false).join(' · ')
+  const isScanning = activity === 'scanning'
+  return (
+    <>
+      <Row>
+        {activity === 'live' && (
+          <Badge tone="success" dot>
+            Live
+          </Badge>
+        )}
+        {isScanning && <Progress label="Progress of the search" value={total > 0 ? scanned / total : undefined} />}
+        <span class="muted">{text}</span>
+      </Row>
+      {activity !== 'live' && hasMore && (
+        <Button small onClick={() => (isScanning ? scanner.stop() : scanner.more())}>
+          {isScanning ? 'Stop' : isSearch ? 'Search on' : 'Load more'}
+        </Button>
+      )}
+    </>
+  )
+}

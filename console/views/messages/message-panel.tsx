@@ -1,0 +1,89 @@
+// One whole message, in a panel at the side.
+
+import type { ComponentChildren } from 'preact'
+import { api } from '../../core/api.ts'
+import { path } from '../../core/http.ts'
+import { useResource } from '../../core/resource.ts'
+import { Button } from '../../ui/button.tsx'
+import { Dialog } from '../../ui/dialog.tsx'
+import { Badge, Facts, Time } from '../../ui/display.tsx'
+import { Row } from '../../ui/layout.tsx'
+import { Loaded } from '../../ui/states.tsx'
+import { Table } from '../../ui/table.tsx'
+import type { Message } from './message.ts'
+import { PayloadBlock, PayloadLine } from './payload-view.tsx'
+
+const MAX_HEADERS = 200
+const HEADER_LENGTH = 2000
+
+export interface MessagePanelProps {
+  /** As for MessageBrowser. */
+  url: string
+  name: string
+  /** From `messageId`. */
+  id: string
+  extra?(message: Message): ComponentChildren
+  onResend?(message: Message): void
+  onClose(): void
+}
+
+export function MessagePanel({ url, name, id, extra, onResend, onClose }: MessagePanelProps) {
+  const [partition = '', offset = ''] = id.split(':')
+  const message = useResource((signal) => api<Message>('GET', url + path`/${partition}/${offset}`, { signal }), [id])
+  const { data } = message
+  const footer = onResend && data && (
+    <Button icon="edit" onClick={() => onResend(data)}>
+      Edit and resend
+    </Button>
+  )
+  return (
+    <Dialog title={`Offset ${offset} of partition ${partition}`} size="side" footer={footer} onClose={onClose}>
+      <Loaded resource={message}>
+        {(loaded) => (
+          <>
+            <Content message={loaded} fileName={`${name}-${partition}-${offset}`} />
+            {extra?.(loaded)}
+          </>
+        )}
+      </Loaded>
+    </Dialog>
+  )
+}
+
+export const Labels = ({ labels }: { labels: readonly string[] }) => (
+  <Row>
+    {[...new Set(labels)].slice(0, MAX_HEADERS).map((label) => (
+      <Badge key={label}>{label}</Badge>
+    ))}
+  </Row>
+)
+
+function Content({ message, fileName }: { message: Message; fileName: string }) {
+  const { key, value, headers, labels, timestamp } = message
+  return (
+    <>
+      <Facts
+        facts={[
+          ['Time', <Time value={timestamp < 0 ? null : timestamp} millis />],
+          labels.length > 0 && ['Labels', <Labels labels={labels} />],
+          key === null && ['Key', <span class="muted">null</span>],
+          value === null && ['Value', <span class="muted">null (a tombstone)</span>],
+        ]}
+      />
+      {key && <PayloadBlock label="Key" payload={key} fileName={`${fileName}.key`} />}
+      {value && <PayloadBlock label="Value" payload={value} fileName={`${fileName}.value`} />}
+      {headers.length > 0 && (
+        <Table
+          label="Headers"
+          rows={[...headers.slice(0, MAX_HEADERS).entries()]}
+          rowKey={([index]) => index}
+          columns={[
+            { title: 'Header', cell: ([, { name }]) => <span class="mono">{name.slice(0, HEADER_LENGTH)}</span> },
+            { title: 'Value', cell: ([, header]) => <PayloadLine payload={header.value} length={HEADER_LENGTH} /> },
+          ]}
+          footer={headers.length > MAX_HEADERS && `The first ${MAX_HEADERS} of ${headers.length}; an export has all.`}
+        />
+      )}
+    </>
+  )
+}

@@ -1,0 +1,72 @@
+// Keys, values and header values as the API gives them, and the ways to display them.
+
+export interface Payload {
+  readonly encoding: 'utf8' | 'base64'
+  readonly data: string
+  readonly size: number
+  readonly truncated: boolean
+}
+
+const BYTES_PER_LINE = 16
+/** Deeper JSON is displayed as text, because its indentation would grow with the square of its size. */
+const MAX_JSON_DEPTH = 64
+
+export function bytesOf({ encoding, data }: Pick<Payload, 'encoding' | 'data'>): Uint8Array<ArrayBuffer> {
+  if (encoding === 'utf8') return new TextEncoder().encode(data)
+  const binary = atob(data)
+  const bytes = new Uint8Array(binary.length)
+  for (let index = 0; index < binary.length; index++) bytes[index] = binary.charCodeAt(index)
+  return bytes
+}
+
+export function base64Of(bytes: Uint8Array): string {
+  let binary = ''
+  for (const byte of bytes) binary += String.fromCharCode(byte)
+  return btoa(binary)
+}
+
+export const textOf = (payload: Payload): string =>
+  payload.encoding === 'utf8' ? payload.data : new TextDecoder().decode(bytesOf(payload))
+
+export const hexOf = (bytes: Uint8Array): string =>
+  Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join(' ')
+
+/** Lines of a position, 16 bytes, and those bytes as ASCII. */
+export function hexDump(bytes: Uint8Array): string {
+  const lines: string[] = []
+  for (let position = 0; position < bytes.length; position += BYTES_PER_LINE) {
+    const line = bytes.subarray(position, position + BYTES_PER_LINE)
+    const ascii = String.fromCharCode(...line.map((byte) => (byte >= 0x20 && byte < 0x7f ? byte : 0x2e)))
+    lines.push(`${position.toString(16).padStart(8, '0')}  ${hexOf(line).padEnd(BYTES_PER_LINE * 3)} ${ascii}`)
+  }
+  return lines.join('\n')
+}
+
+export function isJson(text: string): boolean {
+  try {
+    JSON.parse(text)
+    return true
+  } catch (error) {
+    if (error instanceof SyntaxError) return false
+    throw error
+  }
+}
+
+/** Changes only white space, so numbers keep every digit and members their order. null if the text is not JSON. */
+export function indentJson(text: string): string | null {
+  if (!isJson(text)) return null
+  let result = ''
+  let depth = 0
+  const newLine = () => `\n${'  '.repeat(depth)}`
+  for (const [token] of text.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[^\s"[\]{},:]+|\S/g)) {
+    if (token === '{' || token === '[') {
+      if (++depth > MAX_JSON_DEPTH) return null
+      result += token + newLine()
+    } else if (token === '}' || token === ']') {
+      depth--
+      result += newLine() + token
+    } else if (token === ',') result += token + newLine()
+    else result += token === ':' ? ': ' : token
+  }
+  return result
+}

@@ -1,0 +1,112 @@
+// The page of one topic, with its tabs.
+
+import { useState } from 'preact/hooks'
+import { api } from '../../core/api.ts'
+import type { ViewProps } from '../../core/area.ts'
+import { formatBytes, formatCount, formatNumber } from '../../core/format.ts'
+import { href, navigate } from '../../core/location.ts'
+import { useResource } from '../../core/resource.ts'
+import { canInCluster } from '../../core/session.ts'
+import { Button } from '../../ui/button.tsx'
+import { ConfirmByName } from '../../ui/dialog.tsx'
+import { Stat, Stats } from '../../ui/display.tsx'
+import { Page, Tabs } from '../../ui/layout.tsx'
+import { Loaded, Notice } from '../../ui/states.tsx'
+import { toast } from '../../ui/toast.tsx'
+import { GroupTable } from '../groups/list.tsx'
+import { QueueLink, TopicBadges } from './badges.tsx'
+import { TopicConfigs } from './configs.tsx'
+import { TopicMessages } from './messages.tsx'
+import { TopicPartitions } from './partitions.tsx'
+import { isManaged, type TopicDetails, topicHref, topicUrl } from './topic.ts'
+
+const TABS = { messages: 'Messages', partitions: 'Partitions', groups: 'Groups', configs: 'Configs' }
+
+export function TopicPage({ params: { name = '', tab = '' } }: ViewProps) {
+  const resource = useResource((signal) => api<TopicDetails>('GET', topicUrl(name), { signal }), [], { pollMs: 5000 })
+  const [isDeleting, setDeleting] = useState(false)
+  const topic = resource.data
+  const canDelete = topic !== undefined && canInCluster('full') && !isManaged(topic)
+  const remove = (
+    <Button icon="trash" onClick={() => setDeleting(true)}>
+      Delete
+    </Button>
+  )
+  return (
+    <Page
+      title={name}
+      crumbs={[{ label: 'Topics', href: href('/topics') }]}
+      badges={topic && <TopicBadges topic={topic} />}
+      actions={canDelete && remove}
+    >
+      <Loaded resource={resource}>{(loaded) => <Content topic={loaded} tab={tab} onChange={resource.reload} />}</Loaded>
+      {isDeleting && topic && <DeleteDialog topic={topic} onClose={() => setDeleting(false)} />}
+    </Page>
+  )
+}
+
+function Content({ topic, tab, onChange }: { topic: TopicDetails; tab: string; onChange(): void }) {
+  const canRead = canInCluster('user') && !isManaged(topic)
+  const tabs = Object.entries(TABS).filter(([id]) => id !== 'messages' || canRead)
+  const [current] = tabs.find(([id]) => id === tab) ?? tabs[0]!
+  return (
+    <>
+      <Purpose topic={topic} />
+      <Stats>
+        <Stat label="Messages" value={formatNumber(topic.messages)} />
+        <Stat label="Size" value={formatBytes(topic.size)} />
+        <Stat label="Partitions" value={formatNumber(topic.partition_count)} />
+        <Stat label="Replicas" value={topic.replication_factor} />
+      </Stats>
+      <Tabs
+        label="Parts of the topic"
+        tabs={tabs.map(([id, label]) => ({ label, href: topicHref(topic.name, id), isCurrent: id === current }))}
+      />
+      {current === 'messages' && <TopicMessages topic={topic} onChange={onChange} />}
+      {current === 'partitions' && <TopicPartitions topic={topic} canRead={canRead} onChange={onChange} />}
+      {current === 'groups' && <GroupTable topic={topic.name} />}
+      {current === 'configs' && <TopicConfigs topic={topic} onChange={onChange} />}
+    </>
+  )
+}
+
+function Purpose({ topic: { kind, queue, related_topic: related } }: { topic: TopicDetails }) {
+  if (queue !== null) {
+    return (
+      <Notice>
+        This topic belongs to the queue <QueueLink queue={queue} />. Read, send and delete there.
+      </Notice>
+    )
+  }
+  if (kind === 'internal') {
+    return <Notice>The brokers keep their own state in this topic. It cannot be read or changed here.</Notice>
+  }
+  if (related === null) return null
+  const link = <a href={topicHref(related)}>{related}</a>
+  if (kind === 'view') return <Notice>The broker fills this view with the matching messages of {link}.</Notice>
+  return <Notice>Delayed messages wait here until they are due in {link}. Released ones stay for a while.</Notice>
+}
+
+function DeleteDialog({ topic, onClose }: { topic: TopicDetails; onClose(): void }) {
+  const { name, messages, delay_enabled: hasDelay } = topic
+  const remove = async () => {
+    await api('DELETE', topicUrl(name))
+    toast(`Deleted the topic ${name}`)
+    navigate(href('/topics'), { replace: true })
+  }
+  return (
+    <ConfirmByName
+      title="Delete the topic"
+      name={name}
+      confirmLabel="Delete topic"
+      onConfirm={remove}
+      onClose={onClose}
+    >
+      <p>
+        This deletes {messages === null ? 'all its messages' : formatCount(messages, 'message')}
+        {hasDelay && ', the delayed ones that still wait,'} and the offsets that groups have in the topic. It cannot be
+        undone.
+      </p>
+    </ConfirmByName>
+  )
+}
