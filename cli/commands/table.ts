@@ -30,8 +30,15 @@ export interface CommandRow {
 
 /** In the order of `milena --help`. */
 export const commands: readonly CommandRow[] = [
+  { name: 'topics', summary: 'List, create, change and delete topics', load: () => import('./topics.ts') },
   { name: 'produce', summary: 'Write lines to a topic', load: () => import('./produce.ts') },
   { name: 'consume', summary: 'Print the records of a topic', load: () => import('./consume.ts') },
+  { name: 'groups', summary: 'Show the lag of groups, and reset their offsets', load: () => import('./groups.ts') },
+  { name: 'configs', summary: 'Show and change configs', load: () => import('./configs.ts') },
+  { name: 'acls', summary: 'Allow and deny operations', load: () => import('./acls.ts') },
+  { name: 'users', summary: 'Manage SCRAM users', load: () => import('./users.ts') },
+  { name: 'quotas', summary: 'Limit the rates of clients', load: () => import('./quotas.ts') },
+  { name: 'cluster', summary: 'Describe brokers, and move replicas between them', load: () => import('./cluster.ts') },
   { name: 'profiles', summary: 'Keep addresses and credentials under a name', load: () => import('./profiles.ts') },
   { name: 'completion', summary: 'Print a completion script for a shell', load: () => import('./completion.ts') },
 ]

@@ -1,0 +1,222 @@
+// milena acls: who may do what. All three verbs select entries with the same options.
+
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { CLUSTER_NAME, OPERATION, WILDCARD } from '../../broker/metadata/acl.ts'
+import { type AclEntry, type AclQuery, createAcls, deleteAcls, listAcls } from '../../client/admin/acls.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { UsageError } from '../arguments.ts'
+import type { Context } from '../context.ts'
+import { CommandFailure, ExitCode } from '../failure.ts'
+import { destructive, examples, repeated } from '../options.ts'
+import { snakeCase } from '../output/json.ts'
+import type { Output } from '../output/output.ts'
+import { countOf } from '../output/units.ts'
+
+type Operation = AclEntry['operation']
+type Resource = Pick<AclEntry, 'resourceType' | 'resourceName'>
+
+interface AclOptions {
+  readonly principal?: string[]
+  readonly operation?: Operation[]
+  readonly topic?: string[]
+  readonly group?: string[]
+  readonly transactionalId?: string[]
+  readonly delegationToken?: string[]
+  readonly userResource?: string[]
+  readonly cluster?: boolean
+  readonly prefix?: boolean
+  readonly host?: string
+  readonly allow?: boolean
+  readonly deny?: boolean
+  readonly producer?: boolean
+  readonly consumer?: boolean
+  readonly all?: boolean
+}
+
+/** What kafka-acls grants with the options of the same names. */
+const ROLES: Record<'producer' | 'consumer', Partial<Record<Resource['resourceType'], Operation[]>>> = {
+  producer: { topic: ['write', 'describe', 'create'], transactionalId: ['write', 'describe'] },
+  consumer: { topic: ['read', 'describe'], group: ['read'] },
+}
+
+const kebabCase = (name: string) => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
+const OPERATIONS = Object.keys(OPERATION) as Operation[]
+
+export function register(acls: Command, context: Context): void {
+  examples(
+    withSelection(acls.command('list').alias('ls')),
+    'milena acls list --principal ada',
+    'milena acls list -t orders',
+  )
+    .description('List ACLs; for a resource, also the prefixes and wildcards that cover it')
+    .action((options: AclOptions) => list(context, options))
+
+  examples(
+    withSelection(acls.command('create').alias('add')),
+    'milena acls create --principal ada --producer --topic orders',
+    'milena acls create --principal bob --consumer --topic shop. --group shop. --prefix',
+    "milena acls create --principal eve --deny --operation all --topic '*'",
+  )
+    .description('Allow or deny operations on resources')
+    .option('--dry-run', 'Show the entries, and create none')
+    .action((options: AclOptions) => create(context, options))
+
+  examples(
+    destructive(withSelection(acls.command('delete').alias('remove'))),
+    'milena acls delete --principal ada --dry-run',
+    'milena acls delete --principal bob --operation read --topic shop. --prefix',
+  )
+    .description('Delete the ACLs that match all the given options')
+    .option('--all', 'Delete every ACL')
+    .action((options: AclOptions) => remove(context, options))
+}
+
+function withSelection(command: Command): Command {
+  const names = repeated(String)
+  return command
+    .option('--principal <name>', 'User:NAME, or just NAME; * is everybody', repeated(principal))
+    .option('-o, --operation <list>', OPERATIONS.map(kebabCase).join(', '), operations)
+    .option('--producer', 'The operations that a producer needs')
+    .option('--consumer', 'The operations that a consumer needs')
+    .option('-t, --topic <topic>', 'A topic, or * for all; like the next four, may be repeated', names)
+    .option('-g, --group <group>', 'A group', names)
+    .option('--transactional-id <id>', 'A transactional id', names)
+    .option('--delegation-token <id>', 'A delegation token', names)
+    .option('--user-resource <principal>', 'A user, for whom tokens are created or described', repeated(principal))
+    .option('--cluster', 'The cluster')
+    .option('--prefix', 'The names are prefixes')
+    .option('--host <address>', "The client's IP address (default: any)")
+    .option('--allow', 'Entries that allow; the default of create')
+    .addOption(new Option('--deny', 'Entries that deny').conflicts('allow'))
+}
+
+function principal(text: string): string {
+  if (/^(User:)?$/.test(text)) throw new InvalidArgumentError('Write a name, such as User:ada.')
+  if (/^user:/i.test(text) && !text.startsWith('User:')) throw new InvalidArgumentError('The type is spelt User.')
+  return text.includes(':') ? text : `User:${text}`
+}
+
+function operations(text: string, earlier: readonly Operation[] = []): Operation[] {
+  const parsed = text.split(',').map((word) => {
+    const found = OPERATIONS.find((name) => name.toLowerCase() === word.replace(/[-_ ]/g, '').toLowerCase())
+    if (found === undefined) throw new InvalidArgumentError(`Write any of ${OPERATIONS.map(kebabCase).join(', ')}.`)
+    return found
+  })
+  return [...earlier, ...parsed]
+}
+
+function resourcesOf(options: AclOptions): Resource[] {
+  const named = [
+    ['topic', options.topic],
+    ['group', options.group],
+    ['transactionalId', options.transactionalId],
+    ['delegationToken', options.delegationToken],
+    ['user', options.userResource],
+    ['cluster', options.cluster ? [CLUSTER_NAME] : []],
+  ] as const
+  return named.flatMap(([resourceType, names = []]) => names.map((resourceName) => ({ resourceType, resourceName })))
+}
+
+/** Every combination of the options. A member that no option sets is absent. */
+function combinations(options: AclOptions, unprefixed: 'literal' | 'match'): AclQuery[] {
+  const roles = (['producer', 'consumer'] as const).filter((role) => options[role])
+  if (roles.length > 0 && options.topic === undefined) throw new UsageError(`--${roles[0]} needs --topic`)
+  const resources = resourcesOf(options)
+  const common: AclQuery = {
+    host: options.host,
+    permission: options.deny ? 'deny' : options.allow ? 'allow' : undefined,
+  }
+  const patterns: AclQuery[] = resources.map((resource) => ({
+    ...resource,
+    patternType: options.prefix && resource.resourceType !== 'cluster' ? 'prefixed' : unprefixed,
+  }))
+  if (patterns.length === 0) patterns.push(options.prefix ? { patternType: 'prefixed' } : {})
+  return patterns.flatMap((pattern) => {
+    const ofRoles = roles.flatMap((role) => ROLES[role][pattern.resourceType!] ?? [])
+    const wanted = [...new Set([...(options.operation ?? []), ...ofRoles])]
+    if (wanted.length === 0 && roles.length > 0) {
+      throw new UsageError(`a ${roles[0]} needs nothing of the ${kebabCase(pattern.resourceType!)}; add --operation`)
+    }
+    return (options.principal ?? [undefined]).flatMap((principal) =>
+      (wanted.length > 0 ? wanted : [undefined]).map((operation) => ({ ...common, ...pattern, principal, operation })),
+    )
+  })
+}
+
+async function matching(client: KafkaClient, queries: readonly AclQuery[]): Promise<AclEntry[]> {
+  const found = (await Promise.all(queries.map((query) => listAcls(client, query)))).flat()
+  return [...new Map(found.map((entry) => [JSON.stringify(entry), entry])).values()]
+}
+
+const jsonOf = (entries: readonly AclEntry[]) =>
+  snakeCase(
+    entries.map((entry) => {
+      return { ...entry, operation: kebabCase(entry.operation), resourceType: kebabCase(entry.resourceType) }
+    }),
+  )
+
+function printAcls(output: Output, entries: readonly AclEntry[]): void {
+  output.table(
+    entries,
+    [
+      ['PRINCIPAL', (entry) => entry.principal],
+      ['PERMISSION', (entry) => entry.permission],
+      ['OPERATION', (entry) => kebabCase(entry.operation)],
+      ['RESOURCE', (entry) => kebabCase(entry.resourceType)],
+      ['NAME', (entry) => entry.resourceName],
+      ['PATTERN', (entry) => entry.patternType],
+      ['HOST', (entry) => entry.host],
+    ],
+    'No ACL matches.',
+  )
+}
+
+async function list(context: Context, options: AclOptions): Promise<void> {
+  const queries = combinations(options, 'match')
+  const entries = await matching(await context.kafka(), queries)
+  context.output.result(jsonOf(entries), () => printAcls(context.output, entries))
+}
+
+async function create(context: Context, options: AclOptions): Promise<void> {
+  const { output, isDryRun } = context
+  if (options.consumer && options.group === undefined) throw new UsageError('--consumer needs --group')
+  const entries = combinations(options, 'literal').map((query): AclEntry => {
+    const { principal, operation, resourceType, resourceName } = query
+    if (principal === undefined) throw new UsageError('give --principal')
+    if (resourceType === undefined || resourceName === undefined) {
+      throw new UsageError('give a resource, such as --topic NAME, --group NAME or --cluster')
+    }
+    if (operation === undefined) throw new UsageError('give --operation, --producer or --consumer')
+    if (resourceName !== WILDCARD && resourceName.endsWith(WILDCARD) && resourceType === 'topic') {
+      throw new UsageError(`* matches only by itself; write --topic ${resourceName.slice(0, -1)} --prefix`)
+    }
+    const patternType = query.patternType === 'prefixed' ? 'prefixed' : 'literal'
+    if (patternType === 'prefixed' && resourceName === WILDCARD) throw new UsageError('* needs no --prefix')
+    const { permission = 'allow', host = WILDCARD } = query
+    return { principal, permission, operation, resourceType, resourceName, patternType, host }
+  })
+  if (!isDryRun) await createAcls(await context.kafka(), entries)
+  output.result({ acls: jsonOf(entries), dry_run: isDryRun }, () => {
+    printAcls(output, entries)
+    output.note(`${isDryRun ? 'Would create' : 'Created'} ${countOf(entries.length, 'ACL')}.`)
+  })
+}
+
+async function remove(context: Context, options: AclOptions): Promise<void> {
+  const { output, isDryRun } = context
+  const queries = combinations(options, 'literal')
+  const selectsAll = queries.some((query) => Object.values(query).every((value) => value === undefined))
+  if (selectsAll !== (options.all === true)) {
+    throw new UsageError('select the ACLs with options such as --principal and --topic, or give --all by itself')
+  }
+  const client = await context.kafka()
+  const entries = await matching(client, queries)
+  if (entries.length === 0) throw new CommandFailure('no ACL matches', ExitCode.NOT_FOUND)
+  if (!output.isJson) printAcls(output, entries)
+  await context.confirm(`Delete ${countOf(entries.length, 'ACL')}?`)
+  // The entries that were shown are deleted, and not those that match by now.
+  const deleted = isDryRun ? entries : await deleteAcls(client, entries)
+  output.result({ acls: jsonOf(deleted), dry_run: isDryRun }, () =>
+    output.note(`${isDryRun ? 'Would delete' : 'Deleted'} ${countOf(deleted.length, 'ACL')}.`),
+  )
+}

@@ -1,0 +1,202 @@
+// milena cluster rebalance, drain and replicate: each makes a plan, shows it, and has cluster-run.ts carry it out.
+
+import type { Command } from 'commander'
+import { describeCluster } from '../../client/admin/cluster.ts'
+import { replicaSizes } from '../../client/admin/log-dirs.ts'
+import {
+  addedReplicas,
+  type Layout,
+  type Move,
+  planDrain,
+  planRebalance,
+  planReplicationFactor,
+} from '../../client/admin/plans.ts'
+import { listReassignments } from '../../client/admin/reassignments.ts'
+import { describeTopics, isOffline, listTopics } from '../../client/admin/topics.ts'
+import { ClientError } from '../../client/errors.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { partitionKey } from '../../client/partitions.ts'
+import type { Context } from '../context.ts'
+import { CommandFailure, ExitCode } from '../failure.ts'
+import { destructive, examples, integer, repeated } from '../options.ts'
+import { snakeCase } from '../output/json.ts'
+import type { Output } from '../output/output.ts'
+import { countOf, sizeText } from '../output/units.ts'
+import { byteRate } from './byte-rate.ts'
+import { cleanUpThrottles, runMoves, type SizedMove } from './cluster-run.ts'
+import { numberList } from './position.ts'
+
+interface PlanOptions {
+  readonly topic?: string[]
+  readonly exclude?: number[]
+  /** false with --no-throttle. */
+  readonly throttle?: number | false
+  readonly wait: boolean
+}
+
+interface Goal {
+  /** `downIds` are the brokers that are down, hold replicas and are not excluded. */
+  readonly plan: (layout: Layout, downIds: readonly number[]) => Move[]
+  readonly whenNothingToDo: string
+  readonly nextStep?: string | undefined
+}
+
+/** About 40 % of a gigabit link. */
+const DEFAULT_THROTTLE = 50 * 1024 * 1024
+/** Of a plan that is going to run. A dry run shows all. */
+const MAX_SHOWN_MOVES = 20
+
+export function registerPlans(cluster: Command, context: Context): void {
+  examples(
+    withPlanOptions(cluster.command('rebalance')),
+    'milena cluster rebalance --dry-run',
+    'milena cluster rebalance --topic orders --throttle 20MB',
+  )
+    .description('Spread replicas and leaders evenly over the brokers and racks')
+    .action((options: PlanOptions) => execute(context, options, rebalance))
+
+  examples(withPlanOptions(cluster.command('drain')), 'milena cluster drain 4')
+    .description('Move all replicas off a broker')
+    .argument('<node>', "The broker's id", integer(0))
+    .action((id: number, options: PlanOptions) => execute(context, options, drain(id, options)))
+
+  examples(
+    withPlanOptions(cluster.command('replicate')),
+    'milena cluster replicate --factor 3',
+    'milena cluster replicate --factor 2 --topic logs',
+  )
+    .description('Raise or lower the replication factor')
+    .requiredOption('--factor <count>', 'The number of replicas of each partition', integer(1, 2 ** 15 - 1))
+    .action((options: PlanOptions & { factor: number }) =>
+      execute(context, options, {
+        plan: (layout) => planReplicationFactor(layout, options.factor),
+        whenNothingToDo: `Every partition has ${countOf(options.factor, 'replica')}.`,
+        nextStep: 'Leaders and min.insync.replicas are as they were: see milena cluster rebalance and milena configs.',
+      }),
+    )
+}
+
+function withPlanOptions(command: Command): Command {
+  return destructive(command)
+    .option(
+      '-t, --topic <topic>',
+      'Only this topic; may be repeated (default: all, internal ones too)',
+      repeated(String),
+    )
+    .option('--exclude <nodes>', 'Give no replicas to these brokers, such as 4,5', numberList)
+    .option('--throttle <rate>', 'Bytes per second for each broker (default: 50MiB)', byteRate)
+    .option('--no-throttle', 'Copy at full speed')
+    .option('--no-wait', 'Start the moves and return; milena cluster reassignments --watch finishes them')
+}
+
+const rebalance: Goal = {
+  plan(layout, [downId]) {
+    if (downId === undefined) return planRebalance(layout)
+    throw new CommandFailure(`broker ${downId} is down: start it, drain it, or add --exclude ${downId}`)
+  },
+  whenNothingToDo: 'The cluster is balanced.',
+}
+
+function drain(id: number, { topic }: PlanOptions): Goal {
+  return {
+    plan(layout) {
+      requireBroker(layout, id)
+      return planDrain(layout, id)
+    },
+    whenNothingToDo: `Broker ${id} holds no replicas${topic ? ' of these topics' : ''}.`,
+    nextStep: topic
+      ? undefined
+      : `New topics can use broker ${id} until you stop it and run: milena cluster unregister ${id}`,
+  }
+}
+
+function requireBroker({ brokers }: Layout, id: number): void {
+  if (brokers.some((broker) => broker.id === id)) return
+  const known = brokers.map((broker) => broker.id).join(', ')
+  throw new CommandFailure(`there is no broker ${id}; the cluster has ${known}`, ExitCode.NOT_FOUND)
+}
+
+async function execute(context: Context, options: PlanOptions, goal: Goal): Promise<void> {
+  const { output, isDryRun } = context
+  const client = await context.kafka()
+  const ongoing = await listReassignments(client)
+  if (ongoing.length > 0) {
+    const hint = 'Follow them with milena cluster reassignments --watch, or stop them with milena cluster cancel.'
+    throw new CommandFailure(
+      `reassignments are in progress: ${countOf(ongoing.length, 'partition')}`,
+      ExitCode.FAILED,
+      hint,
+    )
+  }
+  if (!isDryRun) await cleanUpThrottles(context)
+  const moves = await plan(client, options, goal)
+  const bytes = moves.reduce((sum, move) => sum + (move.bytes ?? 0), 0)
+  const throttle = options.throttle === false ? null : (options.throttle ?? DEFAULT_THROTTLE)
+  const result = (state: string, text: () => void) =>
+    output.result(snakeCase({ state, moves, bytes, throttle, dryRun: isDryRun }), text)
+  if (moves.length === 0) return result('done', () => output.line(goal.whenNothingToDo))
+
+  if (!output.isJson) printMoves(output, moves, isDryRun ? moves.length : MAX_SHOWN_MOVES)
+  const copies = countOf(moves.flatMap(addedReplicas).length, 'new replica')
+  const speed = throttle === null ? 'without a throttle' : `at up to ${sizeText(throttle)}/s for each broker`
+  output.note(`${countOf(moves.length, 'partition')}, ${copies}, ${sizeText(bytes)} to copy ${speed}.`)
+  if (isDryRun) return result('planned', () => output.note('Dry run: nothing was changed.'))
+
+  await context.confirm('Start?')
+  const state = await runMoves(context, moves, { throttle, waits: options.wait })
+  result(state, () => {
+    if (state === 'started') output.note('Started. To follow and finish: milena cluster reassignments --watch')
+    if (state === 'done') output.note(`Done. ${goal.nextStep ?? ''}`.trim())
+  })
+}
+
+async function plan(client: KafkaClient, options: PlanOptions, goal: Goal): Promise<SizedMove[]> {
+  const { brokers: registered } = await describeCluster(client)
+  const names = options.topic && [...new Set(options.topic)]
+  const topics = await (names ? describeTopics(client, names) : listTopics(client, { includeInternal: true }))
+  const partitions = topics.flatMap((topic) => topic.partitions)
+  const holders = new Set(partitions.flatMap(({ replicas }) => replicas))
+  const excluded = options.exclude ?? []
+  const isUp = (id: number) => registered.some((broker) => broker.id === id && !broker.isFenced)
+  const brokers = [...new Set([...registered.map(({ id }) => id), ...holders])].map((id) => {
+    const rack = registered.find((broker) => broker.id === id)?.rack ?? null
+    return { id, rack, isTarget: isUp(id) && !excluded.includes(id) }
+  })
+  const layout = { brokers, partitions }
+  for (const id of excluded) requireBroker(layout, id)
+  const downIds = [...holders].filter((id) => !isUp(id) && !excluded.includes(id))
+  const moves = plannedMoves(() => goal.plan(layout, downIds))
+  const offline = new Set(partitions.filter(isOffline).map(partitionKey))
+  const stuck = moves.find((move) => offline.has(partitionKey(move)))
+  if (stuck !== undefined) {
+    const where = `partition ${stuck.partition} of topic ${stuck.topic}`
+    throw new CommandFailure(`${where} has no leader to copy from; start one of its brokers: ${stuck.from.join(', ')}`)
+  }
+  const sizes = await replicaSizes(client, moves)
+  return moves.map((move) => {
+    const size = sizes.of(move)
+    return { ...move, bytes: size === null ? null : size * addedReplicas(move).length }
+  })
+}
+
+/** A plan is impossible because of the cluster's state, which is no mistake in the command line. */
+function plannedMoves(plan: () => Move[]): Move[] {
+  try {
+    return plan()
+  } catch (error) {
+    throw error instanceof ClientError ? new CommandFailure(error.message) : error
+  }
+}
+
+function printMoves(output: Output, moves: readonly SizedMove[], limit: number): void {
+  // Users' own topics first.
+  const sorted = moves.toSorted((a, b) => Number(a.topic.startsWith('__')) - Number(b.topic.startsWith('__')))
+  output.table(sorted.slice(0, limit), [
+    ['TOPIC', (move) => move.topic],
+    ['PARTITION', (move) => move.partition],
+    ['FROM', (move) => move.from],
+    ['TO', (move) => move.to],
+    ['COPY', (move) => (move.bytes === null ? null : sizeText(move.bytes)), 'right'],
+  ])
+  if (moves.length > limit) output.note(`and ${moves.length - limit} more, which --dry-run shows`)
+}

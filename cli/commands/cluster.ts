@@ -1,0 +1,148 @@
+// milena cluster VERB: the brokers of a running cluster. Without a verb the command starts one (cli/cluster.ts).
+
+import type { Command } from 'commander'
+import { describeCluster, unregisterBroker } from '../../client/admin/cluster.ts'
+import { describeLogDirs, type LogDir } from '../../client/admin/log-dirs.ts'
+import { electPreferredLeaders } from '../../client/admin/reassignments.ts'
+import { isOffline, isUnderReplicated, listTopics, type PartitionDescription } from '../../client/admin/topics.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { formatAddress } from '../../client/wire-client.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { Context } from '../context.ts'
+import { CommandFailure, ExitCode } from '../failure.ts'
+import { destructive, examples, integer } from '../options.ts'
+import { snakeCase } from '../output/json.ts'
+import { countOf, sizeText } from '../output/units.ts'
+import { registerPlans } from './cluster-plans.ts'
+import { registerReassignments } from './cluster-reassignments.ts'
+import { reportErrors } from './partial-failure.ts'
+
+const LOCAL_CLUSTER_HELP = `
+Without a command, milena cluster runs several brokers on this machine:
+  milena cluster [--nodes N] [--listen HOST:PORT] [--data DIR] [--metadata etcd|controller] [FILE] [key=value ...]
+milena --help describes these options.`
+
+export function register(cluster: Command, context: Context): void {
+  cluster.addHelpText('after', LOCAL_CLUSTER_HELP)
+
+  examples(cluster.command('describe').alias('status'), 'milena cluster describe')
+    .description('Show the brokers, what each holds, and the health of the partitions')
+    .action(() => describe(context))
+
+  registerPlans(cluster, context)
+  registerReassignments(cluster, context)
+
+  examples(cluster.command('elect'), 'milena cluster elect')
+    .description('Return the leadership of each partition to its preferred replica')
+    .option('--dry-run', 'Count the partitions, and change nothing')
+    .action(() => elect(context))
+
+  examples(destructive(cluster.command('unregister')), 'milena cluster unregister 4')
+    .description('Remove a broker that is drained and stopped from the metadata')
+    .argument('<node>', "The broker's id", integer(0))
+    .action((id: number) => unregister(context, id))
+}
+
+async function allPartitions(client: KafkaClient): Promise<PartitionDescription[]> {
+  return (await listTopics(client, { includeInternal: true })).flatMap(({ partitions }) => partitions)
+}
+
+const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0)
+const sizeOf = ({ replicas }: LogDir): number => sum(replicas.map(({ sizeBytes }) => sizeBytes))
+
+async function describe(context: Context): Promise<void> {
+  const { output } = context
+  const client = await context.kafka()
+  const { clusterId, brokers: registered } = await describeCluster(client)
+  const [topics, { logDirs, failures }] = await Promise.all([
+    listTopics(client, { includeInternal: true }),
+    describeLogDirs(client),
+  ])
+  const partitions = topics.flatMap((topic) => topic.partitions)
+  // Kafka before 4.0 does not list the brokers that are down, but their replicas name them.
+  const ids = new Set([...registered.map(({ id }) => id), ...partitions.flatMap(({ replicas }) => replicas)])
+  const brokers = [...ids]
+    .sort((a, b) => a - b)
+    .map((id) => {
+      const { host = null, port = null, rack = null, isFenced = true } = registered.find((one) => one.id === id) ?? {}
+      const dirs = logDirs.filter(({ brokerId }) => brokerId === id)
+      return {
+        id,
+        host,
+        port,
+        rack,
+        state: isFenced ? 'down' : 'up',
+        leaders: partitions.filter(({ leader }) => leader === id).length,
+        replicas: partitions.filter(({ replicas }) => replicas.includes(id)).length,
+        sizeBytes: dirs.length === 0 ? null : sum(dirs.map(sizeOf)),
+        logDirs: dirs.map((dir) => {
+          const { path, isOffline: offline, totalBytes, usableBytes } = dir
+          return { path, offline, sizeBytes: sizeOf(dir), totalBytes, usableBytes }
+        }),
+      }
+    })
+  const counts = {
+    topics: topics.filter(({ isInternal }) => !isInternal).length,
+    internalTopics: topics.filter(({ isInternal }) => isInternal).length,
+    partitions: partitions.length,
+    offlinePartitions: partitions.filter(isOffline).length,
+    underReplicatedPartitions: partitions.filter(isUnderReplicated).length,
+  }
+  const freeOf = (dir: (typeof brokers)[number]['logDirs'][number]) =>
+    dir.offline ? 'offline' : dir.usableBytes === null ? '-' : sizeText(dir.usableBytes)
+  output.result(snakeCase({ clusterId, ...counts, brokers }), () => {
+    output.fields([
+      ['Cluster', clusterId],
+      ['Topics', `${counts.topics}, and ${counts.internalTopics} internal`],
+      ['Partitions', counts.partitions],
+      ['Offline', counts.offlinePartitions],
+      ['Under-replicated', counts.underReplicatedPartitions],
+    ])
+    output.line()
+    output.table(brokers, [
+      ['NODE', (row) => row.id],
+      ['ADDRESS', ({ host, port }) => (host === null || port === null ? null : formatAddress({ host, port }))],
+      ['RACK', (row) => row.rack],
+      ['STATE', (row) => row.state],
+      ['LEADERS', (row) => row.leaders],
+      ['REPLICAS', (row) => row.replicas],
+      ['SIZE', (row) => (row.sizeBytes === null ? null : sizeText(row.sizeBytes)), 'right'],
+      ['FREE', (row) => row.logDirs.map(freeOf), 'right'],
+    ])
+  })
+  // Anybody may see the brokers; only their disks need a permission.
+  const errors = failures.map(({ error }) => error)
+  const unexpected = errors.filter(({ errorCode }) => errorCode !== ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+  if (unexpected.length < errors.length) output.warn('not authorized to see the log directories')
+  reportErrors(context, unexpected)
+}
+
+async function elect(context: Context): Promise<void> {
+  const { output, isDryRun } = context
+  const client = await context.kafka()
+  const displaced = (await allPartitions(client)).filter(({ leader, replicas }) => leader !== replicas[0])
+  const { elected, failures } = isDryRun
+    ? { elected: displaced.map(({ topic, partition }) => ({ topic, partition })), failures: [] }
+    : await electPreferredLeaders(client, displaced)
+  const done = `${isDryRun ? 'Would move' : 'Moved'} the leadership of ${countOf(elected.length, 'partition')}.`
+  output.result(
+    { elected, dry_run: isDryRun },
+    displaced.length > 0 ? done : 'Every partition has its preferred leader.',
+  )
+  const errors = failures.map(({ error }) => error)
+  reportErrors(context, errors)
+}
+
+async function unregister(context: Context, id: number): Promise<void> {
+  const { output, isDryRun } = context
+  const client = await context.kafka()
+  const count = (await allPartitions(client)).filter(({ replicas }) => replicas.includes(id)).length
+  if (count > 0)
+    throw new CommandFailure(`broker ${id} holds ${countOf(count, 'replica')}; run milena cluster drain ${id}`)
+  const broker = (await describeCluster(client)).brokers.find((one) => one.id === id)
+  if (broker === undefined) throw new CommandFailure(`the cluster lists no broker ${id}`, ExitCode.NOT_FOUND)
+  if (!broker.isFenced) throw new CommandFailure(`broker ${id} is running; stop it first`)
+  await context.confirm(`Remove broker ${id} from the cluster?`)
+  if (!isDryRun) await unregisterBroker(client, id)
+  output.result({ id, dry_run: isDryRun }, `${isDryRun ? 'Would unregister' : 'Unregistered'} broker ${id}.`)
+}

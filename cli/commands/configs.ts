@@ -1,0 +1,102 @@
+// milena configs: the configs of topics, brokers, the cluster, groups and client metrics subscriptions.
+
+import type { Command } from 'commander'
+import { type ConfigChanges, type ConfigResource, describeConfigs, subjectOf } from '../../client/admin/configs.ts'
+import { UsageError } from '../arguments.ts'
+import type { Context } from '../context.ts'
+import { CommandFailure, ExitCode } from '../failure.ts'
+import { examples, integer, keyValue, repeated } from '../options.ts'
+import { snakeCase } from '../output/json.ts'
+import { applyChanges, changesOf, previewChanges, printChanges, printConfigs } from './config-changes.ts'
+import { withDryRun } from './dry-run.ts'
+
+interface ResourceOptions {
+  readonly topic?: string
+  readonly broker?: number
+  readonly cluster?: boolean
+  readonly group?: string
+  readonly clientMetrics?: string
+  readonly logger?: number
+}
+
+export function register(configs: Command, context: Context): void {
+  examples(
+    withResource(configs.command('describe').aliases(['list', 'get'])),
+    'milena configs describe --topic orders',
+    'milena configs describe --broker 1 log.retention.hours num.partitions',
+    'milena configs describe --topic orders --changed',
+  )
+    .description('Show configs with their source and default')
+    .argument('[names...]', 'Only these configs')
+    .option('--changed', 'Only those that do not have their built-in default')
+    .action((names: string[], options: ResourceOptions & { changed?: boolean }) => describe(context, names, options))
+
+  examples(
+    withDryRun(withResource(configs.command('set').alias('alter'))),
+    'milena configs set --topic orders retention.ms=86400000 cleanup.policy=compact,delete',
+    'milena configs set --cluster min.insync.replicas=2 --dry-run',
+    'milena configs set --group workers share.auto.offset.reset=earliest',
+  )
+    .description('Change configs, and leave the others as they are')
+    .argument('<name=value...>', 'The new values', repeated(keyValue))
+    .action((pairs: [string, string][], options: ResourceOptions) => change(context, options, changesOf(pairs)))
+
+  examples(
+    withDryRun(withResource(configs.command('unset').alias('delete'))),
+    'milena configs unset --topic orders retention.ms',
+  )
+    .description('Return configs to their defaults')
+    .argument('<names...>')
+    .action((names: string[], options: ResourceOptions) => change(context, options, changesOf([], names)))
+}
+
+function withResource(command: Command): Command {
+  return command
+    .option('--topic <topic>', 'Of a topic')
+    .option('--broker <id>', 'Of one broker', integer(0))
+    .option('--cluster', 'The defaults of all brokers')
+    .option('--group <group>', 'Of a group')
+    .option('--client-metrics <name>', 'Of a client metrics subscription')
+    .option('--logger <id>', "The levels of one broker's loggers", integer(0))
+}
+
+function resourceOf(options: ResourceOptions): ConfigResource {
+  const named = [
+    ['topic', options.topic],
+    ['broker', options.broker],
+    ['broker', options.cluster ? '' : undefined],
+    ['group', options.group],
+    ['client-metrics', options.clientMetrics],
+    ['broker-logger', options.logger],
+  ] as const
+  const [resource, ...others] = named.flatMap(([type, name]) => (name === undefined ? [] : { type, name: `${name}` }))
+  if (resource !== undefined && others.length === 0) return resource
+  throw new UsageError('give one of --topic, --broker, --cluster, --group, --client-metrics and --logger')
+}
+
+async function describe(context: Context, names: string[], options: ResourceOptions & { changed?: boolean }) {
+  const { output } = context
+  const resource = resourceOf(options)
+  const found = await describeConfigs(await context.kafka(), resource, {
+    keys: names.length === 0 ? undefined : names,
+    includeDocumentation: output.isJson,
+  })
+  const missing = names.filter((name) => !found.some((entry) => entry.name === name))
+  if (missing.length > 0) {
+    throw new CommandFailure(`${subjectOf(resource)} has no config ${missing.join(', ')}`, ExitCode.NOT_FOUND)
+  }
+  const entries = found.filter(({ source }) => !options.changed || source !== 'default')
+  output.result(snakeCase(entries), () => printConfigs(output, entries, `No config is set on ${subjectOf(resource)}.`))
+}
+
+async function change(context: Context, options: ResourceOptions, wanted: ConfigChanges): Promise<void> {
+  const { output, isDryRun } = context
+  const resource = resourceOf(options)
+  const client = await context.kafka()
+  const changes = await previewChanges(client, resource, wanted)
+  if (!isDryRun) await applyChanges(client, resource, wanted)
+  output.result({ ...resource, changes, dry_run: isDryRun }, () => {
+    printChanges(output, changes)
+    output.note(isDryRun ? 'Dry run: nothing was changed.' : `Changed ${subjectOf(resource)}.`)
+  })
+}

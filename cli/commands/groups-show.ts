@@ -1,0 +1,135 @@
+// milena groups list and milena groups describe.
+
+import { type Command, Option } from 'commander'
+import { describeGroup, GROUP_TYPES, type GroupType, listGroups } from '../../client/admin/groups.ts'
+import { type GroupLag, groupLag, groupLags, type PartitionLag, totalLag } from '../../client/admin/lag.ts'
+import { byTopic } from '../../client/partitions.ts'
+import type { Context } from '../context.ts'
+import { examples } from '../options.ts'
+import { snakeCase } from '../output/json.ts'
+import type { Output } from '../output/output.ts'
+import type { Column } from '../output/table.ts'
+import { reportErrors } from './partial-failure.ts'
+import { showOrWatch, type WatchOptions, watchable } from './watch.ts'
+
+interface ListOptions extends WatchOptions {
+  readonly type?: GroupType
+  readonly state?: string
+  readonly lag?: boolean
+}
+
+export function registerList(command: Command, context: Context): void {
+  examples(watchable(command), 'milena groups list --lag', 'milena groups list --type share --state empty --json')
+    .description('List groups')
+    .argument('[text]', 'Only those whose id contains this')
+    .addOption(new Option('--type <type>', 'Only those of this type').choices(GROUP_TYPES))
+    .option('--state <state>', 'Only those in this state, such as stable or empty')
+    .option('-l, --lag', 'Add the total lag, and the topics')
+    .action((text: string | undefined, options: ListOptions) =>
+      showOrWatch(context, options, () => list(context, text ?? '', options)),
+    )
+}
+
+export function registerDescribe(command: Command, context: Context): void {
+  examples(watchable(command), 'milena groups describe billing', 'milena groups describe billing --watch')
+    .description("Show a group's members, offsets and lag")
+    .argument('<group>')
+    .action((id: string, options: WatchOptions) => showOrWatch(context, options, () => describe(context, id)))
+}
+
+const errorsOf = ({ error, partitions }: GroupLag) => [error, ...partitions.map((one) => one.error)]
+
+async function list(context: Context, text: string, options: ListOptions) {
+  const { output } = context
+  const client = await context.kafka()
+  const { groups: all, failures } = await listGroups(client)
+  const groups = all.filter(
+    ({ id, type, state }) =>
+      id.includes(text) &&
+      type === (options.type ?? type) &&
+      state.toLowerCase() === (options.state ?? state).toLowerCase(),
+  )
+  const lags = options.lag ? await groupLags(client, groups) : []
+  const rows = groups.map((group, index) => {
+    const found = lags[index]
+    return { ...group, lag: found?.lag, topics: found && byTopic(found.partitions).map(([topic]) => topic) }
+  })
+  type Row = (typeof rows)[number]
+  const lagColumns: Column<Row>[] = [
+    ['LAG', (row) => row.lag, 'right'],
+    ['TOPICS', (row) => row.topics],
+  ]
+  const columns: Column<Row>[] = [
+    ['GROUP', (row) => row.id],
+    ['TYPE', (row) => row.type],
+    ['STATE', (row) => row.state],
+    ...(options.lag ? lagColumns : []),
+  ]
+  const whenEmpty = all.length === 0 ? 'There are no groups.' : 'No group matches.'
+  return () => {
+    output.result(snakeCase(rows), () => output.table(rows, columns, whenEmpty))
+    reportErrors(context, [...failures.map(({ error }) => error), ...lags.flatMap(errorsOf)])
+  }
+}
+
+async function describe(context: Context, id: string) {
+  const { output } = context
+  const client = await context.kafka()
+  const group = await describeGroup(client, id)
+  const lag = await groupLag(client, group, { inSeconds: true })
+  const topics = byTopic(lag.partitions).map(([topic, own]) => ({ topic, ...totalLag(own) }))
+  const partitions = lag.partitions.map(({ topic, partition, offset, start, end, lag, lagSeconds, members }) => {
+    const memberIds = members.map((member) => member.id)
+    return { topic, partition, offset, startOffset: start, endOffset: end, lag, lagSeconds, memberIds }
+  })
+  const data = { ...group, lag: lag.lag, lagSeconds: lag.lagSeconds, topics, partitions }
+  return () => {
+    output.result(snakeCase(data), () => {
+      output.fields([
+        ['Group', id],
+        ['Type', group.type],
+        ['State', group.state],
+        ['Members', group.members.length],
+        ['Total lag', lag.lag],
+        ['Oldest unread', ageText(lag.lagSeconds)],
+      ])
+      if (lag.partitions.length > 0) printPartitions(output, lag.partitions)
+      if (group.members.length === 0) return
+      output.line()
+      output.table(group.members, [
+        ['MEMBER', (member) => member.id],
+        ['CLIENT', (member) => member.clientId],
+        ['HOST', (member) => member.host],
+        ['PARTITIONS', (member) => member.assignment.length],
+      ])
+    })
+    reportErrors(context, errorsOf(lag))
+  }
+}
+
+function printPartitions(output: Output, partitions: readonly PartitionLag[]): void {
+  const topics = byTopic(partitions)
+  type Row = Partial<Omit<PartitionLag, 'partition'>> & { readonly partition: number | 'total' }
+  const rows = topics.flatMap(([topic, own]): Row[] =>
+    topics.length > 1 && own.length > 1 ? [...own, { topic, partition: 'total', ...totalLag(own) }] : own,
+  )
+  output.line()
+  output.table(rows, [
+    ['TOPIC', (row) => row.topic],
+    ['PARTITION', (row) => row.partition],
+    ['OFFSET', (row) => row.offset, 'right'],
+    ['END', (row) => row.end, 'right'],
+    ['LAG', (row) => row.lag, 'right'],
+    ['AGE', (row) => ageText(row.lagSeconds ?? null), 'right'],
+    ['CLIENT', (row) => row.members?.map(({ clientId }) => clientId)],
+  ])
+}
+
+/** The two largest units: `45s`, `3m20s`, `2d4h`. */
+function ageText(seconds: number | null): string | null {
+  if (seconds === null) return null
+  const [minutes, hours, days] = [Math.floor(seconds / 60), Math.floor(seconds / 3600), Math.floor(seconds / 86_400)]
+  if (days > 0) return `${days}d${hours % 24}h`
+  if (hours > 0) return `${hours}h${minutes % 60}m`
+  return minutes > 0 ? `${minutes}m${seconds % 60}s` : `${seconds}s`
+}

@@ -1,0 +1,170 @@
+// milena topics list and milena topics describe.
+
+import type { Command } from 'commander'
+import { describeConfigs, topicResource } from '../../client/admin/configs.ts'
+import { replicaSizes } from '../../client/admin/log-dirs.ts'
+import { type OffsetRange, offsetRanges } from '../../client/admin/offsets.ts'
+import {
+  describeTopic,
+  isOffline,
+  isUnderReplicated,
+  listTopics,
+  type TopicDescription,
+} from '../../client/admin/topics.ts'
+import { hasCode } from '../../client/errors.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { Context } from '../context.ts'
+import { examples } from '../options.ts'
+import { snakeCase } from '../output/json.ts'
+import type { Column } from '../output/table.ts'
+import { sizeText } from '../output/units.ts'
+import { printConfigs, shownValue } from './config-changes.ts'
+import { reportErrors } from './partial-failure.ts'
+
+interface ListOptions {
+  readonly internal?: boolean
+  readonly unhealthy?: boolean
+  readonly sizes?: boolean
+}
+
+export function registerList(command: Command, context: Context): void {
+  examples(command, 'milena topics list', 'milena topics list orders --sizes', 'milena topics list --unhealthy --json')
+    .description('List topics')
+    .argument('[text]', 'Only those whose name contains this')
+    .option('-a, --internal', 'Also the topics in which brokers keep their state')
+    .option('--unhealthy', 'Only those with offline or under-replicated partitions, internal ones included')
+    .option('-s, --sizes', 'Add the number of records, and the size of one replica')
+    .action((text: string | undefined, options: ListOptions) => list(context, text ?? '', options))
+}
+
+export function registerDescribe(command: Command, context: Context): void {
+  examples(command, 'milena topics describe orders')
+    .description("Show a topic's partitions, offsets, sizes and own configs")
+    .argument('<topic>')
+    .action((name: string) => describe(context, name))
+}
+
+/** Counts offsets, so compacted records and transaction markers count too. null if a partition's are unknown. */
+export function recordCount(ranges: readonly OffsetRange[]): bigint | null {
+  let count = 0n
+  for (const { start, end } of ranges) {
+    if (start === null || end === null) return null
+    count += end - start
+  }
+  return count
+}
+
+const totalSize = (sizes: readonly (number | null)[]): number | null =>
+  sizes.includes(null) ? null : sizes.reduce<number>((sum, size) => sum + size!, 0)
+
+const sizeCell = (bytes: number | null | undefined) => (bytes == null ? null : sizeText(bytes))
+
+const summaryOf = ({ name, id, isInternal, replicationFactor, partitions }: TopicDescription) => ({
+  name,
+  id,
+  internal: isInternal,
+  partitions: partitions.length,
+  replicationFactor,
+  offlinePartitions: partitions.filter(isOffline).length,
+  underReplicatedPartitions: partitions.filter(isUnderReplicated).length,
+})
+
+type Summary = ReturnType<typeof summaryOf> & { records?: bigint | null; sizeBytes?: number | null }
+
+function healthOf({ offlinePartitions: offline, underReplicatedPartitions: behind }: Summary): string {
+  return offline > 0 ? `${offline} offline` : behind > 0 ? `${behind} under-replicated` : 'ok'
+}
+
+async function list(context: Context, text: string, options: ListOptions): Promise<void> {
+  const { output } = context
+  const client = await context.kafka()
+  const all = await listTopics(client, { includeInternal: options.internal || options.unhealthy })
+  const isUnhealthy = ({ partitions }: TopicDescription) => partitions.some((p) => isOffline(p) || isUnderReplicated(p))
+  const topics = all.filter((topic) => topic.name.includes(text) && (!options.unhealthy || isUnhealthy(topic)))
+  const rows: Summary[] = options.sizes ? await withSizes(context, client, topics) : topics.map(summaryOf)
+  const sizeColumns: Column<Summary>[] = [
+    ['RECORDS', (row) => row.records],
+    ['SIZE', (row) => sizeCell(row.sizeBytes), 'right'],
+  ]
+  const columns: Column<Summary>[] = [
+    ['NAME', (row) => row.name],
+    ['PARTITIONS', (row) => row.partitions],
+    ['REPLICAS', (row) => row.replicationFactor],
+    ...(options.sizes ? sizeColumns : []),
+    ['HEALTH', healthOf],
+  ]
+  const isFiltered = text !== '' || options.unhealthy
+  const whenEmpty = isFiltered ? 'No topic matches.' : 'There are no topics. Create one with: milena topics create NAME'
+  output.result(snakeCase(rows), () => output.table(rows, columns, whenEmpty))
+}
+
+async function withSizes(context: Context, client: KafkaClient, topics: readonly TopicDescription[]) {
+  const partitions = topics.flatMap((topic) => topic.partitions)
+  const [ranges, sizes] = await Promise.all([offsetRanges(client, partitions), replicaSizes(client, partitions)])
+  reportErrors(context, ranges.map(errorOf))
+  const rangesOf = Map.groupBy(ranges, ({ topic }) => topic)
+  return topics.map((topic) => ({
+    ...summaryOf(topic),
+    records: recordCount(rangesOf.get(topic.name) ?? []),
+    sizeBytes: totalSize(topic.partitions.map(sizes.of)),
+  }))
+}
+
+const errorOf = ({ error }: OffsetRange) => error
+
+async function describe(context: Context, name: string): Promise<void> {
+  const { output } = context
+  const client = await context.kafka()
+  const topic = await describeTopic(client, name)
+  const [ranges, sizes, configs] = await Promise.all([
+    offsetRanges(client, topic.partitions),
+    replicaSizes(client, topic.partitions),
+    ownConfigs(context, client, name),
+  ])
+  const partitions = topic.partitions.map((one, index) => {
+    const { partition, leader, leaderEpoch, replicas, isr, offlineReplicas } = one
+    const { start: startOffset, end: endOffset } = ranges[index]!
+    const sizeBytes = sizes.of(one)
+    return { partition, leader, leaderEpoch, replicas, isr, offlineReplicas, startOffset, endOffset, sizeBytes }
+  })
+  const summary = summaryOf(topic)
+  const totals = { records: recordCount(ranges), sizeBytes: totalSize(topic.partitions.map(sizes.of)) }
+  const values = configs && new Map(configs.map((entry) => [entry.name, shownValue(entry)]))
+  output.result(snakeCase({ ...summary, ...totals, configs: values, partitions }), () => {
+    output.fields([
+      ['Topic', name],
+      ['Id', topic.id],
+      ['Partitions', summary.partitions],
+      ['Replicas', summary.replicationFactor],
+      ['Records', totals.records],
+      ['Size', sizeCell(totals.sizeBytes)],
+      ['Health', healthOf(summary)],
+    ])
+    output.line()
+    output.table(partitions, [
+      ['PARTITION', (row) => row.partition],
+      ['LEADER', (row) => row.leader],
+      ['REPLICAS', (row) => row.replicas],
+      ['IN-SYNC', (row) => row.isr],
+      ['START', (row) => row.startOffset],
+      ['END', (row) => row.endOffset],
+      ['SIZE', (row) => sizeCell(row.sizeBytes), 'right'],
+    ])
+    if (configs === null || configs.length === 0) return
+    output.line()
+    printConfigs(output, configs)
+  })
+  reportErrors(context, ranges.map(errorOf))
+}
+
+/** null for a caller who may describe the topic but not its configs, as a plain consumer. */
+async function ownConfigs({ output }: Context, client: KafkaClient, name: string) {
+  try {
+    return (await describeConfigs(client, topicResource(name))).filter(({ isOverride }) => isOverride)
+  } catch (error) {
+    if (!hasCode(error, ErrorCode.TOPIC_AUTHORIZATION_FAILED)) throw error
+    output.warn('not authorized to see the configs of the topic')
+    return null
+  }
+}
