@@ -37,6 +37,7 @@ import { Leases } from './leases/leases.ts'
 import { LocalClient } from './local-client/local-client.ts'
 import { openLogDirs } from './log-dirs/open-log-dirs.ts'
 import type { Family } from './metrics/exposition.ts'
+import { serveNodeReports } from './metrics/node-report.ts'
 import { RequestMetrics } from './metrics/request-metrics.ts'
 import type { MetricSources } from './metrics/sources.ts'
 import { readListeners } from './network/listener-setup.ts'
@@ -123,6 +124,7 @@ export async function assemble(
   const services = createServices(base, controlServices, control, data, cataloged)
   if (audit !== null) base.shutdownHooks.push(audit.ship({ ...services, createTopics: data.createTopics }))
   const localClient = new LocalClient(services)
+  serveNodeReports(services)
   serve(base, ports, control, services)
   await control.unfence()
   // Fetched ahead, so that new idempotent producers can start while etcd is down.

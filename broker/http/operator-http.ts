@@ -16,7 +16,7 @@ import {
 import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
 import type { Address } from '../../host/network.ts'
 import { brokerFamilies, clientFamilies, serviceFamilies } from '../metrics/families.ts'
-import { groupEndOffsets } from '../metrics/group-families.ts'
+import { groupEndOffsets } from '../metrics/group-positions.ts'
 import type { MetricSources } from '../metrics/sources.ts'
 import { ListenerError } from '../network/listeners.ts'
 import { reasonsNotReady } from './readiness.ts'

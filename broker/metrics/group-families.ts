@@ -2,47 +2,14 @@
 // working. Also transactions.
 
 import type { Group } from '../coordinator/group/model/group.ts'
-import { type EndOffsetOf, fetchEndOffsets, type TopicPartition } from '../replication/end-offsets.ts'
+import type { EndOffsetOf } from '../replication/end-offsets.ts'
 import type { Partition } from '../replication/partition.ts'
 import { type Family, family, type Labels, type Sample, single } from './exposition.ts'
+import { groupPositions, lag, type Position } from './group-positions.ts'
 import type { MetricSources } from './sources.ts'
 
-interface Position {
-  readonly labels: Labels
-  readonly offset: number
-  /** The high watermark. */
-  readonly endOffset: number
-  /** Records above the offset that are already acknowledged: share groups acknowledge in any order. */
-  readonly doneCount: number
-}
-
-/** The end offsets of the partitions in which groups coordinated here have a position. */
-export function groupEndOffsets(sources: MetricSources): Promise<EndOffsetOf> {
-  const partitions = function* (): Generator<TopicPartition> {
-    // With one broker every partition is local, and there is nothing to ask for.
-    if (sources.metadata.image.brokers.size < 2) return
-    for (const machine of machinesOf(sources.groups)) {
-      for (const groupId of machine.groups.keys()) {
-        for (const [topic, offsets] of machine.offsets.of(groupId)) {
-          for (const index of offsets.keys()) yield { topic, index }
-        }
-      }
-    }
-    for (const machine of machinesOf(sources.shareCoordinator)) {
-      for (const { key } of machine.states.values()) {
-        const topic = sources.metadata.image.topics.byId(key.topicId)?.name
-        if (topic !== undefined) yield { topic, index: key.partition }
-      }
-    }
-  }
-  return fetchEndOffsets(sources, partitions())
-}
-
 export function groupFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf): Family[] {
-  const positions = function* () {
-    yield* committed(sources, endOffsetOf)
-    yield* shared(sources, endOffsetOf)
-  }
+  const positions = () => groupPositions(sources, endOffsetOf)
   return [
     ...topicFamilies(sources),
     family(
@@ -123,13 +90,11 @@ function topicFamilies({ metadata, replicas }: MetricSources): Family[] {
   ]
 }
 
-const lag = ({ offset, endOffset, doneCount }: Position): number => Math.max(0, endOffset - offset - doneCount)
-
 function* byTopic(positions: Iterable<Position>, value: (position: Position) => number): Generator<Sample | null> {
   const sums = new Map<string, { readonly labels: Labels; value: number }>()
   let count = 0
   for (const position of positions) {
-    const { consumergroup = '', type = '', topic = '' } = position.labels
+    const { consumergroup, type, topic } = position.labels
     // Topics and types have no slash.
     const key = `${topic}/${type}/${consumergroup}`
     const sum = sums.get(key)
@@ -158,44 +123,4 @@ function* counted<T>(things: readonly T[], labelsOf: (thing: T) => Labels): Gene
     else count.value++
   }
   yield* counts.values()
-}
-
-function* committed({ groups }: MetricSources, endOffsetOf: EndOffsetOf): Generator<Position> {
-  for (const machine of machinesOf(groups)) {
-    for (const { groupId, type } of machine.groups.values()) {
-      // A share group ignores offsets that were committed under its id by an earlier group.
-      if (type === 'share') continue
-      for (const [topic, partitions] of machine.offsets.of(groupId)) {
-        for (const [index, { offset }] of partitions) {
-          const endOffset = endOffsetOf(topic, index)
-          if (endOffset === undefined) continue
-          const labels = { consumergroup: groupId, type, topic, partition: index }
-          yield { labels, offset: Number(offset), endOffset, doneCount: 0 }
-        }
-      }
-    }
-  }
-}
-
-/** The start offsets of share groups. */
-function* shared({ shareCoordinator, metadata }: MetricSources, endOffsetOf: EndOffsetOf): Generator<Position> {
-  for (const machine of machinesOf(shareCoordinator)) {
-    for (const { key, state } of machine.states.values()) {
-      const topic = metadata.image.topics.byId(key.topicId)?.name
-      const endOffset = topic === undefined ? undefined : endOffsetOf(topic, key.partition)
-      if (topic === undefined || endOffset === undefined || state.startOffset < 0) continue
-      yield {
-        labels: { consumergroup: key.groupId, type: 'share', topic, partition: key.partition },
-        offset: state.startOffset,
-        endOffset,
-        doneCount: Math.max(0, state.deliveryCompleteCount),
-      }
-    }
-  }
-}
-
-function machinesOf<T>(coordinator: { forEachMachine(visit: (machine: T) => void): void }): T[] {
-  const all: T[] = []
-  coordinator.forEachMachine((machine) => all.push(machine))
-  return all
 }

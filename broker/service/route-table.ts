@@ -3,6 +3,7 @@
 import type { AdminContext } from './admin/context.ts'
 import { groupRoutes } from './admin/groups/routes.ts'
 import { messageRoutes } from './admin/messages/routes.ts'
+import { overviewRoutes } from './admin/overview/routes.ts'
 import { sessionRoutes } from './admin/session.ts'
 import { topicRoutes } from './admin/topics/routes.ts'
 import type { CallCounts } from './http/call-counts.ts'
@@ -52,6 +53,7 @@ export function createDispatcher({ identity, counts, keys, queues }: RunningPart
     ...topicRoutes(admin),
     ...messageRoutes(admin),
     ...groupRoutes(admin),
+    ...overviewRoutes(queues),
     ...keyRoutes(identity, keys),
     ...dataKeyRoutes(identity, keys),
   ]

@@ -82,7 +82,7 @@ function Frame({ session }: { session: Session }) {
           onClick={() => setMenuOpen(!isMenuOpen)}
         />
       </header>
-      <Sidebar session={session} onJump={() => setJumping(true)} />
+      <Sidebar session={session} onJump={() => setJumping(true)} onNavigate={() => setMenuOpen(false)} />
       <main ref={main} tabIndex={-1}>
         <View key={viewKey} match={match} />
       </main>

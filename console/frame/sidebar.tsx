@@ -15,7 +15,7 @@ const THEME_LABELS = { system: 'System theme', light: 'Light theme', dark: 'Dark
 /** A view belongs to the sidebar entry whose path begins its own. */
 const isBelow = (path: string): boolean => `${here.value.path}/`.startsWith(path === '/' ? '//' : `${path}/`)
 
-export function Sidebar({ session, onJump }: { session: Session; onJump(): void }) {
+export function Sidebar({ session, onJump, onNavigate }: { session: Session; onJump(): void; onNavigate(): void }) {
   const entries = navigationEntries()
   return (
     <aside class="sidebar" aria-label="Sidebar">
@@ -33,7 +33,7 @@ export function Sidebar({ session, onJump }: { session: Session; onJump(): void 
             <div key={section} class="nav-section">
               {section !== 'Home' && <p>{section}</p>}
               {links.map(({ path, label, icon }) => (
-                <a key={path} href={href(path)} aria-current={isBelow(path) ? 'page' : undefined}>
+                <a key={path} href={href(path)} aria-current={isBelow(path) ? 'page' : undefined} onClick={onNavigate}>
                   <Icon name={icon} />
                   {label}
                 </a>

@@ -1,5 +1,150 @@
-// The home page.
+// The home page: that of the cluster for a user with a role on the domain, and otherwise that of the project.
 
-import { Page } from '../../ui/layout.tsx'
+import { api } from '../../core/api.ts'
+import { formatBytes, formatCompact, formatCount, formatNumber } from '../../core/format.ts'
+import { ApiError } from '../../core/http.ts'
+import { href } from '../../core/location.ts'
+import { useResource } from '../../core/resource.ts'
+import { canInCluster, canInProject } from '../../core/session.ts'
+import { Chart } from '../../ui/chart.tsx'
+import { Badge, Stat, Stats } from '../../ui/display.tsx'
+import { Card, Columns, Page } from '../../ui/layout.tsx'
+import { EmptyState, Loaded, Notice } from '../../ui/states.tsx'
+import { Table } from '../../ui/table.tsx'
+import { FirstSteps } from './first-steps.tsx'
+import { type ClusterOverview, POLL_MS, type Point } from './model.ts'
+import { Problems, SubjectLink } from './problems.tsx'
+import { ProjectHome } from './project-home.tsx'
 
-export const Overview = () => <Page title="Overview" />
+const MIN_SPAN_MS = 60_000
+const CHART_HEIGHT = 150
+
+export function Overview() {
+  if (canInCluster('read-only')) return <ClusterHome />
+  if (canInProject('read-only')) return <ProjectHome />
+  return (
+    <Page title="Overview">
+      <Card>
+        <EmptyState icon="lock" title="You have no role yet">
+          Ask an administrator for a role in a project, then reload this page.
+        </EmptyState>
+      </Card>
+    </Page>
+  )
+}
+
+function ClusterHome() {
+  const overview = useResource((signal) => api<ClusterOverview>('GET', '/milena/v1/overview', { signal }), [], {
+    pollMs: POLL_MS,
+  })
+  const { data, error } = overview
+  if (error instanceof ApiError && error.status === 403 && canInProject('read-only')) {
+    return <ProjectHome notice={<Notice title="Only this project is shown">{error.message}</Notice>} />
+  }
+  return (
+    <Page title="Overview" description={data ? `Cluster ${data.cluster_id}` : 'Cluster'}>
+      <Loaded resource={overview}>{(loaded) => <Dashboard overview={loaded} />}</Loaded>
+    </Page>
+  )
+}
+
+function Dashboard({ overview }: { overview: ClusterOverview }) {
+  const { counts, problems, history } = overview
+  const downCount = counts.brokers - counts.brokers_up
+  return (
+    <>
+      <Problems problems={problems} allClear="Brokers, disks, partitions, groups and dead letters are checked." />
+      <Stats>
+        <Stat
+          label="Brokers"
+          value={formatNumber(counts.brokers)}
+          hint={downCount === 0 ? 'All up' : `${downCount} down`}
+          tone={downCount === 0 ? undefined : 'danger'}
+          href={href('/brokers')}
+        />
+        <Stat
+          label="Topics"
+          value={formatNumber(counts.topics)}
+          hint={formatCount(counts.partitions, 'partition')}
+          href={href('/topics')}
+        />
+        <Stat label="Groups" value={formatNumber(counts.groups)} hint="Of Kafka clients" href={href('/groups')} />
+        <Stat label="Queues" value={formatNumber(counts.queues)} hint="In all projects" href={href('/queues')} />
+      </Stats>
+      {counts.topics + counts.queues === 0 ? (
+        <FirstSteps bootstrap={overview.bootstrap_servers[0]} />
+      ) : (
+        <>
+          <Charts history={history} />
+          <Rankings overview={overview} />
+        </>
+      )}
+    </>
+  )
+}
+
+function Charts({ history }: { history: readonly Point[] }) {
+  const common = { times: history.map(({ time }) => time), spanMs: MIN_SPAN_MS, height: CHART_HEIGHT }
+  const series = (label: string, member: keyof Point) => ({ label, values: history.map((point) => point[member]) })
+  return (
+    <Columns>
+      <Card title="Messages per second">
+        <Chart {...common} label="Messages per second" series={[series('Produced', 'messages_in')]} />
+      </Card>
+      <Card title="Bytes per second">
+        <Chart
+          {...common}
+          label="Bytes per second"
+          bytes
+          format={formatBytes}
+          series={[series('In', 'bytes_in'), series('Out', 'bytes_out')]}
+        />
+      </Card>
+      <Card title="Lag of all groups">
+        <Chart {...common} label="Lag of all groups" series={[series('Messages', 'lag')]} />
+      </Card>
+    </Columns>
+  )
+}
+
+function Rankings({ overview: { busiest, lagging } }: { overview: ClusterOverview }) {
+  return (
+    <Columns>
+      <Card flush title="Busiest topics and queues">
+        <Table
+          label="Busiest topics and queues"
+          rows={busiest}
+          rowKey={({ subject }) => `${subject.id}/${subject.name}`}
+          empty={<p class="table-note">Nothing is being produced at the moment.</p>}
+          columns={[
+            { title: 'Name', kind: 'fill', cell: ({ subject }) => <SubjectLink subject={subject} /> },
+            { title: 'Messages', kind: 'number', cell: (row) => `${formatCompact(row.messages_in)}/s` },
+            { title: 'Bytes', kind: 'number', cell: (row) => `${formatBytes(row.bytes_in)}/s` },
+          ]}
+        />
+      </Card>
+      <Card flush title="Groups with the most lag">
+        <Table
+          label="Groups with the most lag"
+          rows={lagging}
+          rowKey={(row) => lagging.indexOf(row)}
+          empty={<p class="table-note">No group is behind.</p>}
+          columns={[
+            { title: 'Name', kind: 'fill', cell: ({ subject }) => <SubjectLink subject={subject} /> },
+            {
+              title: 'State',
+              kind: 'actions',
+              cell: ({ stalled }) =>
+                stalled && (
+                  <Badge tone="warning" dot>
+                    Stalled
+                  </Badge>
+                ),
+            },
+            { title: 'Lag', kind: 'number', cell: ({ lag }) => formatNumber(lag) },
+          ]}
+        />
+      </Card>
+    </Columns>
+  )
+}

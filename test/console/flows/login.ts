@@ -98,7 +98,6 @@ export const flow: Flow = async ({ broker, visit, step }) => {
   await step('a token that has ended returns to the login', async () => {
     await ada.logIn('login-ada', '/', NEW_PASSWORD)
     await broker.rest('DELETE', `/v3/users/${userId}`)
-    await page.reload()
     await ada.sees('Your session has ended')
   })
   proxy.server.close()

@@ -1,0 +1,87 @@
+// Where the groups that this broker coordinates stand in their partitions.
+
+import { type EndOffsetOf, fetchEndOffsets, type TopicPartition } from '../replication/end-offsets.ts'
+import type { MetricSources } from './sources.ts'
+
+export type GroupSources = Pick<MetricSources, 'metadata' | 'router' | 'replicas' | 'groups' | 'shareCoordinator'>
+
+export interface Position {
+  readonly labels: { consumergroup: string; type: string; topic: string; partition: number }
+  readonly offset: number
+  /** The high watermark. */
+  readonly endOffset: number
+  /** Records above the offset that are already acknowledged: share groups acknowledge in any order. */
+  readonly doneCount: number
+  /** null for a share group. */
+  readonly committedAtMs: number | null
+}
+
+/** The end offsets of the partitions in which groups coordinated here have a position. */
+export function groupEndOffsets(sources: GroupSources): Promise<EndOffsetOf> {
+  const partitions = function* (): Generator<TopicPartition> {
+    // With one broker every partition is local, and there is nothing to ask for.
+    if (sources.metadata.image.brokers.size < 2) return
+    for (const machine of machinesOf(sources.groups)) {
+      for (const groupId of machine.groups.keys()) {
+        for (const [topic, offsets] of machine.offsets.of(groupId)) {
+          for (const index of offsets.keys()) yield { topic, index }
+        }
+      }
+    }
+    for (const machine of machinesOf(sources.shareCoordinator)) {
+      for (const { key } of machine.states.values()) {
+        const topic = sources.metadata.image.topics.byId(key.topicId)?.name
+        if (topic !== undefined) yield { topic, index: key.partition }
+      }
+    }
+  }
+  return fetchEndOffsets(sources, partitions())
+}
+
+export function* groupPositions(sources: GroupSources, endOffsetOf: EndOffsetOf): Generator<Position> {
+  yield* committed(sources, endOffsetOf)
+  yield* shared(sources, endOffsetOf)
+}
+
+export const lag = ({ offset, endOffset, doneCount }: Position): number => Math.max(0, endOffset - offset - doneCount)
+
+function* committed({ groups }: GroupSources, endOffsetOf: EndOffsetOf): Generator<Position> {
+  for (const machine of machinesOf(groups)) {
+    for (const { groupId, type } of machine.groups.values()) {
+      // A share group ignores offsets that were committed under its id by an earlier group.
+      if (type === 'share') continue
+      for (const [topic, partitions] of machine.offsets.of(groupId)) {
+        for (const [index, { offset, commitTimestamp }] of partitions) {
+          const endOffset = endOffsetOf(topic, index)
+          if (endOffset === undefined) continue
+          const labels = { consumergroup: groupId, type, topic, partition: index }
+          yield { labels, offset: Number(offset), endOffset, doneCount: 0, committedAtMs: Number(commitTimestamp) }
+        }
+      }
+    }
+  }
+}
+
+/** The start offsets of share groups. */
+function* shared({ shareCoordinator, metadata }: GroupSources, endOffsetOf: EndOffsetOf): Generator<Position> {
+  for (const machine of machinesOf(shareCoordinator)) {
+    for (const { key, state } of machine.states.values()) {
+      const topic = metadata.image.topics.byId(key.topicId)?.name
+      const endOffset = topic === undefined ? undefined : endOffsetOf(topic, key.partition)
+      if (topic === undefined || endOffset === undefined || state.startOffset < 0) continue
+      yield {
+        labels: { consumergroup: key.groupId, type: 'share', topic, partition: key.partition },
+        offset: state.startOffset,
+        endOffset,
+        doneCount: Math.max(0, state.deliveryCompleteCount),
+        committedAtMs: null,
+      }
+    }
+  }
+}
+
+function machinesOf<T>(coordinator: { forEachMachine(visit: (machine: T) => void): void }): T[] {
+  const all: T[] = []
+  coordinator.forEachMachine((machine) => all.push(machine))
+  return all
+}

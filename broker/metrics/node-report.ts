@@ -1,0 +1,107 @@
+// What one broker knows of the cluster's traffic and health. The console's overview adds up the reports of all brokers.
+
+import { DiskError } from '../../host/disk.ts'
+import { array, bool, float64, int32, string, versions } from '../../protocol/schema.ts'
+import { type Body, type PrivateCalls, privateCall } from '../peers/private-calls.ts'
+import { type GroupSources, groupEndOffsets, groupPositions, lag } from './group-positions.ts'
+import type { MetricSources } from './sources.ts'
+
+const report = {
+  /** Only topics with a value that is not 0. The counters start again when the broker does. */
+  topics: array({
+    name: string(),
+    recordsIn: float64(),
+    bytesIn: float64(),
+    bytesOut: float64(),
+    belowMinIsrCount: int32(),
+  }),
+  /** The partitions of a share group are spread over several brokers; only its coordinator knows its members. */
+  groups: array({
+    id: string(),
+    memberCount: int32(),
+    lag: float64(),
+    /** The longest time for which a partition with lag has not advanced. */
+    stalledForMs: float64(),
+  }),
+  /** Sizes are -1 if they are unknown. */
+  logDirs: array({ path: string(), isOffline: bool(), totalSize: float64(), freeSize: float64() }),
+}
+
+export const DescribeNode = privateCall('DescribeNode', versions(0, 0, { flexible: 0 }), {}, report)
+export type NodeReport = Body<typeof report>
+
+type Sources = GroupSources & Pick<MetricSources, 'host'> & { readonly privateCalls: PrivateCalls }
+type Mutable<Value> = { -readonly [Key in keyof Value]: Value[Key] }
+
+/** For each partition in which a group has lag: how far the group is, and since when. */
+type Progress = Map<string, { readonly done: number; readonly sinceMs: number }>
+
+export function serveNodeReports(sources: Sources): void {
+  const progress: Progress = new Map()
+  sources.privateCalls.serve(DescribeNode, async () => ({
+    groups: await groupsOf(sources, progress),
+    topics: topicsOf(sources),
+    logDirs: logDirsOf(sources),
+  }))
+}
+
+function topicsOf({ replicas }: Sources): NodeReport['topics'] {
+  const topics = new Map<string, Mutable<NodeReport['topics'][number]>>()
+  for (const { topic: name, recordsIn, bytesIn, bytesOut, leader } of replicas.partitions()) {
+    const isBelowMinIsr = leader?.isBelowMinIsr === true
+    if (recordsIn === 0 && bytesOut === 0 && !isBelowMinIsr) continue
+    const sum = topics.get(name) ?? { name, recordsIn: 0, bytesIn: 0, bytesOut: 0, belowMinIsrCount: 0 }
+    topics.set(name, sum)
+    sum.recordsIn += recordsIn
+    sum.bytesIn += bytesIn
+    sum.bytesOut += bytesOut
+    sum.belowMinIsrCount += Number(isBelowMinIsr)
+  }
+  return [...topics.values()]
+}
+
+async function groupsOf(sources: Sources, progress: Progress): Promise<NodeReport['groups']> {
+  const endOffsetOf = await groupEndOffsets(sources)
+  const nowMs = sources.host.clock.now()
+  const groups = new Map<string, Mutable<NodeReport['groups'][number]>>()
+  sources.groups.forEachMachine((machine) => {
+    for (const { groupId: id, members } of machine.groups.values()) {
+      groups.set(id, { id, memberCount: members.size, lag: 0, stalledForMs: 0 })
+    }
+  })
+  const previous = new Map(progress)
+  progress.clear()
+  for (const position of groupPositions(sources, endOffsetOf)) {
+    if (lag(position) === 0) continue
+    const { consumergroup: id, topic, partition } = position.labels
+    const group = groups.get(id) ?? { id, memberCount: 0, lag: 0, stalledForMs: 0 }
+    groups.set(id, group)
+    const key = `${topic}/${partition}/${id}`
+    const done = position.offset + position.doneCount
+    const seen = previous.get(key)
+    // A member may be working on a record that has just arrived, however old its last commit is.
+    const firstSeenMs = group.memberCount === 0 ? (position.committedAtMs ?? nowMs) : nowMs
+    const sinceMs = seen === undefined ? firstSeenMs : seen.done === done ? seen.sinceMs : nowMs
+    progress.set(key, { done, sinceMs })
+    group.lag += lag(position)
+    group.stalledForMs = Math.max(group.stalledForMs, nowMs - sinceMs)
+  }
+  return [...groups.values()]
+}
+
+function logDirsOf({ host, replicas }: Sources): NodeReport['logDirs'] {
+  const unknown = { totalSize: -1, freeSize: -1 }
+  const spaceOf = (path: string) => {
+    try {
+      return host.disk.space(path)
+    } catch (error) {
+      if (error instanceof DiskError) return unknown
+      throw error
+    }
+  }
+  const online = replicas.directories.filter(({ isOffline }) => !isOffline)
+  return [
+    ...online.map(({ path }) => ({ path, isOffline: false, ...spaceOf(path) })),
+    ...replicas.placement.offlinePaths.map((path) => ({ path, isOffline: true, ...unknown })),
+  ]
+}

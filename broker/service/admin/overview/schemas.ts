@@ -1,0 +1,80 @@
+// The responses of the overview's routes.
+
+import { type Static, Type } from 'typebox'
+import { nullable } from '../context.ts'
+
+const Subject = Type.Object({
+  type: Type.Enum(['broker', 'topic', 'group', 'queue']),
+  id: Type.String({ description: "Of a queue also where the subject is one of the queue's groups" }),
+  name: Type.String({ description: 'For display' }),
+  project: Type.Optional(Type.String({ description: "The name of a queue's project" })),
+})
+export type Subject = Static<typeof Subject>
+
+/** Most severe first, with the meaning of a finding's `value`. */
+export const PROBLEM_KINDS = {
+  offline_partitions: 'partitions without a leader',
+  below_min_isr: 'partitions that refuse acks=all',
+  broker_down: '0',
+  log_dir_offline: '0',
+  disk_full: 'the used share of the volume, from 0 to 1',
+  broker_silent: '0',
+  under_replicated: 'partitions with replicas out of sync',
+  dead_letters_growing: 'waiting dead letters',
+  group_stalled: 'the lag',
+  dead_letters_waiting: 'waiting dead letters',
+} as const
+export type ProblemKind = keyof typeof PROBLEM_KINDS
+
+const Finding = Type.Object({
+  subject: Subject,
+  value: Type.Number({
+    description: Object.entries(PROBLEM_KINDS)
+      .map(([kind, meaning]) => `${kind}: ${meaning}`)
+      .join('; '),
+  }),
+  path: Type.Optional(Type.String({ description: 'Of a log directory' })),
+  stalled_ms: Type.Optional(Type.Number({ description: 'At least this long without progress' })),
+})
+export type Finding = Static<typeof Finding>
+
+const Problem = Type.Object({
+  kind: Type.Unsafe<ProblemKind>({ type: 'string', enum: Object.keys(PROBLEM_KINDS) }),
+  count: Type.Integer({ description: 'All findings of this kind' }),
+  findings: Type.Array(Finding, { description: 'The five with the largest values' }),
+})
+export type Problem = Static<typeof Problem>
+
+const Rate = nullable(Type.Number({ description: 'Per second; null in the first sample' }))
+
+export const ClusterOverview = Type.Object({
+  cluster_id: Type.String(),
+  bootstrap_servers: Type.Array(Type.String()),
+  counts: Type.Object({
+    brokers: Type.Integer(),
+    brokers_up: Type.Integer(),
+    topics: Type.Integer({ description: 'Without internal topics and those of queues' }),
+    partitions: Type.Integer({ description: 'Of those topics' }),
+    groups: Type.Integer({ description: 'Without those of queues' }),
+    queues: Type.Integer({ description: 'In all projects' }),
+  }),
+  problems: Type.Array(Problem),
+  history: Type.Array(
+    Type.Object({ time: Type.Integer(), messages_in: Rate, bytes_in: Rate, bytes_out: Rate, lag: Type.Number() }),
+  ),
+  busiest: Type.Array(Type.Object({ subject: Subject, messages_in: Type.Number(), bytes_in: Type.Number() })),
+  lagging: Type.Array(Type.Object({ subject: Subject, lag: Type.Number(), stalled: Type.Boolean() })),
+})
+
+export const ProjectOverview = Type.Object({
+  problems: Type.Array(Problem),
+  queues: Type.Array(
+    Type.Object({
+      subject: Subject,
+      groups: Type.Integer(),
+      messages_in: Type.Number({ description: 'Per second' }),
+      lag: Type.Number({ description: 'Summed over the groups' }),
+      dead_letters: Type.Number(),
+    }),
+  ),
+})

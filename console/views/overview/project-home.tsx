@@ -1,0 +1,64 @@
+// The home page of a user who sees only one project's queues.
+
+import type { ComponentChildren } from 'preact'
+import { api, inProject } from '../../core/api.ts'
+import { formatCompact, formatNumber } from '../../core/format.ts'
+import { pageLocally, useList } from '../../core/list.ts'
+import { href } from '../../core/location.ts'
+import { useResource } from '../../core/resource.ts'
+import { currentSession } from '../../core/session.ts'
+import { Stat, Stats } from '../../ui/display.tsx'
+import { Page } from '../../ui/layout.tsx'
+import { Loaded } from '../../ui/states.tsx'
+import { Table } from '../../ui/table.tsx'
+import { FirstQueue } from './first-steps.tsx'
+import { POLL_MS, type ProjectOverview } from './model.ts'
+import { Problems, SubjectLink } from './problems.tsx'
+
+export function ProjectHome({ notice }: { notice?: ComponentChildren }) {
+  const overview = useResource((signal) => api<ProjectOverview>('GET', inProject('/overview'), { signal }), [], {
+    pollMs: POLL_MS,
+  })
+  return (
+    <Page title="Overview" description={`Project ${currentSession().project?.name}`}>
+      {notice}
+      <Loaded resource={overview}>
+        {(data) => (data.queues.length === 0 ? <FirstQueue /> : <Queues {...data} />)}
+      </Loaded>
+    </Page>
+  )
+}
+
+function Queues({ queues, problems }: ProjectOverview) {
+  const list = useList({ sort: 'lag', order: 'desc', limit: 15 })
+  const sum = (member: 'messages_in' | 'lag' | 'dead_letters') => queues.reduce((total, row) => total + row[member], 0)
+  const page = pageLocally(queues, list, ({ subject }) => subject.name, {
+    name: ({ subject }) => subject.name,
+    rate: (row) => row.messages_in,
+    lag: (row) => row.lag,
+    dead: (row) => row.dead_letters,
+  })
+  return (
+    <>
+      <Problems problems={problems} allClear="Partitions, groups and dead letters of this project are checked." />
+      <Stats>
+        <Stat label="Queues" value={formatNumber(queues.length)} href={href('/queues')} />
+        <Stat label="Messages per second" value={formatCompact(sum('messages_in'))} />
+        <Stat label="Waiting for groups" value={formatNumber(sum('lag'))} />
+        <Stat label="Dead letters" value={formatNumber(sum('dead_letters'))} />
+      </Stats>
+      <Table
+        {...page}
+        label="Queues"
+        rowKey={({ subject }) => subject.id}
+        columns={[
+          { title: 'Queue', sort: 'name', kind: 'fill', cell: ({ subject }) => <SubjectLink subject={subject} /> },
+          { title: 'Groups', kind: 'number', cell: (row) => formatNumber(row.groups) },
+          { title: 'Messages', sort: 'rate', kind: 'number', cell: (row) => `${formatCompact(row.messages_in)}/s` },
+          { title: 'Waiting', sort: 'lag', kind: 'number', cell: (row) => formatNumber(row.lag) },
+          { title: 'Dead letters', sort: 'dead', kind: 'number', cell: (row) => formatNumber(row.dead_letters) },
+        ]}
+      />
+    </>
+  )
+}

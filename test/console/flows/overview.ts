@@ -1,0 +1,72 @@
+// The home page: empty, with traffic, with problems, and for users with few rights.
+
+import assert from 'node:assert/strict'
+import { setGroupOffsets } from '../../../client/admin/group-offsets.ts'
+import { createTopic } from '../../../client/admin/topics.ts'
+import { produceRecords } from '../../../client/records/producer.ts'
+import type { Flow } from '../flow.ts'
+
+const TOPIC = 'overview-clicks'
+const GROUP = 'overview <script>alert(1)</script> a/b?c#d%'
+
+export const flow: Flow = async ({ broker, visit, step }) => {
+  const admin = await visit('admin', '/')
+  const { page } = admin
+
+  await step('an empty cluster shows the first step', async () => {
+    await page.getByRole('link', { name: 'Create a queue' }).waitFor()
+    await admin.sees(`bootstrap.servers=${broker.bootstrap}`)
+    await admin.inspect('empty')
+  })
+
+  await step("traffic, lag and dead letters appear without a reload, and a group's name stays text", async () => {
+    await createTopic(broker.kafka, { name: TOPIC, partitions: 1 })
+    await produceRecords(broker.kafka, TOPIC, Array(1200).fill({ value: Buffer.from('click') }))
+    await setGroupOffsets(broker.kafka, { id: GROUP, type: 'classic' }, [{ topic: TOPIC, partition: 0, offset: 100n }])
+    const queue = await broker.admin.createQueue({
+      name: 'overview-jobs',
+      redrive_policy: 'enable',
+      max_consume_count: 1,
+    })
+    const group = `${queue.path}/groups/${await broker.admin.createGroup(queue.path, { name: 'workers' })}`
+    await broker.admin.call('POST', `${queue.path}/messages`, { messages: [{ body: 'poison' }] })
+    const [{ handler }] = await broker.admin.call('GET', `${group}/messages?time_wait=30`)
+    await broker.admin.call('POST', `${group}/ack`, { message: [{ handler, status: 'fail' }] })
+
+    await admin.sees('Dead letters are growing')
+    const link = page.locator('.problem').getByRole('link', { name: 'overview-jobs / workers' })
+    assert.equal(await link.getAttribute('href'), `#${queue.path}/dead-letters`)
+    const row = page.getByRole('row').filter({ hasText: GROUP })
+    await row.getByText('1,100').waitFor()
+    assert.equal(await row.getByRole('link').getAttribute('href'), `#/groups/${encodeURIComponent(GROUP)}`)
+    assert.equal(await page.locator('.chart canvas').count(), 3)
+    await admin.inspect('cluster')
+  })
+
+  await step('a narrow window has the navigation behind a button', async () => {
+    await page.setViewportSize({ width: 380, height: 800 })
+    await page.getByRole('navigation', { name: 'Main' }).waitFor({ state: 'hidden' })
+    await admin.inspect('narrow')
+    await page.getByRole('button', { name: 'Menu' }).click()
+    await page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: 'Overview' }).click()
+    await admin.sees('Dead letters are growing')
+  })
+
+  await step('an unreachable broker leaves the data below a warning, until it responds again', async () => {
+    await page.context().setOffline(true)
+    await admin.sees('The broker cannot be reached')
+    await admin.sees('Dead letters are growing')
+    await page.context().setOffline(false)
+    await page.getByText('The broker cannot be reached').waitFor({ state: 'detached' })
+    await page.close()
+  })
+
+  await step("a read-only user of one project sees that project's queues, and no page of the cluster", async () => {
+    await broker.createUser('overview-reader', 'read-only', 'project')
+    const reader = await visit('overview-reader', '/')
+    await reader.page.getByRole('row', { name: /overview-jobs/ }).waitFor()
+    await reader.sees('Dead letters are growing')
+    assert.doesNotMatch(await reader.page.innerText('body'), /overview-clicks|Brokers|Topics|Audit/)
+    await reader.inspect('project')
+  })
+}
