@@ -1,0 +1,28 @@
+// milena logout: revokes and forgets the tokens that this user's commands hold for one service.
+
+import type { Command } from 'commander'
+import type { Context } from '../context.ts'
+import { RestFailure } from '../rest/http.ts'
+import { revoke } from '../rest/keystone.ts'
+import { httpService } from '../rest/rest-client.ts'
+import { readSessions, writeSessions } from '../rest/token-file.ts'
+
+export function register(logout: Command, context: Context): void {
+  logout.action(async () => {
+    const http = httpService(await context.settings())
+    const all = readSessions()
+    const own = all.filter(({ service }) => service === http.url)
+    // Forgotten first, so that no token stays on this machine if the service cannot be reached.
+    if (own.length > 0) writeSessions(all.filter((session) => !own.includes(session)))
+    for (const { token } of own) {
+      await revoke(http, token).catch((error: unknown) => {
+        const hasEnded = error instanceof RestFailure && [401, 404].includes(error.status)
+        if (hasEnded) return
+        context.output.warn('the tokens are deleted from this machine, but stay valid until they expire')
+        throw error
+      })
+    }
+    const text = own.length === 0 ? `You were not logged in to ${http.url}.` : `Logged out of ${http.url}.`
+    context.output.result({ service: http.url, revoked: own.length }, text)
+  })
+}

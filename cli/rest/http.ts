@@ -1,0 +1,125 @@
+// One HTTP exchange with the REST API. Redirects are not followed, so credentials go to the given address only.
+
+import type { Agent, IncomingHttpHeaders, IncomingMessage } from 'node:http'
+import { buffer } from 'node:stream/consumers'
+import type { Settings } from '../connection/settings.ts'
+import { CommandFailure, ExitCode } from '../failure.ts'
+import { readSmallFile } from '../text-file.ts'
+
+const CONNECT_TIMEOUT_MS = 10_000
+/** Longer than a long poll, and than a resend with its last append. */
+const RESPONSE_TIMEOUT_MS = 130_000
+
+const { rawJSON } = JSON as JSON & { rawJSON(text: string): unknown }
+
+export interface HttpCall {
+  readonly method: string
+  /** Percent-encoded, with its query. */
+  readonly path: string
+  readonly headers?: Readonly<Record<string, string>>
+  readonly body?: string | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+export interface HttpResult<Body> {
+  readonly headers: IncomingHttpHeaders
+  /** null without content. A number that would not be printed as it was written is a JSON.rawJSON value. */
+  readonly body: Body
+}
+
+const EXIT_CODES: Readonly<Record<number, ExitCode>> = {
+  401: ExitCode.DENIED,
+  403: ExitCode.DENIED,
+  404: ExitCode.NOT_FOUND,
+}
+
+/** An error response of the service. */
+export class RestFailure extends CommandFailure {
+  readonly status: number
+
+  constructor(status: number, message: string, hint?: string) {
+    super(message, EXIT_CODES[status] ?? ExitCode.FAILED, hint)
+    this.status = status
+  }
+}
+
+export class HttpService {
+  /** Without a final slash; may have a path prefix. */
+  readonly url: string
+  readonly #settings: Settings
+  #agent: Agent | undefined
+
+  constructor(url: string, settings: Settings) {
+    this.url = url
+    this.#settings = settings
+  }
+
+  /** Rejects with RestFailure for an error response, and with CommandFailure if there is none. */
+  async exchange<Body>(call: HttpCall): Promise<HttpResult<Body>> {
+    const { status, headers, text } = await this.#send(call).catch((error: unknown) => {
+      throw call.signal?.aborted || error instanceof CommandFailure ? error : this.#unreachable(error)
+    })
+    const body = parseLosslessly(text)
+    const isSuccess = status >= 200 && status < 300
+    if (isSuccess && body !== undefined) return { headers, body }
+    if (typeof body?.error_msg === 'string') throw new RestFailure(status, body.error_msg)
+    const message = `${this.url} responded with the status ${status}, but not as Milena's REST API does`
+    throw new CommandFailure(message, ExitCode.UNREACHABLE, 'Check the URL of --service, and any proxy before it.')
+  }
+
+  async #send({ method, path, headers, body, signal }: HttpCall) {
+    const isSecure = this.url.startsWith('https:')
+    const { Agent, request } = isSecure ? await import('node:https') : await import('node:http')
+    this.#agent ??= new Agent({ keepAlive: true, ...(isSecure && this.#tlsFiles()) })
+    const content = body && { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) }
+    const options = { method, agent: this.#agent, headers: { ...content, ...headers }, ...(signal && { signal }) }
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      const outgoing = request(this.url + path, { ...options, timeout: CONNECT_TIMEOUT_MS }, resolve)
+      // This timeout replaces the first one when the socket has connected.
+      outgoing.setTimeout(RESPONSE_TIMEOUT_MS, () => outgoing.destroy(new Error('no response in time')))
+      outgoing.on('error', reject).end(body)
+    })
+    return { status: response.statusCode ?? 0, headers: response.headers, text: (await buffer(response)).toString() }
+  }
+
+  #tlsFiles() {
+    const { ca, cert, key = cert } = this.#settings
+    return {
+      ...(ca !== undefined && { ca: readSmallFile(ca) }),
+      ...(cert !== undefined && key !== undefined && { cert: readSmallFile(cert), key: readSmallFile(key) }),
+    }
+  }
+
+  #unreachable(error: unknown): unknown {
+    if (!(error instanceof Error) || error.name === 'UsageError') return error
+    const { code = '', message } = error as NodeJS.ErrnoException
+    const reason =
+      code === 'ECONNREFUSED' ? 'nothing listens there' : code === 'EPROTO' ? 'it does not speak TLS' : message
+    return new CommandFailure(
+      `the REST API at ${this.url} cannot be reached: ${reason || code}`,
+      ExitCode.UNREACHABLE,
+      hintFor(code),
+    )
+  }
+}
+
+function hintFor(code: string): string {
+  if (code === 'ECONNREFUSED') {
+    return 'Start a broker with npm start or milena serve --service HOST:PORT, or give its URL with --service.'
+  }
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return "Use a host name that is in the server's certificate."
+  if (/CERT|VERIFY/.test(code)) return 'Give the certificate authority with -X ca=FILE, or in a profile.'
+  return 'Check --service: it is the address of the REST API, not of Kafka, and http or https must match.'
+}
+
+/** undefined if the text is not JSON. */
+function parseLosslessly(text: string) {
+  const keepDigits = (_name: string, value: unknown, context?: { source?: string }): unknown =>
+    typeof value === 'number' && context?.source && context.source !== String(value) ? rawJSON(context.source) : value
+  try {
+    return text === '' ? null : JSON.parse(text, keepDigits)
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined
+    throw error
+  }
+}

@@ -1,0 +1,90 @@
+// Finds the token for a command. The first of these counts:
+//
+//   the setting token  >  the setting password  >  milena login  >  the password file of a broker in this directory
+
+import { createHash } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { UsageError } from '../arguments.ts'
+import { DEFAULT_SERVICE, type Settings } from '../connection/settings.ts'
+import { CommandFailure, ExitCode } from '../failure.ts'
+import { readSmallFile } from '../text-file.ts'
+import { type HttpService, RestFailure } from './http.ts'
+import { logIn, sessionOfToken } from './keystone.ts'
+import { isToken, readSessions, type Session, storeSession } from './token-file.ts'
+
+export const ADMIN = 'admin'
+export const PASSWORD_FILE = './data/milena-admin-password'
+/** A token is not used for its last minutes, in which a command could still be running. */
+const EXPIRY_MARGIN_MS = 120_000
+
+export interface SessionSource {
+  readonly http: HttpService
+  readonly settings: Settings
+  readonly warn: (text: string) => void
+}
+
+/** `refused` is a token that the service has just refused. Rejects with CommandFailure. */
+export async function findSession(source: SessionSource, refused?: string): Promise<Session> {
+  const { http, settings } = source
+  const { token, password, user, project } = settings
+  if (token !== undefined) {
+    if (!isToken(token)) throw new UsageError('the setting token has spaces or other characters that no token has')
+    return sessionOfToken(http, token, project)
+  }
+  if (password !== undefined) return byPassword(source, password, refused)
+  const login = readSessions().find(
+    (one) => one.service === http.url && one.origin === 'login' && one.user === (user ?? one.user),
+  )
+  if (login !== undefined && login.token !== refused && login.expiresAtMs > Date.now()) {
+    const isInProject = project === undefined || project === login.project?.id || project === login.project?.name
+    return isInProject ? login : sessionOfToken(http, login.token, project)
+  }
+  // Somebody whose login has ended must not go on as the administrator without noticing.
+  const local = localPassword(http.url, user ?? login?.user ?? ADMIN)
+  if (local === null) {
+    if (login === undefined) await http.exchange({ method: 'GET', path: '/v3' })
+    const problem = login === undefined ? 'you are not logged in' : `the login of ${login.user} has ended`
+    throw new CommandFailure(`${problem} at ${http.url}`, ExitCode.DENIED, loginHint(http.url))
+  }
+  return byPassword(source, local, refused).catch((error: unknown) => {
+    if (!(error instanceof RestFailure) || error.status !== 401 || project !== undefined) throw error
+    throw new RestFailure(
+      401,
+      `the broker at ${http.url} refuses the password in ${PASSWORD_FILE}`,
+      loginHint(http.url),
+    )
+  })
+}
+
+/** The password that `npm start` has generated. It is for the default local address and goes nowhere else. */
+export function localPassword(url: string, user: string): string | null {
+  if (url !== DEFAULT_SERVICE || user !== ADMIN || !existsSync(PASSWORD_FILE)) return null
+  return readSmallFile(PASSWORD_FILE).toString().trim()
+}
+
+function loginHint(url: string): string {
+  return [
+    `Log in with: milena login${url === DEFAULT_SERVICE ? '' : ` --service ${url}`} [--user NAME]`,
+    `The first password of ${ADMIN} is in the file milena-admin-password of the broker's data directory.`,
+    'Scripts can set MILENA_USER and MILENA_PASSWORD instead.',
+  ].join('\n')
+}
+
+async function byPassword({ http, settings, warn }: SessionSource, password: string, refused: string | undefined) {
+  const { user = ADMIN, project } = settings
+  // Sixteen bits notice a changed or mistyped password, and are too few to recover it from.
+  const checksum = createHash('sha256').update(password).digest('hex').slice(0, 4)
+  const origin = JSON.stringify([user, project ?? null, checksum])
+  const cached = readSessions().find((one) => one.service === http.url && one.origin === origin)
+  if (cached !== undefined && cached.token !== refused && cached.expiresAtMs > Date.now() + EXPIRY_MARGIN_MS) {
+    return cached
+  }
+  const session = await logIn(http, user, password, project)
+  try {
+    storeSession({ ...session, origin })
+  } catch (error) {
+    if (!(error instanceof CommandFailure)) throw error
+    warn(`${error.message}; every command will log in again`)
+  }
+  return session
+}

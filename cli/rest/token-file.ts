@@ -1,0 +1,65 @@
+// The tokens that logins have obtained, kept beside the profiles so that a command need not wait for a password hash.
+// Only the file's owner may read it.
+
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { profilesPath } from '../connection/profile-file.ts'
+import { CommandFailure } from '../failure.ts'
+
+const MAX_SESSIONS = 100
+
+export interface Session {
+  readonly service: string
+  readonly user: string
+  /** null: the token is for no project. */
+  readonly project: { readonly id: string; readonly name: string } | null
+  readonly role: string | null
+  readonly token: string
+  readonly expiresAtMs: number
+}
+
+export interface StoredSession extends Session {
+  /** `login` for `milena login`; otherwise it identifies the settings that obtained the token. */
+  readonly origin: string
+}
+
+export const tokensPath = (): string => join(dirname(profilesPath()), 'tokens.json')
+
+/** Newest first. The file is only a cache, so one that is missing or damaged has no sessions. */
+export function readSessions(): StoredSession[] {
+  if (!existsSync(tokensPath())) return []
+  let parsed: unknown
+  try {
+    parsed = JSON.parse(readFileSync(tokensPath(), 'utf8'))
+  } catch (error) {
+    if (error instanceof SyntaxError) return []
+    throw new CommandFailure(`${tokensPath()} cannot be read: ${(error as Error).message}`)
+  }
+  const isSession = (one: Partial<StoredSession> | null) =>
+    [one?.service, one?.user, one?.origin].every((text) => typeof text === 'string') && isToken(one?.token)
+  return Array.isArray(parsed) ? parsed.filter(isSession) : []
+}
+
+/** Whether the value can be sent in a header. */
+export const isToken = (value: unknown): value is string => typeof value === 'string' && /^[!-~]+$/.test(value)
+
+/** Replaces the session of the same service and origin. Throws CommandFailure. */
+export function storeSession(session: StoredSession): void {
+  const isKept = ({ service, origin, expiresAtMs }: StoredSession) =>
+    (service !== session.service || origin !== session.origin) && (origin === 'login' || expiresAtMs > Date.now())
+  writeSessions([session, ...readSessions().filter(isKept)].slice(0, MAX_SESSIONS))
+}
+
+/** Throws CommandFailure. */
+export function writeSessions(sessions: readonly StoredSession[]): void {
+  const path = tokensPath()
+  const temporary = `${path}.${process.pid}.tmp`
+  try {
+    mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
+    writeFileSync(temporary, `${JSON.stringify(sessions, null, 2)}\n`, { mode: 0o600, flag: 'wx' })
+    renameSync(temporary, path)
+  } catch (error) {
+    if (existsSync(temporary)) rmSync(temporary)
+    throw new CommandFailure(`${path} cannot be written: ${(error as Error).message}`)
+  }
+}
