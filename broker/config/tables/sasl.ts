@@ -125,6 +125,9 @@ export const saslConfigs = {
   'milena.sasl.jaas.file': string(null, {
     doc: "A JAAS file with a KafkaServer section. The command also takes it from Java's option in KAFKA_OPTS.",
   }),
+  'milena.sasl.plain.scram.users': boolean(false, {
+    doc: 'Whether PLAIN also accepts the SCRAM-SHA-512 users, with the same passwords. It then needs no JAAS entry.',
+  }),
   'milena.scram.bootstrap.users': password(null, {
     check: (text) => {
       const users = parseBootstrapUsers(text)

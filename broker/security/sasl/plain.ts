@@ -1,9 +1,11 @@
 // SASL/PLAIN (RFC 4616): one token, `authorization id NUL user NUL password`. The users are the `user_NAME` options of
-// the listener's JAAS entry. Source: PlainSaslServer.
+// the listener's JAAS entry and, with milena.sasl.plain.scram.users, the SCRAM users. Source: PlainSaslServer.
 
-import { isSameSecret } from '../scram-keys.ts'
+import type { Host } from '../../../host/host.ts'
+import { isSameSecret, keysOf, MIN_ITERATIONS, SALT_SIZE, SCRAM_HASHES, saltPassword } from '../scram-keys.ts'
 import type { JaasEntry } from './jaas.ts'
-import { FOREIGN_AUTHORIZATION_ID, refusal, type ServerExchange } from './mechanism.ts'
+import { FOREIGN_AUTHORIZATION_ID, refusal, type ServerExchange, type Step } from './mechanism.ts'
+import type { FindAccount } from './scram-server.ts'
 
 const USER_OPTION = 'user_'
 const INVALID = 'Authentication failed: Invalid username or password'
@@ -15,16 +17,34 @@ export function plainUsers(entries: readonly JaasEntry[]): Map<string, string> {
   return new Map(users.map(([name, password]) => [name.slice(USER_OPTION.length), password]))
 }
 
-export function plainServer(passwords: ReadonlyMap<string, string>): ServerExchange {
+export type PasswordCheck = (user: string, password: string) => Promise<boolean>
+
+/** Checks a password against the user's SCRAM-SHA-512 credential. An unknown user costs the same hashing. */
+export function scramPasswordCheck(host: Pick<Host, 'offload'>, findAccount: FindAccount): PasswordCheck {
+  const hash = SCRAM_HASHES.find(({ name }) => name === 'SCRAM-SHA-512')!
+  const decoy = { salt: new Uint8Array(SALT_SIZE), iterations: MIN_ITERATIONS }
+  return async (user, password) => {
+    const credential = (await findAccount(hash, user, false))?.credential
+    const { storedKey } = keysOf(hash, await saltPassword(host, hash, password, credential ?? decoy))
+    return credential !== undefined && isSameSecret(storedKey, credential.storedKey)
+  }
+}
+
+/** `checkOther` decides on the users that `passwords` does not have. */
+export function plainServer(passwords: ReadonlyMap<string, string>, checkOther?: PasswordCheck): ServerExchange {
   return (token) => {
     const parts = token.split('\0', 4)
     if (parts.length !== 3) return refusal(`Invalid SASL/PLAIN response: expected 3 tokens, got ${parts.length}`)
     const [authorizationId = '', user = '', password = ''] = parts
     if (user === '') return refusal('Authentication failed: username not specified')
     if (password === '') return refusal('Authentication failed: password not specified', user)
+    const conclude = (isValid: boolean): Step => {
+      if (!isValid) return refusal(INVALID, user)
+      if (authorizationId !== '' && authorizationId !== user) return refusal(FOREIGN_AUTHORIZATION_ID, user)
+      return { kind: 'accepted', token: '', identity: { principal: `User:${user}` } }
+    }
+    if (checkOther !== undefined && !passwords.has(user)) return checkOther(user, password).then(conclude)
     // An unknown user costs the same comparison, with a password that no client can have sent.
-    if (!isSameSecret(password, passwords.get(user) ?? '')) return refusal(INVALID, user)
-    if (authorizationId !== '' && authorizationId !== user) return refusal(FOREIGN_AUTHORIZATION_ID, user)
-    return { kind: 'accepted', token: '', identity: { principal: `User:${user}` } }
+    return conclude(isSameSecret(password, passwords.get(user) ?? ''))
   }
 }

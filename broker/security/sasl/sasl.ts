@@ -22,7 +22,7 @@ import type { JaasEntry } from './jaas.ts'
 import type { ServerExchange, ServerMechanism } from './mechanism.ts'
 import { oauthBearerServer } from './oauthbearer-server.ts'
 import { operatorLogins } from './operator.ts'
-import { plainServer, plainUsers } from './plain.ts'
+import { plainServer, plainUsers, scramPasswordCheck } from './plain.ts'
 import { scramAccounts } from './scram-accounts.ts'
 import { newNonce } from './scram-messages.ts'
 import { type FindAccount, scramServer } from './scram-server.ts'
@@ -178,7 +178,9 @@ export class Sasl {
     const hash = SCRAM_HASHES.find(({ name }) => name === settings.mechanism)
     if (hash !== undefined) return () => scramServer(hash, this.#findAccount, newNonce(host))
     if (settings.mechanism === 'PLAIN') {
-      const exchange = plainServer(plainUsers(entries))
+      const hasScramUsers = settings.get('milena.sasl.plain.scram.users')
+      const checkOther = hasScramUsers ? scramPasswordCheck(host, this.#findAccount) : undefined
+      const exchange = plainServer(plainUsers(entries), checkOther)
       return () => exchange
     }
     const { JwtValidator } = await import('./jwt-validator.ts')
@@ -220,6 +222,7 @@ function mechanismsOf(settings: SaslSettings): SaslSettings[] {
 /** Read for every mechanism, so that an unsupported login module is always refused. @throws {ListenerError} */
 function serverEntries(host: Host, settings: SaslSettings): JaasEntry[] {
   const entries = settings.jaasEntries(host)
-  if (entries.length > 0 || settings.mechanism !== 'PLAIN') return entries
+  if (entries.length > 0 || settings.mechanism !== 'PLAIN' || settings.get('milena.sasl.plain.scram.users'))
+    return entries
   throw settings.error(`PLAIN needs a PlainLoginModule in ${settings.fullKeyOf('sasl.jaas.config')} or in a JAAS file`)
 }
