@@ -4,6 +4,14 @@
 import { boolean, int, list, long, offsetReset, splitList, string } from './config-row.ts'
 
 const MAX_LABELS = 3
+const MAX_ANNOTATIONS_LENGTH = 8192
+
+/** A config of topics and of groups. */
+export const annotations = string(null, {
+  check: (text) =>
+    text.length > MAX_ANNOTATIONS_LENGTH ? `At most ${MAX_ANNOTATIONS_LENGTH} characters are allowed` : null,
+  doc: 'Text that the broker only stores. The instance API keeps descriptions here.',
+})
 
 export const groupConfigs = {
   'consumer.assignment.interval.ms': int(1000, {
@@ -31,6 +39,7 @@ export const groupConfigs = {
   'errors.deadletterqueue.topic.name': string('', {
     doc: 'Dead-letter topic for records that are rejected or exceed the delivery limit; empty disables it.',
   }),
+  'milena.annotations': annotations,
   'milena.broadcast.enable': boolean(false, {
     doc: 'Every subscriber of the share group, named by its `client.id`, gets every record.',
   }),

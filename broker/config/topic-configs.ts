@@ -2,7 +2,7 @@
 // A row with `doc` acts in Milena. Milena's own are named `milena.*`, and are listed only where they are set.
 
 import { boolean, double, int, list, long, string, throttledReplicas, UNLIMITED } from './config-row.ts'
-import { labelsFault } from './group-configs.ts'
+import { annotations, labelsFault } from './group-configs.ts'
 
 export const topicConfigs = {
   'cleanup.policy': list('delete', {
@@ -101,6 +101,7 @@ export const topicConfigs = {
     values: ['CreateTime', 'LogAppendTime'],
     doc: 'Whether a record carries the time it was created or the time it was appended.',
   }),
+  'milena.annotations': annotations,
   'milena.delay.enable': boolean(false, {
     doc: 'Whether records can be delayed by producing them to the inlet TOPIC.delayed, which this creates.',
   }),

@@ -18,7 +18,7 @@ import * as topicGuards from './authorization/topics.ts'
 import * as transactionGuards from './authorization/transactions.ts'
 import { apiVersions } from './cluster/api-versions.ts'
 import { describeCluster } from './cluster/describe-cluster.ts'
-import { milenaCall, milenaCallError } from './cluster/milena-call.ts'
+import { milenaCall, milenaCallGuard } from './cluster/milena-call.ts'
 import { addRaftVoter, describeQuorum, removeRaftVoter, unregisterController } from './cluster/quorum.ts'
 import { unregisterBroker } from './cluster/unregister-broker.ts'
 import { updateFeatures } from './cluster/update-features.ts'
@@ -196,7 +196,7 @@ export const handlers: readonly HandlerRow[] = [
 
 /** Served on the brokers' listeners beside `handlers`, but neither advertised nor documented as a Kafka API. */
 export const privateHandlers: readonly HandlerRow[] = [
-  { ...authorized(milenaCall, onCluster('clusterAction', milenaCallError)), isExemptFromQuotas: true },
+  { ...authorized(milenaCall, milenaCallGuard), isExemptFromQuotas: true },
 ]
 
 /** What other brokers need of the controller. */

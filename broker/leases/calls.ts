@@ -91,3 +91,18 @@ export type InFlight = Body<typeof inFlight>
 export const DescribeInFlight = privateCall('DescribeInFlight', V0, { ...subscription, partition: int32() }, inFlight)
 
 export const ReloadShareState = privateCall('ReloadShareState', V0, { ...subscription, partitions: array(int32()) }, {})
+
+// The two calls that clients may send, with milena.client.leases.enable (handlers/share/client-leases.ts).
+
+const receiveRequest = { ...subscription, maxRecords: int32(), lockDurationMs: int32() }
+export type ReceiveRequest = Body<typeof receiveRequest>
+/** Does not wait for records. With `maxRecords` 0 it only checks the client's permissions. */
+export const ReceiveRecords = privateCall('ReceiveRecords', V0, receiveRequest, acquired)
+
+const acknowledgeRequest = { ...subscription, entries: array({ ...lease, isSuccess: bool() }) }
+export type AcknowledgeRequest = Body<typeof acknowledgeRequest>
+/** Each entry is applied by itself, and has its own OUTCOME. */
+export const AcknowledgeRecords = privateCall('AcknowledgeRecords', V0, acknowledgeRequest, {
+  errorCode: int16(),
+  outcomes: array(int8()),
+})

@@ -4,6 +4,9 @@ import { boolean, int, list, long, string } from '../config-row.ts'
 import { startLevelsFault } from '../loggers.ts'
 
 export const milenaConfigs = {
+  'milena.client.leases.enable': boolean(false, {
+    doc: 'Whether clients may lock and acknowledge records without a share session, for HTTP access to instances.',
+  }),
   'milena.flush.on.acks.all': boolean(true, {
     doc: 'Whether acks=all waits until the records are synced to disk; false trusts the page cache, as Kafka does.',
   }),

@@ -1,11 +1,20 @@
-// MilenaCall (1000), v0. Not one of Kafka's APIs: the calls between Milena brokers of peers/private-calls.ts.
+// MilenaCall (1000), v0. Not one of Kafka's APIs: the calls between Milena brokers of peers/private-calls.ts, and the
+// two calls of clients in share/client-leases.ts.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { refusal } from '../../peers/private-calls.ts'
+import type { Guard } from '../authorization/guard.ts'
 import { handler } from '../handler.ts'
+import { isClientLeaseCall, serveClientLeaseCall } from '../share/client-leases.ts'
 
-export const milenaCall = handler('MilenaCall', ({ privateCalls }, request, { listener }) =>
-  privateCalls.receive(request, listener),
+export const milenaCall = handler('MilenaCall', (services, request, context) =>
+  isClientLeaseCall(request)
+    ? serveClientLeaseCall(services, request, context)
+    : services.privateCalls.receive(request, context.listener),
 )
 
-export const milenaCallError = () => refusal(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+/** The calls of clients check the ACLs of their topic and group themselves. */
+export const milenaCallGuard: Guard<'MilenaCall'> = (access, request, next) =>
+  isClientLeaseCall(request) || access.checkCluster('clusterAction')
+    ? next(request)
+    : refusal(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)

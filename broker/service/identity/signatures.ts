@@ -9,7 +9,7 @@ import { createHash, createHmac, timingSafeEqual } from 'node:crypto'
 import type { HttpRequest } from '../../../host/http.ts'
 
 const ALGORITHM = 'SDK-HMAC-SHA256'
-const KEY_AND_SCOPE = String.raw`(?:Access=(\w+)|Credential=(\w+)/(\d{8}/[\w.-]*/[\w.-]*/sdk_request))`
+const KEY_AND_SCOPE = String.raw`(?:Access=([\w.-]+)|Credential=([\w.-]+)/(\d{8}/[\w.-]*/[\w.-]*/sdk_request))`
 const AUTHORIZATION = new RegExp(
   String.raw`^${ALGORITHM} ${KEY_AND_SCOPE}, ?SignedHeaders=([\w;.-]+), ?Signature=([0-9a-f]{64})$`,
 )
