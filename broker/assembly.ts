@@ -58,6 +58,7 @@ import { watchIsolation } from './replication/isolation.ts'
 import { Authorizer } from './security/acl/authorizer.ts'
 import { Logins } from './security/logins.ts'
 import { openTls } from './security/tls/open-tls.ts'
+import { runInstancesOnDemand } from './service/instances/runtime/on-demand.ts'
 import { reconcileOnDemand } from './service/queues/reconcile/on-demand.ts'
 import type { ControlServices, Services } from './services.ts'
 import { createSharePartitions } from './share/share-services.ts'
@@ -134,6 +135,7 @@ export async function assemble(
   const settingProblems = () => unusableSettings(base.config, control.metadata.image)
   logSettingProblems(base, settingProblems, control.isAlone && ports.controller === null)
   const logDirs = storage.directories.map(({ path }) => path)
+  runInstances(base, ports, control, services, logDirs[0]!)
   const { serviceUrls, serviceFamilies } = await openRestService(base, control, { services, localClient }, logDirs[0]!)
   serveHttp(base, http, {
     serviceFamilies,
@@ -539,6 +541,18 @@ function logSettingProblems({ host, shutdownHooks }: Base, problems: () => strin
     const timer = host.timers.after(OTHER_BROKERS_GRACE_MS, log)
     shutdownHooks.push(() => timer.cancel())
   }
+}
+
+/** On every node, with or without a REST listener. Their brokers stop while the catalog still works. */
+function runInstances(base: Base, { listeners }: Ports, control: Control, services: Services, logDir: string): void {
+  const stop = runInstancesOnDemand({
+    services: { ...services, host: base.hostOf('service') },
+    listeners,
+    interBrokerListener: base.listeners.interBroker,
+    logDir,
+    removeEtcdCluster: control.removeEtcdCluster,
+  })
+  base.shutdownHooks.push(stop)
 }
 
 /** After the Kafka listeners, whose start it must not delay. */

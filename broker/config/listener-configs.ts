@@ -21,7 +21,8 @@ export function actsOfListener(name: string): boolean {
 /** The row of a SASL setting that acts behind a listener's prefix, or behind that and a mechanism's. */
 export function saslRowOfListener(name: string): ConfigRow | undefined {
   const key = baseOfListener(name)?.replace(/^(plain|scram-sha-256|scram-sha-512|oauthbearer)\./, '') ?? ''
-  const row = key.startsWith('sasl.') || key === 'connections.max.reauth.ms' ? brokerConfigRow(key) : undefined
+  const isOther = key === 'connections.max.reauth.ms' || key === 'milena.sasl.plain.scram.users'
+  const row = key.startsWith('sasl.') || isOther ? brokerConfigRow(key) : undefined
   return row?.doc === undefined ? undefined : row
 }
 

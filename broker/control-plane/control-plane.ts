@@ -93,6 +93,11 @@ export class ControlPlane {
     return this.#hasOwnController && [...this.metadata.image.brokers.values()].every(({ id }) => id === nodeId)
   }
 
+  /** Undefined unless the metadata is in etcd. */
+  get removeEtcdCluster(): ((name: string) => Promise<void>) | undefined {
+    return this.#home.elected?.removeCluster
+  }
+
   async loadMetadata(): Promise<void> {
     const { elected } = this.#home
     elected?.start(this.metadata)

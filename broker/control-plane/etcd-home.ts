@@ -7,6 +7,7 @@ import { Controller } from '../controller/controller.ts'
 import { EtcdChannel } from '../etcd/channel.ts'
 import { EtcdClient } from '../etcd/client.ts'
 import { Election } from '../etcd/election.ts'
+import { endOf, Keys } from '../etcd/layout.ts'
 import { CopyWriter } from '../etcd/metadata-copy.ts'
 import { LogStore } from '../etcd/store.ts'
 import { hasClusterId } from '../log-dirs/open-log-dirs.ts'
@@ -105,6 +106,10 @@ function open(
         election.isReachable = true
       },
       withdraw: () => close('the broker is stopping'),
+      async removeCluster(name) {
+        const { prefix } = new Keys(name)
+        await client.txn([], [{ deleteFrom: prefix, to: endOf(prefix) }])
+      },
     },
   }
 }

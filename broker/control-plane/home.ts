@@ -74,4 +74,6 @@ export interface ElectedHome {
   onReachable(): void
   /** Leaves the controller's role to the other nodes. The channel fails from here on. */
   withdraw(): Promise<void>
+  /** Deletes all keys of another cluster in the same store. */
+  removeCluster(name: string): Promise<void>
 }

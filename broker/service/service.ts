@@ -6,6 +6,7 @@ import type { Services } from '../services.ts'
 import { CallCounts } from './http/call-counts.ts'
 import { PROJECTS } from './identity/directory.ts'
 import { Identity } from './identity/identity.ts'
+import { guardInstances } from './instances/guards.ts'
 import { Keys } from './kms/keys.ts'
 import { startKeyPurge } from './kms/purge.ts'
 import { ServiceListeners } from './listeners.ts'
@@ -39,6 +40,7 @@ export async function openService(options: ServiceOptions): Promise<readonly str
     if (project === undefined) counts.forget(id)
   })
   const keys = new Keys(services)
+  guardInstances(catalog, identity.directory, keys)
   shutdownHooks.push(startKeyPurge(services, keys))
   const queues = startQueues({ ...options, directory: identity.directory, signingKey: identity.signingKey })
   listeners.serve(async () => (await import('./route-table.ts')).createDispatcher({ identity, counts, keys, queues }))

@@ -31,6 +31,8 @@ export const INSTANCE_ERROR = {
   retentionPolicy: 400127,
   publicAccess: 400128,
   diskKey: 400135,
+  unknownDiskKey: 400136,
+  disabledDiskKey: 400137,
   timestamp: 400142,
   diskSpace: 400500,
   notSupported: 400800,

@@ -16,6 +16,9 @@ export function statusOf(
   instance: Instance,
   brokers: readonly BrokerView[],
 ): { status: string; reason: string | null } {
+  // A failed creation is shown once nothing is left of it.
+  const isRemoved = brokers.every(({ state }) => state === 'removed' || state === 'unreachable')
+  if (instance.state === 'failed' && !isRemoved) return { status: 'CREATING', reason: null }
   const status = OF_STATE[instance.state]
   if (status !== undefined) return { status, reason: instance.state === 'failed' ? instance.failure : null }
   const reason = problemOf(brokers)
@@ -29,4 +32,9 @@ export function problemOf(brokers: readonly BrokerView[]): string | null {
   if (broker === undefined) return null
   const { id, nodeId, state, report } = broker
   return `broker ${id} on node ${nodeId}: ${state === 'down' ? report?.problem : 'the node is down'}`
+}
+
+/** The broker runs in the instance's generation, or waiting for that is pointless. */
+export function hasSettled({ generation }: Instance, { state, report }: BrokerView): boolean {
+  return state === 'unreachable' || (state !== 'starting' && report !== undefined && report.generation >= generation)
 }

@@ -68,7 +68,7 @@ export function withName<View extends { name: string }>(views: readonly View[], 
 }
 
 /** The URL at which this caller reaches the service, without a final slash. */
-export function baseUrl({ services }: Identity, { headers, usesTls }: HttpRequest): string {
+export function baseUrl({ services }: Pick<Identity, 'services'>, { headers, usesTls }: HttpRequest): string {
   const configured = services.config.get('milena.service.url')
   if (configured !== null) return configured.replace(/\/$/, '')
   const host = headers['host'] ?? ''

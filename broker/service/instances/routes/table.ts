@@ -2,6 +2,24 @@
 
 import type { Route } from '../../http/route.ts'
 import type { InstanceContext } from '../context.ts'
+import { actionRoutes } from './actions.ts'
+import { certificateRoute } from './certificate.ts'
+import { createRoute } from './create.ts'
+import { extendRoute } from './extend.ts'
+import { definitionRoutes } from './instances.ts'
+import { offerRoutes } from './offers.ts'
 import { tagRoutes } from './tags.ts'
+import { taskRoutes } from './tasks.ts'
+import { unsupportedRoutes } from './unsupported.ts'
 
-export const instanceRoutes = (context: InstanceContext): Route[] => [...tagRoutes(context)]
+export const instanceRoutes = (context: InstanceContext): Route[] => [
+  createRoute(context),
+  ...definitionRoutes(context),
+  ...actionRoutes(context),
+  extendRoute(context),
+  certificateRoute(context),
+  ...taskRoutes(context),
+  ...tagRoutes(context),
+  ...offerRoutes(context),
+  ...unsupportedRoutes(context),
+]

@@ -4,6 +4,7 @@ import { type Static, Type } from 'typebox'
 import { DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../http/route.ts'
+import { InstanceStore } from '../../instances/store.ts'
 import { applied, type QueueContext } from '../context.ts'
 import { queueCounters } from '../counters.ts'
 import { isKafkaMode, newId, QUEUE_MODES, type Queue, RETENTION_HOURS, topicOf } from '../definition.ts'
@@ -125,16 +126,27 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
   route({
     method: 'GET',
     paths: ['/v1.0/{project_id}/quotas/dms', '/v2/{project_id}/quotas'],
-    summary: "Shows the project's quota of queues",
+    summary: "Shows the project's quotas of queues and instances",
     access: 'read-only',
     responses: { 200: Type.Object({ quotas: Type.Object({ resources: Type.Array(Quota) }) }) },
     audit: null,
     handle: async ({ caller }) => {
       const { catalog, config } = context.services
       await catalog.sync()
-      const quota = config.get('milena.queues.max.per.project')
-      const used = context.store.ofProject(caller.project.id).length
-      return jsonResponse(200, { quotas: { resources: [{ type: 'queue', quota, used, min: 0, max: MAX_QUOTA }] } })
+      const { id } = caller.project
+      const resource = (type: string, quota: number, { length: used }: readonly unknown[]) => ({
+        type,
+        quota,
+        used,
+        min: 0,
+        max: MAX_QUOTA,
+      })
+      const instances = new InstanceStore(context.services).ofProject(id)
+      const resources = [
+        resource('queue', config.get('milena.queues.max.per.project'), context.store.ofProject(id)),
+        resource('kafkaInstance', config.get('milena.instances.max.per.project'), instances),
+      ]
+      return jsonResponse(200, { quotas: { resources } })
     },
   }),
 ]

@@ -1,0 +1,52 @@
+// Changes of an instance that its brokers have to carry out. An instance has one at a time.
+
+import { unavailable } from '../http/failure.ts'
+import type { ProjectCaller } from '../http/route.ts'
+import type { InstanceContext } from './context.ts'
+import type { Instance, InstanceState } from './definition.ts'
+import { badRequest, INSTANCE_ERROR } from './errors.ts'
+import { statusOf } from './status.ts'
+import { newTask, withTask } from './tasks.ts'
+
+const WAIT_MS = 30_000
+
+export interface InstanceChange {
+  readonly state: Extract<InstanceState, 'restarting' | 'extending' | 'updating'>
+  readonly taskName: string
+  readonly params: object
+  /** Runs again after a conflict. Throws ApiFailure. */
+  readonly change?: (current: Instance) => Instance
+}
+
+/** Resolves to the id of the change's task. */
+export async function beginChange(
+  { services, store }: InstanceContext,
+  { user }: ProjectCaller,
+  id: string,
+  { state, taskName, params, change = (current) => current }: InstanceChange,
+): Promise<string> {
+  const task = newTask(services.host, user, taskName, params)
+  await store.update(id, (current) => {
+    const { status } = statusOf(current, store.brokersOf(current))
+    // A restart may cure an instance that is not well. Other changes need a broker that takes them.
+    if (current.state !== 'running' || (state !== 'restarting' && status !== 'RUNNING')) {
+      const why = current.state === 'updating' ? 'another change is under way' : `its status is ${status}`
+      throw badRequest(INSTANCE_ERROR.statusForbids, `The instance cannot be changed: ${why}.`)
+    }
+    const generation = current.generation + (state === 'restarting' ? 1 : 0)
+    return { ...withTask(change(current), task), state, generation, taskId: task.id }
+  })
+  return task.id
+}
+
+/** For calls whose response has no task to poll. */
+export async function awaitChange({ store }: InstanceContext, id: string, taskId: string): Promise<void> {
+  if (await store.when(id, (instance) => instance?.taskId !== taskId, WAIT_MS)) return
+  throw unavailable(`The change is stored, and takes effect when the task ${taskId} ends.`)
+}
+
+/** Resolves when the instance is gone, or has been deleting for a while. */
+export async function deleteInstance({ store }: InstanceContext, id: string): Promise<void> {
+  await store.update(id, (current) => (current.state === 'deleting' ? null : { ...current, state: 'deleting' }))
+  await store.when(id, (instance) => instance === undefined, WAIT_MS / 6)
+}

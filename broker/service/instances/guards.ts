@@ -1,0 +1,19 @@
+// Keeps projects and keys from being deleted while instances depend on them.
+
+import type { Catalog } from '../../catalog/catalog.ts'
+import type { Directory } from '../identity/directory.ts'
+import type { Keys } from '../kms/keys.ts'
+import { INSTANCES } from './definition.ts'
+
+export function guardInstances(catalog: Catalog, directory: Directory, keys: Keys): void {
+  const ofProject = (id: string) =>
+    catalog.list(INSTANCES).flatMap(({ value }) => (value.projectId === id && value.state !== 'deleted' ? value : []))
+  directory.projectDeletionGuards.push((projectId) => {
+    const count = ofProject(projectId).length
+    return count === 0 ? null : `it still has instances (${count})`
+  })
+  keys.deletionGuards.push((projectId, keyId) => {
+    const user = ofProject(projectId).find(({ diskKey }) => diskKey?.keyId === keyId)
+    return user === undefined ? null : `the instance ${user.name}`
+  })
+}

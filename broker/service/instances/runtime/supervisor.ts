@@ -1,0 +1,231 @@
+// Keeps this node's broker of one instance as the definition says: started, restarted after a crash or in its turn, or
+// removed with its directory. It reports the broker's state in the catalog.
+
+import type { BrokerProcess } from '../../../../host/broker-process.ts'
+import { NetworkError } from '../../../../host/network.ts'
+import { ANY_REVISION, CatalogUnavailable, check, put } from '../../../catalog/entries.ts'
+import type { Authority } from '../authority.ts'
+import {
+  BROKER_REPORTS,
+  type BrokerReport,
+  INSTANCES,
+  type Instance,
+  type InstanceBroker,
+  isEnding,
+  reportKey,
+} from '../definition.ts'
+import { freePorts } from '../placement.ts'
+import { hasSettled } from '../status.ts'
+import type { BrokerView, InstanceStore } from '../store.ts'
+import { InstanceDirectory } from './directory.ts'
+import type { InstanceNode } from './node.ts'
+import { failCreation } from './progress.ts'
+import { type BrokerHosts, brokerHosts, brokerProperties } from './properties.ts'
+import { Worker } from './worker.ts'
+
+const FIRST_BACKOFF_MS = 100
+/** A broker that has run for this long starts again from the first back-off. */
+const MAX_BACKOFF_MS = 30_000
+const LOCK_POLL_MS = 100
+/** A port may be taken between its check and its use, so one failure does not fail a creation. */
+const MAX_CREATION_ATTEMPTS = 3
+
+interface Child {
+  readonly handle: BrokerProcess
+  readonly hosts: BrokerHosts
+  readonly startedAtMs: number
+  isReady: boolean
+  isStopping: boolean
+}
+
+export class Supervisor {
+  readonly worker: Worker
+  readonly #node: InstanceNode
+  readonly #store: InstanceStore
+  readonly #authority: Authority
+  readonly #id: string
+  readonly #directory: InstanceDirectory
+  /** Ports on which other programs listen. */
+  readonly #takenPorts = new Set<number>()
+  #child: Child | null = null
+  /** Of the latest attempt to start. */
+  #generation = 0
+  #hasServed = false
+  /** Why the broker has last failed; null once it serves again. */
+  #problem: string | null = null
+  #failureCount = 0
+  #retryAtMs = 0
+  #isStopped = false
+
+  constructor(node: InstanceNode, store: InstanceStore, authority: Authority, id: string) {
+    this.#node = node
+    this.#store = store
+    this.#authority = authority
+    this.#id = id
+    this.#directory = new InstanceDirectory(node, id)
+    this.worker = new Worker(node.services.host, id, () => this.#step())
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    this.worker.stop()
+    await this.#end('stop')
+  }
+
+  /** The definition and this node's broker in it, as they are at the call. */
+  #current(): { instance: Instance; revision: number; broker: BrokerView } | null {
+    const { catalog, nodeId } = this.#node.services
+    const entry = catalog.get(INSTANCES, this.#id)
+    const broker = entry && this.#store.brokersOf(entry.value).find((one) => one.nodeId === nodeId)
+    return entry && broker ? { instance: entry.value, revision: entry.revision, broker } : null
+  }
+
+  async #step(): Promise<number | null> {
+    const current = this.#current()
+    if (current === null || isEnding(current.instance)) return await this.#remove(current?.broker)
+    const { instance, broker } = current
+    const { clock } = this.#node.services.host
+    this.#hasServed ||= broker.report?.hasServed === true
+    if (instance.generation > this.#generation && (this.#child === null || this.#isItsTurn(instance, broker))) {
+      await this.#end('stop')
+      this.#problem = null
+      this.#failureCount = 0
+      this.#retryAtMs = 0
+    }
+    if (this.#child === null && clock.monotonic() >= this.#retryAtMs) await this.#attemptStart(instance, broker)
+    if (instance.state === 'creating' && this.#failureCount >= MAX_CREATION_ATTEMPTS) {
+      await failCreation(this.#store, this.#id, `broker ${broker.id} on node ${broker.nodeId}: ${this.#problem}`)
+      return null
+    }
+    await this.#report(this.#child?.isReady ? 'running' : this.#problem === null ? 'starting' : 'down')
+    return this.#child === null ? Math.max(1, this.#retryAtMs - clock.monotonic()) : null
+  }
+
+  #isItsTurn(instance: Instance, { id }: InstanceBroker): boolean {
+    return this.#store.brokersOf(instance).every((other) => other.id >= id || hasSettled(instance, other))
+  }
+
+  async #attemptStart(instance: Instance, broker: InstanceBroker): Promise<void> {
+    this.#generation = instance.generation
+    try {
+      if (this.#directory.isLocked) this.#retryAtMs = this.#node.services.host.clock.monotonic() + LOCK_POLL_MS
+      else await this.#start(instance, broker)
+    } catch (error) {
+      if (error instanceof CatalogUnavailable) throw error
+      this.#onFailure(error instanceof Error ? error.message : String(error))
+    }
+  }
+
+  async #start(instance: Instance, broker: InstanceBroker): Promise<void> {
+    const { startBroker, clock } = this.#node.services.host
+    const directory = this.#directory
+    if (startBroker === undefined) throw new Error('the node keeps its data in memory, and cannot run instances')
+    if (this.#hasServed && instance.brokers.length === 1 && !directory.hasData) {
+      throw new Error(`${directory.dataPath} is missing, and no other broker has a copy`)
+    }
+    const hosts = brokerHosts(this.#node, instance)
+    if (!this.#hasServed && (await this.#replacesTakenPorts(broker, hosts))) return
+    const properties = await brokerProperties(this.#node, this.#authority, instance, broker, hosts)
+    if (this.#isStopped) return
+    directory.create()
+    const onReady = (): void => {
+      child.isReady = true
+      this.#hasServed = true
+      this.#problem = null
+      this.worker.wake()
+    }
+    const onLine = (line: string) => directory.appendToLog(line)
+    const started = await startBroker({ directory: directory.dataPath, properties, onLine, onReady })
+    const child: Child = { handle: started, hosts, startedAtMs: clock.monotonic(), isReady: false, isStopping: false }
+    this.#child = child
+    void started.ended.then((reason) => this.#onEnded(child, reason))
+    if (this.#isStopped) await this.#end('stop')
+  }
+
+  #onEnded(child: Child, reason: string): void {
+    this.#child = null
+    this.#directory.closeLog()
+    if (child.isStopping) return
+    const ranMs = this.#node.services.host.clock.monotonic() - child.startedAtMs
+    if (child.isReady && ranMs >= MAX_BACKOFF_MS) this.#failureCount = 0
+    this.#onFailure(reason)
+    this.worker.wake()
+  }
+
+  #onFailure(problem: string): void {
+    const { clock, logger } = this.#node.services.host
+    const retryInMs = Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** this.#failureCount++)
+    if (problem !== this.#problem) {
+      const fields = { instance: this.#id, problem, log: this.#directory.logPath }
+      logger.warn('instances: a broker is down, and is started again', fields)
+    }
+    this.#problem = problem
+    this.#retryAtMs = clock.monotonic() + retryInMs
+  }
+
+  /** Only until the broker has served: after that, clients know its port. */
+  async #replacesTakenPorts({ id, port, internalPort }: InstanceBroker, hosts: BrokerHosts): Promise<boolean> {
+    const isClientTaken = await this.#isTaken(hosts.client.bound, port)
+    const isInternalTaken = await this.#isTaken(hosts.internal.bound, internalPort)
+    if (!isClientTaken && !isInternalTaken) return false
+    await this.#store.update(this.#id, (instance) => {
+      const others = this.#store.all().flatMap(({ brokers }) => brokers)
+      const kept = others.filter((one) => one.port !== port)
+      const ports = freePorts(this.#node.services, kept, this.#takenPorts)
+      return { ...instance, brokers: instance.brokers.map((one) => (one.id === id ? { ...one, ...ports } : one)) }
+    })
+    return true
+  }
+
+  async #isTaken(host: string, port: number): Promise<boolean> {
+    try {
+      const listener = await this.#node.services.host.network.listen({ host, port }, (socket) => socket.destroy())
+      await listener.close()
+      return false
+    } catch (error) {
+      if (!(error instanceof NetworkError && error.code === 'EADDRINUSE')) throw error
+      this.#takenPorts.add(port)
+      return true
+    }
+  }
+
+  async #end(how: 'stop' | 'kill'): Promise<void> {
+    const child = this.#child
+    if (child === null) return
+    child.isStopping = true
+    child.handle[how]()
+    await child.handle.ended
+  }
+
+  async #remove(broker: BrokerView | undefined): Promise<number | null> {
+    await this.#end('kill')
+    if (broker === undefined || broker.state === 'removed') return null
+    if (this.#directory.isLocked) return LOCK_POLL_MS
+    await this.#directory.remove()
+    await this.#report('removed')
+    return null
+  }
+
+  async #report(state: BrokerReport['state']): Promise<void> {
+    const { catalog, metadata, nodeId } = this.#node.services
+    const current = this.#current()
+    const incarnationId = metadata.image.brokers.get(nodeId)?.incarnationId
+    if (current === null || incarnationId === undefined || this.#isStopped) return
+    const { instance, revision, broker } = current
+    const { client, internal, isInternalTls } = this.#child?.hosts ?? brokerHosts(this.#node, instance)
+    const report: BrokerReport = {
+      state,
+      problem: state === 'down' ? this.#problem : null,
+      generation: this.#generation,
+      incarnationId,
+      hasServed: this.#hasServed,
+      host: client.advertised,
+      internalHost: internal.advertised,
+      isInternalTls,
+    }
+    if (JSON.stringify(report) === JSON.stringify(broker.report)) return
+    // A report must not outlive its instance. After a conflict, the changed definition wakes the worker.
+    const write = put(BROKER_REPORTS, reportKey(this.#id, broker.id), report, ANY_REVISION)
+    await catalog.write([check(INSTANCES, this.#id, revision), write])
+  }
+}

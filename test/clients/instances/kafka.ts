@@ -1,0 +1,51 @@
+// KafkaJS, unchanged, at the address that the API shows for an instance.
+
+import { Kafka, type KafkaConfig, logLevel, type Message, Partitioners, type Producer } from 'kafkajs'
+import { type Json, until } from './service.ts'
+
+export const PASSWORD = 'Odd,pass]"$x=1'
+
+export function kafkaOf({ connect_address, port }: Json, config: Partial<KafkaConfig> = {}): Kafka {
+  const brokers = connect_address.split(',').map((host: string) => `${host}:${port}`)
+  return new Kafka({ brokers, logLevel: logLevel.NOTHING, connectionTimeout: 30_000, ...config })
+}
+
+/** Connects, runs `use` and disconnects. */
+export async function connected<Client extends { connect(): Promise<void>; disconnect(): Promise<void> }, Result>(
+  client: Client,
+  use: (client: Client) => Promise<Result>,
+): Promise<Result> {
+  try {
+    await client.connect()
+    return await use(client)
+  } finally {
+    await client.disconnect()
+  }
+}
+
+export const producerOf = (kafka: Kafka): Producer =>
+  kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner })
+
+export async function createTopic(kafka: Kafka, topic: string, numPartitions = 1): Promise<void> {
+  await connected(kafka.admin(), (admin) => admin.createTopics({ topics: [{ topic, numPartitions }], timeout: 60_000 }))
+}
+
+export async function produce(kafka: Kafka, topic: string, values: readonly Message['value'][]): Promise<void> {
+  const messages = values.map((value) => ({ value, partition: 0 }))
+  await connected(producerOf(kafka), (producer) => producer.send({ topic, messages }))
+}
+
+let groupCount = 0
+
+/** All values of the topic, through a new consumer group. */
+export async function consume(kafka: Kafka, topic: string): Promise<string[]> {
+  const offsets = await connected(kafka.admin(), (admin) => admin.fetchTopicOffsets(topic))
+  const count = offsets.reduce((sum, { low, high }) => sum + Number(high) - Number(low), 0)
+  const values: string[] = []
+  await connected(kafka.consumer({ groupId: `readers-${groupCount++}`, maxWaitTimeInMs: 100 }), async (consumer) => {
+    await consumer.subscribe({ topic, fromBeginning: true })
+    await consumer.run({ eachMessage: async ({ message }) => void values.push(String(message.value)) })
+    await until(`${count} records`, () => values.length >= count)
+  })
+  return values
+}

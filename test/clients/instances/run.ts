@@ -1,0 +1,24 @@
+// Dedicated instances with real processes and real clients. Each suite starts the nodes that it needs.
+//
+//   node --conditions=milena-source test/clients/instances/run.ts [SUITE …]
+
+import { Report } from '../harness.ts'
+import { lifeCycle } from './life-cycle.ts'
+
+const suites: Readonly<Record<string, (report: Report) => Promise<void>>> = {
+  'life-cycle': lifeCycle,
+}
+
+const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(suites)
+const unknown = names.filter((name) => !(name in suites))
+if (unknown.length > 0) throw new Error(`no suite named ${unknown}; there are ${Object.keys(suites).join(', ')}`)
+
+const total = { passed: 0, failed: 0 }
+for (const name of names) {
+  const report = new Report(name)
+  await report.check('runs to its end', () => suites[name]!(report))
+  total.passed += report.passed
+  total.failed += report.failed
+}
+process.stdout.write(`instances: ${total.passed} passed, ${total.failed} failed\n`)
+process.exit(total.failed === 0 ? 0 : 1)

@@ -1,0 +1,233 @@
+// Real nodes with the REST API, for checks of instances. With PORT set, nodes and instances take their ports from the
+// hundred that begin there.
+
+import assert from 'node:assert/strict'
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { reservePorts } from '../brokers.ts'
+import { sourceCommand } from '../built.ts'
+import { logIn, serviceProperties } from '../dms/session.ts'
+
+export const ROOT = join(import.meta.dirname, '..', '..', '..')
+const WAIT_LIMIT_MS = Number(process.env['WAIT_LIMIT_MS'] ?? 120_000)
+const FIRST_PORT = Number(process.env['PORT'] ?? 0)
+
+// biome-ignore lint/suspicious/noExplicitAny: the checks assert the shapes of responses.
+export type Json = any
+
+/** Resolves to the first result of `probe` that is not false or undefined. A rejection counts as "not yet". */
+export async function until<Result>(
+  what: string,
+  probe: () => Result | false | undefined | Promise<Result | false | undefined>,
+  pollMs = 25,
+): Promise<Result> {
+  let cause: unknown = 'it never held'
+  for (const endMs = performance.now() + WAIT_LIMIT_MS; performance.now() < endMs; await sleep(pollMs)) {
+    try {
+      const result = await probe()
+      if (result !== false && result !== undefined) return result
+    } catch (error) {
+      cause = error
+    }
+  }
+  throw new Error(`waited in vain for ${what}: ${cause}`)
+}
+
+export interface ServiceOptions {
+  readonly properties?: readonly string[]
+  /** One node for each entry, with these further properties. */
+  readonly nodes?: readonly (readonly string[])[]
+  /** Node's arguments that run the command; from the source by default. */
+  readonly command?: readonly string[]
+  readonly env?: NodeJS.ProcessEnv
+}
+
+export class ServiceNode {
+  readonly dataPath: string
+  readonly instancesPath: string
+  readonly address: string
+  output = ''
+  readonly #words: readonly string[]
+  readonly #env: NodeJS.ProcessEnv
+  #child: ChildProcess | null = null
+
+  constructor(dataPath: string, port: number, properties: readonly string[], options: ServiceOptions) {
+    this.dataPath = dataPath
+    this.instancesPath = `${dataPath}-instances`
+    this.address = `127.0.0.1:${port + 1}`
+    const own = ['--listen', `127.0.0.1:${port}`, '--data', dataPath, ...serviceProperties(this.address)]
+    const ports = FIRST_PORT === 0 ? [] : [`milena.instances.ports=${FIRST_PORT + 20}-${FIRST_PORT + 99}`]
+    const command = options.command ?? sourceCommand(ROOT)
+    this.#words = [...command, 'serve', ...own, 'milena.service.password.cost=4', ...ports, ...properties]
+    this.#env = { ...process.env, ...options.env }
+    process.on('exit', () => this.#child?.kill('SIGKILL'))
+  }
+
+  /** `properties` hold for this run only. */
+  async start(properties: readonly string[] = []): Promise<void> {
+    const child = spawn(process.execPath, [...this.#words, ...properties], { env: this.#env })
+    this.#child = child
+    await new Promise<void>((resolve, reject) => {
+      child.stderr.on('data', (text) => {
+        this.output += text
+      })
+      child.stdout.once('data', () => resolve())
+      child.on('exit', (code) => reject(new Error(`the node ended with ${code}: ${this.output}`)))
+    })
+  }
+
+  async kill(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
+    const child = this.#child
+    if (child === null || child.exitCode !== null || child.signalCode !== null) return
+    child.kill(signal)
+    await once(child, 'exit')
+  }
+
+  /** The ids of the instances that have a directory here. */
+  directories(): string[] {
+    return existsSync(this.instancesPath) ? readdirSync(this.instancesPath) : []
+  }
+
+  /** The processes that this node has started for one instance, or for all. Linux only. */
+  brokerPids(id = ''): number[] {
+    const argument = `--data=${this.instancesPath}/${id}`
+    return readdirSync('/proc').flatMap((name) =>
+      /^\d+$/.test(name) && processFile(Number(name), 'cmdline').includes(argument) ? Number(name) : [],
+    )
+  }
+}
+
+/** Empty if the process has ended, or is another user's. */
+export function processFile(pid: number, name: 'cmdline' | 'environ'): string {
+  try {
+    return readFileSync(`/proc/${pid}/${name}`, 'utf8')
+  } catch (error) {
+    if (!['ENOENT', 'ESRCH', 'EACCES'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
+    return ''
+  }
+}
+
+/** A token's calls at one node. */
+export class Api {
+  readonly url: string
+  readonly token: string
+  readonly projectId: string
+
+  constructor(url: string, token: string, projectId: string) {
+    this.url = url
+    this.token = token
+    this.projectId = projectId
+  }
+
+  /** A path that does not begin with a version is below /v2/{project_id}. `{p}` stands for the project's id. */
+  async call(method: string, path: string, body?: unknown): Promise<{ status: number; body: Json }> {
+    const whole = /^\/(v\d|milena|compute)/.test(path) ? path : `/v2/{p}${path}`
+    const response = await fetch(this.url + whole.replace('{p}', this.projectId), {
+      method,
+      headers: { 'Content-Type': 'application/json', 'X-Auth-Token': this.token },
+      body: body === undefined ? null : JSON.stringify(body),
+      signal: AbortSignal.timeout(WAIT_LIMIT_MS),
+    })
+    const text = await response.text()
+    const isJson = response.headers.get('content-type') === 'application/json'
+    return { status: response.status, body: isJson ? JSON.parse(text) : text }
+  }
+
+  /** Resolves to the body. Rejects unless the status is 2xx. */
+  async ok(method: string, path: string, body?: unknown): Promise<Json> {
+    const response = await this.call(method, path, body)
+    assert.ok(response.status < 300, `${method} ${path}: ${response.status} ${JSON.stringify(response.body)}`)
+    return response.body
+  }
+
+  /** Resolves to the message. Rejects unless the call fails with this DMS code. */
+  async fails(code: number, method: string, path: string, body?: unknown): Promise<string> {
+    const response = await this.call(method, path, body)
+    const call = `${method} ${path} ${JSON.stringify(body)?.slice(0, 200)}`
+    assert.equal(response.body.code, code, `${call}: ${response.status} ${JSON.stringify(response.body)}`)
+    return response.body.error_msg
+  }
+
+  /** Resolves to the instance as the API shows it, once it runs. */
+  async create(order: object, path = '/instances'): Promise<Json> {
+    return await this.status((await this.ok('POST', path, order)).instance_id, 'RUNNING')
+  }
+
+  async status(id: string, wanted: string, pollMs?: number): Promise<Json> {
+    const probe = async () => {
+      const instance = await this.ok('GET', `/instances/${id}`)
+      if (instance.status === wanted || instance.status === 'CREATEFAILED') return instance
+      throw new Error(`it is ${instance.status} (${instance.status_reason})`)
+    }
+    const instance = await until(`the status ${wanted}`, probe, pollMs)
+    assert.equal(instance.status, wanted, instance.status_reason)
+    return instance
+  }
+
+  async gone(id: string): Promise<void> {
+    await until('the deletion', async () => (await this.call('GET', `/instances/${id}`)).status === 404)
+  }
+
+  async remove(id: string): Promise<void> {
+    await this.ok('DELETE', `/instances/${id}`)
+    await this.gone(id)
+  }
+}
+
+export class Service implements AsyncDisposable {
+  readonly directory: string
+  readonly nodes: readonly ServiceNode[]
+  /** The administrator at the first node. */
+  api!: Api
+
+  static async start(options: ServiceOptions = {}): Promise<Service> {
+    const { nodes = [[]], properties = [] } = options
+    const directory = mkdtempSync(join(tmpdir(), 'milena-instances-'))
+    const port = FIRST_PORT || (await reservePorts(2 * nodes.length))
+    const nodeAt = (own: readonly string[], index: number) =>
+      new ServiceNode(join(directory, `node${index + 1}`), port + 2 * index, [...properties, ...own], options)
+    const service = new Service(directory, nodes.map(nodeAt))
+    await Promise.all(service.nodes.map((node) => node.start()))
+    service.api = await service.apiAt(0)
+    return service
+  }
+
+  private constructor(directory: string, nodes: readonly ServiceNode[]) {
+    this.directory = directory
+    this.nodes = nodes
+  }
+
+  async apiAt(index: number): Promise<Api> {
+    const { url, token, projectId } = await logIn(this.nodes[index]!.address)
+    return new Api(url, token, projectId)
+  }
+
+  /** Rejects if a node has logged a bug. */
+  async stop(): Promise<void> {
+    await Promise.all(this.nodes.map((node) => node.kill('SIGKILL')))
+    for (const pid of this.nodes.flatMap((node) => node.brokerPids())) killIfAlive(pid)
+    await until('the end of all brokers', () => this.nodes.every((node) => node.brokerPids().length === 0))
+    rmSync(this.directory, { recursive: true, maxRetries: 5 })
+    const lines = this.nodes.flatMap(({ output }) => output.split('\n'))
+    assert.deepEqual(
+      lines.filter((line) => /a REST request failed|TypeError|assertion/.test(line)),
+      [],
+    )
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop()
+  }
+}
+
+function killIfAlive(pid: number): void {
+  try {
+    process.kill(pid, 'SIGKILL')
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
+  }
+}
