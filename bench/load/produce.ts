@@ -33,7 +33,8 @@ export async function produce(bootstrap: string | readonly string[], options: Pr
   const count = recordsPerBatch(batchSize, recordSize)
   const records = readyBatch({ recordSize, count, codec })
   const latencies = new Latencies()
-  const budget = { requests: options.maxBytes / (count * recordSize * (shape === 'each partition' ? partitions : 1)) }
+  const batchesPerRequest = shape === 'each partition' ? partitions / connections : 1
+  const budget = { requests: options.maxBytes / (count * recordSize * batchesPerRequest) }
   const startedAt = performance.now()
   const endAt = startedAt + options.seconds * 1000
   const lanes = Array.from({ length: connections }, (_, lane) => {
@@ -50,7 +51,6 @@ export async function produce(bootstrap: string | readonly string[], options: Pr
   })
   const requests = (await Promise.all(lanes)).reduce((sum, sent) => sum + sent, 0)
   const seconds = (performance.now() - startedAt) / 1000
-  const batchesPerRequest = shape === 'each partition' ? partitions / connections : 1
   const produced = requests * count * batchesPerRequest
   const bytes = produced * recordSize
   const figures = { 'MB/s': bytes / 1e6 / seconds, 'records/s': produced / seconds, ...latencies.figures('request') }
