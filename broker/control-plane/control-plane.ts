@@ -102,8 +102,7 @@ export class ControlPlane {
     const { elected } = this.#home
     elected?.start(this.metadata)
     await this.#wait('the metadata', this.metadata.start()).catch((error: unknown) => {
-      if (this.metadata.haltReason !== null) throw new RegistrationError(this.metadata.haltReason)
-      throw error instanceof NotCommitted ? this.#home.errorOf('unwritable', error.message) : error
+      throw this.metadata.haltReason === null ? error : new RegistrationError(this.metadata.haltReason)
     })
     const reason = unsupportedFeature(this.metadata.image)
     if (reason !== null) throw this.#home.errorOf('unserved', reason)
@@ -114,7 +113,7 @@ export class ControlPlane {
   async register(): Promise<void> {
     this.#node.shutdownHooks.push(() => this.lifecycle.stop())
     await this.#wait('the registration', this.lifecycle.register())
-    if (this.isAlone) await this.lifecycle.unfence()
+    if (this.isAlone) await this.#wait('the controller to unfence this broker', this.lifecycle.unfence())
   }
 
   /** To be called once the listeners serve: the shutdown hook that it adds has to run before they close. */
@@ -139,8 +138,12 @@ export class ControlPlane {
   }
 
   /** A controller in this process is not another node: a start that waits for it is not aborted. */
-  #wait(what: string, work: Promise<void>): Promise<void> {
-    if (this.#hasOwnController) return work
-    return this.#node.startup.wait(what, () => this.metadata.problem ?? this.lifecycle.problem, work)
+  async #wait(what: string, work: Promise<void>): Promise<void> {
+    const problem = () => this.metadata.problem ?? this.lifecycle.problem
+    try {
+      await (this.#hasOwnController ? work : this.#node.startup.wait(what, problem, work))
+    } catch (error) {
+      throw error instanceof NotCommitted ? this.#home.errorOf('unwritable', error.message) : error
+    }
   }
 }

@@ -139,10 +139,13 @@ export class LocalQuorum implements Quorum {
     this.#refuseOtherVoters(state.voterIds)
     this.#syncRecovered()
     this.leaderEpoch = this.#beginEpoch(state.leaderEpoch)
+    const epochStartOffset = this.#log.logEndOffset
     this.#log.listener = {
       onWritten() {},
       onDurable: () => this.#committed(),
-      onFailed: (error) => this.listener.onFailed(error, this.#log.isOffline),
+      // Without the first record of its epoch this leader can commit nothing, and only a restart writes that again.
+      onFailed: (error) =>
+        this.listener.onFailed(error, this.#log.isOffline || this.#log.logEndOffset <= epochStartOffset),
     }
     this.#becomeLeader(isNew)
     // Kafka votes only if the log records its directory id, which differs after a move or a restore from a copy.

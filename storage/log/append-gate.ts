@@ -35,6 +35,8 @@ export class AppendGate {
   readonly #reserve: DiskReserve | null
   /** Appends are rejected until this monotonic time; 0 if no write has failed. */
   #refuseUntilMs = 0
+  /** Why the last failed write failed. */
+  #writeProblem = ''
   #logLimiter: LogRateLimiter | null = null
   /** Why the rollback after a failed write is still pending. */
   #rollbackFailure: Error | null = null
@@ -49,11 +51,11 @@ export class AppendGate {
   check(): AppendResult | null {
     // Reading the clock costs 100 ns, a tenth of an append, so it is read only after a failure.
     const isTooEarly = this.#refuseUntilMs !== 0 && this.#clock.monotonic() < this.#refuseUntilMs
-    if (!isTooEarly && this.#rollbackFailure !== null && this.fault === null) this.writeFailed()
+    if (!isTooEarly && this.#rollbackFailure !== null && this.fault === null) this.#rollBack()
     if (this.fault !== null) return refused(`the log is offline: ${this.fault.message}`)
     if (this.#reserve?.isSpent) return refused('the disk is full')
     if (this.isClosing) return refused('the log is closed')
-    if (isTooEarly || this.#rollbackFailure !== null) return refused('the last write failed; retry shortly')
+    if (isTooEarly || this.#rollbackFailure !== null) return refused(`the last write failed: ${this.#writeProblem}`)
     return null
   }
 
@@ -69,7 +71,12 @@ export class AppendGate {
   }
 
   /** Rolls the log back to writtenEndOffset. */
-  writeFailed(): void {
+  writeFailed(error: Error): void {
+    this.#writeProblem = error.message
+    this.#rollBack()
+  }
+
+  #rollBack(): void {
     this.#refuseUntilMs = this.#clock.monotonic() + RETRY_AFTER_MS
     try {
       this.#log.rollBackUnwritten()
@@ -85,7 +92,7 @@ export class AppendGate {
 
   /** Retries a pending rollback, and throws if it fails again. */
   finishRollback(): void {
-    if (this.#rollbackFailure !== null) this.writeFailed()
+    if (this.#rollbackFailure !== null) this.#rollBack()
     if (this.#rollbackFailure !== null) throw this.#rollbackFailure
   }
 }

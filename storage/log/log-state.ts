@@ -103,7 +103,7 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
   writeFailed(cause: unknown): void {
     const error = cause instanceof Error ? cause : new Error(String(cause))
     const { gate, local } = this
-    gate.writeFailed()
+    gate.writeFailed(error)
     // Rolled segments may have been written before the failure.
     local.sync.queue()
     const offline = this.isOffline

@@ -424,6 +424,21 @@ t.test('a start whose metadata log cannot be synced fails', async (t) => {
   )
 })
 
+t.test('a start names the full disk, whichever write of the metadata log meets it', async (t) => {
+  for (const allowedWrites of [0, 1, 2]) {
+    const world = await World.start(t)
+    await world.stop()
+    const host = world.node.restart()
+    let writes = 0
+    world.node.disk.fault = (operation, path) =>
+      operation === 'write' && /__cluster_metadata-0\/\d+\.log$/.test(path) && writes++ >= allowedWrites ? 'full' : null
+    await t.rejects(
+      world.simulation.complete(Broker.start({ host, properties: world.properties })),
+      /__cluster_metadata-0 cannot be written: .*no space left/,
+    )
+  }
+})
+
 t.test('a broker that is stopped opens no more logs', async (t) => {
   const world = await World.start(t)
   const client = await world.connect()
