@@ -1,9 +1,17 @@
 // All routes of the REST API. This module, and with it the router and the validators, is loaded by the first request.
 
+import { ctsRoutes } from './admin/audit/cts.ts'
+import { auditRoutes } from './admin/audit/routes.ts'
+import { brokerRoutes } from './admin/cluster/brokers.ts'
+import { planRoutes } from './admin/cluster/plans.ts'
+import { reassignmentRoutes } from './admin/cluster/reassignments.ts'
 import type { AdminContext } from './admin/context.ts'
 import { groupRoutes } from './admin/groups/routes.ts'
 import { messageRoutes } from './admin/messages/routes.ts'
 import { overviewRoutes } from './admin/overview/routes.ts'
+import { aclRoutes } from './admin/security/acls.ts'
+import { quotaRoutes } from './admin/security/quotas.ts'
+import { scramUserRoutes } from './admin/security/scram-users.ts'
 import { sessionRoutes } from './admin/session.ts'
 import { topicRoutes } from './admin/topics/routes.ts'
 import type { CallCounts } from './http/call-counts.ts'
@@ -24,6 +32,7 @@ import { dataKeyRoutes } from './kms/data-key-routes.ts'
 import { keyRoutes } from './kms/key-routes.ts'
 import type { Keys } from './kms/keys.ts'
 import type { QueueContext } from './queues/context.ts'
+import { withAuditedNames } from './queues/routes/audited-names.ts'
 import { queueRoutes } from './queues/routes/table.ts'
 
 /** The parts that run from the node's start, and that routes work with. */
@@ -47,13 +56,21 @@ export function createDispatcher({ identity, counts, keys, queues }: RunningPart
     ...userRoutes(context),
     ...roleRoutes(context),
     ...accessKeyRoutes(context),
-    ...queueRoutes(queues),
+    ...withAuditedNames(queues, queueRoutes(queues)),
     ...instanceRoutes(instances),
     ...sessionRoutes(admin),
     ...topicRoutes(admin),
     ...messageRoutes(admin),
     ...groupRoutes(admin),
     ...overviewRoutes(queues),
+    ...auditRoutes(admin),
+    ...ctsRoutes(admin),
+    ...brokerRoutes(admin),
+    ...planRoutes(admin),
+    ...reassignmentRoutes(admin),
+    ...aclRoutes(admin),
+    ...scramUserRoutes(admin),
+    ...quotaRoutes(admin),
     ...keyRoutes(identity, keys),
     ...dataKeyRoutes(identity, keys),
   ]

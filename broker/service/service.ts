@@ -3,6 +3,7 @@
 
 import { ListenerError } from '../network/listeners.ts'
 import type { Services } from '../services.ts'
+import { startThrottleCleaner } from './admin/cluster/throttle-cleaner.ts'
 import { CallCounts } from './http/call-counts.ts'
 import { PROJECTS } from './identity/directory.ts'
 import { Identity } from './identity/identity.ts'
@@ -39,6 +40,7 @@ export async function openService(options: ServiceOptions): Promise<readonly str
   catalog.subscribe(PROJECTS, (id, project) => {
     if (project === undefined) counts.forget(id)
   })
+  shutdownHooks.push(startThrottleCleaner(options))
   const keys = new Keys(services)
   guardInstances(catalog, identity.directory, keys)
   shutdownHooks.push(startKeyPurge(services, keys))

@@ -82,9 +82,14 @@ export class Access {
   }
 
   /** Create on the cluster covers every topic that is not reserved. */
-  checkTopicCreation(name: string): boolean {
+  decideTopicCreation(name: string): AccessDecision {
     const isReserved = isReservedOperation('create', name) || this.#isOperatorOnly('create', 'topic', name)
-    return (!isReserved && this.allowsCluster('create')) || this.check('create', 'topic', name)
+    const onCluster = isReserved ? RESERVED : this.decide('create', 'cluster', CLUSTER_NAME)
+    return onCluster.isAllowed ? onCluster : this.decide('create', 'topic', name)
+  }
+
+  checkTopicCreation(name: string): boolean {
+    return this.#enforce(this.decideTopicCreation(name), 'create', 'topic', name)
   }
 
   checkIdempotentWrite(): boolean {

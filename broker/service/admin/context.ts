@@ -11,6 +11,8 @@ import type { ServiceParts } from '../parts.ts'
 
 export type AdminContext = ServiceParts
 
+const CATCH_UP_MS = 5000
+
 export const nullable = <Schema extends TSchema>(schema: Schema) => Type.Union([schema, Type.Null()])
 
 /** An offset or another 64-bit number, as text, because JSON parsers round beyond 2^53. */
@@ -33,6 +35,11 @@ export function authorize(
   const resource = type === 'cluster' ? 'the cluster' : `the ${type} ${name}`
   const why = explanationOf(access.decide(operation, type, name))
   throw new ApiFailure(403, DMS_ERROR.denied, `${caller.principal} may not ${operation} ${resource}: ${why}.`)
+}
+
+/** Waits for a bounded time until this node's metadata has all committed changes, so that the next read shows them. */
+export async function catchUp({ services }: AdminContext): Promise<void> {
+  await services.metadata.catchUp(CATCH_UP_MS)
 }
 
 /** The reason for a decision, as a clause. */

@@ -16,6 +16,8 @@ const ENDPOINTS = {
   dmsv2: '/v2/{project}',
   kms: '/v1.0',
   kmsv1: '/v1.0/{project}',
+  cts: '/v1.0/{project}',
+  ctsv2: '/v2.0/{project}',
   network: '',
 }
 const DOMAIN_VIEW = { ...DOMAIN, enabled: true, description: '' }
