@@ -27,8 +27,11 @@
 // `visually-hidden`. What a user chose (tab, filter, page) belongs in the URL: see core/location.ts.
 
 import type { Area } from '../core/area.ts'
+import { auditArea } from './audit/area.ts'
+import { clusterArea } from './cluster/area.ts'
 import { groupsArea } from './groups/area.ts'
 import { overviewArea } from './overview/area.ts'
+import { securityArea } from './security/area.ts'
 import { topicsArea } from './topics/area.ts'
 
 export const AREAS: readonly Area[] = [
@@ -41,4 +44,7 @@ export const AREAS: readonly Area[] = [
   // Queues.
 
   // Cluster and security.
+  clusterArea,
+  securityArea,
+  auditArea,
 ]

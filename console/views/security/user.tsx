@@ -1,0 +1,116 @@
+// One user: description, password, roles and access keys.
+
+import { useState } from 'preact/hooks'
+import { api } from '../../core/api.ts'
+import type { ViewProps } from '../../core/area.ts'
+import { path } from '../../core/http.ts'
+import { href, navigate } from '../../core/location.ts'
+import { useResource } from '../../core/resource.ts'
+import { currentSession, refreshSession } from '../../core/session.ts'
+import { Button } from '../../ui/button.tsx'
+import { ConfirmByName, FormDialog } from '../../ui/dialog.tsx'
+import { Facts } from '../../ui/display.tsx'
+import { Checkbox } from '../../ui/fields.tsx'
+import { Card, Page } from '../../ui/layout.tsx'
+import { Loaded } from '../../ui/states.tsx'
+import { toast } from '../../ui/toast.tsx'
+import { AccessKeysCard } from './access-keys.tsx'
+import { type Described, DescriptionField, EnabledBadge, PasswordField } from './identity.tsx'
+import { RolesCard } from './roles.tsx'
+
+export function UserPage({ params: { id = '' } }: ViewProps) {
+  const url = path`/v3/users/${id}`
+  const resource = useResource(async (signal) => (await api<{ user: Described }>('GET', url, { signal })).user, [id])
+  const [dialog, setDialog] = useState<'edit' | 'delete' | null>(null)
+  const user = resource.data
+  const isSelf = id === currentSession().user.id
+  const close = () => setDialog(null)
+  const remove = async () => {
+    await api('DELETE', url)
+    toast(`Deleted the user ${user?.name}`)
+    navigate(href('/users'))
+  }
+  const actions = (
+    <>
+      <Button icon="edit" onClick={() => setDialog('edit')}>
+        Edit
+      </Button>
+      {!isSelf && (
+        <Button kind="danger" icon="trash" onClick={() => setDialog('delete')}>
+          Delete
+        </Button>
+      )}
+    </>
+  )
+  return (
+    <Page
+      title={user?.name ?? 'User'}
+      description={user?.description}
+      crumbs={[{ label: 'Users', href: href('/users') }]}
+      badges={user && <EnabledBadge enabled={user.enabled} />}
+      actions={user && actions}
+    >
+      <Loaded resource={resource}>
+        {(user) => (
+          <>
+            <Card>
+              <Facts
+                facts={[
+                  ['Id', <span class="mono">{id}</span>],
+                  ['Principal', <span class="mono">User:{user.name}</span>],
+                  ['ACLs', <a href={href('/acls', { search: `User:${user.name}` })}>ACLs of this principal</a>],
+                  ['Activity', <a href={href('/audit', { user: user.name })}>Events in the audit trail</a>],
+                ]}
+              />
+            </Card>
+            <RolesCard user={user} />
+            <AccessKeysCard user={user} />
+            {dialog === 'edit' && <EditUser user={user} isSelf={isSelf} onSaved={resource.reload} onClose={close} />}
+            {dialog === 'delete' && (
+              <ConfirmByName
+                title="Delete the user"
+                name={user.name}
+                confirmLabel="Delete user"
+                onConfirm={remove}
+                onClose={close}
+              >
+                <p>Its roles, tokens and access keys end at once. ACLs that you made for its principal stay.</p>
+              </ConfirmByName>
+            )}
+          </>
+        )}
+      </Loaded>
+    </Page>
+  )
+}
+
+function EditUser(props: { user: Described; isSelf: boolean; onSaved(): void; onClose(): void }) {
+  const { user, isSelf, onSaved, onClose } = props
+  const [description, setDescription] = useState(user.description)
+  const [enabled, setEnabled] = useState(user.enabled)
+  const [password, setPassword] = useState('')
+  const save = async () => {
+    const body = { user: { description, enabled, password: password || undefined } }
+    await api('PATCH', path`/v3/users/${user.id}`, { body })
+    toast(`Saved ${user.name}`)
+    if (isSelf && password !== '') await refreshSession()
+    else onSaved()
+  }
+  return (
+    <FormDialog title={`Edit ${user.name}`} submitLabel="Save" onSubmit={save} onClose={onClose}>
+      <DescriptionField value={description} onChange={setDescription} />
+      <PasswordField
+        value={password}
+        onChange={setPassword}
+        hint="Leave it empty to keep the password. A new one logs the user out everywhere."
+      />
+      <Checkbox
+        label="Enabled"
+        hint="A disabled user cannot log in or use access keys."
+        disabled={isSelf}
+        value={enabled}
+        onChange={setEnabled}
+      />
+    </FormDialog>
+  )
+}
