@@ -1,5 +1,4 @@
-// Parses the command lines of `serve`, `cluster` and `audit verify`. A mistake is reported in one line that says how to
-// correct it.
+// Parses the command lines of `serve` and `cluster`. A mistake is reported in one line that says how to correct it.
 
 import { parseArgs } from 'node:util'
 import { isNodeCount, MAX_NODE_COUNT } from '../broker/config/local-cluster.ts'
@@ -34,18 +33,7 @@ export interface ClusterCommand {
   readonly serve: ServeCommand
 }
 
-export interface AuditCommand {
-  readonly name: 'audit'
-  /** null: the standard input. */
-  readonly file: string | null
-}
-
-export type Command =
-  | AuditCommand
-  | ServeCommand
-  | ClusterCommand
-  | { readonly name: 'help' }
-  | { readonly name: 'version' }
+export type Command = ServeCommand | ClusterCommand | { readonly name: 'help' } | { readonly name: 'version' }
 
 export function parseArguments(words: readonly string[]): Command {
   let parsed: ReturnType<typeof parseWords>
@@ -62,7 +50,6 @@ export function parseArguments(words: readonly string[]): Command {
   const [command, ...rest] = positionals
   if (values.data?.trim() === '') throw new UsageError('--data: write a directory, for example --data ./data')
   if (command === 'cluster') return parseCluster(values, rest)
-  if (command === 'audit') return parseAudit(values, rest)
   if (command !== 'serve') {
     const what = command === undefined ? 'no command given' : `unknown command '${command}'`
     throw new UsageError(`${what}; run milena serve to start a broker, or see milena --help`)
@@ -75,12 +62,6 @@ export function parseArguments(words: readonly string[]): Command {
 type Values = ReturnType<typeof parseWords>['values']
 
 const isProperty = (word: string): boolean => word.includes('=')
-
-function parseAudit(values: Values, [action, file, ...further]: readonly string[]): AuditCommand {
-  if (action === 'verify' && further.length === 0 && Object.keys(values).length === 0)
-    return { name: 'audit', file: file ?? null }
-  throw new UsageError('write milena audit verify [FILE]; see milena --help')
-}
 
 function parseCluster({ nodes, metadata, data, ...values }: Values, rest: readonly string[]): ClusterCommand {
   // Plain words are kept free for subcommands, so a file's name needs a dot or a slash here.

@@ -24,7 +24,6 @@ export async function run(words: readonly string[], { whenLoaded, whenUp }: Phas
     if (command.name === 'help') process.stdout.write((await import('./help.ts')).helpText)
     if (command.name === 'version') process.stdout.write(`${version()}\n`)
     if (command.name === 'cluster') return await (await import('./cluster.ts')).cluster(command)
-    if (command.name === 'audit') return await (await import('./audit.ts')).verifyAudit(command)
     if (command.name !== 'serve') return 0
     const { serve } = await import('./serve.ts')
     whenLoaded()

@@ -8,7 +8,6 @@ Usage:
   milena COMMAND [VERB] [options]
   milena serve [options] [FILE] [key=value ...]
   milena cluster [options] [FILE] [key=value ...]
-  milena audit verify [FILE]
   milena [COMMAND] --help
   milena --version
 
@@ -37,8 +36,6 @@ milena cluster runs several brokers on this machine, on consecutive ports from t
   --nodes N              Number of brokers. Default: 3, or as many as the directory has
   --data DIR             Holds a directory for each broker. Default: ./cluster-data
   --metadata KIND        etcd, or controller (one, in node 1). Default: etcd if it is installed
-
-milena audit verify checks the records of the topic __milena_audit, one a line, from FILE or the standard input.
 
 Environment:
   KAFKA_*, KAFKA_CFG_*   Broker properties, as in Kafka's container images:

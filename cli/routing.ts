@@ -13,7 +13,6 @@ export function isClientCommand(words: readonly string[]): boolean {
   const [noun, verb] = plainWords(words)
   if (noun === undefined || noun === 'serve') return false
   if (noun === 'help') return verb !== undefined && verb !== 'serve' && verb !== 'help'
-  if (noun === 'audit') return verb !== 'verify'
   if (noun !== 'cluster') return true
   // `milena cluster` without a verb starts brokers. Its other words are properties and the name of a file.
   if (verb !== undefined && !/[=./\\]/.test(verb)) return true

@@ -41,6 +41,7 @@ export const commands: readonly CommandRow[] = [
   { name: 'cluster', summary: 'Describe brokers, and move replicas between them', load: () => import('./cluster.ts') },
   { name: 'login', summary: 'Log in to the REST API', load: () => import('./login.ts') },
   { name: 'logout', summary: 'Revoke and forget the tokens of the REST API', load: () => import('./logout.ts') },
+  { name: 'audit', summary: 'List and verify the audit log', load: () => import('./audit.ts') },
   { name: 'profiles', summary: 'Keep addresses and credentials under a name', load: () => import('./profiles.ts') },
   { name: 'completion', summary: 'Print a completion script for a shell', load: () => import('./completion.ts') },
 ]

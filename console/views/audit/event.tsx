@@ -28,7 +28,7 @@ export function causeOf({ kind, operation, principal, user, client_host, reason,
   const { type, name, action } = resource
   if (operation.startsWith('REST ')) return { label: 'Roles', href: href('/users', { search: user }) }
   const queueId = reason?.endsWith('policy') && /^k-[0-9a-f]{32}-([0-9a-f-]+)$/.exec(String(name))?.[1]
-  if (queueId) return { label: 'Policies', href: href(`/queues/${queueId}/policies`) }
+  if (queueId) return { label: 'Policies', href: href(`/queues/${queueId}/settings`) }
   const question = { principal, host: client_host, operation: action, resource_type: type, resource_name: name }
   return { label: 'Why?', href: href('/acls/why', question) }
 }

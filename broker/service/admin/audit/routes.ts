@@ -67,7 +67,7 @@ export const auditRoutes = (context: AdminContext): Route[] => [
   route({
     method: 'GET',
     paths: ['/milena/v1/audit/events'],
-    summary: `Lists audit events, the newest first, from up to ${MAX_RECORDS} records; repeat it until the cursor is null`,
+    summary: `Lists audit events, the newest first, from up to ${MAX_RECORDS} records; go on at the cursor`,
     access: 'admin',
     query: Query,
     responses: { 200: Events },
