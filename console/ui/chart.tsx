@@ -31,6 +31,9 @@ export interface ChartProps {
 const BYTE_STEPS = Array.from({ length: 50 }, (_, power) => 2 ** power)
 /** The top of the axis while all values are small, so that its steps are whole numbers. */
 const MIN_TOP = 4
+/** Pixels, for the width of the axis of values. */
+const DIGIT_WIDTH = 7
+const AXIS_MARGIN = 10
 
 /** A canvas needs the colour that a token has in the current theme. */
 function resolveColor(element: HTMLElement, token: string): string {
@@ -60,7 +63,7 @@ function optionsFor(element: HTMLElement, props: ChartProps, onCursor: (index: n
     width: element.clientWidth,
     height,
     ms: 1,
-    padding: [8, 24, 0, 0],
+    padding: [8, 22, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false } },
     hooks: { setCursor: [(plot) => onCursor(plot.cursor.idx ?? null)] },
@@ -69,7 +72,7 @@ function optionsFor(element: HTMLElement, props: ChartProps, onCursor: (index: n
       { ...axis, size: 26, space: 90, grid: { show: false }, values: timeLabels },
       {
         ...axis,
-        size: bytes ? 72 : 52,
+        size: (_, labels) => AXIS_MARGIN + DIGIT_WIDTH * Math.max(1, ...(labels ?? []).map(({ length }) => length)),
         space: 34,
         ...(bytes ? { incrs: BYTE_STEPS } : {}),
         grid: { stroke: resolveColor(element, '--border'), width: 1 },

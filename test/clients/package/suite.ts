@@ -32,7 +32,12 @@ vm.compileFunction(readFileSync(path, 'utf8'), parameters, options)(module_.expo
 
 const { Broker, Cluster } = module_.exports
 const properties = { 'log.dirs': __dirname + '/data' }
-Broker.start({ properties })
+Broker.start({ properties: { ...properties, 'milena.service.listeners': 'http://127.0.0.1:0' } })
+  .then(async (broker) => {
+    const script = await fetch(broker.serviceUrls[0] + '/console/main.js')
+    if ((await script.text()).includes('Log in to Milena')) console.log('served the console')
+    return broker
+  })
   .then((broker) => broker.stop())
   .then(() => Broker.start({ properties }))
   .then((broker) => broker.stop())
@@ -94,7 +99,7 @@ async function checkUse(report: Report, source: string, cwd: string): Promise<vo
   })
   await report.check(`${source}: is required by CommonJS, as Jest does it`, async () => {
     writeFileSync(join(cwd, 'required.cjs'), REQUIRED)
-    expect(await run(node, [join(cwd, 'required.cjs')], { cwd }), /^started twice$/m)
+    expect(await run(node, [join(cwd, 'required.cjs')], { cwd }), /^served the console$/m, /^started twice$/m)
   })
   await report.check(`${source}: has types for modules of both kinds`, async () => {
     const modules = join(root, 'node_modules')
@@ -118,7 +123,7 @@ function readmeExample(): string {
 
 async function serveByNpx(cwd: string): Promise<void> {
   // --no: a command that is missing from the project is an error, and not fetched from the registry.
-  const args = ['--no', 'milena', 'serve', '--listen', '127.0.0.1:0']
+  const args = ['--no', 'milena', 'serve', '--listen', '127.0.0.1:0', '--service', '127.0.0.1:0']
   // A process group of its own lets a signal reach npx and the broker together, as one from a terminal does.
   const npx = spawn('npx', args, { cwd, detached: true, stdio: ['ignore', 'pipe', 'pipe'] })
   await once(npx, 'spawn')
@@ -139,6 +144,9 @@ async function serveByNpx(cwd: string): Promise<void> {
     await admin.connect()
     const cluster = await admin.describeCluster().finally(() => admin.disconnect())
     assert.equal(cluster.clusterId, clusterId)
+    await until("the console's address", () => /the console .*http:\S+/.test(output))
+    const page = await fetch(/the console .*(http:[\d/.:]+)/.exec(output)![1]!)
+    expect(await page.text(), /<title>Milena</)
     process.kill(-npx.pid!, 'SIGINT')
     await until('the stop', () => isClosed)
     expect(output, /^milena has stopped$/m)

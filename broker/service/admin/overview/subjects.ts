@@ -1,6 +1,7 @@
 // Names topics and groups as users know them: those that belong to a queue by the queue's names, not by their ids.
 
 import { owningGroup } from '../../../coordinator/share/subscribers.ts'
+import { inletName } from '../../../metadata/derived-topics.ts'
 import type { QueueContext } from '../../queues/context.ts'
 import { type Queue, topicOf } from '../../queues/definition.ts'
 import type { Subject } from './schemas.ts'
@@ -14,6 +15,7 @@ export class Subjects {
       const project = directory.project(queue.projectId)?.value.name
       const subject: Subject = { type: 'queue', id: queue.id, name: queue.name, project }
       this.#topics.set(topicOf(queue), subject)
+      this.#topics.set(inletName(topicOf(queue)), { ...subject, name: `${queue.name} (delayed)` })
       for (const { id, name, deadLetters } of queue.groups) {
         const ofGroup = { ...subject, name: `${queue.name} / ${name}` }
         this.#groups.set(id, ofGroup)
