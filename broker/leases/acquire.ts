@@ -1,7 +1,6 @@
 // Acquires records at their leader for a consumer without a session, and copies them out of their batches.
 
 import { releaseAll } from '../../host/memory/slab.ts'
-import { randomUuid } from '../../host/random/random-uuid.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { LogRecord } from '../../protocol/records/log-record.ts'
 import { copyRecord } from '../../protocol/records/record.ts'
@@ -10,6 +9,7 @@ import { ShareFetch, ShareFetchTarget } from '../share/share-fetch.ts'
 import type { SharePartition } from '../share/share-partition.ts'
 import { SourceRecords, walkReadable } from '../share/source-records.ts'
 import type { Acquired, AcquireRequest, ClaimRequest, LeasedRecord } from './calls.ts'
+import { newMemberId } from './holders.ts'
 import type { LeaderContext } from './leader-context.ts'
 
 const METADATA_TIMEOUT_MS = 2000
@@ -25,7 +25,7 @@ export async function acquire(context: LeaderContext, request: AcquireRequest): 
   }
   const shares = await Promise.all(request.partitions.map((index) => partitions.open(request, index, lockDurationMs)))
   const targets = shares.map((share, at) => new ShareFetchTarget(request.topicId, request.partitions[at]!, share))
-  const lock = newLock(context, lockDurationMs)
+  const lock = newLock(context, lockDurationMs, request.holder)
   const limits = {
     memberId: lock.memberId,
     maxWaitMs: 0,
@@ -77,7 +77,7 @@ export async function claim(context: LeaderContext, request: ClaimRequest): Prom
   }
   const { records } = share
   if (records === null) return { errorCode: share.errorCode, records: [] }
-  const lock = newLock(context, lockDurationMs)
+  const lock = newLock(context, lockDurationMs, '')
   const ask = { memberId: lock.memberId, nowMs: context.host.clock.monotonic(), lockDurationMs }
   share.followLogStart()
   const claimed = found.flatMap((record) => {
@@ -90,8 +90,8 @@ export async function claim(context: LeaderContext, request: ClaimRequest): Prom
 
 type Lock = Pick<LeasedRecord, 'memberId' | 'expiresAtMs'>
 
-function newLock({ host }: LeaderContext, durationMs: number): Lock {
-  return { memberId: randomUuid(host.random), expiresAtMs: host.clock.now() + durationMs }
+function newLock({ host }: LeaderContext, durationMs: number, holder: string): Lock {
+  return { memberId: newMemberId(host.random, holder), expiresAtMs: host.clock.now() + durationMs }
 }
 
 function copyAcquired(share: SharePartition, target: ShareFetchTarget, lock: Lock, into: LeasedRecord[]): void {

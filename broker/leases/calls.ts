@@ -12,7 +12,7 @@ const subscription = { groupId: string(), topicId: uuid() }
 const lease = {
   partition: int32(),
   offset: float64(),
-  /** Random, and the same for the records of one call. */
+  /** The same for the records of one call: see holders.ts. */
   memberId: string(),
   stateEpoch: int32(),
   leaderEpoch: int32(),
@@ -47,6 +47,8 @@ const acquireRequest = {
   metadataOffset: float64(),
   /** If nothing is acquired, this broker gets one RecordsAvailable call when that may have changed. */
   watcherId: int32(),
+  /** Who asks, for people who look at the locks. May be empty. */
+  holder: string(),
 }
 export type AcquireRequest = Body<typeof acquireRequest>
 export const AcquireRecords = privateCall('AcquireRecords', V0, acquireRequest, acquired)
@@ -89,6 +91,9 @@ const inFlight = {
 }
 export type InFlight = Body<typeof inFlight>
 export const DescribeInFlight = privateCall('DescribeInFlight', V0, { ...subscription, partition: int32() }, inFlight)
+
+/** The subscribers of a broadcast group whose state a broker has in memory. Only those can hold locks there. */
+export const ListSubscribers = privateCall('ListSubscribers', V0, { groupId: string() }, { ids: array(string()) })
 
 export const ReloadShareState = privateCall('ReloadShareState', V0, { ...subscription, partitions: array(int32()) }, {})
 

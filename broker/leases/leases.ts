@@ -30,6 +30,8 @@ export interface ReceiveOptions {
   readonly maxPayloadSize: number
   readonly lockDurationMs: number
   readonly waitMs: number
+  /** Names the consumer to people who look at the locks. */
+  readonly holder?: string
   /** Records that are acquired after the abort are given back. */
   readonly signal?: AbortSignal | undefined
 }
@@ -62,6 +64,7 @@ export class Leases {
     calls.serve(call.ClaimRecords, (request) => claim(context, request))
     calls.serve(call.SettleRecords, (request) => settle(context, request))
     calls.serve(call.DescribeInFlight, (request) => describeInFlight(context, request, request.partition))
+    calls.serve(call.ListSubscribers, ({ groupId }) => ({ ids: shares.loadedSubscribers(groupId) }))
     calls.serve(call.RecordsAvailable, (request) => {
       this.#receivers.get(keyOf(request))?.notify(request.brokerId)
       return {}
@@ -116,6 +119,7 @@ export class Leases {
       lockDurationMs,
       metadataOffset: metadata.image.offset,
       watcherId: nodeId,
+      holder: options.holder ?? '',
     }
     let errorCode: number = ErrorCode.NONE
     for (const [brokerId, partitions] of byLeader(topic, this.#rotation++, firstId)) {
@@ -182,6 +186,12 @@ export class Leases {
     const leaderId = this.#leaderOf(of, partition)
     const response = await this.#options.calls.toBroker(leaderId, call.DescribeInFlight, { ...of, partition })
     return response ?? inFlightError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  }
+
+  /** The subscribers of a broadcast group that may hold locks in a partition; null if its leader does not respond. */
+  async activeSubscribers(of: Subscription, partition: number): Promise<string[] | null> {
+    const leaderId = this.#leaderOf(of, partition)
+    return (await this.#options.calls.toBroker(leaderId, call.ListSubscribers, { groupId: of.groupId }))?.ids ?? null
   }
 
   /**

@@ -46,6 +46,11 @@ export class SharePartitions {
     return this.#byGroup.get(groupId)?.get(`${topicId}:${index}`)
   }
 
+  /** The ids of a broadcast group's subscribers that have a share partition here. */
+  loadedSubscribers(groupId: string): string[] {
+    return [...this.#byGroup.keys()].filter((id) => id !== groupId && owningGroup(id) === groupId)
+  }
+
   /** The persisted state was reset or deleted, so the next fetch must load it again. */
   onStateReplaced(groupId: string, topicId: string, index: number): void {
     const ids = this.settingsOf(groupId).isBroadcast ? [...this.#byGroup.keys()] : [groupId]

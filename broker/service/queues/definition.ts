@@ -7,6 +7,7 @@
 
 import type { Random } from '../../../host/host.ts'
 import { catalogKind } from '../../catalog/entries.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
 
 export const QUEUE_MODES = ['NORMAL', 'FIFO', 'KAFKA_HA', 'KAFKA_HT'] as const
 export type QueueMode = (typeof QUEUE_MODES)[number]
@@ -74,6 +75,9 @@ export const QUEUES = catalogKind<Queue>('queue')
 export const QUEUE_STATUSES = catalogKind<QueueStatus>('queue-status')
 
 export const topicOf = ({ projectId, id }: Queue): string => `k-${projectId}-${id}`
+
+export const deadLetterName = (config: BrokerConfig, groupId: string): string =>
+  `${config.get('errors.deadletterqueue.topic.name.prefix') || 'dlq.'}${groupId}`
 
 export const isKafkaMode = (mode: QueueMode): boolean => mode === 'KAFKA_HA' || mode === 'KAFKA_HT'
 

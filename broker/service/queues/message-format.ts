@@ -5,6 +5,7 @@
 //             dms.tag          one for each label
 //             dms.id           the message's id, if the sender asked for one
 
+import type { ConsumedRecord } from '../../../client/records/record.ts'
 import type { Header, LogRecord } from '../../../protocol/records/log-record.ts'
 import { CAUSE_HEADER, LABEL_HEADER } from '../../../protocol/records/queue-headers.ts'
 import { RawJson } from '../http/json-response.ts'
@@ -58,10 +59,17 @@ export function toMessage({ value, headers }: MessageRecord) {
   }
 }
 
-export const messageIdOf = ({ headers }: MessageRecord): string | undefined => headerText(headers, ID_HEADER)
+/** A message with its place in the log. */
+export const toStoredMessage = (record: (LogRecord & { readonly partition: number }) | ConsumedRecord) => ({
+  message: toMessage(record),
+  message_id: headerText(record.headers, ID_HEADER),
+  partition: record.partition,
+  message_offset: record.offset,
+  timestamp: record.timestamp,
+})
 
 /** Where a dead letter comes from, and why. */
-export function originOf({ headers }: LogRecord) {
+export function originOf({ headers }: MessageRecord) {
   const number = (name: string) => Number(headerText(headers, `__dlq.errors.${name}`) ?? -1)
   return {
     cause: headerText(headers, CAUSE_HEADER) ?? 'unknown',
@@ -80,7 +88,7 @@ function attributesOf(headers: readonly Header[]): unknown {
   return Object.fromEntries(others.map(({ key, value }) => [key, value && (textOf(value) ?? base64(value))]))
 }
 
-function headerText(headers: readonly Header[], name: string): string | undefined {
+export function headerText(headers: readonly Header[], name: string): string | undefined {
   const value = headers.findLast(({ key }) => key === name)?.value
   return value == null ? undefined : lenientText(value)
 }

@@ -1,5 +1,5 @@
 // Sends dead letters back to their queue, marked for their group alone. A letter is locked, appended to the queue, and
-// only then acknowledged, so a crash in between repeats it and never loses it.
+// only then acknowledged, so a crash in between repeats it and never loses it. Discarding leaves out the append.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { isDeadLetterHeader, ONLY_GROUP_HEADER } from '../../../protocol/records/queue-headers.ts'
@@ -11,6 +11,7 @@ import { type QueueContext, topicImage } from './context.ts'
 import { topicOf } from './definition.ts'
 import { deadLettersOf, MAX_PAYLOAD_SIZE } from './delivery.ts'
 import { kafkaFailure } from './errors.ts'
+import { type Cause, listLetters } from './inspect/sources.ts'
 import { textHeader } from './message-format.ts'
 import { END, offsetsAt } from './offsets.ts'
 import { append, choosePartition } from './send.ts'
@@ -25,9 +26,14 @@ const WAIT_MS = 100
 /** One request, like a long poll. */
 const TIME_LIMIT_MS = 60_000
 
+/** With neither member, all letters that are there at the start. */
+export interface Choice {
+  /** Offsets in the dead letters. */
+  readonly offsets: readonly number[] | undefined
+  readonly cause: Cause | undefined
+}
+
 export interface ResendOptions {
-  /** Offsets in the dead letters; null for all that are there at the start. */
-  readonly offsets: readonly number[] | null
   /** Messages per second. */
   readonly rate: number
   readonly signal: AbortSignal
@@ -37,10 +43,15 @@ export interface ResendOptions {
 type Source = (maxRecords: number) => Promise<readonly LeasedRecord[] | null>
 
 /** Letters that somebody holds or has acknowledged are left out. `complete` is false if the time ran out. */
-export async function resend(context: QueueContext, target: QueueGroup, { offsets, rate, signal }: ResendOptions) {
+export async function resend(
+  context: QueueContext,
+  target: QueueGroup,
+  choice: Choice,
+  { rate, signal }: ResendOptions,
+) {
   const { clock, timers } = context.services.host
   const letters = deadLettersOf(context, target)
-  const next = offsets === null ? await allLetters(context, letters) : chosenLetters(context, letters, offsets)
+  const next = await sourceOf(context, target, choice)
   const stepSize = Math.min(MAX_RECORDS_PER_STEP, Math.ceil(rate / STEPS_PER_SECOND))
   const startMs = clock.monotonic()
   let resent = 0
@@ -58,6 +69,42 @@ export async function resend(context: QueueContext, target: QueueGroup, { offset
     throw new ApiFailure(error.status, error.code, `${error.message} Resent before that: ${resent}.`, error.headers)
   }
   return { resent, complete: false }
+}
+
+/** Takes the same letters as `resend`. */
+export async function discard(context: QueueContext, target: QueueGroup, choice: Choice, signal: AbortSignal) {
+  const { clock } = context.services.host
+  const letters = deadLettersOf(context, target)
+  const next = await sourceOf(context, target, choice)
+  const endMs = clock.monotonic() + TIME_LIMIT_MS
+  let discarded = 0
+  while (!signal.aborted && clock.monotonic() < endMs) {
+    const records = await next(MAX_RECORDS_PER_STEP)
+    if (records === null) return { discarded, complete: true }
+    await accept(context, letters, records, `After ${discarded} discarded ones, dead letters`)
+    discarded += records.length
+  }
+  return { discarded, complete: false }
+}
+
+async function sourceOf(context: QueueContext, target: QueueGroup, { offsets, cause }: Choice): Promise<Source> {
+  const letters = deadLettersOf(context, target)
+  if (offsets !== undefined) return chosenLetters(context, letters, offsets)
+  if (cause === undefined) return allLetters(context, letters)
+  const steps = listLetters(context, target, cause)
+  let current = chosenLetters(context, letters, [])
+  return async (maxRecords) => {
+    const records = await current(maxRecords)
+    if (records !== null) return records
+    const step = await steps.next()
+    if (step.done) return null
+    current = chosenLetters(
+      context,
+      letters,
+      step.value.letters.map(({ offset }) => offset),
+    )
+    return []
+  }
 }
 
 /** Stops at the present end, or a message that fails again would go round for ever. */
@@ -105,10 +152,20 @@ async function move(
       await leases.giveBack(letters, steps.slice(at).flat())
       throw failure
     }
-    const accepted = step.map((record) => ({ ...record, isSuccess: true }))
-    if ((await leases.acknowledge(letters, accepted)).some((outcome) => outcome !== OUTCOME.CONFIRMED)) {
-      throw kafkaFailure('Resent dead letters cannot be acknowledged', ErrorCode.COORDINATOR_NOT_AVAILABLE)
-    }
+    await accept(context, letters, step, 'Resent dead letters')
+  }
+}
+
+/** `what` begins the message of a failure. */
+async function accept(
+  { services }: QueueContext,
+  letters: Subscription,
+  records: readonly LeasedRecord[],
+  what: string,
+) {
+  const accepted = records.map((record) => ({ ...record, isSuccess: true }))
+  if ((await services.leases.acknowledge(letters, accepted)).some((outcome) => outcome !== OUTCOME.CONFIRMED)) {
+    throw kafkaFailure(`${what} cannot be acknowledged`, ErrorCode.COORDINATOR_NOT_AVAILABLE)
   }
 }
 

@@ -8,7 +8,7 @@ import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
 import type { QueueGroup } from './access.ts'
 import { committedOffsets } from './consumer-groups.ts'
 import { type QueueContext, topicImage } from './context.ts'
-import { topicOf } from './definition.ts'
+import { type Queue, topicOf } from './definition.ts'
 import { badRequest, kafkaFailure } from './errors.ts'
 import { extentOf, offsetsAt } from './offsets.ts'
 
@@ -22,22 +22,29 @@ type Position = { readonly partitionIndex: number; readonly startOffset: bigint 
 
 const HAS_MEMBERS: ReadonlySet<number> = new Set([ErrorCode.NON_EMPTY_GROUP, ErrorCode.UNKNOWN_MEMBER_ID])
 
-export async function reset(context: QueueContext, { queue, group }: QueueGroup, target: ResetTarget): Promise<void> {
+/** Where a reset would put the group. Changes nothing. */
+export async function planReset(context: QueueContext, queue: Queue, target: ResetTarget) {
   const topic = topicImage(context, topicOf(queue))
   const { partition } = target
   if (partition !== null && partition >= topic.partitions.length) {
     throw badRequest(DMS_ERROR.invalidField, `The queue has the partitions 0 to ${topic.partitions.length - 1}.`)
   }
   // The ends are read first, so that a message which arrives during the search by time is not skipped.
-  const { starts, ends } = await extentOf(context, topic)
+  const extent = await extentOf(context, topic)
+  const { starts, ends } = extent
   const found =
     'timestamp' in target ? await offsetsAt(context, topic, target.timestamp) : ends.map(() => target.offset)
   const positions = (partition === null ? [...ends.keys()] : [partition]).map((index) => {
     const offset = found[index]! < 0 ? ends[index]! : Math.max(starts[index]!, Math.min(ends[index]!, found[index]!))
     return { partitionIndex: index, startOffset: BigInt(offset) }
   })
+  return { extent, positions }
+}
+
+export async function reset(context: QueueContext, { queue, group }: QueueGroup, target: ResetTarget): Promise<void> {
+  const { extent, positions } = await planReset(context, queue, target)
   const move = (await committedOffsets(context, { queue, group })) === null ? moveShareGroup : moveConsumerGroup
-  const errorCode = await move(context, group.id, topic, positions)
+  const errorCode = await move(context, group.id, extent.topic, positions)
   if (HAS_MEMBERS.has(errorCode)) {
     throw new ApiFailure(409, DMS_ERROR.invalidField, 'Kafka consumers are members of the group. Stop them first.')
   }

@@ -5,20 +5,35 @@ import { MAX_SUBSCRIBER_NAME_LENGTH, subscriberId } from '../../../coordinator/s
 import type { LeasedRecord, Subscription } from '../../../leases/calls.ts'
 import { DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse } from '../../http/json-response.ts'
-import { failsWith, type Route, route } from '../../http/route.ts'
+import { type Caller, failsWith, type Route, route } from '../../http/route.ts'
 import type { QueueContext } from '../context.ts'
 import { type Group, labelRuleOf } from '../definition.ts'
 import { acknowledge, deadLettersOf, messagesOf, receive } from '../delivery.ts'
 import { badRequest, QUEUE_ERROR } from '../errors.ts'
 import { encodeHandle, HANDLE_KEY } from '../handles.ts'
+import { CAUSES } from '../inspect/sources.ts'
 import { useLabelRule } from '../labels.ts'
-import { messageIdOf, originOf, toMessage } from '../message-format.ts'
-import { resend } from '../resend.ts'
-import { auditedGroup, GROUP, GroupParams, LabelMatch, Labels, Offset, oneOf, paths } from './schemas.ts'
+import { originOf, toStoredMessage } from '../message-format.ts'
+import { type Choice, discard, resend } from '../resend.ts'
+import {
+  auditedGroup,
+  GROUP,
+  GroupParams,
+  LabelMatch,
+  Labels,
+  Offset,
+  Origin,
+  oneOf,
+  ownPaths,
+  paths,
+  StoredMessage,
+} from './schemas.ts'
 
 const DEFAULTS = { max_msgs: 10, time_wait: 3, ack_wait: 30 }
 /** The handles of ten responses. */
 const MAX_ACKNOWLEDGEMENTS = 100
+/** The handle of a subscriber with a long name has about 700 bytes. */
+const MAX_ACK_REQUEST_SIZE = MAX_ACKNOWLEDGEMENTS * 1024
 const MAX_CHOSEN_LETTERS = 1000
 const MAX_RATE = 100_000
 
@@ -38,30 +53,8 @@ const ReceiveQuery = Type.Object({
   client_id: Type.Optional(Type.String({ description: 'Names the subscriber of a broadcast group' })),
 })
 
-const Consumed = Type.Object({
-  message: Type.Object({
-    body: Type.Unknown(),
-    body_encoding: Type.Optional(oneOf(['base64'])),
-    attributes: Type.Object({}),
-    tags: Type.Array(Type.String()),
-  }),
-  handler: Type.String(),
-  message_id: Type.Optional(Type.String()),
-  partition: Type.Integer(),
-  message_offset: Type.Integer(),
-  timestamp: Type.Integer(),
-  delivery_count: Type.Integer(),
-})
-
-const DeadLetter = Type.Object({
-  ...Consumed.properties,
-  origin: Type.Object({
-    cause: Type.String(),
-    delivery_count: Type.Integer(),
-    partition: Type.Integer(),
-    message_offset: Type.Integer(),
-  }),
-})
+const Consumed = Type.Object({ ...StoredMessage.properties, handler: Type.String(), delivery_count: Type.Integer() })
+const DeadLetter = Type.Object({ ...Consumed.properties, origin: Origin })
 
 const AckRequest = Type.Object({
   message: Type.Array(
@@ -74,7 +67,8 @@ const AckRequest = Type.Object({
   ),
 })
 
-const ResendRequest = Type.Object({
+const LetterChoice = Type.Object({
+  cause: Type.Optional(oneOf(CAUSES)),
   messages: Type.Optional(
     Type.Array(
       Type.Object({ partition: Type.Optional(Type.Integer({ minimum: 0, maximum: 0 })), message_offset: Offset }),
@@ -83,6 +77,10 @@ const ResendRequest = Type.Object({
       },
     ),
   ),
+})
+
+const ResendRequest = Type.Object({
+  ...LetterChoice.properties,
   rate: Type.Optional(Type.Integer({ minimum: 1, maximum: MAX_RATE, description: 'Messages per second' })),
 })
 
@@ -103,7 +101,7 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
       await useLabelRule(context, found, labelRuleOf(query.tag ?? [], query.tag_type ?? 'or'))
       const subscription = { ...messagesOf(context, found), groupId }
       const recheck = () => reauthenticate().then(authorize)
-      const records = await receive(context, subscription, pollOptions(query, request.signal), recheck)
+      const records = await receive(context, subscription, pollOptions(caller, query, request.signal), recheck)
       return jsonResponse(
         200,
         records.map((record) => consumed(context, subscription, record)),
@@ -126,7 +124,7 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
       await context.access.whenReady(found.queue, found.group)
       const subscription = deadLettersOf(context, found)
       const recheck = () => reauthenticate().then(authorize)
-      const records = await receive(context, subscription, pollOptions(query, request.signal), recheck)
+      const records = await receive(context, subscription, pollOptions(caller, query, request.signal), recheck)
       const letters = records.map((record) => ({
         ...consumed(context, subscription, record),
         origin: originOf(record),
@@ -147,8 +145,24 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     handle: async ({ caller, params, body, request: { signal } }) => {
       const found = await context.access.group(caller, 'ResendDeadLetters', params)
       await context.access.whenReady(found.queue, found.group)
-      const offsets = body.messages?.map((chosen) => chosen.message_offset) ?? null
-      return jsonResponse(200, await resend(context, found, { offsets, rate: body.rate ?? MAX_RATE, signal }))
+      return jsonResponse(200, await resend(context, found, choiceOf(body), { rate: body.rate ?? MAX_RATE, signal }))
+    },
+  }),
+  route({
+    method: 'POST',
+    paths: ownPaths(`${GROUP}/deadletters/discard`),
+    summary: 'Acknowledges dead letters without receiving them, all or chosen ones',
+    access: 'user',
+    params: GroupParams,
+    body: LetterChoice,
+    responses: { 200: Type.Object({ discarded: Type.Integer(), complete: Type.Boolean() }) },
+    audit: { name: 'discardDeadLetters', resources: auditedGroup },
+    handle: async ({ caller, params, body, request: { signal } }) => {
+      // The same rights as receiving the letters and acknowledging them.
+      await context.access.group(caller, 'ConsumeDeadLetters', params)
+      const found = await context.access.group(caller, 'AckDeadLetters', params)
+      await context.access.whenReady(found.queue, found.group)
+      return jsonResponse(200, await discard(context, found, choiceOf(body), signal))
     },
   }),
 ]
@@ -166,6 +180,7 @@ function ackRoute(
     access: 'user',
     params: GroupParams,
     body: AckRequest,
+    maxBodySize: MAX_ACK_REQUEST_SIZE,
     responses: { 200: Type.Object({ success: Type.Integer(), fail: Type.Integer() }) },
     audit: null,
     handle: async ({ caller, params, body }) => {
@@ -186,8 +201,9 @@ function receiverId({ id, isBroadcast }: Group, clientId: string | undefined): s
   return subscriberId(id, clientId)
 }
 
-function pollOptions(query: Static<typeof PollQuery>, signal: AbortSignal) {
+function pollOptions({ user, clientHost }: Caller, query: Static<typeof PollQuery>, signal: AbortSignal) {
   return {
+    holder: `${user.name} at ${clientHost}`,
     maxRecords: query.max_msgs ?? DEFAULTS.max_msgs,
     waitMs: (query.time_wait ?? DEFAULTS.time_wait) * 1000,
     lockDurationMs: (query.ack_wait ?? DEFAULTS.ack_wait) * 1000,
@@ -197,12 +213,15 @@ function pollOptions(query: Static<typeof PollQuery>, signal: AbortSignal) {
 
 function consumed({ signingKey }: QueueContext, subscription: Subscription, record: LeasedRecord) {
   return {
-    message: toMessage(record),
+    ...toStoredMessage(record),
     handler: encodeHandle(signingKey(HANDLE_KEY), subscription, record),
-    message_id: messageIdOf(record),
-    partition: record.partition,
-    message_offset: record.offset,
-    timestamp: record.timestamp,
     delivery_count: record.deliveryCount,
   }
+}
+
+function choiceOf({ messages, cause }: Static<typeof LetterChoice>): Choice {
+  if (messages !== undefined && cause !== undefined) {
+    throw badRequest(DMS_ERROR.invalidField, 'Give messages or cause, not both.')
+  }
+  return { offsets: messages?.map((chosen) => chosen.message_offset), cause }
 }

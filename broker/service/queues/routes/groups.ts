@@ -5,10 +5,10 @@ import { DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../http/route.ts'
 import { applied, type QueueContext } from '../context.ts'
-import { groupCounters } from '../counters.ts'
-import { type Group, labelRuleOf, newId, type Queue } from '../definition.ts'
+import { groupCounters, groupProgress } from '../counters.ts'
+import { deadLetterName, type Group, labelRuleOf, newId, type Queue } from '../definition.ts'
 import { badRequest, QUEUE_ERROR, unknownGroup } from '../errors.ts'
-import { type ResetTarget, reset } from '../reset.ts'
+import { planReset, type ResetTarget, reset } from '../reset.ts'
 import {
   auditedGroup,
   Counter,
@@ -19,6 +19,7 @@ import {
   name,
   Offset,
   oneOf,
+  ownPaths,
   paths,
   QUEUE,
   QueueParams,
@@ -78,6 +79,14 @@ const Reset = Type.Object({
   timestamp: Type.Optional(Offset),
   message_offset: Type.Optional(Offset),
   partition: Type.Optional(Type.Integer({ minimum: -1, description: 'All partitions if absent or -1' })),
+})
+
+const PlannedMove = Type.Object({
+  partition: Type.Integer(),
+  message_offset: Type.Integer(),
+  new_message_offset: Type.Integer(),
+  available_messages: Type.Integer(),
+  new_available_messages: Type.Integer(),
 })
 
 export const groupRoutes = (context: QueueContext): Route[] => [
@@ -166,6 +175,31 @@ export const groupRoutes = (context: QueueContext): Route[] => [
       return NO_CONTENT
     },
   }),
+  route({
+    method: 'POST',
+    paths: ownPaths(`${GROUP}/reset-message-offset/preview`),
+    summary: 'Shows where a reset would move a consumer group, and changes nothing',
+    access: 'read-only',
+    params: GroupParams,
+    body: Reset,
+    responses: { 200: Type.Object({ partitions: Type.Array(PlannedMove) }) },
+    audit: null,
+    handle: async ({ caller, params, body }) => {
+      const found = await context.access.group(caller, 'GetGroups', params)
+      const target = targetOf(body)
+      await context.access.whenReady(found.queue, found.group)
+      const { extent, positions } = await planReset(context, found.queue, target)
+      const progress = await groupProgress(context, found, extent)
+      const partitions = positions.map(({ partitionIndex: partition, startOffset }) => ({
+        partition,
+        message_offset: progress[partition]!.position,
+        new_message_offset: startOffset,
+        available_messages: progress[partition]!.lag,
+        new_available_messages: extent.ends[partition]! - Number(startOffset),
+      }))
+      return jsonResponse(200, { partitions })
+    },
+  }),
 ]
 
 function withGroups({ services }: QueueContext, queue: Queue, asked: readonly Static<typeof NewGroup>[]): Queue {
@@ -180,13 +214,12 @@ function withGroups({ services }: QueueContext, queue: Queue, asked: readonly St
   }
   const added = asked.map(({ name, mode, tags, tag_type: match }): Group => {
     const id = `g-${newId(host.random)}`
-    const prefix = config.get('errors.deadletterqueue.topic.name.prefix') || 'dlq.'
     return {
       id,
       name,
       isBroadcast: mode === 'broadcast',
       labelRule: tags === undefined || tags.length === 0 ? null : labelRuleOf(tags, match ?? 'or'),
-      deadLetters: queue.maxConsumeCount === null ? null : `${prefix}${id}`,
+      deadLetters: queue.maxConsumeCount === null ? null : deadLetterName(config, id),
       version: queue.version,
     }
   })

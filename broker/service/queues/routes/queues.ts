@@ -1,23 +1,31 @@
-// Creates, lists, shows and deletes queues, and reports the quota.
+// Creates, lists, shows, changes and deletes queues, and reports the quota.
 
 import { type Static, Type } from 'typebox'
 import { DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
-import { failsWith, type Route, route } from '../../http/route.ts'
+import { failsWith, type ProjectCaller, type Route, route } from '../../http/route.ts'
 import { InstanceStore } from '../../instances/store.ts'
 import { applied, type QueueContext } from '../context.ts'
-import { queueCounters } from '../counters.ts'
-import { isKafkaMode, newId, QUEUE_MODES, type Queue, RETENTION_HOURS, topicOf } from '../definition.ts'
+import { groupCounters, queueCounters } from '../counters.ts'
+import {
+  deadLetterName,
+  type Group,
+  isKafkaMode,
+  newId,
+  QUEUE_MODES,
+  type Queue,
+  type QueueMode,
+  RETENTION_HOURS,
+  topicOf,
+} from '../definition.ts'
 import { MAX_PAYLOAD_SIZE } from '../delivery.ts'
 import { badRequest, QUEUE_ERROR } from '../errors.ts'
-import { auditedQueue, Counter, name, oneOf, paths, QUEUE, QueueParams } from './schemas.ts'
+import { auditedQueue, Counter, name, oneOf, ownPaths, paths, QUEUE, QueueParams } from './schemas.ts'
 
 const MAX_QUOTA = 500
 const MAX_CONSUME_COUNT = 100
 
-const NewQueue = Type.Object({
-  name: name(64, QUEUE_ERROR.queueNameLength),
-  queue_mode: Type.Optional(oneOf(QUEUE_MODES)),
+const QueueChange = Type.Object({
   description: Type.Optional(
     Type.String({
       maxLength: 160,
@@ -32,6 +40,12 @@ const NewQueue = Type.Object({
   retention_hours: Type.Optional(
     Type.Integer({ minimum: 1, maximum: RETENTION_HOURS, ...failsWith(QUEUE_ERROR.retentionRange) }),
   ),
+})
+
+const NewQueue = Type.Object({
+  name: name(64, QUEUE_ERROR.queueNameLength),
+  queue_mode: Type.Optional(oneOf(QUEUE_MODES)),
+  ...QueueChange.properties,
 })
 
 const Created = Type.Object({ id: Type.String(), name: Type.String(), kafka_topic: Type.String() })
@@ -50,6 +64,9 @@ const ShownQueue = Type.Object({
   redrive_policy: Type.String(),
   max_consume_count: Type.Optional(Type.Integer()),
   retention_hours: Type.Optional(Type.Integer()),
+  partition_count: Type.Integer(),
+  available_messages: Type.Optional(Type.Integer({ description: 'Of the group that has the most' })),
+  available_deadletters: Type.Optional(Type.Integer({ description: 'Of all groups together' })),
 })
 
 const Quota = Type.Object({
@@ -62,6 +79,12 @@ const Quota = Type.Object({
 
 /** Accepted for the SDKs' sake; the members that it asks for are always sent. */
 const query = Type.Object({ include_deadletter: Type.Optional(Type.Boolean()) })
+
+const ListQuery = Type.Object({
+  ...query.properties,
+  name: Type.Optional(Type.String({ description: 'Only the queue with exactly this name' })),
+  include_backlog: Type.Optional(Type.Boolean({ description: 'Adds available_messages and available_deadletters' })),
+})
 
 export const definitionRoutes = (context: QueueContext): Route[] => [
   route({
@@ -84,14 +107,20 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
     paths: paths('/queues'),
     summary: "Lists the project's queues",
     access: 'read-only',
-    query,
+    query: ListQuery,
     responses: { 200: Type.Object({ total: Type.Integer(), queues: Type.Array(ShownQueue) }) },
     audit: null,
-    handle: async ({ caller }) => {
+    handle: async ({ caller, query }) => {
       const { services, store, access } = context
       await services.catalog.sync()
-      const visible = store.ofProject(caller.project.id).filter((queue) => access.allows(caller, 'GetQueue', queue))
-      const queues = await Promise.all(visible.map((queue) => show(context, queue)))
+      const named = store.ofProject(caller.project.id).filter(({ name }) => name === (query.name ?? name))
+      const visible = named.filter((queue) => access.allows(caller, 'GetQueue', queue))
+      const queues = await Promise.all(
+        visible.map(async (queue) => {
+          const backlog = query.include_backlog ? backlogOf(context, caller, queue) : null
+          return Object.assign({}, ...(await Promise.all([show(context, queue), backlog])))
+        }),
+      )
       return jsonResponse(200, { total: queues.length, queues })
     },
   }),
@@ -107,6 +136,22 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
     handle: async ({ caller, params }) => {
       await context.services.catalog.sync()
       return jsonResponse(200, await show(context, await context.access.queue(caller, 'GetQueue', params.queue_id)))
+    },
+  }),
+  route({
+    method: 'PATCH',
+    paths: ownPaths(QUEUE),
+    summary: "Changes a queue's description, retention or number of attempts, or enables its dead letters",
+    access: 'full',
+    params: QueueParams,
+    body: QueueChange,
+    responses: { 200: ShownQueue },
+    audit: { name: 'updateQueue', resources: auditedQueue },
+    handle: async ({ caller, params, body }) => {
+      const { id } = await context.access.queue(caller, 'ChangeSettings', params.queue_id)
+      const queue = await context.store.update(id, (next) => changed(context, next, body))
+      await applied(context, queue)
+      return jsonResponse(200, await show(context, queue))
     },
   }),
   route({
@@ -155,15 +200,7 @@ function define({ services }: QueueContext, projectId: string, body: Static<type
   const { host, config } = services
   const mode = body.queue_mode ?? 'NORMAL'
   const maxConsumeCount = body.redrive_policy === 'enable' ? (body.max_consume_count ?? 0) : null
-  if (body.retention_hours !== undefined && !isKafkaMode(mode)) {
-    throw badRequest(QUEUE_ERROR.retentionNotAllowed, 'retention_hours is only for KAFKA_HA and KAFKA_HT queues.')
-  }
-  if (maxConsumeCount !== null && isKafkaMode(mode)) {
-    throw badRequest(DMS_ERROR.invalidField, 'redrive_policy can be enabled only for NORMAL and FIFO queues.')
-  }
-  if (maxConsumeCount !== null && (maxConsumeCount < 1 || maxConsumeCount > MAX_CONSUME_COUNT)) {
-    throw badRequest(QUEUE_ERROR.maxConsumeCount, `Redrive needs a max_consume_count from 1 to ${MAX_CONSUME_COUNT}.`)
-  }
+  checkSettings(mode, maxConsumeCount, body)
   return {
     id: newId(host.random),
     projectId,
@@ -180,6 +217,53 @@ function define({ services }: QueueContext, projectId: string, body: Static<type
     policies: [],
     isDeleted: false,
     version: 1,
+  }
+}
+
+function changed({ services }: QueueContext, queue: Queue, body: Static<typeof QueueChange>): Queue {
+  const hasDeadLetters = queue.maxConsumeCount !== null
+  if (hasDeadLetters && body.redrive_policy === 'disable') {
+    throw badRequest(DMS_ERROR.invalidField, 'redrive_policy cannot be disabled, because dead letters would be lost.')
+  }
+  const wantsDeadLetters = hasDeadLetters || body.redrive_policy === 'enable'
+  if (!wantsDeadLetters && body.max_consume_count !== undefined) {
+    throw badRequest(QUEUE_ERROR.maxConsumeCount, 'max_consume_count needs the redrive_policy enable.')
+  }
+  const maxConsumeCount = wantsDeadLetters ? (body.max_consume_count ?? queue.maxConsumeCount ?? 0) : null
+  checkSettings(queue.mode, maxConsumeCount, body)
+  const withDeadLetters = (group: Group): Group => {
+    return { ...group, deadLetters: deadLetterName(services.config, group.id), version: queue.version }
+  }
+  return {
+    ...queue,
+    description: body.description ?? queue.description,
+    retentionHours: body.retention_hours ?? queue.retentionHours,
+    maxConsumeCount,
+    groups: wantsDeadLetters && !hasDeadLetters ? queue.groups.map(withDeadLetters) : queue.groups,
+  }
+}
+
+function checkSettings(mode: QueueMode, maxConsumeCount: number | null, body: Static<typeof QueueChange>): void {
+  if (body.retention_hours !== undefined && !isKafkaMode(mode)) {
+    throw badRequest(QUEUE_ERROR.retentionNotAllowed, 'retention_hours is only for KAFKA_HA and KAFKA_HT queues.')
+  }
+  if (maxConsumeCount !== null && isKafkaMode(mode)) {
+    throw badRequest(DMS_ERROR.invalidField, 'redrive_policy can be enabled only for NORMAL and FIFO queues.')
+  }
+  if (maxConsumeCount !== null && (maxConsumeCount < 1 || maxConsumeCount > MAX_CONSUME_COUNT)) {
+    throw badRequest(QUEUE_ERROR.maxConsumeCount, `Redrive needs a max_consume_count from 1 to ${MAX_CONSUME_COUNT}.`)
+  }
+}
+
+/** null while a counter is unavailable. Counts only the groups that the caller may see. */
+async function backlogOf(context: QueueContext, caller: ProjectCaller, queue: Queue) {
+  const visible = queue.groups.filter((group) => context.access.allows(caller, 'GetGroups', queue, group))
+  const all = await Promise.all(visible.map((group) => groupCounters(context, queue, group)))
+  const known = all.filter((counters) => counters !== null)
+  if (known.length === 0 || known.length < all.length) return null
+  return {
+    available_messages: Math.max(...known.map(({ available }) => available)),
+    available_deadletters: known.reduce((sum, { availableDeadLetters }) => sum + availableDeadLetters, 0),
   }
 }
 
@@ -201,5 +285,6 @@ async function show(context: QueueContext, queue: Queue) {
     max_consume_count: queue.maxConsumeCount ?? undefined,
     retention_hours: isKafkaMode(queue.mode) ? queue.retentionHours : undefined,
     kafka_topic: topicOf(queue),
+    partition_count: queue.partitionCount,
   }
 }

@@ -7,6 +7,9 @@ import { QUEUE_ERROR } from '../errors.ts'
 
 export const paths = (path: string): string[] => [`/v1.0/{project_id}${path}`, `/v2/{project_id}${path}`]
 
+/** For routes that DMS does not have. */
+export const ownPaths = (path: string): string[] => [`/v2/{project_id}${path}`]
+
 export const QUEUE = '/queues/{queue_id}'
 export const GROUP = `${QUEUE}/groups/{group_id}`
 
@@ -44,6 +47,26 @@ export const Offset = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGE
 
 /** Absent while a leader does not respond. */
 export const Counter = Type.Optional(Type.Integer())
+
+export const StoredMessage = Type.Object({
+  message: Type.Object({
+    body: Type.Unknown(),
+    body_encoding: Type.Optional(oneOf(['base64'])),
+    attributes: Type.Object({}),
+    tags: Type.Array(Type.String()),
+  }),
+  message_id: Type.Optional(Type.String()),
+  partition: Type.Integer(),
+  message_offset: Type.Integer(),
+  timestamp: Type.Integer(),
+})
+
+export const Origin = Type.Object({
+  cause: Type.String(),
+  delivery_count: Type.Integer(),
+  partition: Type.Integer(),
+  message_offset: Type.Integer(),
+})
 
 export const auditedQueue = ({ params }: { readonly params: Static<typeof QueueParams> }) => [
   { type: 'queue', id: params.queue_id },

@@ -2,8 +2,10 @@
 
 import type { Route } from '../../http/route.ts'
 import type { QueueContext } from '../context.ts'
+import { browseRoutes } from './browse.ts'
 import { consumeRoutes } from './consume.ts'
 import { groupRoutes } from './groups.ts'
+import { inspectionRoutes } from './inspect.ts'
 import { policyRoutes } from './policies.ts'
 import { definitionRoutes } from './queues.ts'
 import { sendRoute } from './send.ts'
@@ -14,6 +16,8 @@ export const queueRoutes = (context: QueueContext): Route[] => [
   ...groupRoutes(context),
   sendRoute(context),
   ...consumeRoutes(context),
+  ...browseRoutes(context),
+  ...inspectionRoutes(context),
   ...tagRoutes(context),
   ...policyRoutes(context),
 ]
