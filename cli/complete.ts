@@ -1,5 +1,5 @@
 // `milena __complete WORD… PARTIAL`, which the scripts of `milena completion` call: prints the candidates for the last
-// word, one a line. A value whose placeholder is <topic>, <group> or <profile> is completed with live names.
+// word, one a line. A value whose placeholder is <topic>, <group>, <queue> or <profile> is completed with live names.
 
 import { setTimeout } from 'node:timers/promises'
 import type { Argument, Command, Option } from 'commander'
@@ -15,7 +15,7 @@ export async function complete(words: readonly string[], context: Context): Prom
   const typed = words.slice(0, -1)
   const partial = words.at(-1) ?? ''
   const root = await commandTree(plainWords(typed)[0], context)
-  const { command, options, option, argumentCount } = locate(root, typed)
+  const { command, options, option, values } = locate(root, typed)
   let candidates: readonly string[]
   if (option === undefined && partial.startsWith('-')) {
     candidates = [...options.flatMap(({ long, hidden }) => (long === undefined || hidden ? [] : [long])), '--help']
@@ -23,45 +23,51 @@ export async function complete(words: readonly string[], context: Context): Prom
     candidates = command.commands.map((one) => one.name())
   } else {
     const last = command.registeredArguments.at(-1)
-    const value = option ?? command.registeredArguments[argumentCount] ?? (last?.variadic ? last : undefined)
+    const value = option ?? command.registeredArguments[values.length] ?? (last?.variadic ? last : undefined)
     root.parseOptions(option === undefined ? typed : typed.slice(0, -1))
     context.options = root.opts()
-    candidates = value === undefined ? [] : await valuesOf(value, context)
+    const queue = command.registeredArguments[0]?.name() === 'queue' ? (values[0] ?? '') : null
+    candidates = value === undefined ? [] : await valuesOf(value, context, queue)
   }
   // A shell inserts a candidate as it is, so names with characters that it would interpret are left out.
   const matching = candidates.filter((one) => one.startsWith(partial) && /^[\p{L}\p{N}_.,:@%+/-]+$/u.test(one))
   for (const candidate of matching) context.output.line(candidate)
 }
 
-/** The command that the words lead to, and the option whose value comes next, if any. */
+/** The command that the words lead to, its arguments so far, and the option whose value comes next, if any. */
 function locate(root: Command, words: readonly string[]) {
   let command = root
   let options = [...root.options]
   let option: Option | undefined
-  let argumentCount = 0
+  const values: string[] = []
   for (const word of words) {
     const child = command.commands.find((one) => one.name() === word || one.aliases().includes(word))
     if (option !== undefined) option = undefined
     else if (word.startsWith('-')) option = options.find((one) => one.required && [one.long, one.short].includes(word))
-    else if (child === undefined) argumentCount++
+    else if (child === undefined) values.push(word)
     else {
       command = child
       options = [...child.options, ...options]
     }
   }
-  return { command, options, option, argumentCount }
+  return { command, options, option, values }
 }
 
-async function valuesOf(value: Option | Argument, context: Context): Promise<readonly string[]> {
+/** `queue` is null unless the command is about a queue, whose groups are then meant. */
+async function valuesOf(value: Option | Argument, context: Context, queue: string | null): Promise<readonly string[]> {
   if (value.argChoices !== undefined) return value.argChoices
   const placeholder = 'flags' in value ? /<(\w+)/.exec(value.flags)?.[1] : value.name()
   const kind = placeholder?.replace(/s$/, '')
   if (kind === 'profile') return [...(await readProfiles(() => {})).byName.keys()]
-  if (kind !== 'topic' && kind !== 'group') return []
-  return await Promise.race([liveNames(kind, context), setTimeout(LOOK_UP_TIMEOUT_MS, [])])
+  if (kind !== 'topic' && kind !== 'group' && kind !== 'queue') return []
+  return await Promise.race([liveNames(kind, context, queue), setTimeout(LOOK_UP_TIMEOUT_MS, [])])
 }
 
-async function liveNames(kind: 'topic' | 'group', context: Context): Promise<string[]> {
+async function liveNames(kind: 'topic' | 'group' | 'queue', context: Context, queue: string | null): Promise<string[]> {
+  if (queue !== null) {
+    const { queueNames, groupNames } = await import('./commands/queues/api.ts')
+    return await (kind === 'queue' ? queueNames(context) : groupNames(context, queue))
+  }
   const client = await context.kafka()
   if (kind === 'group') {
     const { listGroups } = await import('../client/admin/groups.ts')

@@ -34,6 +34,7 @@ export const commands: readonly CommandRow[] = [
   { name: 'produce', summary: 'Write lines to a topic', load: () => import('./produce.ts') },
   { name: 'consume', summary: 'Print the records of a topic', load: () => import('./consume.ts') },
   { name: 'groups', summary: 'Show the lag of groups, and reset their offsets', load: () => import('./groups.ts') },
+  { name: 'queues', summary: 'Send to queues, receive, and redrive dead letters', load: () => import('./queues.ts') },
   { name: 'configs', summary: 'Show and change configs', load: () => import('./configs.ts') },
   { name: 'acls', summary: 'Allow and deny operations', load: () => import('./acls.ts') },
   { name: 'users', summary: 'Manage SCRAM users', load: () => import('./users.ts') },

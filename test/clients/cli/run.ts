@@ -15,6 +15,7 @@ import { Cli, type CliSuite } from './cli.ts'
 /** Each is a file in this folder that exports `suite`. `both` runs against Apache Kafka too. */
 const suites: Readonly<Record<string, 'both' | 'milena'>> = {
   records: 'both',
+  queues: 'milena',
 }
 
 /** Everybody may do everything, until a suite creates an ACL for a resource. */

@@ -1,0 +1,184 @@
+// milena queues list | create | describe | update | delete
+
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { UsageError } from '../../arguments.ts'
+import type { Context } from '../../context.ts'
+import { CommandFailure } from '../../failure.ts'
+import { destructive, duration, examples, integer, repeated } from '../../options.ts'
+import { countOf } from '../../output/units.ts'
+import { restClient } from '../../rest/rest-client.ts'
+import { findQueue, type Group, listGroups, listQueues, type Queue } from './api.ts'
+import { groupName, printGroups } from './groups.ts'
+import { timeText } from './messages.ts'
+
+const DEFAULT_ATTEMPTS = 3
+const DEFAULT_GROUP = 'default'
+const HOUR_MS = 3_600_000
+const MODES = ['normal', 'fifo', 'kafka-ha', 'kafka-ht']
+
+interface SettingOptions {
+  readonly description?: string
+  readonly maxAttempts?: number
+  readonly retention?: number
+}
+
+interface CreateOptions extends SettingOptions {
+  readonly mode: string
+  readonly fifo?: boolean
+  readonly deadLetters: boolean
+  readonly group?: string[]
+  readonly groups: boolean
+}
+
+export function registerDefinitions(queues: Command, context: Context): void {
+  const { output } = context
+
+  queues
+    .command('list')
+    .alias('ls')
+    .description("List the project's queues; BACKLOG is that of the slowest group")
+    .action(async () => {
+      const rows = await listQueues(await restClient(context), { include_backlog: true })
+      output.result(rows, () =>
+        output.table(
+          rows,
+          [
+            ['NAME', (row) => row.name],
+            ['MODE', (row) => row.queue_mode],
+            ['GROUPS', (row) => row.group_count],
+            ['PRODUCED', (row) => row.produced_messages],
+            ['BACKLOG', (row) => row.available_messages],
+            ['DELAYED', (row) => row.delayed_messages],
+            ['DEAD-LETTERS', (row) => (row.max_consume_count === undefined ? null : row.available_deadletters)],
+          ],
+          'There are no queues. Create one with: milena queues create NAME',
+        ),
+      )
+    })
+
+  examples(
+    settingOptions(
+      queues.command('create'),
+      `Attempts before a message becomes a dead letter (default: ${DEFAULT_ATTEMPTS})`,
+    ),
+    'milena queues create orders',
+    'milena queues create payments --fifo --max-attempts 5 --group billing --group audit',
+  )
+    .description(`Create a queue, with dead letters and a group named ${DEFAULT_GROUP} unless you say otherwise`)
+    .argument('<name>')
+    .addOption(
+      new Option('--mode <mode>', 'The Kafka modes have no delay and no dead letters').choices(MODES).default('normal'),
+    )
+    .addOption(new Option('--fifo', 'The same as --mode fifo').conflicts('mode'))
+    .addOption(new Option('--no-dead-letters', 'Deliver a failing message until it expires').conflicts('maxAttempts'))
+    .option('-g, --group <name>', 'A group to create; may be repeated', repeated(groupName))
+    .addOption(new Option('--no-groups', 'Create no group').conflicts('group'))
+    .action((name: string, options: CreateOptions) => create(context, name, options))
+
+  queues
+    .command('describe')
+    .description('Show a queue with its groups')
+    .argument('<queue>')
+    .action(async (name: string) => {
+      const found = await findQueue(context, name)
+      const [queue, groups] = await Promise.all([
+        found.listed ?? found.rest.call<Queue>('GET', found.path),
+        listGroups(found, true),
+      ])
+      output.result({ ...queue, groups }, () => {
+        printQueue(context, queue)
+        output.line()
+        printGroups(context, name, groups)
+      })
+    })
+
+  settingOptions(queues.command('update'), 'Attempts before a message becomes a dead letter; enables dead letters')
+    .description('Change the settings that are given')
+    .argument('<queue>')
+    .action(async (name: string, { description, maxAttempts, retention }: SettingOptions) => {
+      if ((description ?? maxAttempts ?? retention) === undefined) {
+        throw new UsageError('give --description, --max-attempts or --retention')
+      }
+      const { rest, path } = await findQueue(context, name)
+      const queue = await rest.call<Queue>('PATCH', path, { body: settingsOf(description, maxAttempts, retention) })
+      output.result(queue, () => printQueue(context, queue))
+    })
+
+  destructive(queues.command('delete'))
+    .description('Delete a queue with its messages, groups and dead letters')
+    .argument('<queue>')
+    .action(async (name: string) => {
+      const { rest, path, listed } = await findQueue(context, name)
+      const queue = listed ?? (await rest.call<Queue>('GET', path))
+      const what = `the queue ${queue.name} with its messages and ${countOf(queue.group_count, 'group')}`
+      const result = { id: queue.id, name: queue.name, dry_run: context.isDryRun }
+      if (context.isDryRun) return output.result(result, `Would delete ${what}.`)
+      await context.confirm(`Delete ${what}?`)
+      await rest.call('DELETE', path)
+      output.result(result, `Deleted the queue ${queue.name}.`)
+    })
+}
+
+const settingOptions = (command: Command, attemptsText: string): Command =>
+  command
+    .option('--description <text>', 'What the queue is for')
+    .option('--max-attempts <count>', attemptsText, integer(1, 100))
+    .option('--retention <duration>', 'For the Kafka modes: 1h to 72h', hours)
+
+function hours(text: string): number {
+  const count = duration(text) / HOUR_MS
+  if (Number.isInteger(count) && count >= 1 && count <= 72) return count
+  throw new InvalidArgumentError('Write whole hours from 1h to 72h.')
+}
+
+const settingsOf = (description?: string, attempts?: number, retentionHours?: number) => ({
+  description,
+  retention_hours: retentionHours,
+  ...(attempts !== undefined && { redrive_policy: 'enable', max_consume_count: attempts }),
+})
+
+async function create(context: Context, name: string, options: CreateOptions): Promise<void> {
+  if (!/^[\w-]{1,64}$/.test(name)) throw new UsageError("a queue's name has 1 to 64 letters, digits, _ and -")
+  const mode = options.fifo ? 'fifo' : options.mode
+  const attempts =
+    options.maxAttempts ?? (options.deadLetters && !mode.startsWith('kafka') ? DEFAULT_ATTEMPTS : undefined)
+  const names = options.groups ? [...new Set(options.group ?? [DEFAULT_GROUP])] : []
+  const rest = await restClient(context)
+  const settings = settingsOf(options.description, attempts, options.retention)
+  const body = { name, queue_mode: mode.toUpperCase().replace('-', '_'), ...settings }
+  const created = await rest.call<{ id: string }>('POST', `${await rest.projectPath()}/queues`, { body })
+  let groups: Group[] = []
+  try {
+    const path = `${await rest.projectPath()}/queues/${created.id}/groups`
+    const asked = { groups: names.map((one) => ({ name: one })) }
+    if (names.length > 0) groups = (await rest.call<{ groups: Group[] }>('POST', path, { body: asked })).groups
+  } catch (error) {
+    if (!(error instanceof CommandFailure)) throw error
+    const hint = `Add them with: milena queues groups create ${name} NAME`
+    throw new CommandFailure(
+      `the queue ${name} was created, but not its groups: ${error.message}`,
+      error.exitCode,
+      hint,
+    )
+  }
+  const groupsText = names.length === 0 ? 'no group' : `the group${names.length === 1 ? '' : 's'} ${names.join(', ')}`
+  const lettersText = attempts === undefined ? 'no dead letters' : `dead letters after ${countOf(attempts, 'attempt')}`
+  context.output.result({ ...created, groups }, `Created the queue ${name} with ${groupsText} and ${lettersText}.`)
+}
+
+function printQueue({ output }: Context, queue: Queue): void {
+  const attempts = queue.max_consume_count
+  output.fields([
+    ['Name', queue.name],
+    ['Id', queue.id],
+    ['Description', queue.description],
+    ['Mode', queue.queue_mode],
+    ['Dead letters', attempts === undefined ? 'no' : `after ${countOf(attempts, 'attempt')}`],
+    ['Retention', countOf(queue.reservation / 60, 'hour')],
+    ['Partitions', queue.partition_count],
+    ['Produced', queue.produced_messages],
+    ['Delayed', queue.delayed_messages],
+    ['Created', timeText(queue.created)],
+    ['Kafka topic', queue.kafka_topic],
+  ])
+}

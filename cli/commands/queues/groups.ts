@@ -1,0 +1,131 @@
+// milena queues groups list | create | delete, and milena queues reset
+
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { UsageError } from '../../arguments.ts'
+import type { Context } from '../../context.ts'
+import { destructive, examples, integer, repeated, TIME_FORMS, timeOrNull } from '../../options.ts'
+import { countOf } from '../../output/units.ts'
+import { findGroup, findQueue, type Group, groupOption, listGroups } from './api.ts'
+
+interface Move {
+  readonly partition: number
+  readonly message_offset: number
+  readonly new_message_offset: number
+  readonly available_messages: number
+  readonly new_available_messages: number
+}
+
+export function registerGroups(queues: Command, context: Context): void {
+  const { output } = context
+  const groups = queues.command('groups').description("List, create and delete a queue's groups")
+
+  groups
+    .command('list', { isDefault: true })
+    .description("List a queue's groups with their backlog")
+    .argument('<queue>')
+    .action(async (queue: string) => {
+      const rows = await listGroups(await findQueue(context, queue), true)
+      output.result(rows, () => printGroups(context, queue, rows))
+    })
+
+  groups
+    .command('create')
+    .description('Create a group. It starts at the oldest message')
+    .argument('<queue>')
+    .argument('<name>', "The group's name", groupName)
+    .option('--broadcast', 'Every subscriber gets every message')
+    .option('--label <label>', 'Deliver only messages with this label; up to three', repeated(String))
+    .addOption(new Option('--match <rule>', 'Whether a message needs any label or all').choices(['any', 'all']))
+    .action(async (queue: string, name: string, options: { broadcast?: boolean; label?: string[]; match?: string }) => {
+      const { rest, path } = await findQueue(context, queue)
+      const mode = options.broadcast ? 'broadcast' : 'shared'
+      const body = { groups: [{ name, mode, tags: options.label, tag_type: options.match === 'all' ? 'and' : 'or' }] }
+      const created = await rest.call<{ groups: Group[] }>('POST', `${path}/groups`, { body })
+      output.result(created.groups[0], `Created the group ${name} in the queue ${queue}.`)
+    })
+
+  destructive(groups.command('delete'))
+    .description('Delete a group with its dead letters')
+    .argument('<queue>')
+    .argument('<group>')
+    .action(async (queue: string, name: string) => {
+      const { rest, path, group } = await findGroup(context, queue, name)
+      const what = `the group ${group.name} of the queue ${queue}`
+      const result = { id: group.id, name: group.name, dry_run: context.isDryRun }
+      if (context.isDryRun) return output.result(result, `Would delete ${what}, with its dead letters.`)
+      await context.confirm(`Delete ${what}, with its dead letters?`)
+      await rest.call('DELETE', path)
+      output.result(result, `Deleted ${what}.`)
+    })
+
+  examples(
+    destructive(queues.command('reset')),
+    'milena queues reset orders --to beginning --dry-run',
+    'milena queues reset orders --group billing --to -1h',
+  )
+    .description('Move a group: what lies before the position counts as consumed, and the rest comes again')
+    .argument('<queue>')
+    .addOption(groupOption())
+    .requiredOption('--to <position>', `beginning, end, an offset, or a time: ${TIME_FORMS}`, target)
+    .option('--partition <index>', 'Move only this partition', integer(0))
+    .action(async (queue: string, options: { group?: string; to: object; partition?: number }) => {
+      const { rest, path, group } = await findGroup(context, queue, options.group)
+      const body = { ...options.to, partition: options.partition }
+      const preview = `${path}/reset-message-offset/preview`
+      const { partitions } = await rest.call<{ partitions: Move[] }>('POST', preview, { body })
+      if (!output.isJson) printMoves(context, partitions)
+      if (!context.isDryRun) {
+        await context.confirm(`Move the group ${group.name}?`)
+        await rest.call('POST', `${path}/reset-message-offset`, { body })
+      }
+      const backlog = countOf(
+        partitions.reduce((sum, move) => sum + move.new_available_messages, 0),
+        'message',
+      )
+      if (output.isJson) output.json({ group: group.name, partitions, dry_run: context.isDryRun })
+      else
+        output.note(
+          `${context.isDryRun ? 'Would move' : 'Moved'} the group ${group.name}, leaving ${backlog} to receive.`,
+        )
+    })
+}
+
+export function groupName(text: string): string {
+  if (/^[\w-]{1,32}$/.test(text)) return text
+  throw new UsageError("a group's name has 1 to 32 letters, digits, _ and -")
+}
+
+function target(text: string): object {
+  if (['beginning', 'begin', 'earliest'].includes(text)) return { position: 'begin' }
+  if (['end', 'latest'].includes(text)) return { position: 'end' }
+  if (/^\d{1,15}$/.test(text)) return { message_offset: Number(text) }
+  const timestamp = timeOrNull(text)
+  if (timestamp === null) throw new InvalidArgumentError(`Write beginning, end, an offset, or a time: ${TIME_FORMS}.`)
+  return { timestamp }
+}
+
+export function printGroups({ output }: Context, queue: string, groups: readonly Group[]): void {
+  output.table(
+    groups,
+    [
+      ['GROUP', (group) => group.name],
+      ['MODE', (group) => group.mode],
+      ['LABELS', (group) => group.tags?.join(group.tag_type === 'and' ? '&' : '|')],
+      ['CONSUMED', (group) => group.consumed_messages],
+      ['BACKLOG', (group) => group.available_messages],
+      ['DEAD-LETTERS', (group) => group.available_deadletters],
+      ['ID', (group) => group.id],
+    ],
+    `The queue has no group. Create one with: milena queues groups create ${queue} NAME`,
+  )
+}
+
+function printMoves({ output }: Context, moves: readonly Move[]): void {
+  output.table(moves, [
+    ['PARTITION', (move) => move.partition],
+    ['OFFSET', (move) => move.message_offset],
+    ['NEW-OFFSET', (move) => move.new_message_offset],
+    ['BACKLOG', (move) => move.available_messages],
+    ['NEW-BACKLOG', (move) => move.new_available_messages],
+  ])
+}

@@ -1,0 +1,99 @@
+// Reads messages without consuming them, and shows them.
+
+import { type Command, InvalidArgumentError } from 'commander'
+import type { Context } from '../../context.ts'
+import { keyValue } from '../../options.ts'
+import { toJson } from '../../output/json.ts'
+import type { Column } from '../../output/table.ts'
+import { countOf } from '../../output/units.ts'
+import type { RestClient } from '../../rest/rest-client.ts'
+
+const PAGE_SIZE = 200
+const MAX_CELL_LENGTH = 100
+
+export interface Position {
+  readonly partition: number
+  readonly message_offset: number
+}
+
+export interface Message extends Position {
+  readonly message: {
+    readonly body: unknown
+    readonly body_encoding?: 'base64'
+    readonly attributes: object
+    readonly tags: readonly string[]
+  }
+  readonly message_id?: string
+  readonly timestamp: number
+  readonly state?: string
+  readonly delivery_count?: number
+  readonly due?: number
+  readonly origin?: Position & { readonly cause: string; readonly delivery_count: number }
+}
+
+export interface FilterOptions {
+  readonly search?: string
+  readonly label?: string
+  readonly field?: [path: string, value: string]
+}
+
+export const filterOptions = (command: Command): Command =>
+  command
+    .option('--search <text>', 'Only messages that contain this text, in any letter case')
+    .option('--label <label>', 'Only messages with this label')
+    .option('--field <path=value>', 'Only messages whose JSON body has this value, as in order.id=7', keyValue)
+
+export const isFiltered = ({ search, label, field }: FilterOptions): boolean => (search ?? label ?? field) !== undefined
+
+export const filterOf = ({ search, label, field }: FilterOptions) => ({
+  text: search,
+  label,
+  json_path: field?.[0],
+  json_value: field?.[1],
+})
+
+/** Yields pages until `max` messages are found or the scan is complete. */
+export async function* scan(context: Context, rest: RestClient, path: string, request: object, max = Infinity) {
+  type Step = { messages: Message[]; cursor: string | null; remaining: number }
+  let cursor: string | null = null
+  for (let left = max; left > 0; ) {
+    const body: object = { ...request, whole: true, cursor, limit: Math.min(PAGE_SIZE, left) }
+    const step: Step = await rest.call('POST', path, { body })
+    left -= step.messages.length
+    cursor = step.cursor
+    yield step.messages
+    if (cursor === null) return
+    context.output.progress(`${countOf(step.remaining, 'message')} left to search`)
+  }
+}
+
+/** Says on the standard error if there are more than `max`. */
+export async function firstMessages(context: Context, rest: RestClient, path: string, request: object, max: number) {
+  const found: Message[] = []
+  for await (const page of scan(context, rest, path, request, max + 1)) found.push(...page)
+  if (found.length > max) context.output.note(`Only the first ${max} are shown; raise --max for more.`)
+  return found.slice(0, max)
+}
+
+export const positionText = ({ partition, message_offset: offset }: Position): string => `${partition}:${offset}`
+
+export function position(text: string): Position {
+  const [, partition, offset] = /^(\d{1,9}):(\d{1,15})$/.exec(text) ?? []
+  if (offset === undefined) throw new InvalidArgumentError('Write PARTITION:OFFSET, as milena queues peek shows it.')
+  return { partition: Number(partition), message_offset: Number(offset) }
+}
+
+/** A string without its quotes, so that text comes out as it was sent. */
+export const bodyText = ({ message: { body } }: Message): string => (typeof body === 'string' ? body : toJson(body))
+
+export const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z')
+
+/** Long bodies are cut on a terminal only. */
+export function contentColumns({ output }: Context): Column<Message>[] {
+  const cut = (text: string) =>
+    output.isTerminal && text.length > MAX_CELL_LENGTH ? `${text.slice(0, MAX_CELL_LENGTH).toWellFormed()}…` : text
+  return [
+    ['LABELS', ({ message }) => message.tags],
+    ['BODY', (one) => cut(bodyText(one))],
+  ]
+}

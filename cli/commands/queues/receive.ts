@@ -1,0 +1,179 @@
+// milena queues receive | ack
+
+import { text } from 'node:stream/consumers'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { UsageError } from '../../arguments.ts'
+import type { Context } from '../../context.ts'
+import { CommandFailure } from '../../failure.ts'
+import { duration, examples, integer } from '../../options.ts'
+import { escapeControls } from '../../output/escape.ts'
+import { toJson } from '../../output/json.ts'
+import { countOf } from '../../output/units.ts'
+import { findGroup, type GroupRef, groupOption } from './api.ts'
+import { bodyText, type Message, positionText } from './messages.ts'
+
+/** The limits of one request. */
+const MAX_RECEIVED = 10
+const MAX_HANDLES = 100
+const MAX_WAIT_SECONDS = 60
+
+type Received = Message & { readonly handler: string; readonly delivery_count: number }
+
+interface ReceiveOptions {
+  readonly group?: string
+  readonly ack?: boolean
+  readonly fail?: boolean
+  readonly max?: number
+  readonly all?: boolean
+  readonly follow?: boolean
+  readonly wait?: number
+  readonly lock?: number
+  readonly subscriber?: string
+}
+
+export function registerReceive(queues: Command, context: Context): void {
+  examples(
+    queues.command('receive'),
+    'milena queues receive orders --ack',
+    'milena queues receive orders --ack --all --json > orders.jsonl',
+    'milena queues receive orders --fail --max 3     (a failed message comes again, so this can be its three attempts)',
+  )
+    .description('Receive messages, which locks them and counts an attempt; peek only looks')
+    .argument('<queue>')
+    .addOption(groupOption())
+    .option('--ack', 'Acknowledge each message once it is printed')
+    .addOption(new Option('--fail', 'Fail each message: it comes again, or becomes a dead letter').conflicts('ack'))
+    .option('-n, --max <count>', 'Stop after this many (default: 1)', integer(1))
+    .addOption(new Option('--all', 'Stop when no more arrive; needs --ack').conflicts(['max', 'follow']))
+    .option('-f, --follow', 'Wait for more until Ctrl-C; needs --ack')
+    .option(
+      '--wait <duration>',
+      'How long to wait for a message: 1s to 60s (default: 3s)',
+      seconds(1, MAX_WAIT_SECONDS),
+    )
+    .option('--lock <duration>', 'How long a message stays locked: 15s to 300s (default: 30s)', seconds(15, 300))
+    .option('--subscriber <name>', 'Your name in a broadcast group')
+    .action(async (queue: string, options: ReceiveOptions) => {
+      if ((options.all || options.follow) && !options.ack) {
+        throw new UsageError('--all and --follow need --ack, or the same messages would come again and again')
+      }
+      await receive(context, await findGroup(context, queue, options.group), options)
+    })
+
+  examples(queues.command('ack'), 'milena queues receive orders --max 10 --json | tee done | milena queues ack orders')
+    .description('Acknowledge received messages by their handles')
+    .argument('<queue>')
+    .argument('[handles...]', 'Without any, the standard input has handles or the lines of receive --json')
+    // A handle can begin with a hyphen.
+    .allowUnknownOption()
+    .addOption(groupOption())
+    .option('--fail', 'Fail them instead')
+    .action(async (queue: string, given: string[], options: { group?: string; fail?: boolean }) => {
+      const unknown = given.find((word) => /^-.{0,40}$/.test(word))
+      if (unknown !== undefined) throw new UsageError(`unknown option '${unknown}'`)
+      if (given.length === 0 && process.stdin.isTTY) throw new UsageError('give the handles that receive has printed')
+      const target = await findGroup(context, queue, options.group)
+      const handles = given.length > 0 ? given : handlesIn(await text(process.stdin))
+      await settle(target, handles, options.fail === true)
+      const verb = options.fail ? 'Failed' : 'Acknowledged'
+      context.output.result({ [verb.toLowerCase()]: handles.length }, `${verb} ${countOf(handles.length, 'message')}.`)
+    })
+}
+
+const seconds = (min: number, max: number) => (value: string) => {
+  const count = Math.ceil(duration(value) / 1000)
+  if (count >= min && count <= max) return count
+  throw new InvalidArgumentError(`Write a duration from ${min}s to ${max}s.`)
+}
+
+async function receive(context: Context, target: GroupRef, options: ReceiveOptions): Promise<void> {
+  const { output } = context
+  const { rest, path, group } = target
+  const { ack, fail, follow, lock, subscriber } = options
+  if (group.mode === 'broadcast' && subscriber === undefined) {
+    throw new UsageError(`${group.name} is a broadcast group; name yourself with --subscriber NAME`)
+  }
+  const max = options.max ?? (options.all || follow ? Infinity : 1)
+  const signal = context.interruption()
+  let count = 0
+  while (count < max && !signal.aborted) {
+    const query = {
+      max_msgs: Math.min(MAX_RECEIVED, max - count),
+      time_wait: follow ? MAX_WAIT_SECONDS : (options.wait ?? (count === 0 ? undefined : 1)),
+      ack_wait: lock,
+      client_id: subscriber,
+      tag: group.tags,
+      tag_type: group.tag_type,
+    }
+    const received = await rest.call<Received[]>('GET', `${path}/messages`, { query, signal })
+    if (received.length === 0 && !follow) break
+    const lines = received.map((one) => `${output.isJson ? toJson(one) : shownBody(context, one)}\n`)
+    // A message that did not reach the output is not acknowledged, and comes again when its lock ends.
+    if (!(await output.write(lines.join('')))) return
+    count += received.length
+    const handles = received.map(({ handler }) => handler)
+    if (ack || fail) await settle(target, handles, fail === true)
+    if (fail) for (const one of received) output.note(failureText(target, one))
+    else if (!ack && !output.isJson) for (const one of received) output.note(lockText(target, one, lock))
+  }
+  if (count === 0) output.note(`No message is available to the group ${group.name}.`)
+  else if (ack) output.note(`Acknowledged ${countOf(count, 'message')}.`)
+}
+
+/** One line. In a pipe, a string that escapes would change is printed as JSON, which `send` reads back. */
+function shownBody({ output }: Context, one: Received): string {
+  const plain = bodyText(one)
+  const escaped = escapeControls(plain)
+  return output.isTerminal || escaped === plain ? escaped : toJson(one.message.body)
+}
+
+function attemptText({ queue }: GroupRef, { delivery_count: attempt }: Received): string {
+  const limit = queue.listed?.max_consume_count
+  return limit === undefined ? `attempt ${attempt}` : `attempt ${attempt} of ${limit}`
+}
+
+function failureText(target: GroupRef, one: Received): string {
+  const isLast = one.delivery_count >= (target.queue.listed?.max_consume_count ?? Infinity)
+  const next = isLast
+    ? `It is a dead letter: milena queues dead-letters ${target.words}`
+    : 'It will be delivered again.'
+  return `Message ${positionText(one)} failed ${attemptText(target, one)}. ${next}`
+}
+
+function lockText(target: GroupRef, one: Received, lockSeconds = 30): string {
+  const state = `Message ${positionText(one)} is locked for ${lockSeconds} s, on ${attemptText(target, one)}.`
+  return `${state} Acknowledge it with:\n  milena queues ack ${target.words} ${one.handler}`
+}
+
+async function settle({ rest, path }: GroupRef, handles: readonly string[], isFailure: boolean): Promise<void> {
+  // A response does not say whether a failure after the first had a valid handle, so failures go one by one.
+  const step = isFailure ? 1 : MAX_HANDLES
+  for (let done = 0; done < handles.length; done += step) {
+    const message = handles
+      .slice(done, done + step)
+      .map((handler) => ({ handler, status: isFailure ? 'fail' : 'success' }))
+    const { success } = await rest.call<{ success: number }>('POST', `${path}/ack`, { body: { message } })
+    if (isFailure || success === message.length) continue
+    const problem = `only ${done + success} of ${handles.length} were acknowledged`
+    throw new CommandFailure(`${problem}: the next handle is invalid or has expired, and the rest will come again`)
+  }
+}
+
+function handlesIn(input: string): string[] {
+  const lines = input.split('\n').map((line) => line.trim())
+  return lines.flatMap((line, index) => {
+    if (!line.startsWith('{')) return line === '' ? [] : line
+    const handler = parsed(line)?.handler
+    if (typeof handler === 'string') return handler
+    throw new CommandFailure(`line ${index + 1} has no handle; it must come from milena queues receive --json`)
+  })
+}
+
+function parsed(line: string): { handler?: unknown } | null {
+  try {
+    return JSON.parse(line)
+  } catch (error) {
+    if (error instanceof SyntaxError) return null
+    throw error
+  }
+}

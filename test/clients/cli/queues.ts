@@ -1,0 +1,120 @@
+// milena login, logout and queues.
+
+import assert from 'node:assert/strict'
+import { mkdirSync, readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { logIn } from '../dms/session.ts'
+import type { CliSuite } from './cli.ts'
+
+const BODY = '{"id":12345678901234567890,"price":1.50}'
+const MAX_POLLS = 200
+
+type Row = Record<string, unknown>
+const column = (rows: readonly Row[], name: string) => rows.map((row) => row[name])
+
+export const suite: CliSuite = async (cli, report) => {
+  const { url, password } = cli.target.service!
+  const tokens = join(cli.directory, '.config', 'milena', 'tokens.json')
+  const queues = (words: string, options = {}) => cli.run(`queues ${words}`, options)
+
+  /** A dead letter is written after the failure has been confirmed. */
+  async function deadLetters(queue: string, count: number): Promise<Row[]> {
+    for (let poll = 0; poll < MAX_POLLS; poll++) {
+      const letters = await cli.json<Row[]>(`queues dead-letters ${queue}`)
+      if (letters.length >= count) return letters
+    }
+    throw new Error(`${queue} did not get ${count} dead letters`)
+  }
+
+  await report.check('the password file goes to no other address, and the error says how to log in', async () => {
+    mkdirSync(join(cli.directory, 'data'))
+    cli.writeFile('data/milena-admin-password', `${password}\n`)
+    assert.match((await queues('list', { exitCode: 4 })).stderr, /not logged in.*\nLog in with: milena login/)
+    await cli.run('login', { exitCode: 2 })
+  })
+
+  await report.check('login keeps a token that only its owner can read, and no password', async () => {
+    assert.match((await cli.run('login', { input: `${password}\r\n` })).stdout, /as admin, in the project default/)
+    assert.equal(statSync(tokens).mode & 0o777, 0o600)
+    assert.ok(!readFileSync(tokens, 'utf8').includes(password))
+    await queues('list', { env: { MILENA_PASSWORD: 'not the password' }, exitCode: 4 })
+  })
+
+  await report.check('a message fails into the dead letters, is found and redriven, and keeps its digits', async () => {
+    await queues('create cli-orders')
+    await queues(`send cli-orders ${BODY} --label urgent --attribute source=shop`)
+    const failed = await queues('receive cli-orders --fail --max 3')
+    assert.match(failed.stderr, /attempt 3 of 3\. It is a dead letter: milena queues dead-letters cli-orders\n/)
+    await deadLetters('cli-orders', 1)
+    assert.match(
+      (await queues('dead-letters cli-orders --search 1.50')).stdout,
+      /\n +0 +\S+ +failed +3 +\d:0 +urgent +\{/,
+    )
+    await queues('redrive cli-orders 0 7', { exitCode: 5 })
+    assert.deepEqual(await cli.json('queues redrive cli-orders --dry-run'), { resent: 1, dry_run: true })
+    assert.deepEqual(await cli.json('queues redrive cli-orders 0'), { resent: 1, dry_run: false })
+    assert.equal((await queues('receive cli-orders --ack')).stdout, `${BODY}\n`)
+  })
+
+  await report.check('lines with a BOM, CRLF and blank lines are sent in order, and peek consumes none', async () => {
+    await queues('create cli-lines --fifo --max-attempts 1 --group a --group b')
+    const lines = Array.from({ length: 25 }, (_, index) => (index % 2 === 0 ? `text ${index}` : `[${index}]`))
+    const input = `\ufeff${lines.join('\r\n\r\n')}`
+    assert.deepEqual(await cli.json('queues send cli-lines', { input }), { queue: 'cli-lines', sent: 25 })
+    assert.equal((await cli.json<Row[]>('queues peek cli-lines --group a --max 30')).length, 25)
+    assert.match((await queues('receive cli-lines', { exitCode: 2 })).stderr, /has the groups a, b/)
+    assert.equal((await queues('receive cli-lines -g a --ack --max 25')).stdout, `${lines.join('\n')}\n`)
+    const bad = await queues('send cli-lines', { input: Buffer.from('fine\nbad \xff\n', 'latin1'), exitCode: 1 })
+    assert.match(bad.stderr, /1 message was sent.*\nmilena: line 2 is not valid UTF-8/)
+  })
+
+  await report.check('a held message shows in locks and fate, and ack takes its handle', async () => {
+    const { stdout: input } = await queues('receive cli-lines -g b --lock 300s --json')
+    assert.match((await queues('locks cli-lines')).stdout, /\nb +0:0 +1 +\S+ +admin at 127\.0\.0\.1\n$/)
+    const { groups } = await cli.json<{ groups: Row[] }>('queues fate cli-lines 0:0')
+    assert.deepEqual(column(groups, 'state'), ['acknowledged', 'locked'])
+    assert.deepEqual(await cli.json('queues ack cli-lines -g b', { input }), { acknowledged: 1 })
+    await queues(`ack cli-lines -g b ${JSON.parse(input).handler}`, { exitCode: 1 })
+  })
+
+  await report.check('discard, reset and delete change nothing with --dry-run', async () => {
+    await queues('receive cli-lines -g b --fail')
+    await deadLetters('cli-lines -g b', 1)
+    await queues('discard cli-lines -g b --all --dry-run')
+    await queues('reset cli-lines -g a --to beginning --dry-run')
+    await queues('delete cli-lines --dry-run')
+    const state = async () => {
+      const groups = await cli.json<Row[]>('queues groups cli-lines')
+      return [...column(groups, 'available_messages'), ...column(groups, 'available_deadletters')]
+    }
+    assert.deepEqual(await state(), [1, 24, 0, 1])
+    await queues('discard cli-lines -g b --cause failed')
+    await queues('reset cli-lines -g a --to -1h')
+    assert.deepEqual(await state(), [26, 24, 0, 0])
+  })
+
+  await report.check('delayed messages are counted and listed, and names are completed', async () => {
+    await queues('send cli-orders later --delay 1h')
+    assert.match((await queues('delayed cli-orders --messages')).stdout, / later\n$/)
+    assert.equal((await cli.run('__complete queues peek cli-o')).stdout, 'cli-orders\n')
+    assert.equal((await cli.run(['__complete', 'queues', 'receive', 'cli-lines', '--group', ''])).stdout, 'a\nb\n')
+  })
+
+  await report.check('logout revokes the token, and an access key signs requests', async () => {
+    const [{ token }] = JSON.parse(readFileSync(tokens, 'utf8'))
+    await cli.run('logout')
+    await queues('list', { env: { MILENA_TOKEN: token }, exitCode: 4 })
+    const admin = await logIn(new URL(url).host)
+    const headers = { 'X-Auth-Token': admin.token }
+    const { users } = JSON.parse(await (await fetch(`${url}/v3/users?name=admin`, { headers })).text())
+    const response = await fetch(`${url}/v3.0/OS-CREDENTIAL/credentials`, {
+      method: 'POST',
+      headers,
+      body: JSON.stringify({ credential: { user_id: users[0].id } }),
+    })
+    const { access, secret } = JSON.parse(await response.text()).credential
+    const env = { MILENA_ACCESS_KEY: access, MILENA_SECRET_KEY: secret }
+    await queues('delete cli-lines', { env })
+    await queues('describe cli-lines', { env, exitCode: 5 })
+  })
+}
