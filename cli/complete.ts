@@ -1,5 +1,5 @@
 // `milena __complete WORD… PARTIAL`, which the scripts of `milena completion` call: prints the candidates for the last
-// word, one a line. A value whose placeholder is <topic>, <group>, <queue> or <profile> is completed with live names.
+// word, one a line. A placeholder <topic>, <group>, <queue> or <profile> is completed with live names.
 
 import { setTimeout } from 'node:timers/promises'
 import type { Argument, Command, Option } from 'commander'

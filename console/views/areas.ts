@@ -31,6 +31,7 @@ import { auditArea } from './audit/area.ts'
 import { clusterArea } from './cluster/area.ts'
 import { groupsArea } from './groups/area.ts'
 import { overviewArea } from './overview/area.ts'
+import { queuesArea } from './queues/area.ts'
 import { securityArea } from './security/area.ts'
 import { topicsArea } from './topics/area.ts'
 
@@ -42,6 +43,7 @@ export const AREAS: readonly Area[] = [
   groupsArea,
 
   // Queues.
+  queuesArea,
 
   // Cluster and security.
   clusterArea,

@@ -20,6 +20,8 @@ import { clearSelection, isNarrowed, scanRequestOf, selectionInUrl } from './sel
 export interface MessageBrowserProps<Shown extends Message> {
   /** The browser calls POST `url/search`, POST `url/export` and GET `url/{partition}/{offset}`. */
   url: string
+  /** More members for the requests that search and export. */
+  scope?: object
   /** For the names of files. */
   name: string
   partitionCount: number
@@ -41,7 +43,7 @@ export interface MessageBrowserProps<Shown extends Message> {
 export function MessageBrowser<Shown extends Message = Message>(props: MessageBrowserProps<Shown>) {
   const { url, name, partitionCount, version, extra, onResend } = props
   const selection = selectionInUrl()
-  const request = scanRequestOf(selection)
+  const request = { ...scanRequestOf(selection), ...props.scope }
   const canFollow = request.order === 'newest' && selection.offset === '' && selection.time === ''
   const isLive = canFollow && queryParam('live') !== ''
   const scanner = useMemo(() => new Scanner<Shown>(`${url}/search`, request), [url, JSON.stringify(request), version])

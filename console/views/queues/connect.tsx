@@ -1,0 +1,63 @@
+// Commands that use this queue from the command line, over REST, and with Kafka's tools.
+
+import { queryString } from '../../core/http.ts'
+import { currentSession } from '../../core/session.ts'
+import { CodeBlock } from '../../ui/display.tsx'
+import { Card, Toolbar } from '../../ui/layout.tsx'
+import { chosenGroup, GroupSelect } from './group-choice.tsx'
+import { type QueueProps, queueUrl } from './queue.ts'
+
+const DEFAULT_SERVICE = 'http://127.0.0.1:9292'
+
+/** One word of a POSIX shell. */
+const quoted = (text: string): string => (/^[\w.:/-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`)
+
+export function Connect({ queue, groups }: QueueProps) {
+  const { user, project } = currentSession()
+  const group = chosenGroup(groups)
+  const [groupName, groupId] = [group?.name ?? 'GROUP', group?.id ?? 'GROUP_ID']
+  const isBroadcast = group?.mode === 'broadcast'
+  const service = new URL('.', location.href).href.replace(/\/$/, '')
+  const commandLine = [
+    ...(service === DEFAULT_SERVICE ? [] : [`export MILENA_SERVICE=${quoted(service)}`]),
+    `milena login --user ${quoted(user.name)} --project ${quoted(project?.name ?? '')}`,
+    `milena queues send ${queue.name} '{"order": 1}'`,
+    `milena queues receive ${queue.name} --group ${groupName}${isBroadcast ? ' --subscriber me' : ''} --ack`,
+  ]
+  const identity = { methods: ['password'], password: { user: { name: user.name, password: 'PASSWORD' } } }
+  const login = JSON.stringify({ auth: { identity, scope: { project: { id: project?.id } } } })
+  const rule = queryString({ tag: group?.tags, tag_type: group?.tag_type, client_id: isBroadcast ? 'me' : null })
+  const rest = [
+    `URL=${quoted(service)}`,
+    `TOKEN=$(curl -s -o /dev/null -w '%header{x-subject-token}' $URL/v3/auth/tokens \\\n  -d ${quoted(login)})`,
+    `QUEUE=$URL${queueUrl(queue)}`,
+    `GROUP=$QUEUE/groups/${groupId}`,
+    '',
+    `curl -H "X-Auth-Token: $TOKEN" $QUEUE/messages -d '{"messages": [{"body": {"order": 1}}]}'`,
+    `curl -H "X-Auth-Token: $TOKEN" "$GROUP/messages${rule}"`,
+    `curl -H "X-Auth-Token: $TOKEN" $GROUP/ack -d '{"message": [{"handler": "HANDLER", "status": "success"}]}'`,
+  ]
+  const kafka = [
+    `TOPIC=${queue.kafka_topic}`,
+    'kafka-console-producer.sh --bootstrap-server HOST:PORT --topic $TOPIC',
+    `kafka-console-share-consumer.sh --bootstrap-server HOST:PORT --topic $TOPIC \\\n  --group ${groupId}`,
+  ]
+  return (
+    <>
+      {group && groups.length > 1 && (
+        <Toolbar>
+          <GroupSelect {...{ groups, group }} />
+        </Toolbar>
+      )}
+      <Card title="Command line">
+        <CodeBlock label="the milena commands" text={commandLine.join('\n')} />
+      </Card>
+      <Card title="REST" description="Fill in your password, and the handler that the receive returns.">
+        <CodeBlock label="the curl commands" text={rest.join('\n')} />
+      </Card>
+      <Card title="Kafka clients" description="The queue is a topic, and its groups are share groups.">
+        <CodeBlock label="the Kafka commands" text={kafka.join('\n')} />
+      </Card>
+    </>
+  )
+}

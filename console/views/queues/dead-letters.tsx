@@ -1,0 +1,232 @@
+// The dead letters of a group, by cause, with redrive and discard. Looking at them locks nothing.
+
+import { useEffect, useState } from 'preact/hooks'
+import { api } from '../../core/api.ts'
+import { formatCount, formatNumber } from '../../core/format.ts'
+import { queryParam, setQuery } from '../../core/location.ts'
+import { useAction, useResource } from '../../core/resource.ts'
+import { canInProject } from '../../core/session.ts'
+import { Button, LinkButton } from '../../ui/button.tsx'
+import { ConfirmByName, FormDialog } from '../../ui/dialog.tsx'
+import { Badge } from '../../ui/display.tsx'
+import { Segmented } from '../../ui/fields.tsx'
+import { Toolbar } from '../../ui/layout.tsx'
+import { EmptyState, ErrorNotice, Notice } from '../../ui/states.tsx'
+import type { Column } from '../../ui/table.tsx'
+import { toast } from '../../ui/toast.tsx'
+import { MessageBrowser } from '../messages/browser.tsx'
+import type { Message } from '../messages/message.ts'
+import { chosenGroup, GroupSelect, NoGroups } from './group-choice.tsx'
+import { type Group, groupUrl, type Queue, type QueueProps, queueHref } from './queue.ts'
+
+const CAUSES: Readonly<Record<string, { label: string; title: string }>> = {
+  failed: { label: 'Failed', title: 'A worker reported a failure on the last attempt' },
+  timeout: { label: 'Timed out', title: 'The lock of the last attempt ended without an acknowledgement' },
+  rejected: { label: 'Rejected', title: 'A Kafka share consumer rejected it' },
+  unknown: { label: 'Unknown', title: 'The leader changed before the cause was stored' },
+}
+
+interface Origin {
+  readonly cause: string
+  readonly delivery_count: number
+  readonly partition: number
+  readonly message_offset: number
+}
+
+type Letter = Message & { readonly origin: Origin; readonly state: 'waiting' | 'locked' }
+
+interface Causes {
+  readonly causes: readonly { readonly cause: string; readonly count: number }[]
+  readonly complete: boolean
+}
+
+type DeadLettersProps = QueueProps & { onSend(original: Message): void }
+
+export function DeadLetters(props: DeadLettersProps) {
+  const { queue, groups } = props
+  const group = chosenGroup(groups, (one) => Boolean(one.available_deadletters))
+  if (queue.max_consume_count === undefined) {
+    const enable = canInProject('full') && (
+      <LinkButton href={queueHref(queue, 'settings', { edit: 1 })}>Turn them on</LinkButton>
+    )
+    return (
+      <EmptyState icon="message" title="This queue keeps no dead letters" action={enable}>
+        A message that fails is delivered again and again, until it expires.
+      </EmptyState>
+    )
+  }
+  return group === undefined ? <NoGroups queue={queue} /> : <GroupLetters key={group.id} {...props} group={group} />
+}
+
+function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps & { group: Group }) {
+  const url = groupUrl(queue, group, '/deadletters')
+  const total = group.available_deadletters ?? 0
+  const cause = queryParam('cause')
+  const canUse = canInProject('user')
+  const [keys, setKeys] = useState<ReadonlySet<string>>(new Set())
+  const [changeCount, setChangeCount] = useState(0)
+  const [confirming, setConfirming] = useState<'redrive' | 'discard' | null>(null)
+  const causes = useResource((signal) => api<Causes>('GET', `${url}/causes`, { signal }), [url, total, changeCount])
+  // New letters appear by themselves, except while the user is choosing among those that are shown.
+  const [shownTotal, setShownTotal] = useState(total)
+  useEffect(() => {
+    if (keys.size === 0) setShownTotal(total)
+  }, [total, keys.size])
+  // The default group would otherwise change when its last letter is gone.
+  useEffect(() => {
+    if (groups.length > 1 && queryParam('group') === '') setQuery({ group: group.name })
+  }, [])
+
+  /** `chosen` are keys of rows; null means all letters of the chosen cause. */
+  const apply = async (operation: 'resend' | 'discard', chosen: readonly string[] | null) => {
+    const messages = chosen?.map((key) => ({ message_offset: Number(key.split(':')[1]) }))
+    const body = messages ? { messages } : { cause: cause || undefined }
+    try {
+      const outcome = await api<Outcome>('POST', `${url}/${operation}`, { body })
+      report(outcome, chosen?.length ?? counted)
+      setKeys(new Set())
+    } finally {
+      setChangeCount((count) => count + 1)
+      reload()
+    }
+  }
+  const redrive = useAction((chosen: readonly string[]) => apply('resend', chosen))
+  const counted = cause === '' ? total : (causes.data?.causes.find((one) => one.cause === cause)?.count ?? 0)
+  const subject =
+    keys.size > 0
+      ? formatCount(keys.size, 'selected dead letter')
+      : `all dead letters${cause && ` with the cause “${labelOf(cause)}”`}`
+  const actions = canUse && (
+    <>
+      <Button icon="trash" disabled={counted + keys.size === 0} onClick={() => setConfirming('discard')}>
+        {keys.size > 0 ? `Discard ${keys.size} selected` : 'Discard all'}
+      </Button>
+      <Button
+        icon="undo"
+        busy={redrive.isBusy}
+        disabled={counted + keys.size === 0}
+        onClick={() => (keys.size > 0 ? redrive.run([...keys]) : setConfirming('redrive'))}
+      >
+        {keys.size > 0 ? `Redrive ${keys.size} selected` : 'Redrive all'}
+      </Button>
+    </>
+  )
+  const empty = (
+    <EmptyState icon="success" title={`No dead letters in ${group.name}${cause && ' with this cause'}`}>
+      A message comes here when it has failed or timed out {formatCount(queue.max_consume_count ?? 0, 'time')}.
+    </EmptyState>
+  )
+  const changeCause = (value: string) => {
+    setKeys(new Set())
+    setQuery({ cause: value })
+  }
+  const close = () => setConfirming(null)
+  return (
+    <>
+      <Toolbar end={actions}>
+        <GroupSelect {...{ groups, group }} note={(one) => ` (${formatNumber(one.available_deadletters)})`} />
+        <Segmented
+          label="Cause"
+          options={causeOptions(total, cause, causes.data)}
+          value={cause}
+          onChange={changeCause}
+        />
+      </Toolbar>
+      <ErrorNotice error={redrive.error ?? causes.error} />
+      {!canUse && (total === 0 ? empty : <Notice>Reading and redriving dead letters needs the role user.</Notice>)}
+      {canUse && (
+        <MessageBrowser<Letter>
+          url={url}
+          scope={cause === '' ? undefined : { cause }}
+          name={`${queue.name}-${group.name}-dead-letters`}
+          partitionCount={1}
+          version={`${shownTotal}:${changeCount}`}
+          columns={columnsOf(queue)}
+          selection={{ keys, onChange: setKeys }}
+          onResend={onSend}
+          empty={empty}
+        />
+      )}
+      {confirming === 'redrive' && (
+        <FormDialog
+          title="Redrive dead letters"
+          submitLabel="Redrive"
+          onSubmit={() => apply('resend', null)}
+          onClose={close}
+        >
+          <p>
+            This sends {subject} back to the group {group.name}, with a new count of attempts. A search does not narrow
+            it; select letters for that.
+          </p>
+        </FormDialog>
+      )}
+      {confirming === 'discard' && (
+        <ConfirmByName
+          title="Discard dead letters"
+          name={group.name}
+          confirmLabel="Discard"
+          onConfirm={() => apply('discard', keys.size > 0 ? [...keys] : null)}
+          onClose={close}
+        >
+          <p>
+            This drops {subject} of the group {group.name}. They cannot be redriven afterwards.
+          </p>
+        </ConfirmByName>
+      )}
+    </>
+  )
+}
+
+interface Outcome {
+  readonly resent?: number
+  readonly discarded?: number
+  readonly complete: boolean
+}
+
+function report({ resent, discarded, complete }: Outcome, expected: number): void {
+  const count = resent ?? discarded ?? 0
+  const done = `${resent === undefined ? 'Discarded' : 'Redrove'} ${formatCount(count, 'dead letter')}`
+  if (!complete) toast(`${done}. The time ran out; repeat it for the rest.`, 'warning')
+  else if (count < expected) toast(`${done}. The others are locked by a consumer, or gone.`, 'warning')
+  else toast(done)
+}
+
+const labelOf = (cause: string): string => (Object.hasOwn(CAUSES, cause) ? CAUSES[cause]!.label : cause)
+
+function causeOptions(total: number, chosen: string, data: Causes | undefined) {
+  const counts = new Map(data?.causes.map(({ cause, count }) => [cause, count]))
+  if (chosen !== '' && !counts.has(chosen)) counts.set(chosen, 0)
+  const suffix = data?.complete === false ? '+' : ''
+  return [
+    { value: '', label: `All causes ${formatNumber(total)}` },
+    ...Array.from(counts, ([value, count]) => ({ value, label: `${labelOf(value)} ${formatNumber(count)}${suffix}` })),
+  ]
+}
+
+function columnsOf(queue: Queue): Column<Letter>[] {
+  const original = ({ partition, message_offset: offset }: Origin) => `${partition}:${offset}`
+  return [
+    {
+      title: 'Cause',
+      kind: 'narrow',
+      cell: ({ origin: { cause }, state }) => (
+        <>
+          <Badge tone="danger" title={CAUSES[cause]?.title}>
+            {labelOf(cause)}
+          </Badge>{' '}
+          {state === 'locked' && <Badge tone="info">Locked</Badge>}
+        </>
+      ),
+    },
+    { title: 'Attempts', kind: 'number', cell: ({ origin }) => origin.delivery_count },
+    {
+      title: 'Original',
+      kind: 'narrow',
+      cell: ({ origin }) => (
+        <a href={queueHref(queue, 'messages', { message: original(origin) })} title="Its fate in every group">
+          {original(origin)}
+        </a>
+      ),
+    },
+  ]
+}

@@ -1,0 +1,161 @@
+// The groups of a queue: their backlog, and their creation, reset and deletion.
+
+import { useState } from 'preact/hooks'
+import { api } from '../../core/api.ts'
+import { formatNumber } from '../../core/format.ts'
+import { navigate, queryParam, setQuery } from '../../core/location.ts'
+import { canInProject } from '../../core/session.ts'
+import { Button } from '../../ui/button.tsx'
+import { ConfirmByName, FormDialog } from '../../ui/dialog.tsx'
+import { Badge } from '../../ui/display.tsx'
+import { Checkbox, SelectField, TextField } from '../../ui/fields.tsx'
+import { Columns, Toolbar } from '../../ui/layout.tsx'
+import { Menu } from '../../ui/menu.tsx'
+import { Table } from '../../ui/table.tsx'
+import { toast } from '../../ui/toast.tsx'
+import { NoGroups } from './group-choice.tsx'
+import { type Group, groupUrl, labelsIn, NAME_PATTERN, type QueueProps, queueHref, queueUrl } from './queue.ts'
+import { DeadLetterCount } from './queue-list.tsx'
+import { ResetDialog } from './reset-dialog.tsx'
+
+const MATCHES = [
+  { value: 'or', label: 'Any of the labels' },
+  { value: 'and', label: 'All of the labels' },
+]
+
+export function Groups(props: QueueProps) {
+  const { queue, groups, reload } = props
+  const [dialog, setDialog] = useState<{ kind: 'reset' | 'delete'; group: Group } | null>(null)
+  const [canUse, canChange] = [canInProject('user'), canInProject('full')]
+  const close = () => setDialog(null)
+  const remove = async (group: Group) => {
+    await api('DELETE', groupUrl(queue, group))
+    toast(`Deleted the group ${group.name}`)
+    reload()
+  }
+  const tabOf = (tab: string, { name }: Group) => queueHref(queue, tab, { group: name })
+  const menu = (group: Group) => (
+    <Menu
+      label={`Actions for ${group.name}`}
+      items={[
+        canUse && { label: 'Receive', icon: 'download', onSelect: () => navigate(tabOf('receive', group)) },
+        { label: 'Show locks', icon: 'lock', onSelect: () => navigate(tabOf('locks', group)) },
+        canUse && { label: 'Reset position', icon: 'undo', onSelect: () => setDialog({ kind: 'reset', group }) },
+        canChange && {
+          label: 'Delete',
+          icon: 'trash',
+          danger: true,
+          onSelect: () => setDialog({ kind: 'delete', group }),
+        },
+      ]}
+    />
+  )
+  const backlog = ({ name, available_messages: count }: Group) =>
+    count && canUse ? (
+      <a href={queueHref(queue, 'messages', { backlog: name })}>{formatNumber(count)}</a>
+    ) : (
+      formatNumber(count)
+    )
+  const create = (
+    <Button icon="plus" onClick={() => setQuery({ create: 1 })}>
+      Create group
+    </Button>
+  )
+  return (
+    <>
+      {canChange && groups.length > 0 && <Toolbar end={create} />}
+      <Table
+        label="Groups"
+        rows={groups}
+        rowKey={(group) => group.id}
+        empty={<NoGroups queue={queue} />}
+        columns={[
+          { title: 'Name', cell: (group) => <span class="strong">{group.name}</span> },
+          { title: 'Delivery', cell: (group) => <Badge>{group.mode === 'broadcast' ? 'Broadcast' : 'Shared'}</Badge> },
+          {
+            title: 'Labels',
+            cell: (group) => group.tags?.join(` ${group.tag_type} `) ?? <span class="muted">Any</span>,
+          },
+          { title: 'Consumed', kind: 'number', cell: (group) => formatNumber(group.consumed_messages) },
+          { title: 'Backlog', kind: 'number', cell: backlog },
+          {
+            title: 'Dead letters',
+            kind: 'number',
+            cell: (group) => (
+              <DeadLetterCount queue={queue} count={group.available_deadletters} href={tabOf('dead-letters', group)} />
+            ),
+          },
+          { title: 'Actions', kind: 'actions', cell: menu },
+        ]}
+      />
+      {canChange && queryParam('create') !== '' && <CreateGroupDialog {...props} />}
+      {dialog?.kind === 'reset' && <ResetDialog queue={queue} group={dialog.group} onDone={reload} onClose={close} />}
+      {dialog?.kind === 'delete' && (
+        <ConfirmByName
+          title="Delete the group"
+          name={dialog.group.name}
+          confirmLabel="Delete"
+          onConfirm={() => remove(dialog.group)}
+          onClose={close}
+        >
+          <p>Its position and its dead letters are lost. The queue's messages stay.</p>
+        </ConfirmByName>
+      )}
+    </>
+  )
+}
+
+function CreateGroupDialog({ queue, reload }: QueueProps) {
+  const [name, setName] = useState('')
+  const [isBroadcast, setBroadcast] = useState(false)
+  const [labels, setLabels] = useState('')
+  const [match, setMatch] = useState('or')
+  const create = async () => {
+    const group = { name, mode: isBroadcast ? 'broadcast' : 'shared', tags: labelsIn(labels), tag_type: match }
+    await api('POST', queueUrl(queue, '/groups'), { body: { groups: [group] } })
+    toast(`Created the group ${name}`)
+    reload()
+  }
+  return (
+    <FormDialog
+      title="Create a group"
+      description="It starts at the oldest message of the queue."
+      submitLabel="Create"
+      onSubmit={create}
+      onClose={() => setQuery({ create: null })}
+    >
+      <TextField
+        label="Name"
+        required
+        mono
+        maxLength={32}
+        pattern={NAME_PATTERN}
+        hint="Letters, digits, _ and -"
+        value={name}
+        onChange={setName}
+      />
+      <Columns>
+        <TextField
+          label="Only these labels"
+          mono
+          hint="Up to three; empty for all messages"
+          value={labels}
+          onChange={setLabels}
+        />
+        <SelectField
+          label="A message needs"
+          options={MATCHES}
+          disabled={labelsIn(labels).length < 2}
+          value={match}
+          onChange={setMatch}
+        />
+      </Columns>
+      <Checkbox
+        label="Broadcast"
+        hint="Every subscriber gets every message, instead of one worker."
+        value={isBroadcast}
+        onChange={setBroadcast}
+      />
+    </FormDialog>
+  )
+}

@@ -1,0 +1,121 @@
+// Who holds which messages of a group, and how far each partition's deliveries have come.
+
+import { api } from '../../core/api.ts'
+import { formatNumber } from '../../core/format.ts'
+import { pageLocally, useList } from '../../core/list.ts'
+import { useResource } from '../../core/resource.ts'
+import { canInProject } from '../../core/session.ts'
+import { Badge, Time } from '../../ui/display.tsx'
+import { Card, Toolbar } from '../../ui/layout.tsx'
+import { EmptyState, Loaded, Notice } from '../../ui/states.tsx'
+import { Table } from '../../ui/table.tsx'
+import { chosenGroup, GroupSelect, NoGroups } from './group-choice.tsx'
+import { type Group, groupUrl, POLL_MS, type Queue, type QueueProps, queueHref } from './queue.ts'
+
+const BLOCKERS = {
+  fifo_order: 'FIFO order: waits for the locked messages',
+  lock_limit: 'Too many open messages',
+  dead_letter_write: 'Dead letters are being written',
+}
+
+interface Place {
+  readonly partition: number
+  readonly subscriber?: string
+}
+
+interface Lock extends Place {
+  readonly first_offset: number
+  readonly last_offset: number
+  readonly holder: string
+  readonly locked_until: number
+  readonly delivery_count: number
+}
+
+interface Window extends Place {
+  readonly message_offset: number
+  readonly next_offset: number
+  readonly locked: number
+  readonly returned: number
+  readonly max_locks: number
+  readonly blocked_by?: keyof typeof BLOCKERS
+}
+
+export function Locks({ queue, groups }: QueueProps) {
+  const group = chosenGroup(groups)
+  if (group === undefined) return <NoGroups queue={queue} />
+  return (
+    <>
+      <Toolbar>
+        <GroupSelect {...{ groups, group }} />
+      </Toolbar>
+      <GroupLocks key={group.id} {...{ queue, group }} />
+    </>
+  )
+}
+
+function GroupLocks({ queue, group }: { queue: Queue; group: Group }) {
+  const url = groupUrl(queue, group, '/locks')
+  const list = useList()
+  type Described = { locks: Lock[]; complete: boolean; partitions: Window[] }
+  const described = useResource((signal) => api<Described>('GET', url, { signal }), [url], { pollMs: POLL_MS })
+  const places = [
+    group.mode === 'broadcast' && { title: 'Subscriber', cell: (row: Place) => row.subscriber },
+    { title: 'Partition', kind: 'number' as const, cell: (row: Place) => row.partition },
+  ]
+  const offsets = ({ partition, first_offset: first, last_offset: last }: Lock) => {
+    const text = first === last ? first : `${first}–${last}`
+    const link = queueHref(queue, 'messages', { message: `${partition}:${first}` })
+    return canInProject('user') ? <a href={link}>{text}</a> : text
+  }
+  const limit = queue.max_consume_count === undefined ? '' : ` of ${queue.max_consume_count}`
+  return (
+    <Loaded resource={described}>
+      {({ locks, complete, partitions }) => (
+        <>
+          {!complete && <Notice>The group has more locks than are shown.</Notice>}
+          <Table<Lock>
+            label="Locks"
+            {...pageLocally(locks, list, (lock) => lock.holder)}
+            rowKey={(lock) => `${lock.subscriber}:${lock.partition}:${lock.first_offset}`}
+            empty={
+              <EmptyState icon="lock" title="No message is locked">
+                A message is locked from its delivery until a worker acknowledges it, or its time runs out.
+              </EmptyState>
+            }
+            columns={[
+              ...places,
+              { title: 'Offsets', kind: 'number', cell: offsets },
+              { title: 'Holder', kind: 'fill', cell: (lock) => lock.holder },
+              { title: 'Attempt', kind: 'number', cell: (lock) => lock.delivery_count + limit },
+              { title: 'Lock ends', kind: 'narrow', cell: (lock) => <Time value={lock.locked_until} relative /> },
+            ]}
+          />
+          {partitions.length > 0 && (
+            <Card title="Delivery windows" description="From the oldest open message to the next new one" flush>
+              <Table<Window>
+                label="Delivery windows"
+                rows={partitions}
+                rowKey={(window) => `${window.subscriber}:${window.partition}`}
+                columns={[
+                  ...places,
+                  { title: 'Starts at', kind: 'number', cell: (window) => window.message_offset },
+                  { title: 'Next new', kind: 'number', cell: (window) => window.next_offset },
+                  { title: 'Locked', kind: 'number', cell: (window) => formatNumber(window.locked) },
+                  { title: 'To retry', kind: 'number', cell: (window) => formatNumber(window.returned) },
+                  { title: 'Limit', kind: 'number', cell: (window) => formatNumber(window.max_locks) },
+                  { title: 'Status', cell: status },
+                ]}
+              />
+            </Card>
+          )}
+        </>
+      )}
+    </Loaded>
+  )
+}
+
+const status = ({ blocked_by: blocker }: Window) => (
+  <Badge tone={blocker === undefined ? 'success' : 'warning'} dot>
+    {blocker === undefined ? 'Open' : BLOCKERS[blocker]}
+  </Badge>
+)

@@ -1,0 +1,141 @@
+// One queue: its counters, and a tab for each thing that can be seen or done with it.
+
+import { useState } from 'preact/hooks'
+import type { ViewProps } from '../../core/area.ts'
+import { formatCount, formatNumber } from '../../core/format.ts'
+import { href, queryParam } from '../../core/location.ts'
+import { useResource } from '../../core/resource.ts'
+import { canInProject } from '../../core/session.ts'
+import { Button } from '../../ui/button.tsx'
+import { Badge, Stat, Stats } from '../../ui/display.tsx'
+import { Page, Tabs } from '../../ui/layout.tsx'
+import { EmptyState, Loaded } from '../../ui/states.tsx'
+import type { Message } from '../messages/message.ts'
+import { Connect } from './connect.tsx'
+import { DeadLetters } from './dead-letters.tsx'
+import { Delayed } from './delayed.tsx'
+import { Groups } from './groups.tsx'
+import { Locks } from './locks.tsx'
+import { Messages } from './messages.tsx'
+import { isKafkaMode, loadGroups, loadQueue, MODES, POLL_MS, type QueueProps, queueHref } from './queue.ts'
+import { type Held, Receive } from './receive.tsx'
+import { QueueSendDialog } from './send-dialog.tsx'
+import { QueueSettings } from './settings.tsx'
+
+const CRUMBS = [{ label: 'Queues', href: href('/queues') }]
+
+export function QueuePage({ params }: ViewProps) {
+  const { queue: idOrName = '', tab = '' } = params
+  const resource = useResource(
+    async (signal) => {
+      const queue = await loadQueue(idOrName, signal)
+      return { queue, groups: await loadGroups(queue, signal) }
+    },
+    [idOrName],
+    { pollMs: POLL_MS },
+  )
+  /** null: the dialog is closed. */
+  const [sending, setSending] = useState<{ original?: Message } | null>(null)
+  const [sendCount, setSendCount] = useState(0)
+  // Kept here, so that the messages stay in hand while the user looks at other tabs.
+  const [held, setHeld] = useState<readonly Held[]>([])
+  const queue = resource.data?.queue
+  const canUse = canInProject('user')
+  const onSend = (original?: Message) => setSending({ original })
+  const onSent = () => {
+    setSendCount(sendCount + 1)
+    resource.reload()
+  }
+
+  const content = (props: QueueProps, current: string) => {
+    if (current === 'messages' && canUse) return <Messages {...props} version={sendCount} onSend={onSend} />
+    if (current === 'receive' && canUse) return <Receive {...props} held={held} setHeld={setHeld} />
+    if (current === 'groups') return <Groups {...props} />
+    if (current === 'dead-letters') return <DeadLetters {...props} onSend={onSend} />
+    if (current === 'locks') return <Locks {...props} />
+    if (current === 'delayed') return <Delayed {...props} version={sendCount} />
+    if (current === 'settings') return <QueueSettings {...props} />
+    if (current === 'connect') return <Connect {...props} />
+    if (current !== 'messages' && current !== 'receive') return <EmptyState icon="search" title="No such tab" />
+    return <EmptyState icon="lock" title="Reading messages needs the role user" />
+  }
+  const current = tab || (canUse ? 'messages' : 'groups')
+  const send = queue && canUse && (
+    <Button kind="primary" icon="send" onClick={() => onSend()}>
+      Send message
+    </Button>
+  )
+  return (
+    <Page
+      title={queue?.name ?? 'Queue'}
+      crumbs={CRUMBS}
+      description={queue?.description}
+      badges={queue && <Badge>{MODES[queue.queue_mode].label}</Badge>}
+      actions={send}
+    >
+      <Loaded resource={resource}>
+        {(data) => {
+          const props = { ...data, reload: resource.reload }
+          return (
+            <>
+              <Summary {...props} current={current} />
+              {content(props, current)}
+            </>
+          )
+        }}
+      </Loaded>
+      {queue && sending && (
+        <QueueSendDialog queue={queue} original={sending.original} onSent={onSent} onClose={() => setSending(null)} />
+      )}
+    </Page>
+  )
+}
+
+function Summary({ queue, groups, current }: QueueProps & { current: string }) {
+  const isKafka = isKafkaMode(queue.queue_mode)
+  const canUse = canInProject('user')
+  const attempts = queue.max_consume_count
+  const isCounted = groups.length > 0 && groups.every((group) => group.available_messages !== undefined)
+  const backlog = isCounted ? Math.max(...groups.map((group) => group.available_messages ?? 0)) : undefined
+  const dead = groups.reduce((sum, group) => sum + (group.available_deadletters ?? 0), 0)
+  const tab = (name: string, label: string, count?: number) => ({
+    label,
+    count: count ? formatNumber(count) : undefined,
+    href: queueHref(queue, name, { group: queryParam('group') }),
+    isCurrent: name === current,
+  })
+  return (
+    <>
+      <Stats>
+        <Stat label="Produced" value={formatNumber(queue.produced_messages)} hint="since its creation" />
+        <Stat
+          label="Backlog"
+          value={formatNumber(backlog)}
+          hint={groups.length === 0 ? 'no group yet' : groups.length > 1 ? 'of the slowest group' : 'not acknowledged'}
+        />
+        {!isKafka && <Stat label="Delayed" value={formatNumber(queue.delayed_messages)} hint="not due yet" />}
+        {!isKafka && (
+          <Stat
+            label="Dead letters"
+            value={attempts === undefined ? 'Off' : formatNumber(isCounted ? dead : undefined)}
+            tone={dead > 0 ? 'danger' : 'neutral'}
+            hint={attempts === undefined ? 'unlimited attempts' : `after ${formatCount(attempts, 'attempt')}`}
+          />
+        )}
+      </Stats>
+      <Tabs
+        label="Views of the queue"
+        tabs={[
+          canUse && tab('messages', 'Messages'),
+          canUse && tab('receive', 'Receive'),
+          tab('groups', 'Groups', groups.length),
+          !isKafka && tab('dead-letters', 'Dead letters', dead),
+          tab('locks', 'Locks'),
+          !isKafka && tab('delayed', 'Delayed', queue.delayed_messages),
+          tab('settings', 'Settings'),
+          tab('connect', 'Connect'),
+        ]}
+      />
+    </>
+  )
+}

@@ -1,0 +1,84 @@
+// Queues and their groups as the REST API has them, and the addresses of both.
+
+import { api, inProject } from '../../core/api.ts'
+import { ApiError, path, type Query } from '../../core/http.ts'
+import { href } from '../../core/location.ts'
+
+export const POLL_MS = 3000
+/** Of the names of queues, groups and labels, as the pattern of an input. */
+export const NAME_PATTERN = '[A-Za-z0-9_\\-]+'
+const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
+
+export const MODES = {
+  NORMAL: { label: 'Standard', hint: 'Workers receive in parallel; the order is not guaranteed.' },
+  FIFO: { label: 'FIFO', hint: 'Strict order; a group gets nothing while earlier messages are locked.' },
+  KAFKA_HA: { label: 'Kafka, durable', hint: 'Also for consumer groups. No delay and no dead letters.' },
+  KAFKA_HT: { label: 'Kafka, fast', hint: 'Responds before the fsync. No delay and no dead letters.' },
+} as const
+export type Mode = keyof typeof MODES
+
+export const isKafkaMode = (mode: Mode): boolean => mode.startsWith('KAFKA')
+
+/** A counter is absent while a leader does not respond. */
+export interface Queue {
+  readonly id: string
+  readonly name: string
+  readonly description: string
+  readonly queue_mode: Mode
+  /** The retention in minutes. */
+  readonly reservation: number
+  readonly created: number
+  readonly kafka_topic: string
+  readonly partition_count: number
+  readonly group_count: number
+  /** Absent without dead letters. */
+  readonly max_consume_count?: number
+  readonly produced_messages?: number
+  readonly delayed_messages?: number
+  readonly available_messages?: number
+  readonly available_deadletters?: number
+}
+
+export interface Group {
+  readonly id: string
+  readonly name: string
+  readonly mode: 'shared' | 'broadcast'
+  readonly tags?: readonly string[]
+  readonly tag_type?: 'or' | 'and'
+  readonly consumed_messages?: number
+  readonly available_messages?: number
+  readonly available_deadletters?: number
+}
+
+/** What every tab of a queue's page gets. */
+export interface QueueProps {
+  readonly queue: Queue
+  readonly groups: readonly Group[]
+  /** Loads the queue and its groups again. */
+  reload(): void
+}
+
+export const queueUrl = ({ id }: Pick<Queue, 'id'>, rest = ''): string => inProject(path`/queues/${id}` + rest)
+
+export const groupUrl = (queue: Queue, { id }: Group, rest = ''): string => queueUrl(queue, path`/groups/${id}` + rest)
+
+export const queueHref = ({ id }: Pick<Queue, 'id'>, tab = '', query?: Query): string =>
+  href(tab === '' ? path`/queues/${id}` : path`/queues/${id}/${tab}`, query)
+
+export async function listQueues(query: Query, signal: AbortSignal): Promise<Queue[]> {
+  return (await api<{ queues: Queue[] }>('GET', inProject('/queues'), { query, signal })).queues
+}
+
+export async function loadQueue(idOrName: string, signal: AbortSignal): Promise<Queue> {
+  if (UUID.test(idOrName)) return api<Queue>('GET', queueUrl({ id: idOrName }), { signal })
+  const [queue] = await listQueues({ name: idOrName }, signal)
+  if (queue === undefined) throw new ApiError(404, 0, `This project has no queue named ${idOrName}.`)
+  return queue
+}
+
+export async function loadGroups(queue: Queue, signal: AbortSignal): Promise<Group[]> {
+  const query = { include_deadletter: true }
+  return (await api<{ groups: Group[] }>('GET', queueUrl(queue, '/groups'), { query, signal })).groups
+}
+
+export const labelsIn = (text: string): string[] => text.split(/[\s,]+/).filter((label) => label !== '')

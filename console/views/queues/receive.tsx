@@ -1,0 +1,177 @@
+// Receives messages by hand, as a worker would, and acknowledges or fails them.
+
+import { useEffect, useRef, useState } from 'preact/hooks'
+import { api } from '../../core/api.ts'
+import { formatNumber } from '../../core/format.ts'
+import { path } from '../../core/http.ts'
+import { useAction, useResource } from '../../core/resource.ts'
+import { Button, LinkButton } from '../../ui/button.tsx'
+import { Badge, Time, useNow } from '../../ui/display.tsx'
+import { Form, SelectField, TextField } from '../../ui/fields.tsx'
+import { Card, Toolbar } from '../../ui/layout.tsx'
+import { EmptyState, ErrorNotice, Loaded, Notice } from '../../ui/states.tsx'
+import type { Message } from '../messages/message.ts'
+import { Labels } from '../messages/message-panel.tsx'
+import { PayloadBlock } from '../messages/payload-view.tsx'
+import { chosenGroup, GroupSelect, NoGroups } from './group-choice.tsx'
+import { type Group, groupUrl, type Queue, type QueueProps, queueHref, queueUrl } from './queue.ts'
+
+const COUNTS = ['1', '5', '10']
+const LOCKS = [
+  { value: '30', label: '30 seconds' },
+  { value: '120', label: '2 minutes' },
+  { value: '300', label: '5 minutes' },
+]
+
+interface Received {
+  readonly handler: string
+  readonly partition: number
+  readonly message_offset: number
+  readonly delivery_count: number
+}
+
+export interface Held extends Received {
+  readonly group: Group
+  /** On this browser's clock. */
+  readonly untilMs: number
+}
+
+type Outcome = { readonly kind: 'empty' } | { readonly kind: 'success' | 'fail'; readonly message: Held }
+
+interface ReceiveProps extends QueueProps {
+  held: readonly Held[]
+  setHeld(change: (held: readonly Held[]) => readonly Held[]): void
+}
+
+export function Receive({ queue, groups, reload, held, setHeld }: ReceiveProps) {
+  const [count, setCount] = useState('1')
+  const [lock, setLock] = useState('120')
+  const [subscriber, setSubscriber] = useState('console')
+  const [outcome, setOutcome] = useState<Outcome | null>(null)
+  const controls = useRef<HTMLDivElement>(null)
+  // A receive that is left behind would lock messages which nobody sees.
+  const [leaving] = useState(() => new AbortController())
+  useEffect(() => () => leaving.abort(), [])
+  const group = chosenGroup(groups)
+
+  const receive = useAction(async (from: Group) => {
+    setOutcome(null)
+    const rule = { tag: from.tags, tag_type: from.tag_type, client_id: from.mode === 'broadcast' ? subscriber : null }
+    const query = { max_msgs: count, ack_wait: lock, time_wait: 2, ...rule }
+    const received = await api<Received[]>('GET', groupUrl(queue, from, '/messages'), { query, signal: leaving.signal })
+    const untilMs = Date.now() + Number(lock) * 1000
+    const fresh = received.map((one) => ({ ...one, group: from, untilMs }))
+    setHeld((old) => [...fresh, ...old.filter((one) => one.untilMs > Date.now())])
+    if (received.length === 0) setOutcome({ kind: 'empty' })
+  })
+  if (group === undefined) return <NoGroups queue={queue} />
+
+  const onSettled = (message: Held, kind: 'success' | 'fail' | null) => {
+    setHeld((old) => old.filter((one) => one !== message))
+    setOutcome(kind && { kind, message })
+    controls.current?.querySelector<HTMLElement>('[type=submit]')?.focus()
+    reload()
+  }
+  return (
+    <>
+      <Notice tone="warning" title="Receiving consumes">
+        It takes messages away from the group's workers and counts an attempt. To look without consuming, use the tab
+        Messages.
+      </Notice>
+      <div ref={controls}>
+        <Form onSubmit={() => receive.run(group)}>
+          <Toolbar>
+            <GroupSelect {...{ groups, group }} note={(one) => ` (${formatNumber(one.available_messages)})`} />
+            {group.mode === 'broadcast' && (
+              <TextField label="Subscriber" required mono value={subscriber} onChange={setSubscriber} />
+            )}
+            <SelectField label="At most" options={COUNTS} value={count} onChange={setCount} />
+            <SelectField label="Lock for" options={LOCKS} value={lock} onChange={setLock} />
+            <Button type="submit" icon="download" busy={receive.isBusy}>
+              Receive
+            </Button>
+          </Toolbar>
+        </Form>
+      </div>
+      <ErrorNotice error={receive.error} />
+      <div role="status">{outcome && <OutcomeNotice queue={queue} outcome={outcome} />}</div>
+      {held.map((message) => (
+        <HeldMessage key={message.handler} {...{ queue, message }} onSettled={(kind) => onSettled(message, kind)} />
+      ))}
+      {held.length === 0 && outcome === null && (
+        <EmptyState icon="message" title="You hold no messages">
+          Receive one, then acknowledge it or let it fail.
+        </EmptyState>
+      )}
+    </>
+  )
+}
+
+const attemptText = ({ max_consume_count: limit }: Queue, { delivery_count: attempt }: Held): string =>
+  limit === undefined ? `Attempt ${attempt}` : `Attempt ${attempt} of ${limit}`
+
+function OutcomeNotice({ queue, outcome }: { queue: Queue; outcome: Outcome }) {
+  if (outcome.kind === 'empty') {
+    return <Notice>No message is available. The backlog may be empty, or locked by other workers.</Notice>
+  }
+  const { kind, message } = outcome
+  if (kind === 'success') return <Notice tone="success">The message is acknowledged.</Notice>
+  const failed = `${attemptText(queue, message)} failed.`
+  if (message.delivery_count < (queue.max_consume_count ?? Infinity)) {
+    return <Notice>{failed} The message can be received again.</Notice>
+  }
+  const show = (
+    <LinkButton small href={queueHref(queue, 'dead-letters', { group: message.group.name })}>
+      Show dead letters
+    </LinkButton>
+  )
+  return <Notice action={show}>{failed} The message is now a dead letter.</Notice>
+}
+
+/** `onSettled` gets null when an expired message is dismissed. */
+function HeldMessage(props: { queue: Queue; message: Held; onSettled(kind: 'success' | 'fail' | null): void }) {
+  const { queue, message, onSettled } = props
+  const { handler, partition, message_offset: offset, group, untilMs } = message
+  // The body in the response to a receive has been through JSON.parse, which rounds large numbers.
+  const url = queueUrl(queue, path`/messages/${partition}/${offset}`)
+  const content = useResource((signal) => api<Message>('GET', url, { signal }), [url])
+  const settle = useAction(async (status: 'success' | 'fail') => {
+    await api('POST', groupUrl(queue, group, '/ack'), { body: { message: [{ handler, status }] } })
+    onSettled(status)
+  })
+  const isExpired = useNow() >= untilMs
+  const actions = isExpired ? (
+    <>
+      <Badge tone="warning">The lock has ended</Badge>
+      <Button onClick={() => onSettled(null)}>Dismiss</Button>
+    </>
+  ) : (
+    <>
+      <Button icon="close" disabled={settle.isBusy} onClick={() => settle.run('fail')}>
+        Fail
+      </Button>
+      <Button icon="check" disabled={settle.isBusy} onClick={() => settle.run('success')}>
+        Acknowledge
+      </Button>
+    </>
+  )
+  const description = (
+    <>
+      {attemptText(queue, message)} in the group {group.name}. The lock {isExpired ? 'ended' : 'ends'}{' '}
+      <Time value={untilMs} relative />.
+    </>
+  )
+  return (
+    <Card title={`Offset ${offset} of partition ${partition}`} {...{ description, actions }}>
+      <ErrorNotice error={settle.error} />
+      <Loaded resource={content}>
+        {({ labels, value }) => (
+          <>
+            {labels.length > 0 && <Labels labels={labels} />}
+            {value && <PayloadBlock label="Body" payload={value} fileName={`${queue.name}-${partition}-${offset}`} />}
+          </>
+        )}
+      </Loaded>
+    </Card>
+  )
+}

@@ -1,0 +1,102 @@
+// Sends one message to a queue, new or from a copy of another.
+
+import { useState } from 'preact/hooks'
+import { api } from '../../core/api.ts'
+import { formatDuration } from '../../core/format.ts'
+import { FormDialog } from '../../ui/dialog.tsx'
+import { type Pair, PairsField, TextArea, TextField } from '../../ui/fields.tsx'
+import { Columns } from '../../ui/layout.tsx'
+import { toast } from '../../ui/toast.tsx'
+import type { Message } from '../messages/message.ts'
+import { isJson } from '../messages/payload.ts'
+import { isKafkaMode, labelsIn, type Queue, queueUrl } from './queue.ts'
+
+const MAX_DELAY_SECONDS = 7 * 24 * 3600
+const ATTRIBUTES_HEADER = 'dms.attributes'
+
+export interface QueueSendDialogProps {
+  queue: Queue
+  /** A whole message to start from. */
+  original?: Message
+  onSent(): void
+  onClose(): void
+}
+
+export function QueueSendDialog({ queue, original, onSent, onClose }: QueueSendDialogProps) {
+  const oldAttributes = attributesText(original)
+  const [body, setBody] = useState(original?.value?.data ?? '')
+  const [labels, setLabels] = useState(original?.labels.join(', ') ?? '')
+  const [delay, setDelay] = useState('')
+  const [attributes, setAttributes] = useState(pairsOf(oldAttributes))
+  const canDelay = !isKafkaMode(queue.queue_mode)
+
+  const send = async () => {
+    const isUnchanged = JSON.stringify(attributes) === JSON.stringify(pairsOf(oldAttributes))
+    const delayMs = Math.round(Number(delay) * 1000)
+    // Written as text, so that numbers keep every digit.
+    const members = [
+      `"body":${isJson(body) ? body : JSON.stringify(body)}`,
+      `"attributes":${isUnchanged ? oldAttributes : attributesJson(attributes)}`,
+      `"tags":${JSON.stringify(labelsIn(labels))}`,
+      `"delay_time":${delayMs}`,
+    ]
+    await api('POST', queueUrl(queue, '/messages'), { rawBody: `{"messages":[{${members.join()}}]}` })
+    toast(delayMs > 0 ? `Sent the message; it is due in ${formatDuration(delayMs)}` : 'Sent the message')
+    onSent()
+  }
+  const isText = body !== '' && !isJson(body)
+  const textHint = /^\s*[[{]/.test(body) ? 'This is not valid JSON, and is sent as a string.' : 'Sent as a JSON string.'
+  return (
+    <FormDialog
+      title={`Send a message to ${queue.name}`}
+      description={original && 'This is a new message, which every group gets.'}
+      size="wide"
+      submitLabel="Send"
+      onSubmit={send}
+      onClose={onClose}
+    >
+      <TextArea
+        label="Body"
+        mono
+        required
+        rows={8}
+        placeholder='{"order": 1}'
+        hint={isText ? textHint : 'JSON, or any text'}
+        value={body}
+        onChange={setBody}
+      />
+      <Columns>
+        <TextField label="Labels" mono hint="Up to three, separated by commas" value={labels} onChange={setLabels} />
+        <TextField
+          label="Delay in seconds"
+          type="number"
+          min={0}
+          max={MAX_DELAY_SECONDS}
+          step="any"
+          disabled={!canDelay}
+          hint={canDelay ? 'At most 7 days' : 'Only standard and FIFO queues delay messages'}
+          value={delay}
+          onChange={setDelay}
+        />
+      </Columns>
+      <PairsField label="Attributes" noun="attribute" value={attributes} onChange={setAttributes} />
+    </FormDialog>
+  )
+}
+
+/** The JSON text of an object. */
+function attributesText(message: Message | undefined): string {
+  const text = message?.headers.findLast(({ name }) => name === ATTRIBUTES_HEADER)?.value?.data
+  return text?.startsWith('{') && isJson(text) ? text : '{}'
+}
+
+function pairsOf(text: string): readonly Pair[] {
+  const textOf = (value: unknown) => (typeof value === 'string' ? value : JSON.stringify(value))
+  return Object.entries(JSON.parse(text)).map(([name, value]) => ({ name, value: textOf(value) }))
+}
+
+/** A repeated name stays repeated, and the broker refuses it. */
+function attributesJson(pairs: readonly Pair[]): string {
+  const filled = pairs.filter(({ name, value }) => name !== '' || value !== '')
+  return `{${filled.map(({ name, value }) => `${JSON.stringify(name)}:${JSON.stringify(value)}`).join()}}`
+}

@@ -1,0 +1,191 @@
+// Queues: from the creation of one to the redrive of a dead letter, then every other tab, and a read-only user.
+
+import assert from 'node:assert/strict'
+import type { Flow } from '../flow.ts'
+
+const NAME = 'queues-orders'
+const SCRIPT = '<script>alert(1)</script><img src=x onerror=alert(2)>'
+const LARGE_NUMBER = '12345678901234567890'
+
+export const flow: Flow = async ({ broker, visit, step }) => {
+  const admin = await visit('admin', '/queues')
+  const { page } = admin
+  const dialog = page.getByRole('dialog')
+  const click = (name: string, within = page.locator('body')) =>
+    within.getByRole('button', { name, exact: true }).click()
+  const tab = (name: string) => page.getByLabel('Views of the queue').getByRole('link', { name }).click()
+  const submit = async (name: string) => {
+    await click(name, dialog)
+    await dialog.waitFor({ state: 'detached' })
+  }
+  const send = async (body: string, fill: () => Promise<unknown> = async () => {}) => {
+    await click('Send message')
+    await dialog.getByLabel('Body').fill(body)
+    await fill()
+    await submit('Send')
+  }
+  const receiveAnd = async (action: 'Fail' | 'Acknowledge', outcome: string) => {
+    await click('Receive')
+    await click(action)
+    await admin.sees(outcome)
+  }
+  let url = ''
+  const counters = async () => {
+    const [group] = (await broker.rest('GET', `${url}/groups?include_deadletter=true`)).groups
+    return [group.available_messages, group.available_deadletters]
+  }
+
+  await step('creates a queue with dead letters and a first group', async () => {
+    await click('Create queue')
+    await dialog.getByLabel('Name', { exact: true }).fill(NAME)
+    await dialog.getByLabel('Attempts').fill('2')
+    await admin.inspect('create')
+    await submit('Create')
+    await admin.sees('No messages yet')
+    url = `/v2/{project}/queues/${(await broker.rest('GET', `/v2/{project}/queues?name=${NAME}`)).queues[0].id}`
+  })
+
+  await step('sends a message whose markup stays text and whose numbers keep their digits', async () => {
+    await send(`{"id": ${LARGE_NUMBER}, "note": "${SCRIPT}"}`, async () => {
+      await dialog.getByLabel('Labels').fill('urgent')
+      await click('Add attribute')
+      await dialog.getByLabel('Name of attribute 1').fill('source')
+      await dialog.getByLabel('Value of attribute 1').fill(SCRIPT)
+      await admin.inspect('send')
+    })
+    await admin.sees(LARGE_NUMBER)
+    await admin.sees('<script>')
+    assert.equal(await page.locator('main :is(script, img)').count(), 0)
+    await admin.inspect('messages')
+    assert.deepEqual(await counters(), [1, 0])
+  })
+
+  await step('shows who holds a received message', async () => {
+    await tab('Receive')
+    await click('Receive')
+    await admin.sees(LARGE_NUMBER)
+    await admin.inspect('receive')
+    await tab('Locks')
+    await admin.sees('admin at 127.0.0.1')
+    await admin.inspect('locks')
+  })
+
+  await step('fails it into the dead letters, and finds it there and in its fate', async () => {
+    await tab('Receive')
+    await click('Fail')
+    await admin.sees('Attempt 1 of 2 failed')
+    await receiveAnd('Fail', 'The message is now a dead letter')
+    await page.getByRole('link', { name: 'Show dead letters' }).click()
+    await admin.sees('Failed 1')
+    await admin.sees('<script>')
+    await admin.inspect('dead-letters')
+    await page.getByTitle('Its fate in every group').click()
+    await admin.sees('Cause: failed, on attempt 2.')
+    await admin.inspect('fate')
+    await page.getByRole('link', { name: 'Open the dead letter' }).click()
+    await click('Close', dialog)
+  })
+
+  await step('redrives it, and acknowledges it on a new first attempt', async () => {
+    await page.getByLabel('Select 0:0').check()
+    await click('Redrive 1 selected')
+    await admin.sees('No dead letters in default')
+    assert.deepEqual(await counters(), [1, 0])
+    await tab('Receive')
+    await receiveAnd('Acknowledge', 'The message is acknowledged')
+    assert.deepEqual(await counters(), [0, 0])
+  })
+
+  await step('discards all dead letters after a confirmation by name', async () => {
+    await send('plain text')
+    await receiveAnd('Fail', 'Attempt 1 of 2 failed')
+    await receiveAnd('Fail', 'Attempt 2 of 2 failed')
+    await tab('Dead letters')
+    await click('Discard all')
+    await dialog.getByLabel('Type default to confirm').fill('default')
+    await submit('Discard')
+    assert.deepEqual(await counters(), [0, 0])
+  })
+
+  await step('shows a delayed message on the time line', async () => {
+    await tab('Delayed')
+    await send('tomorrow', () => dialog.getByLabel('Delay in seconds').fill('1500'))
+    await admin.sees('When they are due')
+    await admin.sees('"tomorrow"')
+    await admin.inspect('delayed')
+  })
+
+  await step('creates a broadcast group, and resets a group after a preview', async () => {
+    await tab('Groups')
+    await click('Create group')
+    await dialog.getByLabel('Name').fill('audit')
+    await dialog.getByLabel('Broadcast').check()
+    await submit('Create')
+    await page.getByRole('cell', { name: 'Broadcast' }).waitFor()
+    await admin.inspect('groups')
+    await click('Actions for default')
+    await page.getByRole('menuitem', { name: 'Reset position' }).click()
+    await dialog.getByRole('table', { name: 'Preview' }).waitFor()
+    await dialog.getByLabel('Type default to confirm').fill('default')
+    await admin.inspect('reset')
+    assert.deepEqual(await counters(), [0, 0])
+    await submit('Reset')
+    assert.deepEqual(await counters(), [3, 0])
+  })
+
+  await step('changes settings, policies and tags', async () => {
+    await tab('Settings')
+    await click('Edit settings')
+    await dialog.getByLabel('Attempts').fill('5')
+    await submit('Save')
+    await admin.sees('After 5 attempts')
+    await click('Add policy')
+    await dialog.getByLabel('Users').fill('*')
+    await dialog.getByLabel('Send', { exact: true }).check()
+    await admin.inspect('policy')
+    await submit('Save')
+    const { policies } = await broker.rest('GET', `${url}/policies`)
+    assert.deepEqual(policies, [{ effect: 'Allow', users: ['*'], actions: ['DMS:ProduceMessages'] }])
+    await click('Add tag')
+    await dialog.getByLabel('Key').fill('team')
+    await dialog.getByLabel('Value').fill('billing')
+    await submit('Add')
+    await admin.sees('billing')
+    await admin.inspect('settings')
+    await tab('Connect')
+    await admin.sees(`milena queues send ${NAME}`)
+    await admin.inspect('connect')
+  })
+
+  await step('a read-only user sees counters, but no message and no control', async () => {
+    await broker.createUser('queues-viewer', 'read-only', 'project')
+    const viewer = await visit('queues-viewer', '/queues')
+    const controls = viewer.page.locator('main').getByRole('button', { name: /create|send|add|edit|delete|redrive/i })
+    await viewer.sees(NAME)
+    await viewer.inspect('list')
+    assert.equal(await controls.count(), 0)
+    const texts = {
+      '': 'Broadcast',
+      '/dead-letters': 'No dead letters',
+      '/settings': 'billing',
+      '/messages': 'role user',
+    }
+    for (const [path, text] of Object.entries(texts)) {
+      await viewer.open(`/queues/${NAME}${path}`)
+      await viewer.sees(text)
+      assert.equal(await controls.count(), 0, path)
+    }
+    await viewer.page.close()
+  })
+
+  await step('deletes the queue only after its name is typed', async () => {
+    // A poll can arrive between the deletion and its response.
+    admin.expectStatus(404, 503)
+    await tab('Settings')
+    await click('Delete queue')
+    assert.ok(await dialog.getByRole('button', { name: 'Delete' }).isDisabled())
+    await dialog.getByLabel(`Type ${NAME} to confirm`).fill(NAME)
+    await submit('Delete')
+    assert.equal((await broker.rest('GET', `/v2/{project}/queues?name=${NAME}`)).total, 0)
+  })
+}
