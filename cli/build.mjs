@@ -6,6 +6,7 @@
 // broker that starts meanwhile reads whole files: they are replaced, and only where they differ.
 //
 //   dist/cli/milena.js      the command
+//   dist/cli/program.cjs    its client commands
 //   dist/broker/index.js    the library
 //   dist/chunks/            what both share; the broker, which `milena --help` does not load; the console
 //
@@ -47,6 +48,19 @@ const embedConsole = {
     })),
 }
 
+/**
+ * The client commands are bundled apart. Each of their lazy modules would otherwise cut the broker's chunks into
+ * smaller ones, and both would start slower.
+ */
+const requireProgram = {
+  name: 'require-program',
+  setup: (build) =>
+    build.onLoad({ filter: /cli[\\/]program\.ts$/ }, () => ({
+      contents: `import { createRequire } from 'node:module'
+        export const { runClientCommand, printHelp } = createRequire(import.meta.url)('../cli/program.cjs')`,
+    })),
+}
+
 const options = {
   absWorkingDir: root,
   outdir: dist,
@@ -67,15 +81,32 @@ const options = {
 const ascii = (text) =>
   text.replace(/[^\0-\x7f]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`)
 
-const { outputFiles } = await build({
+/** In CommonJS a lazy module stays lazy within one file, and so do the modules of Node.js that it imports. */
+const commonJs = {
+  outExtension: { '.js': '.cjs' },
+  format: 'cjs',
+  supported: { 'dynamic-import': false },
+  define: { 'import.meta.url': '__filename' },
+}
+
+const programBuild = build({
   ...options,
+  ...commonJs,
+  entryPoints: { 'cli/program': 'cli/program.ts' },
+  alias: { commander: fileURLToPath(import.meta.resolve('commander')) },
+})
+const brokerBuild = build({
+  ...options,
+  plugins: [...options.plugins, requireProgram],
   entryPoints: ['cli/milena.mjs', 'broker/index.ts'],
   chunkNames: 'chunks/[name]-[hash]',
   splitting: true,
   format: 'esm',
   sourcemap: 'linked',
   sourcesContent: false,
-}).catch(() => process.exit(1)) // said by then
+})
+const results = await Promise.all([programBuild, brokerBuild]).catch(() => process.exit(1)) // said by then
+const outputFiles = results.flatMap((result) => result.outputFiles)
 
 for (const { path, text } of outputFiles) {
   const contents = ascii(text)
@@ -94,13 +125,11 @@ if (process.argv.includes('--package')) {
   await build({
     ...options,
     entryPoints: { 'broker/index': 'broker/index.ts' },
-    outExtension: { '.js': '.cjs' },
-    format: 'cjs',
-    supported: { 'dynamic-import': false },
-    define: { 'import.meta.url': '__filename' },
+    ...commonJs,
     write: true,
   }).catch(() => process.exit(1))
   writeFileSync(join(dist, 'typebox.license'), readFileSync(new URL('../license', import.meta.resolve('typebox'))))
+  writeFileSync(join(dist, 'commander.license'), readFileSync(new URL('LICENSE', import.meta.resolve('commander'))))
   writeFileSync(join(dist, 'broker', 'index.d.cts'), commonJsTypes())
 }
 

@@ -21,7 +21,7 @@ export async function run(words: readonly string[], { whenLoaded, whenUp }: Phas
   }
   try {
     const command = parseArguments(words)
-    if (command.name === 'help') process.stdout.write((await import('./help.ts')).helpText)
+    if (command.name === 'help') (await import('./program.ts')).printHelp()
     if (command.name === 'version') process.stdout.write(`${version()}\n`)
     if (command.name === 'cluster') return await (await import('./cluster.ts')).cluster(command)
     if (command.name !== 'serve') return 0

@@ -45,8 +45,10 @@ const LARGE_HEAP_SIZE = 96 * 1024 * 1024
 const nodeVersion = Number.parseInt(process.versions.node, 10)
 const COMPILERS = nodeVersion >= 24 ? ['opt', 'maglev'] : []
 
+/** Other commands leave V8's flags alone: after a change, Node's own modules are compiled without their cache. */
+const isBroker = process.argv.includes('serve')
 /** What was switched off on the command line stays off. */
-const paused = COMPILERS.filter((compiler) => !process.execArgv.includes(`--no-${compiler}`))
+const paused = COMPILERS.filter((compiler) => isBroker && !process.execArgv.includes(`--no-${compiler}`))
 
 function optimise(isOn) {
   for (const compiler of paused) setFlagsFromString(`--${isOn ? '' : 'no-'}${compiler}`)
@@ -54,8 +56,9 @@ function optimise(isOn) {
 
 function begin() {
   optimise(false)
-  for (const flag of ONE_THREAD_COLLECTS) setFlagsFromString(flag)
+  for (const flag of isBroker ? ONE_THREAD_COLLECTS : []) setFlagsFromString(flag)
   module.enableCompileCache()
+  if (!isBroker) return
   // Before the pool is first used. Threads that wait for the device cost little (0.4 MB), and the more logs are
   // synced at once, the less each sync costs: docs/decisions/group-commit.md.
   process.env.UV_THREADPOOL_SIZE ??= '64'

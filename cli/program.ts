@@ -5,8 +5,11 @@ import { UsageError } from './arguments.ts'
 import { commandTree } from './command-tree.ts'
 import { Context } from './context.ts'
 import { CommandFailure, ExitCode } from './failure.ts'
+import { helpText } from './help.ts'
 import { escapeControls } from './output/escape.ts'
 import { plainWords } from './routing.ts'
+
+export const printHelp = (): void => void process.stdout.write(helpText)
 
 /** Ends the process, because a connection attempt or a read of the standard input may still be pending. */
 export async function runClientCommand(words: readonly string[]): Promise<never> {

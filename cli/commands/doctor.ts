@@ -1,0 +1,105 @@
+// milena doctor: goes the way of a client's connection, and names the cause and the cure of what fails.
+
+import type { Command } from 'commander'
+import { ClientError } from '../../client/errors.ts'
+import { formatAddress, WireClient } from '../../client/wire-client.ts'
+import type { Address } from '../../host/network.ts'
+import { type KafkaTarget, kafkaTarget } from '../connection/kafka-target.ts'
+import { DEFAULT_SERVICE, type Settings } from '../connection/settings.ts'
+import type { Context } from '../context.ts'
+import { examineGroup, examineTopic, examineVisibility } from '../doctor/access.ts'
+import { examineBrokers } from '../doctor/brokers.ts'
+import { type Examiner, examine, unexplained } from '../doctor/endpoint.ts'
+import { CAUSES, type Finding } from '../doctor/finding.ts'
+import { diagnoseService } from '../doctor/service.ts'
+import { ownCertificate, subjectOf } from '../doctor/transport.ts'
+import { duration, examples, repeated } from '../options.ts'
+import type { Output } from '../output/output.ts'
+import { countOf } from '../output/units.ts'
+
+interface Options {
+  readonly topic?: string[]
+  readonly group?: string[]
+  readonly timeout?: number
+}
+
+const TIMEOUT_MS = 5000
+const MAX_TIMEOUT_MS = 600_000
+
+export function register(command: Command, context: Context): void {
+  examples(command, 'milena doctor', 'milena doctor --profile prod --topic orders --group billing')
+    .option('--topic <topic>', 'Also check the permissions for this topic; may be repeated', repeated(String))
+    .option('--group <group>', 'Also check the permissions for this group; may be repeated', repeated(String))
+    .option('--timeout <duration>', 'How long to wait for each response (default: 5s)', duration)
+    .action(async (options: Options) => {
+      const { output } = context
+      const findings: Finding[] = []
+      for await (const finding of examineAll(options, context)) {
+        findings.push(finding)
+        if (!output.isJson) print(finding, output)
+      }
+      const problems = findings.flatMap((one) => (one.status === 'problem' ? [one] : []))
+      const summary = problems.length === 0 ? 'No problem was found.' : `Found ${countOf(problems.length, 'problem')}.`
+      output.result({ ok: problems.length === 0, findings }, summary)
+      if (problems[0] !== undefined) context.exitCode = CAUSES[problems[0].cause]
+    })
+}
+
+function print(finding: Finding, output: Output): void {
+  const label = finding.status === 'ok' ? 'ok' : finding.status.toUpperCase()
+  output.line(`${label.padEnd(9)}${finding.subject}: ${finding.message}`)
+  if (finding.status !== 'ok') output.line(`${'  cure:'.padEnd(9)}${finding.cure}`)
+}
+
+async function* examineAll(options: Options, context: Context): AsyncGenerator<Finding> {
+  const [host, settings] = await Promise.all([context.host(), context.settings()])
+  const { bootstrap, security } = await kafkaTarget(host, settings)
+  const examiner = { host, security, timeoutMs: Math.min(options.timeout || TIMEOUT_MS, MAX_TIMEOUT_MS) }
+  const results = await Promise.all(bootstrap.map(async (address) => ({ address, ...(await examine(address, examiner)) })))
+  for (const { address, metadata, diagnosis } of results) {
+    const subject = `bootstrap ${formatAddress(address)}`
+    if (diagnosis !== null) yield { subject, status: 'problem', ...diagnosis }
+    else {
+      const cluster = `cluster ${metadata.clusterId} with ${countOf(metadata.brokers.length, 'broker')}`
+      yield { subject, status: 'ok', message: `${cluster}, ${securityText(security)}` }
+    }
+  }
+  const working = results.find(({ metadata }) => metadata !== null)
+  if (working?.metadata) {
+    const brokers = await examineBrokers(working.metadata, examiner)
+    yield* brokers
+    // A group's coordinator is reached by its advertised address.
+    const group = brokers.every(({ status }) => status === 'ok') ? options.group : []
+    yield* examineAccess(working.address, { ...options, group }, principalOf(security, settings), examiner)
+  }
+  const isLocal = settings.bootstrap === undefined && settings['command-config'] === undefined
+  const service = settings.service ?? (isLocal && working !== undefined ? DEFAULT_SERVICE : undefined)
+  if (service === undefined) return
+  const subject = `REST API ${service}`
+  const diagnosis = await diagnoseService(new URL(service), security.tls, examiner.timeoutMs)
+  if (diagnosis === null) yield { subject, status: 'ok', message: 'it responds' }
+  else yield { subject, status: settings.service === undefined ? 'warning' : 'problem', ...diagnosis }
+}
+
+async function* examineAccess(address: Address, options: Options, principal: string, examiner: Examiner) {
+  const client = new WireClient(examiner.host, { ...examiner, bootstrap: [address] })
+  try {
+    yield* await examineVisibility(client, principal)
+    for (const topic of options.topic ?? []) yield await examineTopic(client, principal, topic)
+    for (const group of options.group ?? []) yield await examineGroup(client, principal, group)
+  } catch (error) {
+    if (!(error instanceof ClientError)) throw error
+    yield { subject: 'access', status: 'problem', ...unexplained(error) } satisfies Finding
+  }
+}
+
+function securityText({ tls, sasl }: KafkaTarget['security']): string {
+  return `${tls === undefined ? 'without' : 'with'} TLS, ${sasl ? `logged in by ${sasl.mechanism}` : 'without SASL'}`
+}
+
+/** As a broker derives it by default. The protocol has no request that asks for it. */
+function principalOf({ tls, sasl }: KafkaTarget['security'], { user }: Settings): string {
+  if (sasl !== undefined) return `User:${(sasl.mechanism !== 'OAUTHBEARER' && user) || 'NAME'}`
+  const certificate = ownCertificate(tls)
+  return `User:${certificate === undefined ? 'ANONYMOUS' : subjectOf(certificate)}`
+}

@@ -1,0 +1,27 @@
+// Examines the address that each broker advertises. Clients use the bootstrap address only to learn these.
+
+import { formatAddress } from '../../client/wire-client.ts'
+import type { ResponseOf } from '../../protocol/apis.ts'
+import { type Examiner, examine } from './endpoint.ts'
+import type { Finding } from './finding.ts'
+
+const ADDRESS_CAUSES = ['unknown-host', 'nothing-listening', 'no-route', 'no-response', 'http-port', 'wrong-protocol']
+
+export function examineBrokers({ brokers, clusterId }: ResponseOf<'Metadata'>, examiner: Examiner): Promise<Finding[]> {
+  const examineBroker = async (broker: (typeof brokers)[number]): Promise<Finding> => {
+    const subject = `broker ${broker.nodeId}`
+    const advertises = `advertises ${formatAddress(broker)}`
+    const { metadata, diagnosis } = await examine({ host: broker.host, port: broker.port }, examiner)
+    if (metadata?.clusterId === clusterId) return { subject, status: 'ok', message: `${advertises}, which works` }
+    const message = `${advertises}, but ${diagnosis?.message ?? 'a broker of another cluster listens there'}`
+    if (diagnosis !== null && !ADDRESS_CAUSES.includes(diagnosis.cause)) {
+      return { subject, status: 'problem', ...diagnosis, message }
+    }
+    const cure =
+      `Set advertised.listeners of broker ${broker.nodeId} (in a container, KAFKA_ADVERTISED_LISTENERS) to an ` +
+      'address at which this machine reaches it, and restart it. Clients in different networks need a listener ' +
+      'each. If the address is right, the broker has just stopped or a firewall is in the way.'
+    return { subject, status: 'problem', cause: 'advertised-address', message, cure }
+  }
+  return Promise.all(brokers.toSorted((a, b) => a.nodeId - b.nodeId).map(examineBroker))
+}
