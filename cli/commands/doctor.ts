@@ -55,7 +55,9 @@ async function* examineAll(options: Options, context: Context): AsyncGenerator<F
   const [host, settings] = await Promise.all([context.host(), context.settings()])
   const { bootstrap, security } = await kafkaTarget(host, settings)
   const examiner = { host, security, timeoutMs: Math.min(options.timeout || TIMEOUT_MS, MAX_TIMEOUT_MS) }
-  const results = await Promise.all(bootstrap.map(async (address) => ({ address, ...(await examine(address, examiner)) })))
+  const results = await Promise.all(
+    bootstrap.map(async (address) => ({ address, ...(await examine(address, examiner)) })),
+  )
   for (const { address, metadata, diagnosis } of results) {
     const subject = `bootstrap ${formatAddress(address)}`
     if (diagnosis !== null) yield { subject, status: 'problem', ...diagnosis }

@@ -43,6 +43,7 @@ export const commands: readonly CommandRow[] = [
   { name: 'login', summary: 'Log in to the REST API', load: () => import('./login.ts') },
   { name: 'logout', summary: 'Revoke and forget the tokens of the REST API', load: () => import('./logout.ts') },
   { name: 'audit', summary: 'List and verify the audit log', load: () => import('./audit.ts') },
+  { name: 'doctor', summary: 'Find out why a connection fails', load: () => import('./doctor.ts') },
   { name: 'profiles', summary: 'Keep addresses and credentials under a name', load: () => import('./profiles.ts') },
   { name: 'completion', summary: 'Print a completion script for a shell', load: () => import('./completion.ts') },
 ]

@@ -1,14 +1,15 @@
 // From settings to the addresses and the security of Kafka connections. TLS and SASL are loaded only if they are used.
 
-import type { WireSecurity } from '../../client/wire-security.ts'
+import type { SaslClient } from '../../broker/peers/sasl-login.ts'
 import type { Host } from '../../host/host.ts'
 import type { Address } from '../../host/network.ts'
+import type { TlsClientOptions } from '../../host/tls.ts'
 import { UsageError } from '../arguments.ts'
 import { checkSetting, DEFAULT_BOOTSTRAP, parseBootstrap, type Settings } from './settings.ts'
 
 export interface KafkaTarget {
   readonly bootstrap: readonly Address[]
-  readonly security: WireSecurity
+  readonly security: { readonly tls: TlsClientOptions | undefined; readonly sasl: SaslClient | undefined }
 }
 
 const PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL']

@@ -70,5 +70,3 @@ export function parseBootstrap(text: string): Address[] | null {
   }
   return addresses
 }
-
-export const addressText = ({ host, port }: Address): string => `${host.includes(':') ? `[${host}]` : host}:${port}`

@@ -14,8 +14,7 @@ const DESCRIBE_GROUPS_VERSION = 5
 const quoted = (word: string): string => (/^[\w.:=,@/-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`)
 
 function grant(principal: string, resource: string, operations: readonly string[]): string {
-  const listed = operations.map((operation) => `--operation ${operation}`).join(' ')
-  const command = `milena acls add --allow ${quoted(principal)} ${resource} ${listed}`
+  const command = `milena acls create --principal ${quoted(principal)} --operation ${operations.join()} ${resource}`
   return `Unless an ACL denies it, an administrator can allow it with: ${command}`
 }
 
@@ -25,7 +24,9 @@ export async function examineVisibility(client: KafkaClient, principal: string):
   const subject = 'access'
   if (topics.length === 0 && (cluster.clusterAuthorizedOperations & OPERATIONS.describe) === 0) {
     const message = `${principal} sees no topic and may not describe the cluster; --topic and --group examine more`
-    return [{ subject, status: 'warning', cause: 'missing-acl', message, cure: grant(principal, '--topic NAME', ['read']) }]
+    return [
+      { subject, status: 'warning', cause: 'missing-acl', message, cure: grant(principal, '--topic NAME', ['read']) },
+    ]
   }
   const visible = countOf(topics.filter(({ isInternal }) => !isInternal).length, 'topic')
   const findings: Finding[] = [{ subject, status: 'ok', message: `${principal} sees ${visible}` }]

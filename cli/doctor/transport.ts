@@ -80,7 +80,7 @@ export function diagnoseTls(
     message: `the listener refuses the client certificate ${subjectOf(certificate)} (${evidence})`,
     cure: hasExpired
       ? `Renew the client certificate, which expired on ${dayOf(certificate.validToDate)}.`
-      : `Add its authority, ${nameOf(certificate.issuer)}, to the trust store of the broker, or use another certificate.`,
+      : `Add its authority, ${nameOf(certificate.issuer)}, to the trust store of the broker, or use another one.`,
   }
 }
 

@@ -14,8 +14,10 @@ import { Cli, type CliSuite } from './cli.ts'
 
 /** Each is a file in this folder that exports `suite`. `both` runs against Apache Kafka too. */
 const suites: Readonly<Record<string, 'both' | 'milena'>> = {
+  frame: 'both',
   records: 'both',
   queues: 'milena',
+  doctor: 'milena',
 }
 
 /** Everybody may do everything, until a suite creates an ACL for a resource. */
