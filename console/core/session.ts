@@ -144,7 +144,8 @@ addEventListener('popstate', () => {
 })
 
 addEventListener('storage', ({ key, newValue }) => {
-  if (key === storageKey('token') && newValue === null && session.value !== null) {
-    endSession('You logged out in another tab.')
-  }
+  if (key !== storageKey('token') || newValue === loginToken) return
+  if (newValue === null) return endSession('You logged out in another tab.')
+  loginToken = newValue
+  refreshSession().catch(reportError)
 })

@@ -18,7 +18,7 @@ import { Sidebar } from './sidebar.tsx'
 
 export function App() {
   const restored = useResource(() => refreshSession().then(() => true), [])
-  if (session.value !== null) return <Frame session={session.value} />
+  if (session.value !== null) return <Frame key={session.value.user.id} session={session.value} />
   if (restored.data) return <Login />
   return (
     <main class="login">

@@ -6,6 +6,7 @@ import { useAction } from '../core/resource.ts'
 import { Button } from './button.tsx'
 import { TextField } from './fields.tsx'
 import { ErrorNotice } from './states.tsx'
+import { toastError } from './toast.tsx'
 
 /** Opens the element as a modal, focuses its first field, and gives the focus back when it is removed. */
 export function useModal() {
@@ -83,8 +84,21 @@ export interface FormDialogProps extends Omit<DialogProps, 'footer'> {
 }
 
 export function FormDialog({ submitLabel, onSubmit, canSubmit = true, danger, children, ...dialog }: FormDialogProps) {
+  const isOpen = useRef(true)
+  useLayoutEffect(
+    () => () => {
+      isOpen.current = false
+    },
+    [],
+  )
   const action = useAction(async () => {
-    if ((await onSubmit()) !== 'keep-open') dialog.onClose()
+    try {
+      if ((await onSubmit()) !== 'keep-open' && isOpen.current) dialog.onClose()
+    } catch (error) {
+      // The user can close the dialog while its request is in flight.
+      if (isOpen.current) throw error
+      toastError(error)
+    }
   })
   const footer = (
     <>

@@ -85,6 +85,7 @@ export class Visitor {
     for (const colorScheme of ['dark', 'light'] as const) {
       await page.emulateMedia({ colorScheme })
       await page.evaluate('new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)))')
+      if (colorScheme === 'dark') await this.#checkAccessibility(`${name}, dark`)
       const fullPage = (await page.locator('dialog[open], :popover-open').count()) === 0
       await page.screenshot({ path: `${this.#screenshots}-${name}-${colorScheme}.png`, fullPage })
     }
