@@ -54,12 +54,31 @@ export function Facts({ facts }: { facts: readonly (readonly [string, ComponentC
   )
 }
 
+/** Each token becomes an element, which is too slow for a larger text. */
+const MAX_HIGHLIGHTED_LENGTH = 30_000
+/** A string's closing quote is optional, so that a text which is not JSON cannot make the search quadratic. */
+const JSON_TOKEN = /("(?:[^"\\]|\\.)*"?|-?\d[\d.eE+-]*|\b(?:true|false|null)\b)/
+
+/** Colours the tokens of a text that looks like JSON, without changing a character. */
+function highlighted(text: string): ComponentChildren {
+  if (text.length > MAX_HIGHLIGHTED_LENGTH || !/^\s*[{[]/.test(text)) return text
+  return text.split(JSON_TOKEN).map((part, index, parts) => {
+    if (index % 2 === 0) return part
+    const kind = !part.startsWith('"') ? 'literal' : /^\s*:/.test(parts[index + 1]!) ? 'name' : 'string'
+    return (
+      <span key={index} class={`json-${kind}`}>
+        {part}
+      </span>
+    )
+  })
+}
+
 /** A message body or a command, with a button that copies it. */
 export function CodeBlock({ text, label = 'text' }: { text: string; label?: string }) {
   return (
     <div class="code-block">
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll a long text */}
-      <pre tabIndex={0}>{text}</pre>
+      <pre tabIndex={0}>{highlighted(text)}</pre>
       <CopyButton text={text} label={`Copy ${label}`} />
     </div>
   )

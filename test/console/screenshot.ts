@@ -2,7 +2,7 @@
 //
 //   node test/console/screenshot.ts docs/console.png
 //
-// `convert docs/console.png -colors 128 PNG8:docs/console.png` (ImageMagick) then makes the file smaller.
+// `pngquant --force --ext .png docs/console.png` then makes the file smaller.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { setGroupOffsets } from '../../client/admin/group-offsets.ts'

@@ -82,6 +82,7 @@ export class Visitor {
       this.faults.push(`${name}: the page is wider than the window`)
     }
     if (this.#screenshots === undefined) return
+    await page.evaluate('scrollTo(0, 0)')
     for (const colorScheme of ['dark', 'light'] as const) {
       await page.emulateMedia({ colorScheme })
       await page.evaluate('new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)))')

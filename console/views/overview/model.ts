@@ -61,7 +61,6 @@ export const isInOtherProject = ({ project }: Subject): boolean =>
 /** `queueTab` is the end of a queue's path. */
 export function linkTo(subject: Subject, queueTab = ''): string {
   const { type, id, project } = subject
-  if (type === 'broker') return href('/brokers')
   if (type !== 'queue') return href(path`/${type}s/${id}`)
   return (isInOtherProject(subject) ? queryString({ project }) : '') + href(path`/queues/${id}` + queueTab)
 }
