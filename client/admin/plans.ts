@@ -55,6 +55,7 @@ export function planDrain({ brokers, partitions }: Layout, brokerId: number): Mo
     }
     draft.replace(slot, brokerId, target)
   }
+  draft.levelReplicas(addsNoCopy)
   return draft.moves()
 }
 
@@ -73,12 +74,18 @@ export function planReplicationFactor(layout: Layout, factor: number): Move[] {
       draft.append(slot, target)
     }
   }
+  draft.levelReplicas(addsNoCopy)
   return draft.moves()
 }
 
 interface Slot extends Move {
   to: number[]
   readonly isr: readonly number[]
+}
+
+/** Whether a plan can revise its choice for free: of the broker for a new replica, or of the follower to drop. */
+function addsNoCopy(slot: Slot, from: number, to: number): boolean {
+  return !slot.from.includes(from) || (slot.isr.includes(to) && from !== slot.to[0])
 }
 
 /** An assignment while it is being changed. `#replicas` always counts the slots' `to`. */
@@ -144,9 +151,10 @@ class Draft {
     }
   }
 
-  levelReplicas(): void {
+  levelReplicas(mayMove: (slot: Slot, from: number, to: number) => boolean = () => true): void {
     this.#replicas.level((slot, from, to) => {
-      if (slot.to.includes(to) || this.#rackMates(slot, to, from) > this.#rackMates(slot, from, from)) return false
+      if (slot.to.includes(to) || !mayMove(slot, from, to)) return false
+      if (this.#rackMates(slot, to, from) > this.#rackMates(slot, from, from)) return false
       slot.to[slot.to.indexOf(from)] = to
       return true
     })

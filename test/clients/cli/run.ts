@@ -18,6 +18,9 @@ const suites: Readonly<Record<string, 'both' | 'milena'>> = {
   records: 'both',
   queues: 'milena',
   doctor: 'milena',
+  admin: 'both',
+  security: 'both',
+  cluster: 'milena',
 }
 
 /** Everybody may do everything, until a suite creates an ACL for a resource. */
