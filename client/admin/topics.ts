@@ -93,14 +93,15 @@ export async function createTopic(client: KafkaClient, topic: NewTopic, { valida
   return { name, id: created.topicId, partitions: created.numPartitions, replicationFactor: created.replicationFactor }
 }
 
-/** `count` is the new total. */
+/** `count` is the new total. `assignments` are the replicas of the added partitions. */
 export async function addPartitions(
   client: KafkaClient,
   name: string,
   count: number,
-  { validateOnly = false }: ChangeOptions = {},
+  { validateOnly = false, assignments: replicas }: ChangeOptions & Pick<NewTopic, 'assignments'> = {},
 ): Promise<void> {
-  const request = { topics: [{ name, count, assignments: null }], timeoutMs: CONTROLLER_TIMEOUT_MS, validateOnly }
+  const assignments = replicas?.map((brokerIds) => ({ brokerIds })) ?? null
+  const request = { topics: [{ name, count, assignments }], timeoutMs: CONTROLLER_TIMEOUT_MS, validateOnly }
   checked((await client.send('CreatePartitions', request)).results[0], `topic ${name}`)
   if (!validateOnly) await untilVisible(client, name, (partitionCount) => partitionCount >= count)
 }
