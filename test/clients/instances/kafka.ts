@@ -37,10 +37,10 @@ export async function produce(kafka: Kafka, topic: string, values: readonly Mess
 
 let groupCount = 0
 
-/** All values of the topic, through a new consumer group. */
-export async function consume(kafka: Kafka, topic: string): Promise<string[]> {
+/** All values of the topic, through a new consumer group. `knownCount` is for a topic with transaction markers. */
+export async function consume(kafka: Kafka, topic: string, knownCount?: number): Promise<string[]> {
   const offsets = await connected(kafka.admin(), (admin) => admin.fetchTopicOffsets(topic))
-  const count = offsets.reduce((sum, { low, high }) => sum + Number(high) - Number(low), 0)
+  const count = knownCount ?? offsets.reduce((sum, { low, high }) => sum + Number(high) - Number(low), 0)
   const values: string[] = []
   await connected(kafka.consumer({ groupId: `readers-${groupCount++}`, maxWaitTimeInMs: 100 }), async (consumer) => {
     await consumer.subscribe({ topic, fromBeginning: true })

@@ -3,10 +3,12 @@
 //   node --conditions=milena-source test/clients/instances/run.ts [SUITE …]
 
 import { Report } from '../harness.ts'
+import { inside } from './inside/suite.ts'
 import { lifeCycle } from './life-cycle.ts'
 
 const suites: Readonly<Record<string, (report: Report) => Promise<void>>> = {
   'life-cycle': lifeCycle,
+  inside,
 }
 
 const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(suites)

@@ -2,11 +2,13 @@
 
 import type { Route } from '../../http/route.ts'
 import type { InstanceContext } from '../context.ts'
+import { httpAccessRoutes } from '../http-access/routes.ts'
 import { actionRoutes } from './actions.ts'
 import { certificateRoute } from './certificate.ts'
 import { createRoute } from './create.ts'
 import { extendRoute } from './extend.ts'
 import { definitionRoutes } from './instances.ts'
+import { kafkaRoutes } from './kafka/table.ts'
 import { offerRoutes } from './offers.ts'
 import { tagRoutes } from './tags.ts'
 import { taskRoutes } from './tasks.ts'
@@ -21,5 +23,7 @@ export const instanceRoutes = (context: InstanceContext): Route[] => [
   ...taskRoutes(context),
   ...tagRoutes(context),
   ...offerRoutes(context),
+  ...kafkaRoutes(context),
+  ...httpAccessRoutes(context),
   ...unsupportedRoutes(context),
 ]

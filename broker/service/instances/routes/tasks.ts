@@ -7,6 +7,7 @@ import { type ProjectCaller, type Route, route } from '../../http/route.ts'
 import type { InstanceContext } from '../context.ts'
 import type { Task } from '../definition.ts'
 import { badRequest, INSTANCE_ERROR } from '../errors.ts'
+import { settleReassignments } from './kafka/reassignment-tasks.ts'
 import { allPaths, auditedInstance, INSTANCE, InstanceParams } from './schemas.ts'
 
 const PAGE_SIZE = 10
@@ -86,7 +87,7 @@ export const taskRoutes = (context: InstanceContext): Route[] => [
 ]
 
 async function currentTasks(context: InstanceContext, { project }: ProjectCaller, id: string) {
-  return (await context.store.require(project.id, id)).tasks
+  return (await settleReassignments(context, await context.store.require(project.id, id))).tasks
 }
 
 async function requireTask(context: InstanceContext, caller: ProjectCaller, params: Static<typeof TaskParams>) {
