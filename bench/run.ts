@@ -13,6 +13,7 @@ npm run bench -- codec records       some of them; \`broker\` are the cases
 npm run bench -- compare …           beside Apache Kafka: --cases GLOB,GLOB --rounds N --quick --continue
 npm run bench -- cluster …           three nodes beside three of Kafka: --cases GLOB,GLOB --rounds N --quick
 npm run bench -- queues [CASE …]     queues over REST and the wire: send, wire, wake, backlog; --scale X
+npm run bench -- instances           from the request for a dedicated instance to its first acknowledged record
 npm run bench -- growth [PATTERN …]  CPU and memory at N and 10 N, of workloads and of each request array: --scale X
 npm run bench -- limits              what the machine itself can do
 npm run bench -- profile CASE …      where the broker's CPU goes, beside those limits
@@ -97,6 +98,7 @@ async function main([command = '', ...args]: readonly string[]): Promise<void> {
   else if (command === 'compare') await compare(args)
   else if (command === 'cluster') await (await import('./cluster/run.ts')).cluster(args)
   else if (command === 'queues') await (await import('./queues/run.ts')).queues(args)
+  else if (command === 'instances') await (await import('./instances.ts')).instances()
   else if (command === 'growth') await (await import('./growth/run.ts')).growth(args)
   else if (command === 'limits') await (await import('./limits.ts')).limits()
   else if (command === 'profile') await (await import('./profile.ts')).profile(args)

@@ -156,7 +156,10 @@ export function describeBroker(config: BrokerConfig): DescribedConfig[] {
   for (const name of config.dynamicDefaults().keys()) names.add(name)
   for (const name of config.dynamicValues().keys()) names.add(name)
   const entries: DescribedConfig[] = []
+  const hasTenants = config.get('milena.operator.listener') !== null
   for (const name of names) {
+    // The etcd of an instance also holds the metadata of other projects.
+    if (hasTenants && name.startsWith('milena.etcd.')) continue
     const row = dynamicConfigRow(name)
     const synonyms = serverSources(config, name)
     if (row?.internal && synonyms.every((synonym) => synonym.source === CONFIG_SOURCE.default)) continue

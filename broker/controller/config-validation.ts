@@ -62,6 +62,11 @@ export function topicConfigError(state: ControllerState, topic: string, values: 
     const message = `conflict topic config setting ${conflict}`
     return invalid(message)
   }
+  const isEncryptionOrdered =
+    state.config.get('milena.operator.listener') !== null && state.config.get('milena.encryption.enable')
+  if (isEncryptionOrdered && !config['milena.encryption.enable']) {
+    return invalid('All topics of this instance are encrypted.')
+  }
   if (own.has('milena.encryption.enable') && config['milena.encryption.enable']) {
     const sources = ['milena.encryption.key.file', 'milena.encryption.transit.url'] as const
     if (!mayBeEncrypted(topic)) return invalid('An internal topic cannot be encrypted.')

@@ -1,7 +1,7 @@
 // milena.limit.bytes.per.second in one direction: one budget for all clients, on top of each client's own quota.
 //
-// A request that finds no debt may overdraw the budget, so that a batch of any size passes. Those after it are
-// throttled until the debt is paid.
+// A request may overdraw the budget, so that a batch of any size passes. Clients are then throttled until the debt is
+// paid. A throttled fetch returns no records, so a fetch is throttled only for the debt that it finds.
 
 import type { Clock } from '../../host/host.ts'
 import type { ClientQuota, QuotaClient } from './client-quota.ts'
@@ -17,10 +17,12 @@ export class BandwidthLimit {
   /** The clients' own quotas. */
   inner: ClientQuota | null = null
   readonly #clock: Clock
+  readonly #direction: 'produce' | 'fetch'
   readonly #bucket = new TokenBucket(BURST_SECONDS)
 
-  constructor(clock: Clock, bytesPerSecond: number) {
+  constructor(clock: Clock, direction: 'produce' | 'fetch', bytesPerSecond: number) {
     this.#clock = clock
+    this.#direction = direction
     this.bytesPerSecond = bytesPerSecond
   }
 
@@ -32,8 +34,9 @@ export class BandwidthLimit {
   /** Returns the throttle time in milliseconds. */
   record(client: QuotaClient, size: number): number {
     const now = this.#clock.monotonic()
-    const debtMs = this.#bucket.debtMs(this.bytesPerSecond, now)
+    const foundMs = this.#bucket.debtMs(this.bytesPerSecond, now)
     this.#bucket.take(size, this.bytesPerSecond, now)
+    const debtMs = this.#direction === 'fetch' ? foundMs : this.#bucket.debtMs(this.bytesPerSecond, now)
     return Math.max(debtMs, this.inner?.record(client, size) ?? 0)
   }
 

@@ -68,8 +68,11 @@ export class Quotas {
   /** milena.limit.bytes.per.second. */
   limitBandwidth(bytesPerSecond: number | null): void {
     if (bytesPerSecond === (this.bandwidth?.produce.bytesPerSecond ?? null)) return
-    const limit = (rate: number) => new BandwidthLimit(this.#clock, rate)
-    this.bandwidth = bytesPerSecond === null ? null : { produce: limit(bytesPerSecond), fetch: limit(bytesPerSecond) }
+    const limitsOf = (rate: number) => ({
+      produce: new BandwidthLimit(this.#clock, 'produce', rate),
+      fetch: new BandwidthLimit(this.#clock, 'fetch', rate),
+    })
+    this.bandwidth = bytesPerSecond === null ? null : limitsOf(bytesPerSecond)
     this.#combine()
   }
 

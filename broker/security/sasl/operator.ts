@@ -6,7 +6,7 @@ import type { SaslSettings } from './settings.ts'
 
 /** Throws ListenerError for a mechanism that would accept users whom tenants can create. */
 export function operatorLogins(settings: SaslSettings, begin: () => ServerExchange): () => ServerExchange {
-  if (settings.mechanism !== 'PLAIN') {
+  if (settings.mechanism !== 'PLAIN' || settings.get('milena.sasl.plain.scram.users')) {
     throw settings.error('milena.operator.listener takes only PLAIN, with the users of its JAAS entry')
   }
   return () => {

@@ -5,9 +5,11 @@ import { type Json, until } from './service.ts'
 
 export const PASSWORD = 'Odd,pass]"$x=1'
 
+const PATIENT = { connectionTimeout: 30_000, authenticationTimeout: 30_000, retry: { retries: 12 } }
+
 export function kafkaOf({ connect_address, port }: Json, config: Partial<KafkaConfig> = {}): Kafka {
   const brokers = connect_address.split(',').map((host: string) => `${host}:${port}`)
-  return new Kafka({ brokers, logLevel: logLevel.NOTHING, connectionTimeout: 30_000, ...config })
+  return new Kafka({ brokers, logLevel: logLevel.NOTHING, ...PATIENT, ...config })
 }
 
 /** Connects, runs `use` and disconnects. */

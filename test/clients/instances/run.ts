@@ -3,12 +3,20 @@
 //   node --conditions=milena-source test/clients/instances/run.ts [SUITE …]
 
 import { Report } from '../harness.ts'
+import { cluster } from './cluster.ts'
+import { crashes } from './crashes.ts'
 import { inside } from './inside/suite.ts'
 import { lifeCycle } from './life-cycle.ts'
+import { limits } from './limits.ts'
+import { security } from './security.ts'
 
 const suites: Readonly<Record<string, (report: Report) => Promise<void>>> = {
   'life-cycle': lifeCycle,
   inside,
+  limits,
+  security,
+  crashes,
+  cluster,
 }
 
 const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(suites)

@@ -14,7 +14,9 @@ import { logIn, serviceProperties } from '../dms/session.ts'
 
 export const ROOT = join(import.meta.dirname, '..', '..', '..')
 const WAIT_LIMIT_MS = Number(process.env['WAIT_LIMIT_MS'] ?? 120_000)
-const FIRST_PORT = Number(process.env['PORT'] ?? 0)
+/** From the block of 20 ports that `reservePorts` gives to a block that it never gives. */
+const PORT_DISTANCE = 10_000
+export const FIRST_PORT = Number(process.env['PORT'] ?? 0)
 
 // biome-ignore lint/suspicious/noExplicitAny: the checks assert the shapes of responses.
 export type Json = any
@@ -60,9 +62,8 @@ export class ServiceNode {
     this.instancesPath = `${dataPath}-instances`
     this.address = `127.0.0.1:${port + 1}`
     const own = ['--listen', `127.0.0.1:${port}`, '--data', dataPath, ...serviceProperties(this.address)]
-    const ports = FIRST_PORT === 0 ? [] : [`milena.instances.ports=${FIRST_PORT + 20}-${FIRST_PORT + 99}`]
     const command = options.command ?? sourceCommand(ROOT)
-    this.#words = [...command, 'serve', ...own, 'milena.service.password.cost=4', ...ports, ...properties]
+    this.#words = [...command, 'serve', ...own, 'milena.service.password.cost=4', ...properties]
     this.#env = { ...process.env, ...options.env }
     process.on('exit', () => this.#child?.kill('SIGKILL'))
   }
@@ -188,8 +189,11 @@ export class Service implements AsyncDisposable {
     const { nodes = [[]], properties = [] } = options
     const directory = mkdtempSync(join(tmpdir(), 'milena-instances-'))
     const port = FIRST_PORT || (await reservePorts(2 * nodes.length))
+    // A range of their own, so that another test cannot take the port of a broker that is restarting.
+    const [first, last] = FIRST_PORT === 0 ? [port - PORT_DISTANCE, port - PORT_DISTANCE + 19] : [port + 20, port + 99]
+    const shared = [`milena.instances.ports=${first}-${last}`, ...properties]
     const nodeAt = (own: readonly string[], index: number) =>
-      new ServiceNode(join(directory, `node${index + 1}`), port + 2 * index, [...properties, ...own], options)
+      new ServiceNode(join(directory, `node${index + 1}`), port + 2 * index, [...shared, ...own], options)
     const service = new Service(directory, nodes.map(nodeAt))
     await Promise.all(service.nodes.map((node) => node.start()))
     service.api = await service.apiAt(0)

@@ -46,6 +46,32 @@ Broker.start({ properties: { ...properties, 'milena.service.listeners': 'http://
   .then(() => console.log('started twice'))
 `
 
+/** The library has to find the package's command. A broker in memory refuses instances. */
+const WITH_INSTANCE = `
+const { Broker } = require('milena')
+const password = 'Test-password-1'
+
+async function order(properties) {
+  const service = { 'milena.service.listeners': 'http://127.0.0.1:0', 'milena.service.admin.password': password }
+  const broker = await Broker.start({ properties: { ...service, ...properties } })
+  const domain = { name: 'default' }
+  const identity = { methods: ['password'], password: { user: { name: 'admin', password, domain } } }
+  const body = JSON.stringify({ auth: { identity, scope: { project: { name: 'default', domain } } } })
+  const login = await fetch(broker.serviceUrls[0] + '/v3/auth/tokens', { method: 'POST', body })
+  const url = broker.serviceUrls[0] + '/v2/' + (await login.json()).token.project.id + '/instances'
+  const headers = { 'X-Auth-Token': login.headers.get('x-subject-token') }
+  const created = await (await fetch(url, { method: 'POST', headers, body: '{"name":"packaged"}' })).json()
+  let status = created.error_msg ?? 'CREATING'
+  while (status === 'CREATING') {
+    await new Promise((resolve) => setTimeout(resolve, 50))
+    status = (await (await fetch(url + '/' + created.instance_id, { headers })).json()).status
+  }
+  await broker.stop()
+  console.log(status)
+}
+order({}).then(() => order({ 'log.dirs': __dirname + '/service-data' }))
+`
+
 const TYPED = `
 import { Broker, type BrokerOptions, ConfigError } from 'milena'
 const options: BrokerOptions = { properties: { 'num.partitions': '3' } }
@@ -100,6 +126,10 @@ async function checkUse(report: Report, source: string, cwd: string): Promise<vo
   await report.check(`${source}: is required by CommonJS, as Jest does it`, async () => {
     writeFileSync(join(cwd, 'required.cjs'), REQUIRED)
     expect(await run(node, [join(cwd, 'required.cjs')], { cwd }), /^served the console$/m, /^started twice$/m)
+  })
+  await report.check(`${source}: runs a dedicated instance, unless it is in memory`, async () => {
+    writeFileSync(join(cwd, 'instance.cjs'), WITH_INSTANCE)
+    expect(await run(node, [join(cwd, 'instance.cjs')], { cwd }), /in memory is not supported/, /^RUNNING$/m)
   })
   await report.check(`${source}: has types for modules of both kinds`, async () => {
     const modules = join(root, 'node_modules')

@@ -21,9 +21,11 @@ export class InstanceDirectory {
   #log: DiskFile | null = null
 
   /** `id` is made by the service, and never comes from a request. */
-  constructor({ services: { host, config }, logDir }: InstanceNode, id: string) {
+  constructor({ services: { host, config, nodeId }, logDir }: InstanceNode, id: string) {
     this.#host = host
-    this.#root = resolve(config.get('milena.instances.dir') ?? `${resolve(logDir)}-instances`)
+    const configured = config.get('milena.instances.dir')
+    // The nodes of `milena cluster` share their properties.
+    this.#root = configured === null ? `${resolve(logDir)}-instances` : resolve(configured, `node${nodeId}`)
     this.path = join(this.#root, id)
     this.dataPath = join(this.path, 'data')
     this.logPath = join(this.path, 'broker.log')

@@ -1,0 +1,98 @@
+// Instances on three nodes in three racks, with a real etcd.
+
+import assert from 'node:assert/strict'
+import { INSTANCE_ERROR } from '../../../broker/service/instances/errors.ts'
+import { RealEtcd } from '../../etcd/real-etcd.ts'
+import { milenaCommand } from '../built.ts'
+import type { Report } from '../harness.ts'
+import { connected, consume, createTopic, kafkaOf, PASSWORD, produce } from './kafka.ts'
+import { type Json, ROOT, Service, until } from './service.ts'
+
+const RACKS = ['a', 'b', 'c']
+
+export async function cluster(report: Report): Promise<void> {
+  await using cleanUp = new AsyncDisposableStack()
+  const etcd = await RealEtcd.start()
+  cleanUp.defer(() => etcd.stop())
+  const service = cleanUp.use(
+    await Service.start({
+      command: milenaCommand(ROOT),
+      // A busy machine must not get a node fenced that is only slow.
+      properties: [`milena.etcd.endpoints=${etcd.endpoints}`, 'broker.session.timeout.ms=9000'],
+      nodes: RACKS.map((rack, index) => [`node.id=${index + 1}`, `broker.rack=${rack}`]),
+    }),
+  )
+  const { api, nodes } = service
+  const keysOf = async (id: string) => await etcd.ctl('get', '--prefix', '--keys-only', `/milena/default.${id}/`)
+  const order = { name: 'spread', broker_num: 2, storage_space: 10, access_user: 'root', password: PASSWORD }
+  const { instance_id: id } = await api.create({ ...order, disk_encrypted_enable: true })
+  const path = `/instances/${id}`
+  const ca: string = await api.ok('GET', `${path}/certificate`)
+  const kafka = async () => {
+    const brokers: string[] = (await api.ok('GET', path)).kafka_private_connect_address.split(',')
+    const sasl = { mechanism: 'plain', username: 'root', password: PASSWORD } as const
+    return kafkaOf({ connect_address: '', port: 0 }, { brokers, ssl: { ca }, sasl })
+  }
+  const replicaCounts = async () => {
+    const { topics } = await connected((await kafka()).admin(), (one) => one.fetchTopicMetadata({ topics: ['orders'] }))
+    return topics[0]!.partitions.map(({ isr }) => isr.length)
+  }
+
+  await report.check('an instance spreads over the racks, with its own keys in etcd', async () => {
+    const { available_zones: zones } = await api.ok('GET', '/v2/available-zones')
+    assert.deepEqual(
+      zones.map((zone: Json) => zone.id),
+      RACKS,
+    )
+    assert.deepEqual(
+      nodes.map((node) => node.brokerPids(id).length),
+      [1, 1, 0],
+    )
+    assert.match(await keysOf(id), /\/head/)
+    await createTopic(await kafka(), 'orders')
+    await produce(await kafka(), 'orders', ['first'])
+    assert.deepEqual(await replicaCounts(), [2])
+  })
+
+  await report.check('a third broker is added on the free node, and a fourth is refused', async () => {
+    const extension = (count: number) => ({ oper_type: 'horizontal', new_broker_num: count })
+    await api.fails(INSTANCE_ERROR.parameter, 'POST', `${path}/extend`, extension(4))
+    await (await service.apiAt(2)).ok('POST', `${path}/extend`, extension(3))
+    const shown = await api.status(id, 'RUNNING')
+    assert.partialDeepStrictEqual(shown, { broker_num: 3, node_num: 3, total_storage_space: 15 })
+    assert.equal(Object.keys(JSON.parse(shown.cross_vpc_info)).length, 3)
+    assert.equal(nodes[2]!.brokerPids(id).length, 1)
+  })
+
+  await report.check('a restart replaces every broker', async () => {
+    const before = nodes.flatMap((node) => node.brokerPids(id))
+    await api.ok('POST', '/instances/action', { action: 'restart', instances: [id] })
+    await api.status(id, 'RUNNING')
+    const after = nodes.flatMap((node) => node.brokerPids(id))
+    assert.equal(new Set([...before, ...after]).size, 6)
+    await until('replicas in sync', async () => (await replicaCounts())[0] === 2)
+  })
+
+  await report.check('it serves without one node, and its status names that node', async () => {
+    await nodes[1]!.kill('SIGKILL')
+    assert.match((await api.status(id, 'ERROR')).status_reason, /node 2: the node is down/)
+    await until('a record', async () => (await produce(await kafka(), 'orders', ['second'])) === undefined)
+    assert.deepEqual([...new Set(await consume(await kafka(), 'orders'))], ['first', 'second'])
+    await api.fails(INSTANCE_ERROR.quota, 'POST', '/instances', { name: 'needs-three' })
+  })
+
+  await report.check('a deletion empties etcd, and the node that was down cleans up when it returns', async () => {
+    await api.remove(id)
+    assert.equal((await keysOf(id)).trim(), '')
+    assert.deepEqual(
+      nodes.map((node) => node.directories()),
+      [[], [id], []],
+    )
+    await nodes[1]!.start()
+    await until('the removal of its directory', () => nodes[1]!.directories().length === 0)
+    assert.deepEqual(
+      nodes.flatMap((node) => node.brokerPids()),
+      [],
+    )
+  })
+}
