@@ -10,7 +10,6 @@ import { ById, baseUrl, type IdentityContext, NamedView, NameFilter, notFound, O
 /** The path of each type of service. An old Go SDK derives the address of DMS from that of `network`. */
 const ENDPOINTS = {
   identity: '/v3',
-  compute: '/compute/v2.1/{project}',
   dms: '/v1.0',
   dmsv1: '/v1.0/{project}',
   dmsv2: '/v2/{project}',
@@ -19,6 +18,7 @@ const ENDPOINTS = {
   cts: '/v1.0/{project}',
   ctsv2: '/v2.0/{project}',
   network: '',
+  compute: '/compute/v2.1/{project}',
 }
 const DOMAIN_VIEW = { ...DOMAIN, enabled: true, description: '' }
 

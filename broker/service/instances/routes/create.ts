@@ -144,7 +144,7 @@ async function create(context: InstanceContext, caller: ProjectCaller, order: Or
 
 function checkSupported({ services }: InstanceContext, order: Order): void {
   if (services.host.startBroker === undefined) {
-    throw notSupported('An instance on a broker that keeps its data in memory', 'set log.dirs')
+    throw notSupported('An instance on a broker that keeps its data in memory', 'start a broker with log.dirs')
   }
   if (order.enable_publicip || order.publicip_id) {
     throw notSupported('A public IP address', "an instance listens where the service's nodes do")
