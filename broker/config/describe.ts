@@ -115,6 +115,14 @@ export function describeTopicValues(config: BrokerConfig, own: ReadonlyMap<strin
   return inheriting(config, topicConfigs, own, CONFIG_SOURCE.topic)
 }
 
+/** What a topic without values of its own has, including Milena's configs, which DescribeConfigs leaves out. */
+export function describeTopicDefaults(config: BrokerConfig): DescribedConfig[] {
+  return Object.entries<ConfigRow>(topicConfigs).map(([name, row]) => {
+    const synonyms = row.server === undefined ? [] : serverSources(config, row.server)
+    return described(name, row, inheritedText(config, row), synonyms, false)
+  })
+}
+
 /** A group; keys without a server property show their own default as synonym, as Kafka does. */
 export function describeGroupValues(config: BrokerConfig, own: ReadonlyMap<string, string>): DescribedConfig[] {
   const table: ConfigTable = groupConfigs

@@ -4,7 +4,7 @@ import { useMemo, useState } from 'preact/hooks'
 import { download } from '../../core/download.ts'
 import { formatBytes } from '../../core/format.ts'
 import { Button } from '../../ui/button.tsx'
-import { Badge, CodeBlock } from '../../ui/display.tsx'
+import { CodeBlock } from '../../ui/display.tsx'
 import { Segmented } from '../../ui/fields.tsx'
 import { Stack, Toolbar } from '../../ui/layout.tsx'
 import { Notice } from '../../ui/states.tsx'
@@ -20,7 +20,8 @@ export function PayloadLine({ payload, length }: { payload: Payload | null; leng
   const text = isBinary ? hexOf(bytesOf(payload).subarray(0, length)) : payload.data
   return (
     <span class="mono">
-      {isBinary && <Badge>hex</Badge>} {text.slice(0, length).toWellFormed()}
+      {isBinary && <span class="muted">hex </span>}
+      {text.slice(0, length).toWellFormed()}
       {(text.length > length || payload.truncated) && '…'}
     </span>
   )

@@ -67,7 +67,7 @@ function FilterPanel({ selection }: { selection: Selection }) {
     const time = draft.time && new Date(draft.time).getTime() + (isBackwards ? 999 : 0)
     setQuery({ ...Object.fromEntries(IN_PANEL.map((name) => [name, draft[name]])), time })
   }
-  const start = isBackwards ? 'Latest' : 'Earliest'
+  const start = isBackwards ? 'Up to' : 'Starting at'
   return (
     <Card>
       <Form onSubmit={apply}>

@@ -9,7 +9,7 @@ import { canInCluster } from '../../core/session.ts'
 import { Button } from '../../ui/button.tsx'
 import { FormDialog } from '../../ui/dialog.tsx'
 import { Badge } from '../../ui/display.tsx'
-import { SearchBox, TextField } from '../../ui/fields.tsx'
+import { Form, SearchBox, TextField } from '../../ui/fields.tsx'
 import { Row, Toolbar } from '../../ui/layout.tsx'
 import { Loaded, Notice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
@@ -54,27 +54,25 @@ export function TopicConfigs({ topic, onChange }: { topic: Topic; onChange(): vo
   const buttons = edits.size > 0 && (
     <>
       <Button onClick={() => setEdits(new Map())}>Discard</Button>
-      <Button kind="primary" onClick={() => setReviewing(true)}>
+      <Button kind="primary" type="submit">
         Review {formatCount(edits.size, 'change')}
       </Button>
     </>
   )
   return (
-    <>
-      <Toolbar end={buttons}>
-        <SearchBox label="Search configs" value={list.search} onChange={list.setSearch} />
-      </Toolbar>
-      <Loaded resource={resource}>
-        {({ configs }) => (
-          <>
+    <Loaded resource={resource}>
+      {({ configs }) => (
+        <>
+          <Form onSubmit={() => setReviewing(edits.size > 0)}>
+            <Toolbar end={buttons}>
+              <SearchBox label="Search configs" value={list.search} onChange={list.setSearch} />
+            </Toolbar>
             <ConfigTable {...pageLocally(ownFirst(configs), list, ({ name }) => name)} edits={edits} onEdit={edit} />
-            {isReviewing && (
-              <Review configs={configs} edits={edits} onSave={save} onClose={() => setReviewing(false)} />
-            )}
-          </>
-        )}
-      </Loaded>
-    </>
+          </Form>
+          {isReviewing && <Review configs={configs} edits={edits} onSave={save} onClose={() => setReviewing(false)} />}
+        </>
+      )}
+    </Loaded>
   )
 }
 
@@ -95,7 +93,7 @@ function inWords(name: string, value: string | null): string | null {
 const Value = ({ name, value }: { name: string; value: string | null }) => (
   <>
     {value ? <span class="mono">{value}</span> : <span class="muted">{value === null ? 'not set' : 'empty'}</span>}{' '}
-    <span class="muted nowrap">{inWords(name, value)}</span>
+    {inWords(name, value) && <span class="muted nowrap">({inWords(name, value)})</span>}
   </>
 )
 
@@ -117,7 +115,7 @@ function ConfigTable({ edits, onEdit, ...page }: ConfigTableProps) {
     )
   }
   const source = ({ name, source }: Config) => {
-    if (edits.has(name)) return <Badge tone="warning">Not saved</Badge>
+    if (edits.has(name)) return <Button small type="submit" title="Not saved yet">Review</Button>
     return source === 'topic' ? <Badge tone="info">Topic</Badge> : <span class="muted">{SOURCES[source]}</span>
   }
   const reset = (config: Config) =>

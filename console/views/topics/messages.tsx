@@ -1,9 +1,11 @@
-// The messages of a topic: the browser, with sending and importing.
+// The messages of a topic: the browser, and the page's buttons that send and import.
 
+import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { api } from '../../core/api.ts'
 import { formatDuration } from '../../core/format.ts'
 import { queryParam } from '../../core/location.ts'
+import { canInCluster } from '../../core/session.ts'
 import { Button } from '../../ui/button.tsx'
 import { EmptyState } from '../../ui/states.tsx'
 import { toast } from '../../ui/toast.tsx'
@@ -13,14 +15,22 @@ import type { Message } from '../messages/message.ts'
 import { type OutgoingMessage, SendDialog } from '../messages/send-dialog.tsx'
 import { type TopicDetails, topicUrl } from './topic.ts'
 
-export function TopicMessages({ topic, onChange }: { topic: TopicDetails; onChange(): void }) {
-  const { name, partition_count: partitionCount } = topic
-  const url = `${topicUrl(name)}/messages`
+/** Only `version` is there if the user cannot write to the topic. */
+export interface Writing {
+  /** Changes when the browser should load the messages again. */
+  readonly version: number
+  readonly buttons?: ComponentChildren
+  readonly dialog?: ComponentChildren
+  openSend?(original?: Message): void
+}
+
+export function useWriting(topic: TopicDetails | undefined, onChange: () => void): Writing {
   const [sending, setSending] = useState<{ original?: Message } | null>(null)
   const [isImporting, setImporting] = useState(false)
   const [version, setVersion] = useState(0)
-  const canSend = topic.kind === 'topic'
+  if (topic?.kind !== 'topic' || !canInCluster('user')) return { version }
 
+  const url = `${topicUrl(topic.name)}/messages`
   const refresh = () => {
     if (queryParam('live') === '') setVersion((old) => old + 1)
     onChange()
@@ -31,7 +41,7 @@ export function TopicMessages({ topic, onChange }: { topic: TopicDetails; onChan
     toast(due || `Sent to partition ${partition}, offset ${offset}`)
     refresh()
   }
-  const actions = canSend && (
+  const buttons = (
     <>
       <Button icon="upload" onClick={() => setImporting(true)}>
         Import
@@ -41,22 +51,12 @@ export function TopicMessages({ topic, onChange }: { topic: TopicDetails; onChan
       </Button>
     </>
   )
-  const first = canSend && <Button onClick={() => setSending({})}>Send the first message</Button>
-  const empty = (
-    <EmptyState icon="message" title="No messages yet" action={first}>
-      Press Live to see them as they arrive.
-    </EmptyState>
-  )
-  return (
+  const dialog = (
     <>
-      <MessageBrowser
-        {...{ url, name, partitionCount, version, actions, empty }}
-        onResend={canSend ? (original) => setSending({ original }) : undefined}
-      />
       {sending && (
         <SendDialog
-          target={name}
-          partitionCount={partitionCount}
+          target={topic.name}
+          partitionCount={topic.partition_count}
           noDelayReason={topic.delay_enabled ? null : 'Needs the config milena.delay.enable'}
           original={sending.original}
           onSend={send}
@@ -64,8 +64,28 @@ export function TopicMessages({ topic, onChange }: { topic: TopicDetails; onChan
         />
       )}
       {isImporting && (
-        <ImportDialog url={`${url}/import`} target={name} onSent={refresh} onClose={() => setImporting(false)} />
+        <ImportDialog url={`${url}/import`} target={topic.name} onSent={refresh} onClose={() => setImporting(false)} />
       )}
     </>
+  )
+  return { version, buttons, dialog, openSend: (original) => setSending({ original }) }
+}
+
+export function TopicMessages({ topic, writing: { version, openSend } }: { topic: TopicDetails; writing: Writing }) {
+  const first = openSend && <Button onClick={() => openSend()}>Send the first message</Button>
+  const empty = (
+    <EmptyState icon="message" title="No messages yet" action={first}>
+      Press Live to see them as they arrive.
+    </EmptyState>
+  )
+  return (
+    <MessageBrowser
+      url={`${topicUrl(topic.name)}/messages`}
+      name={topic.name}
+      partitionCount={topic.partition_count}
+      version={version}
+      empty={empty}
+      onResend={openSend}
+    />
   )
 }

@@ -16,7 +16,7 @@ import { toast } from '../../ui/toast.tsx'
 import { GroupTable } from '../groups/list.tsx'
 import { QueueLink, TopicBadges } from './badges.tsx'
 import { TopicConfigs } from './configs.tsx'
-import { TopicMessages } from './messages.tsx'
+import { TopicMessages, useWriting, type Writing } from './messages.tsx'
 import { TopicPartitions } from './partitions.tsx'
 import { isManaged, type TopicDetails, topicHref, topicUrl } from './topic.ts'
 
@@ -26,6 +26,7 @@ export function TopicPage({ params: { name = '', tab = '' } }: ViewProps) {
   const resource = useResource((signal) => api<TopicDetails>('GET', topicUrl(name), { signal }), [], { pollMs: 5000 })
   const [isDeleting, setDeleting] = useState(false)
   const topic = resource.data
+  const writing = useWriting(topic, resource.reload)
   const canDelete = topic !== undefined && canInCluster('full') && !isManaged(topic)
   const remove = (
     <Button icon="trash" onClick={() => setDeleting(true)}>
@@ -37,15 +38,17 @@ export function TopicPage({ params: { name = '', tab = '' } }: ViewProps) {
       title={name}
       crumbs={[{ label: 'Topics', href: href('/topics') }]}
       badges={topic && <TopicBadges topic={topic} />}
-      actions={canDelete && remove}
+      actions={<>{canDelete && remove}{writing.buttons}</>}
     >
-      <Loaded resource={resource}>{(loaded) => <Content topic={loaded} tab={tab} onChange={resource.reload} />}</Loaded>
+      <Loaded resource={resource}>{(loaded) => <Content topic={loaded} tab={tab} writing={writing} onChange={resource.reload} />}</Loaded>
+      {writing.dialog}
       {isDeleting && topic && <DeleteDialog topic={topic} onClose={() => setDeleting(false)} />}
     </Page>
   )
 }
 
-function Content({ topic, tab, onChange }: { topic: TopicDetails; tab: string; onChange(): void }) {
+function Content(props: { topic: TopicDetails; tab: string; writing: Writing; onChange(): void }) {
+  const { topic, tab, writing, onChange } = props
   const canRead = canInCluster('user') && !isManaged(topic)
   const tabs = Object.entries(TABS).filter(([id]) => id !== 'messages' || canRead)
   const [current] = tabs.find(([id]) => id === tab) ?? tabs[0]!
@@ -62,7 +65,7 @@ function Content({ topic, tab, onChange }: { topic: TopicDetails; tab: string; o
         label="Parts of the topic"
         tabs={tabs.map(([id, label]) => ({ label, href: topicHref(topic.name, id), isCurrent: id === current }))}
       />
-      {current === 'messages' && <TopicMessages topic={topic} onChange={onChange} />}
+      {current === 'messages' && <TopicMessages topic={topic} writing={writing} />}
       {current === 'partitions' && <TopicPartitions topic={topic} canRead={canRead} onChange={onChange} />}
       {current === 'groups' && <GroupTable topic={topic.name} />}
       {current === 'configs' && <TopicConfigs topic={topic} onChange={onChange} />}

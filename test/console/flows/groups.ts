@@ -10,6 +10,13 @@ import type { Flow } from '../flow.ts'
 const TOPIC = 'groups-orders'
 const BILLING = { id: 'groups-billing/<script>?#%', type: 'classic' } as const
 const BILLING_PATH = `/groups/${encodeURIComponent(BILLING.id)}`
+const NO_OTHER_TOPICS = {
+  sourceTopicRegex: [],
+  stateChangelogTopics: [],
+  repartitionSinkTopics: [],
+  repartitionSourceTopics: [],
+  copartitionGroups: [],
+}
 
 export const flow: Flow = async ({ broker, visit, step }) => {
   const { kafka } = broker
@@ -29,9 +36,9 @@ export const flow: Flow = async ({ broker, visit, step }) => {
 
   const joining = { memberId: 'member-1', memberEpoch: 0, rebalanceTimeoutMs: 60_000 }
   const consumer = { ...joining, groupId: 'groups-shipping', subscribedTopicNames: [TOPIC], topicPartitions: [] }
-  const topology = { epoch: 0, subtopologies: [{ subtopologyId: '0', sourceTopics: [TOPIC] }] }
+  const topology = { epoch: 0, subtopologies: [{ subtopologyId: '0', sourceTopics: [TOPIC], ...NO_OTHER_TOPICS }] }
   const tasks = { activeTasks: [], standbyTasks: [], warmupTasks: [] }
-  const streams = { ...joining, ...tasks, groupId: 'groups-totals', processId: 'process-1', topology }
+  const streams = { ...joining, ...tasks, groupId: 'groups-totals', processId: 'process-1', topology, endpointInformationEpoch: 0, shutdownApplication: false }
   checked(await kafka.toGroupCoordinator(streams.groupId, 'StreamsGroupHeartbeat', streams), 'streams')
 
   const admin = await visit('admin', '/groups?search=groups-')

@@ -7,7 +7,9 @@ import { produceRecords } from '../../../client/records/producer.ts'
 import { readRecords } from '../../../client/records/reader.ts'
 import type { Flow } from '../flow.ts'
 
-const TOPIC = 'messages-orders'
+const ORDERS = 'messages-orders'
+/** It stays short, because the accessibility check is slow on long tables. */
+const TOPIC = 'messages-notes'
 const COPY = 'messages-copy'
 const SCRIPT = '<script>document.title="owned"</script><img src=x onerror=alert(1)>'
 const BINARY = Buffer.from([0xff, 0, 0x41])
@@ -25,10 +27,11 @@ const order = (index: number) => ({
 export const flow: Flow = async ({ broker, visit, step }) => {
   const { kafka } = broker
   await createTopic(kafka, { name: TOPIC, partitions: 2, configs: { 'milena.delay.enable': 'true' } })
+  await createTopic(kafka, { name: ORDERS, partitions: 2 })
   await createTopic(kafka, { name: COPY, partitions: 2 })
   await produceRecords(
     kafka,
-    TOPIC,
+    ORDERS,
     Array.from({ length: 70 }, (_, index) => order(index)),
   )
   const stored = async (topic: string) =>
@@ -37,13 +40,13 @@ export const flow: Flow = async ({ broker, visit, step }) => {
       .sort((a, b) => a.partition - b.partition || Number(a.offset - b.offset))
 
   await broker.createUser('messages-ada', 'user', 'domain')
-  const ada = await visit('messages-ada', `/topics/${TOPIC}`)
+  const ada = await visit('messages-ada', `/topics/${ORDERS}`)
   const { page } = ada
   const dialog = page.getByRole('dialog')
   const rows = page.getByRole('table', { name: 'Messages' }).locator('tbody tr')
   const click = (name: string) => page.getByRole('button', { name, exact: true }).click()
   const seesFirst = (text: string) => rows.first().getByText(text).first().waitFor()
-  const show = (query: string) => ada.open(`/topics/${TOPIC}/messages?${query}`)
+  const show = (topic: string, query = '') => ada.open(`/topics/${topic}/messages?${query}`)
   const download = async (button: string) => {
     const [file] = await Promise.all([
       page.waitForEvent('download'),
@@ -56,7 +59,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await seesFirst('order-69')
     await click('Load more')
     await ada.sees('70 messages')
-    await show('partition=1&offset=3')
+    await show(ORDERS, 'partition=1&offset=3')
     await ada.sees(/^4 messages$/)
     await seesFirst('order-7')
     await page.getByRole('radiogroup', { name: 'Order' }).getByText('Oldest first').click()
@@ -65,7 +68,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
   })
 
   await step('a JSON field is found, and shown with all its digits', async () => {
-    await show('')
+    await show(ORDERS)
     await click('Filters')
     await page.getByLabel('JSON field').fill('id')
     await page.getByLabel('Field equals').fill('9007199254740041')
@@ -92,7 +95,8 @@ export const flow: Flow = async ({ broker, visit, step }) => {
   })
 
   await step('markup in a value, a key and a header stays text', async () => {
-    await show('')
+    await show(TOPIC)
+    await ada.sees('No messages yet')
     await click('Send message')
     await dialog.getByLabel('Value', { exact: true }).fill(SCRIPT)
     await dialog.getByLabel('Key', { exact: true }).fill(SCRIPT)
@@ -103,7 +107,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await dialog.getByLabel('Value of header 1').fill(SCRIPT)
     await ada.inspect('send')
     await click('Send')
-    await ada.sees('Sent to partition 1, offset 35')
+    await ada.sees('Sent to partition 1, offset 0')
     await seesFirst(SCRIPT)
     await rows.first().getByRole('link').click()
     await dialog.getByText('urgent').first().waitFor()
@@ -127,7 +131,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await produceRecords(kafka, TOPIC, [{ key: BINARY, value: BINARY, headers, partition: 0 }])
     await click('Live')
     await seesFirst('ff 00 41')
-    assert.equal(await rows.count(), 52)
+    assert.equal(await rows.count(), 3)
     await ada.inspect('live')
     await click('Pause')
   })
@@ -147,7 +151,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
   await step('a large value is cut on the page, and whole in its download', async () => {
     const value = Buffer.from('0123456789'.repeat(70_000))
     const [place] = await produceRecords(kafka, TOPIC, [{ value }, { value }])
-    await show(`message=${place!.partition}:${place!.offset}`)
+    await show(TOPIC, `message=${place!.partition}:${place!.offset}`)
     await ada.sees('Only the beginning is shown')
     assert.ok(value.equals(await download('Download the value')))
     await page.keyboard.press('Escape')
@@ -161,17 +165,17 @@ export const flow: Flow = async ({ broker, visit, step }) => {
       await dialog.locator('input[type=file]').setInputFiles(file)
       await dialog.getByRole('button', { name: 'Import' }).click()
     }
-    await ada.open(`/topics/${COPY}`)
+    await show(COPY)
     await ada.sees('No messages yet')
     await click('Import')
     ada.expectStatus(400)
     await importFile(`${lines}{"valeu": 1}`)
-    await ada.sees(/Line 77: .* Nothing was sent/)
+    await ada.sees(/Line 7: .* Nothing was sent/)
     await ada.inspect('import')
     assert.deepEqual(await stored(COPY), [])
     await importFile(`\ufeff${lines.replaceAll('\n', '\r\n\r\n')}`)
-    await ada.sees('Imported 76 messages')
+    await ada.sees('Imported 6 messages')
     assert.deepEqual(await stored(COPY), await stored(TOPIC))
-    assert.equal((await broker.rest('GET', `/milena/v1/groups?topic=${TOPIC}`)).total, 0)
+    assert.equal((await broker.rest('GET', `/milena/v1/groups?topic=${ORDERS}`)).total, 0)
   })
 }

@@ -46,16 +46,18 @@ export const flow: Flow = async ({ broker, visit, step }) => {
 
   await step('changes of configs are shown before they are saved', async () => {
     await page.getByRole('link', { name: 'Configs' }).click()
-    await page.getByRole('textbox', { name: 'max.message.bytes', exact: true }).fill('2097152')
     await click('Reset retention.ms')
+    await page.getByLabel('Search configs').fill('delay')
+    await page.waitForURL(/search=delay/)
+    await page.getByRole('textbox', { name: 'milena.delay.max.bytes' }).fill('2097152')
     await admin.inspect('configs')
     await click('Review 2 changes')
-    assert.match(await dialog.innerText(), /retention\.ms\s+86400000 1 d\s+604800000 7 d/)
+    assert.match(await dialog.innerText(), /retention\.ms\s+86400000 \(1 d\)\s+604800000 \(7 d\)/)
     assert.deepEqual(await configs(), { 'retention.ms': '86400000' })
     await admin.inspect('review')
     await click('Save')
     await admin.sees('Saved 2 configs')
-    assert.deepEqual(await configs(), { 'max.message.bytes': '2097152' })
+    assert.deepEqual(await configs(), { 'milena.delay.max.bytes': '2097152' })
   })
 
   await step("the list searches and sorts, and a queue's topic links to the queue and cannot be deleted", async () => {
@@ -72,6 +74,8 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     assert.equal(await page.getByRole('link', { name: 'topics-jobs' }).getAttribute('href'), `#/queues/${queue.id}`)
     assert.equal(await page.getByRole('button', { name: /Delete|Add partitions/ }).count(), 0)
     await admin.inspect('of-queue')
+    await admin.open(`/topics/${TOPIC}`)
+    await admin.sees('No messages yet')
     await broker.rest('DELETE', `/v2/{project}/queues/${queue.id}`)
   })
 
@@ -90,7 +94,6 @@ export const flow: Flow = async ({ broker, visit, step }) => {
   })
 
   await step('deleting needs the name', async () => {
-    await admin.open(`/topics/${TOPIC}`)
     await click('Delete')
     await dialog.getByRole('textbox').fill('topics-order')
     assert.ok(await dialog.getByRole('button', { name: 'Delete topic' }).isDisabled())

@@ -2,10 +2,11 @@
 
 import { Type } from 'typebox'
 import { alterConfigs, describeConfigs, topicResource } from '../../../../client/admin/configs.ts'
-import { describeTopicValues } from '../../../config/describe.ts'
+import { compareText } from '../../../../client/partitions.ts'
+import { CONFIG_SOURCE, describeTopicDefaults } from '../../../config/describe.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
-import { type Route, route } from '../../http/route.ts'
+import { type Caller, type Route, route } from '../../http/route.ts'
 import { type AdminContext, authorize, nullable } from '../context.ts'
 import { invalid } from '../invalid.ts'
 import { Ownership } from './ownership.ts'
@@ -17,6 +18,13 @@ export const ConfigName = Type.String({ minLength: 1, maxLength: 249 })
 export const ConfigValue = Type.String({ maxLength: 8000 })
 
 const CATCH_UP_MS = 5000
+/** Milena's configs that a user can set on an existing topic. DescribeConfigs lists them only once they are set. */
+const OFFERED = /^milena\.(delay\.(enable|max\.)|encryption\.|flush\.)/
+const INHERITED_SOURCES: Readonly<Record<number, string>> = {
+  [CONFIG_SOURCE.dynamicBroker]: 'broker',
+  [CONFIG_SOURCE.dynamicDefaultBroker]: 'cluster',
+  [CONFIG_SOURCE.staticBroker]: 'static',
+}
 
 const Config = Type.Object({
   name: Type.String(),
@@ -47,20 +55,7 @@ export function configRoutes(context: AdminContext): Route[] {
       audit: null,
       async handle({ caller, params: { topic } }) {
         authorize(context, caller, 'describeConfigs', 'topic', topic)
-        const options = { includeDocumentation: true }
-        const entries = await describeConfigs(localClient.as(caller), topicResource(topic), options)
-        // DescribeConfigs does not tell every inherited value, such as that of retention.ms.
-        const inherited = describeTopicValues(services.config, new Map())
-        const ownership = new Ownership(services)
-        const configs = entries.map(({ name, value, defaultValue, source, isReadOnly, documentation }) => ({
-          name,
-          value,
-          default_value: inherited.find((one) => one.name === name)?.value ?? defaultValue,
-          source,
-          read_only: isReadOnly || ownership.isManagedConfig(topic, name),
-          documentation,
-        }))
-        return jsonResponse(200, { configs })
+        return jsonResponse(200, { configs: await configsOf(context, caller, topic) })
       },
     }),
     route({
@@ -91,4 +86,23 @@ export function configRoutes(context: AdminContext): Route[] {
       },
     }),
   ]
+}
+
+async function configsOf({ services, localClient }: AdminContext, caller: Caller, topic: string) {
+  const listed = await describeConfigs(localClient.as(caller), topicResource(topic), { includeDocumentation: true })
+  // DescribeConfigs does not tell every inherited value, such as that of retention.ms.
+  const defaults = describeTopicDefaults(services.config)
+  const unlisted = defaults
+    .filter(({ name }) => OFFERED.test(name) && !listed.some((entry) => entry.name === name))
+    .map((entry) => ({ ...entry, source: INHERITED_SOURCES[entry.configSource] ?? 'default' }))
+  const ownership = new Ownership(services)
+  const configs = [...listed, ...unlisted].map(({ name, value, source, documentation }) => ({
+    name,
+    value,
+    default_value: defaults.find((entry) => entry.name === name)?.value ?? null,
+    source,
+    read_only: ownership.isManagedConfig(topic, name),
+    documentation,
+  }))
+  return configs.sort((a, b) => compareText(a.name, b.name))
 }
