@@ -16,6 +16,7 @@ npm run bench -- queues [CASE …]     queues over REST and the wire: send, wire
 npm run bench -- instances           from the request for a dedicated instance to its first acknowledged record
 npm run bench -- growth [PATTERN …]  CPU and memory at N and 10 N, of workloads and of each request array: --scale X
 npm run bench -- limits              what the machine itself can do
+npm run bench -- console             the console's lists with 10,000 topics, and a search of a million messages
 npm run bench -- profile CASE …      where the broker's CPU goes, beside those limits
 npm run bench -- load CASE …         one case on one broker`
 
@@ -101,6 +102,7 @@ async function main([command = '', ...args]: readonly string[]): Promise<void> {
   else if (command === 'instances') await (await import('./instances.ts')).instances()
   else if (command === 'growth') await (await import('./growth/run.ts')).growth(args)
   else if (command === 'limits') await (await import('./limits.ts')).limits()
+  else if (command === 'console') await (await import('./console.ts')).consoleRoutes()
   else if (command === 'profile') await (await import('./profile.ts')).profile(args)
   else if (command === 'load') {
     process.argv.splice(2, 1)

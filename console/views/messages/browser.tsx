@@ -2,18 +2,19 @@
 
 import type { ComponentChildren } from 'preact'
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import { formatBytes, formatCount, formatNumber } from '../../core/format.ts'
+import { formatBytes } from '../../core/format.ts'
+import { messageOf } from '../../core/http.ts'
 import { here, href, queryParam, setQuery } from '../../core/location.ts'
 import { Button } from '../../ui/button.tsx'
-import { Badge, Progress, Time } from '../../ui/display.tsx'
-import { Row } from '../../ui/layout.tsx'
-import { EmptyState, ErrorNotice, Loading } from '../../ui/states.tsx'
+import { Time } from '../../ui/display.tsx'
+import { EmptyState, Loading, Notice } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
 import { ExportDialog } from './export-dialog.tsx'
 import { type Message, messageId } from './message.ts'
 import { Labels, MessagePanel } from './message-panel.tsx'
 import { PayloadLine } from './payload-view.tsx'
-import { MAX_ROWS, Scanner, type ScanState } from './scanner.ts'
+import { MoreButton, ScanStatus } from './scan-status.tsx'
+import { Scanner, type ScanState } from './scanner.ts'
 import { SearchForm } from './search-form.tsx'
 import { clearSelection, isNarrowed, scanRequestOf, selectionInUrl } from './selection.ts'
 
@@ -73,11 +74,21 @@ export function MessageBrowser<Shown extends Message = Message>(props: MessageBr
       {props.actions}
     </>
   )
-  const retry = <Button onClick={() => (isLive ? scanner.follow() : scanner.more())}>Try again</Button>
+  const retry = (
+    <Button small onClick={() => (isLive ? scanner.follow() : scanner.more())}>
+      Try again
+    </Button>
+  )
   return (
     <>
       <SearchForm selection={selection} partitionCount={partitionCount} actions={actions} />
-      <ErrorNotice error={state.error} />
+      {state.error ? (
+        <Notice tone="danger" action={retry}>
+          {messageOf(state.error)}
+        </Notice>
+      ) : (
+        <ScanStatus scanner={scanner} isSearch={Object.keys(request.filter).length > 0} />
+      )}
       <Table
         label="Messages"
         rows={state.rows}
@@ -85,7 +96,7 @@ export function MessageBrowser<Shown extends Message = Message>(props: MessageBr
         selection={props.selection}
         columns={columnsOf(state.rows, partitionCount, props.columns ?? [])}
         empty={<NoMessages state={state} isNarrowed={isNarrowed(selection)} empty={props.empty} />}
-        footer={state.error ? retry : <Status scanner={scanner} isSearch={Object.keys(request.filter).length > 0} />}
+        footer={state.hasMore && state.rows.length > 0 && !isLive && <MoreButton scanner={scanner} />}
       />
       {opened !== '' && (
         <MessagePanel {...{ url, name, extra }} id={opened} onResend={onResend && resend} onClose={close} />
@@ -155,37 +166,5 @@ function NoMessages(props: { state: ScanState<Message>; isNarrowed: boolean; emp
       title="No message matches"
       action={<Button onClick={clearSelection}>Clear the search</Button>}
     />
-  )
-}
-
-function Status({ scanner, isSearch }: { scanner: Scanner<Message>; isSearch: boolean }) {
-  const { rows, activity, scanned, remaining, hasMore, hasDroppedRows, skipped } = scanner.state.value
-  const total = scanned + remaining
-  const notes = [
-    formatCount(rows.length, 'message'),
-    isSearch && total > 0 && `searched ${formatNumber(scanned)} of ${formatNumber(total)}`,
-    !isSearch && hasMore && remaining > 0 && `about ${formatNumber(remaining)} more`,
-    hasDroppedRows && `the page keeps ${MAX_ROWS} rows`,
-    skipped > 0 && `${formatNumber(skipped)} arrived too fast to be shown`,
-  ]
-  const text = notes.filter((note) => note !== false).join(' · ')
-  const isScanning = activity === 'scanning'
-  return (
-    <>
-      <Row>
-        {activity === 'live' && (
-          <Badge tone="success" dot>
-            Live
-          </Badge>
-        )}
-        {isScanning && <Progress label="Progress of the search" value={total > 0 ? scanned / total : undefined} />}
-        <span class="muted">{text}</span>
-      </Row>
-      {activity !== 'live' && hasMore && (
-        <Button small onClick={() => (isScanning ? scanner.stop() : scanner.more())}>
-          {isScanning ? 'Stop' : isSearch ? 'Search on' : 'Load more'}
-        </Button>
-      )}
-    </>
   )
 }

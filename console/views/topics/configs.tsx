@@ -115,7 +115,12 @@ function ConfigTable({ edits, onEdit, ...page }: ConfigTableProps) {
     )
   }
   const source = ({ name, source }: Config) => {
-    if (edits.has(name)) return <Button small type="submit" title="Not saved yet">Review</Button>
+    if (edits.has(name))
+      return (
+        <Button small type="submit" title="Not saved yet">
+          Review
+        </Button>
+      )
     return source === 'topic' ? <Badge tone="info">Topic</Badge> : <span class="muted">{SOURCES[source]}</span>
   }
   const reset = (config: Config) =>

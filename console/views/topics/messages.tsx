@@ -72,6 +72,7 @@ export function useWriting(topic: TopicDetails | undefined, onChange: () => void
 }
 
 export function TopicMessages({ topic, writing: { version, openSend } }: { topic: TopicDetails; writing: Writing }) {
+  const [refreshCount, setRefreshCount] = useState(0)
   const first = openSend && <Button onClick={() => openSend()}>Send the first message</Button>
   const empty = (
     <EmptyState icon="message" title="No messages yet" action={first}>
@@ -83,7 +84,8 @@ export function TopicMessages({ topic, writing: { version, openSend } }: { topic
       url={`${topicUrl(topic.name)}/messages`}
       name={topic.name}
       partitionCount={topic.partition_count}
-      version={version}
+      version={version + refreshCount}
+      actions={<Button icon="refresh" label="Refresh" onClick={() => setRefreshCount(refreshCount + 1)} />}
       empty={empty}
       onResend={openSend}
     />

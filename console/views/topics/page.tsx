@@ -38,9 +38,16 @@ export function TopicPage({ params: { name = '', tab = '' } }: ViewProps) {
       title={name}
       crumbs={[{ label: 'Topics', href: href('/topics') }]}
       badges={topic && <TopicBadges topic={topic} />}
-      actions={<>{canDelete && remove}{writing.buttons}</>}
+      actions={
+        <>
+          {canDelete && remove}
+          {writing.buttons}
+        </>
+      }
     >
-      <Loaded resource={resource}>{(loaded) => <Content topic={loaded} tab={tab} writing={writing} onChange={resource.reload} />}</Loaded>
+      <Loaded resource={resource}>
+        {(loaded) => <Content topic={loaded} tab={tab} writing={writing} onChange={resource.reload} />}
+      </Loaded>
       {writing.dialog}
       {isDeleting && topic && <DeleteDialog topic={topic} onClose={() => setDeleting(false)} />}
     </Page>

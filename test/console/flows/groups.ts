@@ -38,7 +38,15 @@ export const flow: Flow = async ({ broker, visit, step }) => {
   const consumer = { ...joining, groupId: 'groups-shipping', subscribedTopicNames: [TOPIC], topicPartitions: [] }
   const topology = { epoch: 0, subtopologies: [{ subtopologyId: '0', sourceTopics: [TOPIC], ...NO_OTHER_TOPICS }] }
   const tasks = { activeTasks: [], standbyTasks: [], warmupTasks: [] }
-  const streams = { ...joining, ...tasks, groupId: 'groups-totals', processId: 'process-1', topology, endpointInformationEpoch: 0, shutdownApplication: false }
+  const streams = {
+    ...joining,
+    ...tasks,
+    groupId: 'groups-totals',
+    processId: 'process-1',
+    topology,
+    endpointInformationEpoch: 0,
+    shutdownApplication: false,
+  }
   checked(await kafka.toGroupCoordinator(streams.groupId, 'StreamsGroupHeartbeat', streams), 'streams')
 
   const admin = await visit('admin', '/groups?search=groups-')
@@ -53,6 +61,8 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await admin.open(`/groups/${consumer.groupId}/members`)
     await page.getByRole('row', { name: /groups-orders 0, 1 member-1/ }).waitFor()
     await admin.inspect('members')
+    // Renews the member's session.
+    await join()
     await click('Reset offsets')
     await click('Preview')
     await admin.sees('The group has active members')

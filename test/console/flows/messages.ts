@@ -80,6 +80,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await ada.inspect('message')
     await page.keyboard.press('Escape')
     await click('Clear')
+    await seesFirst('order-69')
     await click('Filters')
   })
 
@@ -90,7 +91,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await click('Stop')
     await ada.sees('No match so far')
     released.resolve()
-    await click('Search on')
+    await click('Continue')
     await ada.sees('2 messages · searched 70 of 70')
   })
 
