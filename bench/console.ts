@@ -60,7 +60,8 @@ async function fill(kafka: KafkaClient): Promise<void> {
   const names = Array.from({ length: TOPIC_COUNT }, (_, index) => `topic-${index}`)
   for (const batch of batchesOf(names)) {
     const topics = batch.map((name) => ({ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }))
-    const response = await kafka.send('CreateTopics', { topics, timeoutMs: 120_000 }, { timeoutMs: 150_000 })
+    const request = { topics, timeoutMs: 120_000, validateOnly: false }
+    const response = await kafka.send('CreateTopics', request, { timeoutMs: 150_000 })
     for (const result of response.topics) checked(result, result.name)
   }
   await mapConcurrently(names.slice(0, GROUP_COUNT), (topic) =>
