@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline'
 import { type Command, Option } from 'commander'
 import { type AuditReport, verifyAuditLog } from '../../broker/audit/verify.ts'
 import { AUDIT_TOPIC } from '../../broker/metadata/internal-topics.ts'
-import { type AuditEvent, OUTCOMES, summaryOf } from '../../client/audit/events.ts'
+import { type AuditEvent, OUTCOMES, summaryOf, textOf } from '../../client/audit/events.ts'
 import { type AuditFilter, matchesFilter } from '../../client/audit/filter.ts'
 import { followAudit, isTrailMissing, lineOf, scanAudit } from '../../client/audit/trail.ts'
 import { readRecords } from '../../client/records/reader.ts'
@@ -76,7 +76,7 @@ function explainMissingTrail(error: unknown): never {
 
 function detailsOf(event: AuditEvent): string {
   const { acl, reason, errors, count } = event
-  const why = acl === null ? reason : `ACL ${Object.values(acl).join(' ')}`
+  const why = acl === null ? reason : `by the ACL ${textOf(acl)}`
   const error = errors[0]?.['error'] ?? errors[0]?.['status']
   return [summaryOf(event), why, error, count > 1 && `${count} times`].filter(Boolean).join('; ')
 }

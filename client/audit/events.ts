@@ -163,9 +163,18 @@ function resourcesOf(record: AuditRecord): AuditFields[] {
   return resources ?? (mechanism == null ? [] : [{ mechanism }])
 }
 
-/** The first resource in a few words, as `topic=orders partitions=3 (+2)`. */
-export function summaryOf({ resources: [first], resources }: Pick<AuditEvent, 'resources'>): string {
-  const fields = Object.entries(first ?? {}).filter(([, value]) => value !== null)
-  const text = fields.map(([name, value]) => `${name}=${value}`).join(' ')
+/** The members that say what a resource is, in the order of a phrase such as `deny User:ada read topic orders`. */
+const PHRASE = ['permission', 'principal', 'action', 'operation', 'type', 'resourceType', 'name', 'resourceName']
+
+/** A resource or an ACL on one line. */
+export function textOf(fields: AuditFields): string {
+  const others = Object.keys(fields).filter((member) => !PHRASE.includes(member) && fields[member] !== null)
+  const phrase = PHRASE.flatMap((member) => fields[member] ?? []).join(' ')
+  return [phrase, ...others.map((member) => `${member} ${fields[member]}`)].filter(Boolean).join(', ')
+}
+
+/** The first resource, and the number of others. */
+export function summaryOf({ resources }: AuditEvent): string {
+  const text = textOf(resources[0] ?? {})
   return resources.length > 1 ? `${text} (+${resources.length - 1})` : text
 }

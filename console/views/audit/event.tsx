@@ -1,7 +1,9 @@
 // The details of one audit event, and the way from a denial to its cause.
 
 import { formatCount } from '../../core/format.ts'
+import { queryString } from '../../core/http.ts'
 import { href } from '../../core/location.ts'
+import { currentSession } from '../../core/session.ts'
 import { Badge, CodeBlock, Facts, type Tone } from '../../ui/display.tsx'
 import { Notice } from '../../ui/states.tsx'
 import { AclSentence } from '../security/acl.tsx'
@@ -27,8 +29,11 @@ export function causeOf({ kind, operation, principal, user, client_host, reason,
   if (kind !== 'denial' || resource === undefined) return null
   const { type, name, action } = resource
   if (operation.startsWith('REST ')) return { label: 'Roles', href: href('/users', { search: user }) }
-  const queueId = reason?.endsWith('policy') && /^k-[0-9a-f]{32}-([0-9a-f-]+)$/.exec(String(name))?.[1]
-  if (queueId) return { label: 'Policies', href: href(`/queues/${queueId}/settings`) }
+  const [, projectId, queueId] = /^k-([0-9a-f]{32})-([0-9a-f-]+)$/.exec(String(name)) ?? []
+  if (queueId !== undefined && reason?.endsWith('policy')) {
+    const project = currentSession().projects.find(({ id }) => id === projectId)?.name
+    return { label: 'Policies', href: queryString({ project }) + href(`/queues/${queueId}/settings`) }
+  }
   const question = { principal, host: client_host, operation: action, resource_type: type, resource_name: name }
   return { label: 'Why?', href: href('/acls/why', question) }
 }

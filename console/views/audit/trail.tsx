@@ -17,6 +17,8 @@ import { type AuditEvent, useSearch } from './search.ts'
 
 const PAGE_SIZE = 50
 const FILTERS = ['user', 'operation', 'resource', 'outcome', 'project_id', 'from', 'to'] as const
+/** A failed login can have any name. */
+const MAX_NAME_LENGTH = 24
 const MINUTE_MS = 60_000
 
 export function Trail() {
@@ -129,7 +131,7 @@ function Events({ filter }: { filter: Query }) {
         }
         columns={[
           { title: 'Time', kind: 'narrow', cell: ({ time }) => <Time value={time} /> },
-          { title: 'User', cell: ({ user }) => <span class="truncate">{user ?? NONE}</span> },
+          { title: 'User', kind: 'narrow', cell: userCell },
           { title: 'Operation', kind: 'narrow', cell: ({ operation }) => operation },
           { title: 'Resource', kind: 'fill', cell: ({ summary }) => <span title={summary}>{summary}</span> },
           { title: 'Outcome', kind: 'narrow', cell: outcomeCell },
@@ -138,6 +140,11 @@ function Events({ filter }: { filter: Query }) {
       <ErrorNotice error={error} />
     </>
   )
+}
+
+function userCell({ user }: AuditEvent) {
+  if (user === null) return NONE
+  return user.length > MAX_NAME_LENGTH ? <span title={user}>{user.slice(0, MAX_NAME_LENGTH)}…</span> : user
 }
 
 function outcomeCell(event: AuditEvent) {

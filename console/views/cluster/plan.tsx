@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import { api } from '../../core/api.ts'
 import type { ViewProps } from '../../core/area.ts'
 import { formatBytes, formatCount, formatNumber } from '../../core/format.ts'
-import { ApiError } from '../../core/http.ts'
+import { ApiError, messageOf } from '../../core/http.ts'
 import { pageLocally, useList } from '../../core/list.ts'
 import { href, navigate } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
@@ -13,7 +13,7 @@ import { ConfirmByName } from '../../ui/dialog.tsx'
 import { Stat, Stats } from '../../ui/display.tsx'
 import { TextField } from '../../ui/fields.tsx'
 import { Card, Page } from '../../ui/layout.tsx'
-import { EmptyState, Loaded } from '../../ui/states.tsx'
+import { EmptyState, Loaded, Notice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { MOVE_COLUMNS, type Move, REASSIGNMENTS, type Result, toastResult } from './cluster.tsx'
 
@@ -41,6 +41,7 @@ export function PlanPage({ params: { id } }: ViewProps) {
   const plan = useResource((signal) => api<Plan>('GET', `${REASSIGNMENTS}/plan`, { query: goal, signal }), [id])
   const [isStarting, setStarting] = useState(false)
   const [throttle, setThrottle] = useState(DEFAULT_THROTTLE_MIB)
+  const isRefused = plan.error instanceof ApiError && [400, 409].includes(plan.error.status)
   const title = id === undefined ? 'Rebalance' : `Drain broker ${id}`
   const start = async () => {
     const body = {
@@ -79,7 +80,13 @@ export function PlanPage({ params: { id } }: ViewProps) {
       }
       actions={plan.data?.move_count ? startButton : null}
     >
-      <Loaded resource={plan}>{(data) => (data.move_count === 0 ? nothing : <Preview {...data} />)}</Loaded>
+      {isRefused ? (
+        <Notice tone="warning" title="There is no plan">
+          {messageOf(plan.error)}
+        </Notice>
+      ) : (
+        <Loaded resource={plan}>{(data) => (data.move_count === 0 ? nothing : <Preview {...data} />)}</Loaded>
+      )}
       {isStarting && (
         <ConfirmByName
           title={title}

@@ -85,7 +85,7 @@ export function AccessKeysCard({ user }: { user: Named }) {
             rowKey={({ access }) => access}
             empty={
               <EmptyState icon="key" title="No access keys">
-                Create one for each program, so that you can end one without stopping the others.
+                Create one for each program, so that each can be revoked alone.
               </EmptyState>
             }
             columns={[

@@ -5,7 +5,7 @@ import { api } from '../../core/api.ts'
 import { formatCount } from '../../core/format.ts'
 import { FormDialog } from '../../ui/dialog.tsx'
 import { Checkbox, SelectField, TextField } from '../../ui/fields.tsx'
-import { Columns, Row } from '../../ui/layout.tsx'
+import { Columns, Stack } from '../../ui/layout.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { ACLS, type Acl, CLUSTER_NAME, operationsOn, RESOURCE_TYPES, toPrincipal } from './acl.tsx'
 
@@ -17,6 +17,11 @@ const BLANK: Acl = {
   resource_type: 'topic',
   pattern_type: 'literal',
   resource_name: '',
+}
+
+function thirdsOf(list: readonly string[]): string[][] {
+  const size = Math.ceil(list.length / 3)
+  return [0, 1, 2].map((index) => list.slice(index * size, (index + 1) * size))
 }
 
 export function AclForm(props: { initial?: Partial<Acl>; onCreated(): void; onClose(): void }) {
@@ -36,6 +41,14 @@ export function AclForm(props: { initial?: Partial<Acl>; onCreated(): void; onCl
     toast(`Created ${formatCount(operations.length, 'ACL')}`)
     props.onCreated()
   }
+  const checkbox = (operation: string) => (
+    <Checkbox
+      key={operation}
+      label={operation}
+      value={operations.includes(operation)}
+      onChange={(isOn) => setChosen(isOn ? [...chosen, operation] : chosen.filter((one) => one !== operation))}
+    />
+  )
   return (
     <FormDialog
       title="Create ACLs"
@@ -87,16 +100,13 @@ export function AclForm(props: { initial?: Partial<Acl>; onCreated(): void; onCl
       )}
       <fieldset class="field">
         <legend>Operations</legend>
-        <Row>
-          {offered.map((operation) => (
-            <Checkbox
-              key={operation}
-              label={operation}
-              value={operations.includes(operation)}
-              onChange={(isOn) => setChosen(isOn ? [...chosen, operation] : chosen.filter((one) => one !== operation))}
-            />
+        <Columns>
+          {thirdsOf(offered).map((third, index) => (
+            <Stack key={index} tight>
+              {third.map(checkbox)}
+            </Stack>
           ))}
-        </Row>
+        </Columns>
       </fieldset>
     </FormDialog>
   )

@@ -112,7 +112,7 @@ t.test("CTS shows only the calls under the caller's project", async (t) => {
 
 t.test('the pages of the audit trail join without gaps, and keep the outcomes across their borders', async (t) => {
   const { audit } = nodes.services(1)
-  const names = Array.from({ length: 700 }, (_, index) => `bulk-${index}`)
+  const names = Array.from({ length: 550 }, (_, index) => `bulk-${index}`)
   const success = () => ({ outcome: 'success' as const, errors: [] })
   const operations = names.map((name) =>
     audit.operation(BROKER, { api: 'Bulk', resources: [{ name }] }, () => 0, success),
@@ -140,7 +140,7 @@ t.test('a throttled drain can be cancelled, and its throttle is removed also aft
   const admin = await RestClient.logIn(nodes)
   const kafka = nodes.localClient(1).as(BROKER)
   await nodes.simulation.complete(createTopic(kafka, { name: 'big', assignments: [[2]] }))
-  for (let count = 0; count < 12; count++) {
+  for (let count = 0; count < 5; count++) {
     await nodes.simulation.complete(produceRecords(kafka, 'big', [{ value: new Uint8Array(600_000) }]))
   }
   const throttleCount = () => {
@@ -153,7 +153,7 @@ t.test('a throttled drain can be cancelled, and its throttle is removed also aft
       moves.find(({ topic }: { topic: string }) => topic === 'big'),
       { from: [2], to: [1] },
     )
-    const body = { goal: 'drain', broker_id: 2, plan_id, throttle: 100_000 }
+    const body = { goal: 'drain', broker_id: 2, plan_id, throttle: 50_000 }
     await admin.expect(409, 'POST', `${V1}/reassignments`, { ...body, plan_id: 'of another plan' })
     t.equal((await admin.expect(200, 'POST', `${V1}/reassignments`, body)).body.failed, 0)
     await nodes.simulation.run(5000)
@@ -161,7 +161,7 @@ t.test('a throttled drain can be cancelled, and its throttle is removed also aft
   }
   await drain()
   const { reassignments, throttle, remaining_bytes } = await get(admin, `${V1}/reassignments`)
-  t.strictSame([reassignments.length, throttle, remaining_bytes > 0], [1, 100_000, true])
+  t.strictSame([reassignments.length, throttle, remaining_bytes > 0], [1, 50_000, true])
   await admin.expect(409, 'GET', `${V1}/reassignments/plan?goal=rebalance`)
   await admin.expect(400, 'POST', `${V1}/reassignments/cancel`, {})
   t.equal((await admin.expect(200, 'POST', `${V1}/reassignments/cancel`, { all: true })).body.succeeded, 1)

@@ -21,6 +21,7 @@ const suites: Readonly<Record<string, 'both' | 'milena'>> = {
   admin: 'both',
   security: 'both',
   cluster: 'milena',
+  audit: 'milena',
 }
 
 /** Everybody may do everything, until a suite creates an ACL for a resource. */

@@ -1,4 +1,4 @@
-"""The `openstack dms` commands for queues and groups, in one process, and otcextensions' calls for messages."""
+"""The `openstack dms` and `openstack cts` commands, in one process, and otcextensions' calls for messages."""
 
 import io
 import json
@@ -10,10 +10,10 @@ from checks import check, equal, eventually
 shell = OpenStackShell()
 
 
-def command(line, exit_code=0, run=shell.run_subcommand):
+def command(line, exit_code=0, run=shell.run_subcommand, service="dms"):
     """After the first command, the others run as they do in the shell's interactive mode."""
     shell.stdout = io.StringIO()
-    equal(run(["dms", *line.split()]), exit_code)
+    equal(run([service, *line.split()]), exit_code)
     return json.loads(shell.stdout.getvalue() or "null")
 
 
@@ -63,3 +63,22 @@ def _():
 def _():
     command(f"queue delete {queue['ID']}")
     command(f"queue show {queue['ID']}", exit_code=1)
+
+
+@check("cts trace list, with filters and a marker")
+def _():
+    def traces(options=""):
+        rows = command(f"trace list --resource_name cli {options} -f json", service="cts")
+        return [(row["name"], row["resource_type"], row["level"]) for row in rows]
+
+    created, deleted = ("createQueue", "queue", "normal"), ("deleteQueue", "queue", "normal")
+    eventually(traces, [deleted, created])
+    equal(traces(f"--resource_id {queue['ID']} --level normal --user admin --service_type DMS"), [deleted])
+    equal(traces("--start_time 2001-01-01T00:00:00 --end_time 2002-01-01T00:00:00"), [])
+    [newest] = command("trace list --resource_name cli --limit 1 --long -f json", service="cts")
+    equal(traces(f"--next {newest['id']}"), [created])
+
+
+@check("cts tracker show")
+def _():
+    equal(command("tracker show system -f json", service="cts")["status"], "enabled")

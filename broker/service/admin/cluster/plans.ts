@@ -7,6 +7,7 @@ import { replicaSizes } from '../../../../client/admin/log-dirs.ts'
 import { addedReplicas, type Move, planDrain, planRebalance } from '../../../../client/admin/plans.ts'
 import { startReassignments } from '../../../../client/admin/reassignments.ts'
 import { comparePartitions } from '../../../../client/partitions.ts'
+import { Backoff } from '../../../../client/retries.ts'
 import { ABSENT, ANY_REVISION, put } from '../../../catalog/entries.ts'
 import type { BrokerImage } from '../../../metadata/image.ts'
 import { jsonResponse } from '../../http/json-response.ts'
@@ -99,6 +100,7 @@ export const planRoutes = (context: AdminContext): Route[] => [
     handle: async ({ caller, body }) => {
       const { id, moves } = await plan(context, caller, body)
       if (id !== body.plan_id) throw conflict('The cluster has changed since the preview. Look at the new plan.')
+      await lastThrottleRemoved(context)
       const failures = await start(context, caller, moves, body.throttle)
       await catchUp(context)
       return jsonResponse(200, failuresView(moves.length - failures.length, failures))
@@ -134,12 +136,22 @@ async function start(context: AdminContext, caller: Caller, moves: readonly Move
   const { catalog, host } = context.services
   const record = (startingUntilMs: number, revision: number) =>
     catalog.write([put(THROTTLES, THROTTLE_KEY, { bytesPerSecond: throttle, startingUntilMs }, revision)])
-  if (!(await record(host.clock.now() + MAX_START_MS, ABSENT))) {
-    throw conflict('The throttle of another reassignment has not been removed yet. Try again shortly.')
-  }
+  if (!(await record(host.clock.now() + MAX_START_MS, ABSENT))) throw stillThrottled()
   try {
     return await startReassignments(client, moves, { throttle })
   } finally {
     await record(0, ANY_REVISION)
+  }
+}
+
+const stillThrottled = () =>
+  conflict('The throttle of another reassignment has not been removed yet. Try again shortly.')
+
+/** Moves that began before the removal would keep the last throttle. */
+async function lastThrottleRemoved({ services: { catalog, host } }: AdminContext): Promise<void> {
+  const backoff = new Backoff(host)
+  await catalog.sync()
+  while (catalog.get(THROTTLES, THROTTLE_KEY) !== undefined) {
+    if (!(await backoff.wait())) throw stillThrottled()
   }
 }
