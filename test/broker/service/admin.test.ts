@@ -108,6 +108,7 @@ t.test("CTS shows only the calls under the caller's project", async (t) => {
   t.strictSame(await traces(admin, `trace_id=${trace_id}`), ['createQueue ours 201'])
   t.strictSame(await traces(stranger, `trace_id=${trace_id}`), [])
   await stranger.expect(401, 'GET', `/v1.0/${admin.projectId}/system/trace`)
+  t.strictSame(await get(admin, `/v1.0/${admin.projectId}/tracker`), [{ tracker_name: 'system', status: 'enabled' }])
 })
 
 t.test('the pages of the audit trail join without gaps, and keep the outcomes across their borders', async (t) => {

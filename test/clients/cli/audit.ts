@@ -38,6 +38,7 @@ export const suite: CliSuite = async (cli, report) => {
   await report.check('verify reads a broker only if one is named, and otherwise the standard input', async () => {
     expect((await cli.run(`audit verify --bootstrap ${cli.target.bootstrap}`)).stdout, /^\d+ records, intact$/m)
     expect((await cli.run('audit verify', { exitCode: 1 })).stdout, /^no audit records were read$/m)
+    expect((await cli.run('audit verify absent', { exitCode: 2 })).stderr, /cannot read absent/)
     const pipe = 'milena consume __milena_audit --until end | sed s/audit-first/other/ | milena audit verify'
     expect((await cli.shell(pipe, { exitCode: 1 })).stdout, /does not match its hash/, /^NOT intact$/m)
   })

@@ -77,8 +77,3 @@ def _():
     equal(traces("--start_time 2001-01-01T00:00:00 --end_time 2002-01-01T00:00:00"), [])
     [newest] = command("trace list --resource_name cli --limit 1 --long -f json", service="cts")
     equal(traces(f"--next {newest['id']}"), [created])
-
-
-@check("cts tracker show")
-def _():
-    equal(command("tracker show system -f json", service="cts")["status"], "enabled")

@@ -97,7 +97,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
 
   const deny = 'deny User:security-ada from * to describe literal cluster kafka-cluster'
   await step('a refused user is told the deciding ACL', async () => {
-    await admin.open('/acls')
+    await admin.open('/acls?search=security-ada&permission=deny')
     await click('Create ACLs')
     await fill('Principal', 'security-ada')
     await dialog.getByLabel('Permission').selectOption('deny')
