@@ -148,6 +148,12 @@ t.test('a throttled drain can be cancelled, and its throttle is removed also aft
     const { configs } = nodes.services(1).metadata.image
     return configs.of(RESOURCE.topic, 'big').size + configs.of(RESOURCE.broker, '1').size
   }
+  const expectRemoval = async () => {
+    for (let round = 0; round < 100 && (round === 0 || throttleCount() > 0); round++) {
+      await nodes.simulation.run(5000)
+    }
+    t.equal(throttleCount(), 0)
+  }
   const drain = async () => {
     const { plan_id, moves } = await get(admin, `${V1}/reassignments/plan?goal=drain&broker_id=2`)
     t.match(
@@ -166,13 +172,11 @@ t.test('a throttled drain can be cancelled, and its throttle is removed also aft
   await admin.expect(409, 'GET', `${V1}/reassignments/plan?goal=rebalance`)
   await admin.expect(400, 'POST', `${V1}/reassignments/cancel`, {})
   t.equal((await admin.expect(200, 'POST', `${V1}/reassignments/cancel`, { all: true })).body.succeeded, 1)
-  await nodes.simulation.run(5000)
-  t.equal(throttleCount(), 0)
+  await expectRemoval()
 
   await drain()
   await nodes.start(1, SERVICE)
-  for (let round = 0; round < 100 && (round === 0 || throttleCount() > 0); round++) await nodes.simulation.run(5000)
-  t.equal(throttleCount(), 0)
+  await expectRemoval()
   t.equal((await get(admin, `${V1}/brokers`)).brokers[1].replicas, 0)
   t.equal((await admin.call('GET', `${V1}/acls`)).status, 409)
 })

@@ -34,6 +34,8 @@ export const flow: Flow = async ({ broker, visit, step }) => {
       'milena.service.admin.password': ADMIN_PASSWORD,
       'offsets.topic.replication.factor': 1,
       'min.insync.replicas': 1,
+      // A throttle lets one batch through in each window, however low its rate is.
+      'replication.quota.window.num': 300,
       'auto.leader.rebalance.enable': false,
     },
   })
