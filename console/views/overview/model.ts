@@ -11,6 +11,7 @@ export interface Subject {
   readonly id: string
   readonly name: string
   readonly project?: string
+  readonly group?: string
 }
 
 export interface Finding {
@@ -60,7 +61,7 @@ export const isInOtherProject = ({ project }: Subject): boolean =>
 
 /** `queueTab` is the end of a queue's path. */
 export function linkTo(subject: Subject, queueTab = ''): string {
-  const { type, id, project } = subject
+  const { type, id, project, group } = subject
   if (type !== 'queue') return href(path`/${type}s/${id}`)
-  return (isInOtherProject(subject) ? queryString({ project }) : '') + href(path`/queues/${id}` + queueTab)
+  return (isInOtherProject(subject) ? queryString({ project }) : '') + href(path`/queues/${id}` + queueTab, { group })
 }

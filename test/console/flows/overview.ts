@@ -35,12 +35,18 @@ export const flow: Flow = async ({ broker, visit, step }) => {
 
     await admin.sees('Dead letters are growing')
     const link = page.locator('.problem').getByRole('link', { name: 'overview-jobs / workers' })
-    assert.equal(await link.getAttribute('href'), `#${queue.path}/dead-letters`)
+    assert.equal(await link.getAttribute('href'), `#${queue.path}/dead-letters?group=workers`)
     const row = page.getByRole('row').filter({ hasText: GROUP })
     await row.getByText('1,100').waitFor()
     assert.equal(await row.getByRole('link').getAttribute('href'), `#/groups/${encodeURIComponent(GROUP)}`)
     assert.equal(await page.locator('.chart canvas').count(), 3)
     await admin.inspect('cluster')
+    await row.getByRole('link').click()
+    await page.getByRole('heading', { name: GROUP, level: 1 }).waitFor()
+    await page.goBack()
+    await link.click()
+    await admin.sees('poison')
+    await page.goBack()
   })
 
   await step('a narrow window has the navigation behind a button', async () => {

@@ -8,6 +8,7 @@ const Subject = Type.Object({
   id: Type.String({ description: "Of a queue also where the subject is one of the queue's groups" }),
   name: Type.String({ description: 'For display' }),
   project: Type.Optional(Type.String({ description: "The name of a queue's project" })),
+  group: Type.Optional(Type.String({ description: "The name of a queue's group" })),
 })
 export type Subject = Static<typeof Subject>
 

@@ -17,7 +17,7 @@ export class Subjects {
       this.#topics.set(topicOf(queue), subject)
       this.#topics.set(inletName(topicOf(queue)), { ...subject, name: `${queue.name} (delayed)` })
       for (const { id, name, deadLetters } of queue.groups) {
-        const ofGroup = { ...subject, name: `${queue.name} / ${name}` }
+        const ofGroup = { ...subject, name: `${queue.name} / ${name}`, group: name }
         this.#groups.set(id, ofGroup)
         if (deadLetters === null) continue
         this.#groups.set(deadLetters, ofGroup)
