@@ -2,6 +2,7 @@
 
 import type { Address } from '../host/network.ts'
 import { ErrorCode, type ErrorName, errorName } from '../protocol/error-codes.ts'
+import { UnencodableValue } from '../protocol/errors.ts'
 
 /**
  * `response`: a broker responded with an error code. `invalid`: the client refused the arguments.
@@ -60,6 +61,11 @@ export class ClientError extends Error {
 
 export const invalidArgument = (message: string): ClientError =>
   new ClientError(ErrorCode.INVALID_REQUEST, message, { kind: 'invalid' })
+
+/** Rethrows an error, as a ClientError if an argument does not fit into its field of the request. */
+export function rethrowEncodingError(error: unknown): never {
+  throw error instanceof UnencodableValue ? invalidArgument(`too large for a request: ${error.message}`) : error
+}
 
 export const hasCode = (error: unknown, ...codes: readonly number[]): error is ClientError =>
   error instanceof ClientError && codes.includes(error.errorCode)

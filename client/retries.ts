@@ -5,8 +5,10 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { ClientError } from './errors.ts'
 import type { ClientHost } from './kafka-client.ts'
 
-/** Long enough for an election or a coordinator's load, short enough for a person who waits. */
+/** Long enough for a failover, and short enough for a person who waits because an advertised address is wrong. */
 export const RETRY_FOR_MS = 10_000
+/** Longer, because a coordinator that is loading its log will become ready. */
+export const COORDINATOR_LOAD_MS = 30_000
 const FIRST_DELAY_MS = 20
 const MAX_DELAY_MS = 500
 
@@ -80,15 +82,15 @@ export async function retryAtCoordinator<Response>(
   signal: AbortSignal | undefined,
   attempt: (isRetry: boolean) => Promise<Response>,
 ): Promise<Response> {
-  const backoff = new Backoff(host)
+  const [reconnecting, loading] = [new Backoff(host), new Backoff(host, COORDINATOR_LOAD_MS)]
   for (let isRetry = false; ; isRetry = true) {
     try {
       const response = await attempt(isRetry)
-      if (!containsCode(response, COORDINATOR_ERRORS) || !(await backoff.wait(signal))) return response
+      if (!containsCode(response, COORDINATOR_ERRORS) || !(await loading.wait(signal))) return response
     } catch (error) {
       // An error without a broker id concerns the bootstrap addresses, and waiting does not correct those.
       const isMoving = canResend(name, error) ? error.brokerId !== undefined : containsCode(error, COORDINATOR_ERRORS)
-      if (!isMoving || !(await backoff.wait(signal))) throw error
+      if (!isMoving || !(await (canResend(name, error) ? reconnecting : loading).wait(signal))) throw error
     }
   }
 }

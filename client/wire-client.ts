@@ -12,7 +12,7 @@ import { type Address, NetworkError } from '../host/network.ts'
 import { HANDSHAKE_FAILED } from '../host/tls.ts'
 import type { ApiName, RequestInputOf, ResponseOf } from '../protocol/apis.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { ClientError, type ClientErrorKind, checked, invalidArgument } from './errors.ts'
+import { ClientError, type ClientErrorKind, checked, invalidArgument, rethrowEncodingError } from './errors.ts'
 import type { ClientHost, KafkaClient, RequestOptions } from './kafka-client.ts'
 import { abortable, Backoff, canResend, containsCode, isReadOnly, retryAtCoordinator, sleep } from './retries.ts'
 import { peerSecurity, type WireSecurity } from './wire-security.ts'
@@ -145,7 +145,8 @@ export class WireClient implements KafkaClient {
       if (name === 'Metadata') this.#cacheBrokers(response as ResponseOf<'Metadata'>)
       return response
     } catch (error) {
-      throw error instanceof PeerError ? connectionError(error, target) : error
+      if (error instanceof PeerError) throw connectionError(error, target)
+      return rethrowEncodingError(error)
     }
   }
 

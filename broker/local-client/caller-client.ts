@@ -1,6 +1,6 @@
 // LocalClient behind the KafkaClient interface, for one caller, so that the operations in client/ run inside a broker.
 
-import { ClientError } from '../../client/errors.ts'
+import { ClientError, rethrowEncodingError } from '../../client/errors.ts'
 import type { ClientHost, KafkaClient, RequestOptions } from '../../client/kafka-client.ts'
 import { abortable, retryAtCoordinator, sleep } from '../../client/retries.ts'
 import type { ApiName, RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
@@ -45,7 +45,8 @@ export class CallerClient implements KafkaClient {
       const message = `broker ${brokerId} is down, or not part of the cluster`
       throw new ClientError(ErrorCode.BROKER_NOT_AVAILABLE, message, { kind: 'unreachable', brokerId })
     }
-    const response = await abortable(this.#routes.toBroker(brokerId, name, request, options), options.signal)
+    const sent = this.#routes.toBroker(brokerId, name, request, options).catch(rethrowEncodingError)
+    const response = await abortable(sent, options.signal)
     if (response !== null) return response
     const message = `broker ${brokerId} did not respond to ${name}`
     throw new ClientError(ErrorCode.NETWORK_EXCEPTION, message, { kind: 'closed', brokerId })

@@ -11,11 +11,11 @@ import {
   planRebalance,
   planReplicationFactor,
 } from '../../client/admin/plans.ts'
-import { listReassignments } from '../../client/admin/reassignments.ts'
+import { electPreferredLeaders, listReassignments } from '../../client/admin/reassignments.ts'
 import { describeTopics, isOffline, listTopics } from '../../client/admin/topics.ts'
 import { ClientError } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
-import { partitionKey } from '../../client/partitions.ts'
+import { byTopic, partitionKey } from '../../client/partitions.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { destructive, examples, integer, repeated } from '../options.ts'
@@ -38,6 +38,8 @@ interface Goal {
   /** `downIds` are the brokers that are down, hold replicas and are not excluded. */
   readonly plan: (layout: Layout, downIds: readonly number[]) => Move[]
   readonly whenNothingToDo: string
+  /** Whether the partitions that need no move get their preferred leader too, as after a broker's restart. */
+  readonly electsLeaders?: boolean
   readonly nextStep?: string | undefined
 }
 
@@ -95,6 +97,7 @@ const rebalance: Goal = {
     throw new CommandFailure(`broker ${downId} is down: start it, drain it, or add --exclude ${downId}`)
   },
   whenNothingToDo: 'The cluster is balanced.',
+  electsLeaders: true,
 }
 
 function drain(id: number, { topic }: PlanOptions): Goal {
@@ -134,27 +137,51 @@ async function execute(context: Context, options: PlanOptions, goal: Goal): Prom
   const throttle = options.throttle === false ? null : (options.throttle ?? DEFAULT_THROTTLE)
   const result = (state: string, text: () => void) =>
     output.result(snakeCase({ state, moves, bytes, throttle, dryRun: isDryRun }), text)
-  if (moves.length === 0) return result('done', () => output.line(goal.whenNothingToDo))
+  if (moves.length === 0) {
+    if (goal.electsLeaders) await electLeaders(context, options)
+    return result('done', () => output.line(goal.whenNothingToDo))
+  }
 
   if (!output.isJson) printMoves(output, moves, isDryRun ? moves.length : MAX_SHOWN_MOVES)
   const copies = countOf(moves.flatMap(addedReplicas).length, 'new replica')
   const speed = throttle === null ? 'without a throttle' : `at up to ${sizeText(throttle)}/s for each broker`
   output.note(`${countOf(moves.length, 'partition')}, ${copies}, ${sizeText(bytes)} to copy ${speed}.`)
+  const shrinking = moves.filter(({ from, to }) => to.length < from.length)
+  if (shrinking.length > 0) {
+    const topics = countOf(byTopic(shrinking).length, 'topic')
+    output.warn(`this lowers the replication factor of ${topics}${options.topic ? '' : '; --topic limits it'}`)
+  }
   if (isDryRun) return result('planned', () => output.note('Dry run: nothing was changed.'))
 
   await context.confirm('Start?')
   const state = await runMoves(context, moves, { throttle, waits: options.wait })
+  if (goal.electsLeaders && state === 'done') await electLeaders(context, options)
   result(state, () => {
     if (state === 'started') output.note('Started. To follow and finish: milena cluster reassignments --watch')
     if (state === 'done') output.note(`Done. ${goal.nextStep ?? ''}`.trim())
   })
 }
 
+async function partitionsInScope(client: KafkaClient, { topic }: PlanOptions) {
+  const names = topic && [...new Set(topic)]
+  const topics = await (names ? describeTopics(client, names) : listTopics(client, { includeInternal: true }))
+  return topics.flatMap(({ partitions }) => partitions)
+}
+
+async function electLeaders(context: Context, options: PlanOptions): Promise<void> {
+  const client = await context.kafka()
+  const displaced = (await partitionsInScope(client, options)).filter(
+    ({ leader, replicas: [preferred], isr }) => leader !== preferred && isr.includes(preferred!),
+  )
+  const { elected } = context.isDryRun ? { elected: displaced } : await electPreferredLeaders(client, displaced)
+  if (elected.length === 0) return
+  const verb = context.isDryRun ? 'Would return' : 'Returned'
+  context.output.note(`${verb} ${countOf(elected.length, 'partition')} to the preferred leader.`)
+}
+
 async function plan(client: KafkaClient, options: PlanOptions, goal: Goal): Promise<SizedMove[]> {
   const { brokers: registered } = await describeCluster(client)
-  const names = options.topic && [...new Set(options.topic)]
-  const topics = await (names ? describeTopics(client, names) : listTopics(client, { includeInternal: true }))
-  const partitions = topics.flatMap((topic) => topic.partitions)
+  const partitions = await partitionsInScope(client, options)
   const holders = new Set(partitions.flatMap(({ replicas }) => replicas))
   const excluded = options.exclude ?? []
   const isUp = (id: number) => registered.some((broker) => broker.id === id && !broker.isFenced)

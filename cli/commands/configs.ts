@@ -95,8 +95,17 @@ async function change(context: Context, options: ResourceOptions, wanted: Config
   const client = await context.kafka()
   const changes = await previewChanges(client, resource, wanted)
   if (!isDryRun) await applyChanges(client, resource, wanted)
+  if (!isDryRun && resource.type === 'broker') await warnOfUnknown(context, resource, wanted)
   output.result({ ...resource, changes, dry_run: isDryRun }, () => {
     printChanges(output, changes)
     output.note(isDryRun ? 'Dry run: nothing was changed.' : `Changed ${subjectOf(resource)}.`)
   })
+}
+
+/** A broker stores any name, because a plug-in might read it, so a typing error would otherwise pass unnoticed. */
+async function warnOfUnknown(context: Context, resource: ConfigResource, wanted: ConfigChanges): Promise<void> {
+  const entries = await describeConfigs(await context.kafka(), resource, { keys: Object.keys(wanted) })
+  for (const { name } of entries.filter(({ type, isOverride }) => type === 'unknown' && isOverride)) {
+    context.output.warn(`${name} is stored, but the broker does not know a config of that name`)
+  }
 }

@@ -6,7 +6,7 @@ import { ConsumerProtocolAssignment } from '../../protocol/messages/groups/consu
 import { checked, hasCode, invalidArgument, responseError } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { comparePartitions, compareText, type TopicPartition } from '../partitions.ts'
-import { Backoff, COORDINATOR_ERRORS } from '../retries.ts'
+import { Backoff, COORDINATOR_ERRORS, COORDINATOR_LOAD_MS } from '../retries.ts'
 import { type BrokerFailure, fromBrokers, liveBrokerIds } from './cluster.ts'
 
 export const GROUP_TYPES = ['classic', 'consumer', 'share', 'streams'] as const
@@ -42,7 +42,7 @@ export interface GroupDescription {
 export async function listGroups(client: KafkaClient): Promise<{ groups: GroupListing[]; failures: BrokerFailure[] }> {
   const brokerIds = await liveBrokerIds(client)
   const { results, failures } = await fromBrokers(brokerIds, async (coordinator) => {
-    const backoff = new Backoff(client.host)
+    const backoff = new Backoff(client.host, COORDINATOR_LOAD_MS)
     let response = await client.toBroker(coordinator, 'ListGroups', {})
     while (COORDINATOR_ERRORS.includes(response.errorCode) && (await backoff.wait())) {
       response = await client.toBroker(coordinator, 'ListGroups', {})

@@ -64,7 +64,7 @@ async function groups(cli: Cli, report: Report, kafka: kafkajs.Kafka, admin: kaf
 
   await report.check('groups describe gives the lag in messages and seconds, and --watch ends at Ctrl-C', async () => {
     const watching = cli.start('groups describe admin-g --watch --interval 100ms --json')
-    await until('two views', () => watching.printed().stdout.split('\n').length > 2)
+    await until('two views', () => watching.printed().stdout.split('\n').length > 2 || watching.child.exitCode !== null)
     watching.child.kill('SIGINT')
     const group: Described = JSON.parse((await watching.ended).stdout.split('\n')[0]!)
     assert.equal(group.lag, 9)
@@ -184,6 +184,7 @@ async function topics(cli: Cli, report: Report, admin: kafkajs.Admin): Promise<v
     assert.match(stderr, /TOPIC_ALREADY_EXISTS/)
     assert.match(stdout, /^Created the topic admin-second/)
     await cli.run(`topics delete ${TOPIC} admin-typo`, { exitCode: 5 })
+    await cli.run(`topics delete ${'x'.repeat(40_000)}`, { exitCode: 2 })
     await cli.run('topics delete __consumer_offsets', { exitCode: 2 })
     await cli.run(`topics delete ${TOPIC} --dry-run`)
     await cli.run('topics delete admin-second admin-typo --if-exists')
