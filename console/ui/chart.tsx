@@ -134,7 +134,7 @@ export function Chart(props: ChartProps) {
 
 /** A trend that fits in a table cell. */
 export function Sparkline({ label, values }: { label: string; values: readonly number[] }) {
-  const top = Math.max(1, ...values)
+  const top = Math.max(1, ...values) * 1.3
   const points = values.map(
     (value, index) => `${(index / Math.max(1, values.length - 1)) * 80},${19 - (value / top) * 18}`,
   )

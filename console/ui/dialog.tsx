@@ -129,8 +129,18 @@ export function ConfirmByName({ name, confirmLabel, onConfirm, children, ...dial
   const isConfirmed = typed.trim() === name.trim()
   return (
     <FormDialog {...dialog} danger submitLabel={confirmLabel} canSubmit={isConfirmed} onSubmit={onConfirm}>
-      <div class="stack tight">{children}</div>
-      <TextField label={`Type ${name} to confirm`} mono value={typed} onChange={setTyped} />
+      {children}
+      <TextField
+        label={`Type ${name} to confirm`}
+        richLabel={
+          <>
+            Type <code>{name}</code> to confirm
+          </>
+        }
+        mono
+        value={typed}
+        onChange={setTyped}
+      />
     </FormDialog>
   )
 }

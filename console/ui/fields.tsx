@@ -7,6 +7,8 @@ import { Icon } from './icon.tsx'
 
 interface FieldProps<Value> {
   label: string
+  /** The label's text with markup, such as a name in a `code` element. */
+  richLabel?: ComponentChildren
   /** Keeps the label for screen readers only, as in a toolbar or a table cell. */
   hideLabel?: boolean
   value: Value
@@ -18,7 +20,7 @@ interface FieldProps<Value> {
   disabled?: boolean
 }
 
-function useField<Value>({ label, hideLabel, hint, error, required, disabled }: FieldProps<Value>) {
+function useField<Value>({ label, richLabel, hideLabel, hint, error, required, disabled }: FieldProps<Value>) {
   const id = useId()
   const note = error || hint
   const control = {
@@ -31,7 +33,7 @@ function useField<Value>({ label, hideLabel, hint, error, required, disabled }: 
   const wrap = (input: ComponentChildren) => (
     <div class="field">
       <label for={id} class={hideLabel ? 'visually-hidden' : undefined}>
-        {label}
+        {richLabel ?? label}
       </label>
       {input}
       {note && (

@@ -31,16 +31,18 @@ async function load({ name: topic, rate, group, pace }: (typeof TOPICS)[number],
   const producer = await Producer.open(kafka, topic)
   const value = Buffer.alloc(200 + phase * 150, 'x')
   let [produced, consumed, fetched] = [0, 0, 0n]
-  for (let tick = 0; Date.now() < endMs; tick++) {
-    const count = Math.round(rate * (1 + 0.25 * Math.sin(tick / 37 + phase) + 0.1 * Math.sin(tick / 9)))
+  for (let lastMs = Date.now(); Date.now() < endMs; ) {
+    // By the clock, so that the curves stay smooth on a busy machine.
+    const ticks = (Date.now() - lastMs) / TICK_MS
+    lastMs = Date.now()
+    const tick = (endMs - lastMs) / TICK_MS
+    const count = Math.round(ticks * rate * (1 + 0.25 * Math.sin(tick / 37 + phase) + 0.1 * Math.sin(tick / 9)))
     for (let index = 0; index < count; index++) await producer.send({ partition: 0, value })
     await producer.flush()
     produced += count
-    consumed = Math.min(produced, consumed + Math.round(rate * pace))
+    consumed = Math.min(produced, consumed + Math.round(ticks * rate * pace))
     if (pace > 0) {
-      const partitions = [
-        { partition: 0, fetchOffset: fetched, partitionMaxBytes: Math.round(rate * value.length * 1.6) },
-      ]
+      const partitions = [{ partition: 0, fetchOffset: fetched, partitionMaxBytes: count * value.length }]
       await kafka.send('Fetch', { maxWaitMs: 0, minBytes: 0, topics: [{ topic, partitions }] }, { maxVersion: 12 })
       fetched = BigInt(consumed)
     }

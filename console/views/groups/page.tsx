@@ -42,7 +42,7 @@ export function GroupPage({ params: { id = '', tab } }: ViewProps) {
       <Button icon="undo" onClick={() => setDialog('reset')}>
         Reset offsets
       </Button>
-      <Button icon="trash" onClick={() => setDialog('delete')}>
+      <Button kind="danger" icon="trash" onClick={() => setDialog('delete')}>
         Delete
       </Button>
     </>

@@ -29,7 +29,7 @@ export function TopicPage({ params: { name = '', tab = '' } }: ViewProps) {
   const writing = useWriting(topic, resource.reload)
   const canDelete = topic !== undefined && canInCluster('full') && !isManaged(topic)
   const remove = (
-    <Button icon="trash" onClick={() => setDeleting(true)}>
+    <Button kind="danger" icon="trash" onClick={() => setDeleting(true)}>
       Delete
     </Button>
   )
