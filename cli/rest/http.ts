@@ -108,6 +108,7 @@ function hintFor(code: string): string {
     return 'Start a broker with npm start or milena serve --service HOST:PORT, or give its URL with --service.'
   }
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return "Use a host name that is in the server's certificate."
+  if (code.startsWith('ERR_OSSL')) return 'Check that the settings ca, cert and key name PEM files, with no passphrase.'
   if (/CERT|VERIFY/.test(code)) return 'Give the certificate authority with -X ca=FILE, or in a profile.'
   return 'Check --service: it is the address of the REST API, not of Kafka, and http or https must match.'
 }

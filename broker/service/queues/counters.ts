@@ -25,14 +25,7 @@ export interface GroupCounters {
   readonly availableDeadLetters: number
 }
 
-export interface Progress {
-  /** The group has completed everything below this offset. */
-  readonly position: number
-  readonly lag: number
-}
-
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, one) => total + one, 0)
-const totalLag = (partitions: readonly Progress[]): number => sum(partitions.map(({ lag }) => lag))
 
 /** null while a leader does not respond. */
 export function queueCounters(context: QueueContext, queue: Queue): Promise<QueueCounters | null> {
@@ -50,7 +43,7 @@ export function queueCounters(context: QueueContext, queue: Queue): Promise<Queu
 export function groupCounters(context: QueueContext, queue: Queue, group: Group): Promise<GroupCounters | null> {
   return ifAvailable(context, async () => {
     const extent = await extentOf(context, topicImage(context, topicOf(queue)))
-    const available = totalLag(await groupProgress(context, { queue, group }, extent))
+    const available = sum(await groupLags(context, { queue, group }, extent))
     const dead = group.deadLetters === null ? null : await extentOf(context, topicImage(context, group.deadLetters))
     const produced = sum(extent.ends)
     const producedDeadLetters = sum(dead?.ends ?? [])
@@ -59,28 +52,24 @@ export function groupCounters(context: QueueContext, queue: Queue, group: Group)
       consumed: Math.max(0, produced - available - producedDeadLetters),
       available,
       producedDeadLetters,
-      availableDeadLetters: dead === null ? 0 : totalLag(await shareProgress(context, dead.topic.name, dead)),
+      availableDeadLetters: dead === null ? 0 : sum(await shareLags(context, dead.topic.name, dead)),
     }
   })
 }
 
 /** By partition. Throws ApiFailure. */
-export async function groupProgress(context: QueueContext, target: QueueGroup, extent: Extent): Promise<Progress[]> {
+export async function groupLags(context: QueueContext, target: QueueGroup, extent: Extent): Promise<number[]> {
   const committed = await committedOffsets(context, target)
-  if (committed === null) return shareProgress(context, target.group.id, extent)
-  return extent.ends.map((end, index) => {
-    const position = Math.max(extent.starts[index]!, committed[index] ?? -1)
-    return { position, lag: Math.max(0, end - position) }
-  })
+  if (committed === null) return shareLags(context, target.group.id, extent)
+  return extent.ends.map((end, index) => Math.max(0, end - Math.max(extent.starts[index]!, committed[index] ?? -1)))
 }
 
-function shareProgress({ services }: QueueContext, groupId: string, { topic, starts, ends }: Extent) {
-  const partitions = ends.map(async (end, partition): Promise<Progress> => {
+function shareLags({ services }: QueueContext, groupId: string, { topic, starts, ends }: Extent) {
+  const partitions = ends.map(async (end, partition) => {
     const state = await services.shareState.summarise({ groupId, topicId: topic.id, partition })
     if (state.errorCode !== ErrorCode.NONE) throw kafkaFailure('The position cannot be read', state.errorCode)
-    const start = starts[partition]!
     const lag = end - Math.max(0, state.startOffset) - Math.max(0, state.deliveryCompleteCount)
-    return { position: Math.max(start, state.startOffset), lag: Math.max(0, Math.min(lag, end - start)) }
+    return Math.max(0, Math.min(lag, end - starts[partition]!))
   })
   return Promise.all(partitions)
 }

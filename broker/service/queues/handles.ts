@@ -40,5 +40,8 @@ export function decodeHandle(key: Uint8Array, text: string): Handle | null {
 }
 
 function macOf(key: Uint8Array, payload: Uint8Array): Buffer {
-  return createHmac('sha256', key).update(payload).digest().subarray(0, MAC_SIZE)
+  const mac = createHmac('sha256', key).update(payload).digest().subarray(0, MAC_SIZE)
+  // The handle then begins with a letter, and never with a hyphen, which a command line would take for an option.
+  mac[0]! &= 0x7f
+  return mac
 }

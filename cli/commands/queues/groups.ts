@@ -3,9 +3,10 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
-import { destructive, examples, integer, repeated, TIME_FORMS, timeOrNull } from '../../options.ts'
+import { destructive, examples, integer, TIME_FORMS, timeOrNull } from '../../options.ts'
 import { countOf } from '../../output/units.ts'
 import { findGroup, findQueue, type Group, groupOption, listGroups } from './api.ts'
+import { labels } from './messages.ts'
 
 interface Move {
   readonly partition: number
@@ -34,7 +35,7 @@ export function registerGroups(queues: Command, context: Context): void {
     .argument('<queue>')
     .argument('<name>', "The group's name", groupName)
     .option('--broadcast', 'Every subscriber gets every message')
-    .option('--label <label>', 'Deliver only messages with this label; up to three', repeated(String))
+    .option('--label <label>', 'Deliver only messages with this label; up to three', labels)
     .addOption(new Option('--match <rule>', 'Whether a message needs any label or all').choices(['any', 'all']))
     .action(async (queue: string, name: string, options: { broadcast?: boolean; label?: string[]; match?: string }) => {
       const { rest, path } = await findQueue(context, queue)

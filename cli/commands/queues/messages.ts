@@ -75,6 +75,12 @@ export async function firstMessages(context: Context, rest: RestClient, path: st
   return found.slice(0, max)
 }
 
+/** Parses a repeated --label that is to be stored. */
+export function labels(text: string, earlier: readonly string[] = []): string[] {
+  if (/^[\w-]{1,64}$/.test(text) && earlier.length < 3) return [...earlier, text]
+  throw new InvalidArgumentError('Give up to three labels, each of 1 to 64 letters, digits, _ and -.')
+}
+
 export const positionText = ({ partition, message_offset: offset }: Position): string => `${partition}:${offset}`
 
 export function position(text: string): Position {

@@ -64,13 +64,9 @@ export function registerReceive(queues: Command, context: Context): void {
     .description('Acknowledge received messages by their handles')
     .argument('<queue>')
     .argument('[handles...]', 'Without any, the standard input has handles or the lines of receive --json')
-    // A handle can begin with a hyphen.
-    .allowUnknownOption()
     .addOption(groupOption())
     .option('--fail', 'Fail them instead')
     .action(async (queue: string, given: string[], options: { group?: string; fail?: boolean }) => {
-      const unknown = given.find((word) => /^-.{0,40}$/.test(word))
-      if (unknown !== undefined) throw new UsageError(`unknown option '${unknown}'`)
       if (given.length === 0 && process.stdin.isTTY) throw new UsageError('give the handles that receive has printed')
       const target = await findGroup(context, queue, options.group)
       const handles = given.length > 0 ? given : handlesIn(await text(process.stdin))

@@ -8,6 +8,7 @@ import { openInput, readLines } from '../../input/lines.ts'
 import { duration, examples, keyValue, repeated } from '../../options.ts'
 import { countOf } from '../../output/units.ts'
 import { findQueue, type QueueRef } from './api.ts'
+import { labels } from './messages.ts'
 
 /** The limits of one request. */
 const MAX_MESSAGES = 10
@@ -42,7 +43,7 @@ export function registerSend(queues: Command, context: Context): void {
     .argument('[bodies...]', 'Without any, each line of the standard input is a message')
     .option('--file <file>', 'Read the lines from this file')
     .option('--text', 'Send everything as a string, valid JSON too')
-    .option('--label <label>', 'A label for every message; up to three', repeated(String))
+    .option('--label <label>', 'A label for every message; up to three', labels)
     .option('--attribute <name=value>', 'An attribute for every message; may be repeated', repeated(keyValue))
     .option('--delay <duration>', 'Deliver after this time, at most 7d', duration)
     .action(async (name: string, bodies: string[], options: SendOptions) => {
@@ -59,7 +60,8 @@ export function registerSend(queues: Command, context: Context): void {
           await sender.flush()
         }
       } catch (error) {
-        context.output.note(`${countOf(sender.count, 'message was', 'messages were')} sent before the command stopped.`)
+        const sent = countOf(sender.count, 'message was', 'messages were')
+        if (sender.count > 0) context.output.note(`${sent} sent before the command stopped.`)
         throw error
       }
       context.output.result({ queue: name, sent: sender.count }, `Sent ${countOf(sender.count, 'message')} to ${name}.`)

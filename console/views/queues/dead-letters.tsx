@@ -10,12 +10,12 @@ import { Button, LinkButton } from '../../ui/button.tsx'
 import { ConfirmByName, FormDialog } from '../../ui/dialog.tsx'
 import { Badge } from '../../ui/display.tsx'
 import { Segmented } from '../../ui/fields.tsx'
-import { Toolbar } from '../../ui/layout.tsx'
+import { Row, Toolbar } from '../../ui/layout.tsx'
 import { EmptyState, ErrorNotice, Notice } from '../../ui/states.tsx'
 import type { Column } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { MessageBrowser } from '../messages/browser.tsx'
-import type { Message } from '../messages/message.ts'
+import { type Message, messageId } from '../messages/message.ts'
 import { chosenGroup, GroupSelect, NoGroups } from './group-choice.tsx'
 import { type Group, groupUrl, type Queue, type QueueProps, queueHref } from './queue.ts'
 
@@ -120,6 +120,19 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
     setKeys(new Set())
     setQuery({ cause: value })
   }
+  const redriveButton = (letter: Message) => {
+    const run = () => {
+      setQuery({ message: null })
+      return redrive.run([messageId(letter)])
+    }
+    return (
+      <Row>
+        <Button kind="primary" icon="undo" onClick={run}>
+          Redrive to {group.name}
+        </Button>
+      </Row>
+    )
+  }
   const close = () => setConfirming(null)
   return (
     <>
@@ -143,6 +156,7 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
           version={`${shownTotal}:${changeCount}`}
           columns={columnsOf(queue)}
           selection={{ keys, onChange: setKeys }}
+          extra={redriveButton}
           onResend={onSend}
           empty={empty}
         />
@@ -198,8 +212,11 @@ function causeOptions(total: number, chosen: string, data: Causes | undefined) {
   if (chosen !== '' && !counts.has(chosen)) counts.set(chosen, 0)
   const suffix = data?.complete === false ? '+' : ''
   return [
-    { value: '', label: `All causes ${formatNumber(total)}` },
-    ...Array.from(counts, ([value, count]) => ({ value, label: `${labelOf(value)} ${formatNumber(count)}${suffix}` })),
+    { value: '', label: `All causes (${formatNumber(total)})` },
+    ...Array.from(counts, ([value, count]) => ({
+      value,
+      label: `${labelOf(value)} (${formatNumber(count)}${suffix})`,
+    })),
   ]
 }
 

@@ -4,19 +4,33 @@ import { useState } from 'preact/hooks'
 import { api } from '../../core/api.ts'
 import { formatNumber } from '../../core/format.ts'
 import { navigate, queryParam, setQuery } from '../../core/location.ts'
+import { useResource } from '../../core/resource.ts'
 import { canInProject } from '../../core/session.ts'
 import { Button } from '../../ui/button.tsx'
 import { ConfirmByName, FormDialog } from '../../ui/dialog.tsx'
-import { Badge } from '../../ui/display.tsx'
+import { Badge, Time } from '../../ui/display.tsx'
 import { Checkbox, SelectField, TextField } from '../../ui/fields.tsx'
 import { Columns, Toolbar } from '../../ui/layout.tsx'
 import { Menu } from '../../ui/menu.tsx'
 import { Table } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
+import type { Message } from '../messages/message.ts'
 import { NoGroups } from './group-choice.tsx'
-import { type Group, groupUrl, labelsIn, NAME_PATTERN, type QueueProps, queueHref, queueUrl } from './queue.ts'
+import {
+  type Group,
+  groupUrl,
+  labelsFault,
+  labelsIn,
+  NAME_PATTERN,
+  type Queue,
+  type QueueProps,
+  queueHref,
+  queueUrl,
+} from './queue.ts'
 import { DeadLetterCount } from './queue-list.tsx'
 import { ResetDialog } from './reset-dialog.tsx'
+
+const OLDEST_POLL_MS = 10_000
 
 const MATCHES = [
   { value: 'or', label: 'Any of the labels' },
@@ -63,7 +77,13 @@ export function Groups(props: QueueProps) {
   )
   return (
     <>
-      {canChange && groups.length > 0 && <Toolbar end={create} />}
+      {groups.length > 0 && (
+        <Toolbar end={canChange && create}>
+          <p class="muted">
+            Every group gets each message. A broadcast group's backlog is what a new subscriber would get.
+          </p>
+        </Toolbar>
+      )}
       <Table
         label="Groups"
         rows={groups}
@@ -78,6 +98,7 @@ export function Groups(props: QueueProps) {
           },
           { title: 'Consumed', kind: 'number', cell: (group) => formatNumber(group.consumed_messages) },
           { title: 'Backlog', kind: 'number', cell: backlog },
+          canUse && { title: 'Oldest', kind: 'number', cell: (group) => <OldestMessage {...{ queue, group }} /> },
           {
             title: 'Dead letters',
             kind: 'number',
@@ -105,6 +126,21 @@ export function Groups(props: QueueProps) {
   )
 }
 
+/** The lag in time: when the oldest message of the group's backlog was sent. */
+function OldestMessage({ queue, group }: { queue: Queue; group: Group }) {
+  const hasBacklog = Boolean(group.available_messages)
+  const { data } = useResource(
+    async (signal) => {
+      if (!hasBacklog) return null
+      const [url, body] = [groupUrl(queue, group, '/messages/search'), { order: 'oldest', limit: 1 }]
+      return (await api<{ messages: Message[] }>('POST', url, { body, signal })).messages[0]?.timestamp
+    },
+    [group.id, hasBacklog],
+    { pollMs: OLDEST_POLL_MS },
+  )
+  return <Time value={data} relative />
+}
+
 function CreateGroupDialog({ queue, reload }: QueueProps) {
   const [name, setName] = useState('')
   const [isBroadcast, setBroadcast] = useState(false)
@@ -121,6 +157,7 @@ function CreateGroupDialog({ queue, reload }: QueueProps) {
       title="Create a group"
       description="It starts at the oldest message of the queue."
       submitLabel="Create"
+      canSubmit={labelsFault(labels) === null}
       onSubmit={create}
       onClose={() => setQuery({ create: null })}
     >
@@ -139,6 +176,7 @@ function CreateGroupDialog({ queue, reload }: QueueProps) {
           label="Only these labels"
           mono
           hint="Up to three; empty for all messages"
+          error={labelsFault(labels)}
           value={labels}
           onChange={setLabels}
         />

@@ -60,7 +60,7 @@ function GroupLocks({ queue, group }: { queue: Queue; group: Group }) {
   const described = useResource((signal) => api<Described>('GET', url, { signal }), [url], { pollMs: POLL_MS })
   const places = [
     group.mode === 'broadcast' && { title: 'Subscriber', cell: (row: Place) => row.subscriber },
-    { title: 'Partition', kind: 'number' as const, cell: (row: Place) => row.partition },
+    { title: 'Partition', kind: 'narrow' as const, cell: (row: Place) => row.partition },
   ]
   const offsets = ({ partition, first_offset: first, last_offset: last }: Lock) => {
     const text = first === last ? first : `${first}–${last}`

@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks'
 import { queryParam, setQuery } from '../../core/location.ts'
 import { Button } from '../../ui/button.tsx'
 import { SelectField } from '../../ui/fields.tsx'
+import { Toolbar } from '../../ui/layout.tsx'
 import { EmptyState } from '../../ui/states.tsx'
 import type { Column } from '../../ui/table.tsx'
 import { MessageBrowser } from '../messages/browser.tsx'
@@ -34,14 +35,9 @@ export function Messages(props: QueueProps & { version: number; onSend(original?
       <Button icon="upload" onClick={() => setImporting(true)}>
         Import
       </Button>
-      <SelectField
-        label="Show"
-        hideLabel
-        options={options}
-        value={group?.name ?? ''}
-        onChange={(backlog) => setQuery({ backlog })}
-      />
-      <Button icon="refresh" label="Refresh" onClick={refresh} />
+      <Button icon="refresh" onClick={refresh}>
+        Refresh
+      </Button>
       {isImporting && (
         <ImportDialog
           url={queueUrl(queue, '/messages/import')}
@@ -65,15 +61,26 @@ export function Messages(props: QueueProps & { version: number; onSend(original?
     </EmptyState>
   )
   return (
-    <MessageBrowser<OpenMessage>
-      url={group ? groupUrl(queue, group, '/messages') : queueUrl(queue, '/messages')}
-      name={queue.name}
-      partitionCount={queue.partition_count}
-      version={`${version}:${refreshCount}`}
-      columns={group ? GROUP_COLUMNS : []}
-      extra={({ partition, offset }) => <Fate {...{ queue, partition, offset }} />}
-      onResend={onSend}
-      {...{ actions, empty }}
-    />
+    <>
+      <Toolbar end={actions}>
+        <SelectField
+          label="Show"
+          hideLabel
+          options={options}
+          value={group?.name ?? ''}
+          onChange={(backlog) => setQuery({ backlog })}
+        />
+      </Toolbar>
+      <MessageBrowser<OpenMessage>
+        url={group ? groupUrl(queue, group, '/messages') : queueUrl(queue, '/messages')}
+        name={queue.name}
+        partitionCount={queue.partition_count}
+        version={`${version}:${refreshCount}`}
+        columns={group ? GROUP_COLUMNS : []}
+        extra={({ partition, offset }) => <Fate {...{ queue, partition, offset }} />}
+        onResend={onSend}
+        empty={empty}
+      />
+    </>
   )
 }

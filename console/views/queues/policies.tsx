@@ -36,7 +36,7 @@ interface Policy {
   readonly actions: readonly string[]
 }
 
-export function Policies({ queue }: { queue: Queue }) {
+export function Policies({ queue, onChange }: { queue: Pick<Queue, 'id'>; onChange(): void }) {
   const url = queueUrl(queue, '/policies')
   const load = async (signal?: AbortSignal) => (await api<{ policies: Policy[] }>('GET', url, { signal })).policies
   const policies = useResource(load, [url])
@@ -54,6 +54,7 @@ export function Policies({ queue }: { queue: Queue }) {
       toast('Saved the policies')
     } finally {
       policies.reload()
+      onChange()
     }
   }
   const add = canChange && (
@@ -116,7 +117,7 @@ export function Policies({ queue }: { queue: Queue }) {
       {dialog?.kind === 'remove' && (
         <ConfirmByName
           title="Remove the policy"
-          name={queue.name}
+          name={dialog.policy?.users[0] ?? ''}
           confirmLabel="Remove"
           onConfirm={() => replace(dialog.policy, [])}
           onClose={close}

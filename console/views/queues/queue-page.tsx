@@ -3,6 +3,7 @@
 import { useState } from 'preact/hooks'
 import type { ViewProps } from '../../core/area.ts'
 import { formatCount, formatNumber } from '../../core/format.ts'
+import { ApiError } from '../../core/http.ts'
 import { href, queryParam } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
 import { canInProject } from '../../core/session.ts'
@@ -17,7 +18,8 @@ import { Delayed } from './delayed.tsx'
 import { Groups } from './groups.tsx'
 import { Locks } from './locks.tsx'
 import { Messages } from './messages.tsx'
-import { isKafkaMode, loadGroups, loadQueue, MODES, POLL_MS, type QueueProps, queueHref } from './queue.ts'
+import { Policies } from './policies.tsx'
+import { isId, isKafkaMode, loadGroups, loadQueue, MODES, POLL_MS, type QueueProps, queueHref } from './queue.ts'
 import { type Held, Receive } from './receive.tsx'
 import { QueueSendDialog } from './send-dialog.tsx'
 import { QueueSettings } from './settings.tsx'
@@ -41,6 +43,9 @@ export function QueuePage({ params }: ViewProps) {
   const [held, setHeld] = useState<readonly Held[]>([])
   const queue = resource.data?.queue
   const canUse = canInProject('user')
+  // No policy denies the changing of policies, so somebody who has denied themselves the queue can undo that.
+  const isLockedOut =
+    resource.error instanceof ApiError && resource.error.status === 403 && isId(idOrName) && canInProject('full')
   const onSend = (original?: Message) => setSending({ original })
   const onSent = () => {
     setSendCount(sendCount + 1)
@@ -84,6 +89,7 @@ export function QueuePage({ params }: ViewProps) {
           )
         }}
       </Loaded>
+      {isLockedOut && <Policies queue={{ id: idOrName }} onChange={resource.reload} />}
       {queue && sending && (
         <QueueSendDialog queue={queue} original={sending.original} onSent={onSent} onClose={() => setSending(null)} />
       )}
@@ -96,7 +102,9 @@ function Summary({ queue, groups, current }: QueueProps & { current: string }) {
   const canUse = canInProject('user')
   const attempts = queue.max_consume_count
   const isCounted = groups.length > 0 && groups.every((group) => group.available_messages !== undefined)
-  const backlog = isCounted ? Math.max(...groups.map((group) => group.available_messages ?? 0)) : undefined
+  // A broadcast group's own position does not move when its subscribers acknowledge.
+  const shared = groups.filter(({ mode }) => mode === 'shared')
+  const backlog = isCounted && shared.length > 0 ? Math.max(...shared.map((one) => one.available_messages ?? 0)) : null
   const dead = groups.reduce((sum, group) => sum + (group.available_deadletters ?? 0), 0)
   const tab = (name: string, label: string, count?: number) => ({
     label,
@@ -111,7 +119,9 @@ function Summary({ queue, groups, current }: QueueProps & { current: string }) {
         <Stat
           label="Backlog"
           value={formatNumber(backlog)}
-          hint={groups.length === 0 ? 'no group yet' : groups.length > 1 ? 'of the slowest group' : 'not acknowledged'}
+          hint={
+            shared.length === 0 ? 'no shared group' : shared.length > 1 ? 'of the slowest group' : 'not acknowledged'
+          }
         />
         {!isKafka && <Stat label="Delayed" value={formatNumber(queue.delayed_messages)} hint="not due yet" />}
         {!isKafka && (

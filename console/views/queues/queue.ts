@@ -17,6 +17,8 @@ export const MODES = {
 } as const
 export type Mode = keyof typeof MODES
 
+export const isId = (text: string): boolean => UUID.test(text)
+
 export const isKafkaMode = (mode: Mode): boolean => mode.startsWith('KAFKA')
 
 /** A counter is absent while a leader does not respond. */
@@ -70,7 +72,7 @@ export async function listQueues(query: Query, signal: AbortSignal): Promise<Que
 }
 
 export async function loadQueue(idOrName: string, signal: AbortSignal): Promise<Queue> {
-  if (UUID.test(idOrName)) return api<Queue>('GET', queueUrl({ id: idOrName }), { signal })
+  if (isId(idOrName)) return api<Queue>('GET', queueUrl({ id: idOrName }), { signal })
   const [queue] = await listQueues({ name: idOrName }, signal)
   if (queue === undefined) throw new ApiError(404, 0, `This project has no queue named ${idOrName}.`)
   return queue
@@ -82,3 +84,9 @@ export async function loadGroups(queue: Queue, signal: AbortSignal): Promise<Gro
 }
 
 export const labelsIn = (text: string): string[] => text.split(/[\s,]+/).filter((label) => label !== '')
+
+export function labelsFault(text: string): string | null {
+  const labels = labelsIn(text)
+  const isValid = labels.length <= 3 && labels.every((label) => /^[\w-]{1,64}$/.test(label))
+  return isValid ? null : 'Up to three labels, each of 1 to 64 letters, digits, _ and -'
+}

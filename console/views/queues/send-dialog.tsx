@@ -6,10 +6,11 @@ import { formatDuration } from '../../core/format.ts'
 import { FormDialog } from '../../ui/dialog.tsx'
 import { type Pair, PairsField, TextArea, TextField } from '../../ui/fields.tsx'
 import { Columns } from '../../ui/layout.tsx'
+import { Notice } from '../../ui/states.tsx'
 import { toast } from '../../ui/toast.tsx'
 import type { Message } from '../messages/message.ts'
 import { isJson } from '../messages/payload.ts'
-import { isKafkaMode, labelsIn, type Queue, queueUrl } from './queue.ts'
+import { isKafkaMode, labelsFault, labelsIn, type Queue, queueUrl } from './queue.ts'
 
 const MAX_DELAY_SECONDS = 7 * 24 * 3600
 const ATTRIBUTES_HEADER = 'dms.attributes'
@@ -32,11 +33,12 @@ export function QueueSendDialog({ queue, original, onSent, onClose }: QueueSendD
 
   const send = async () => {
     const isUnchanged = JSON.stringify(attributes) === JSON.stringify(pairsOf(oldAttributes))
+    const attributeText = isUnchanged ? oldAttributes : attributesJson(attributes)
     const delayMs = Math.round(Number(delay) * 1000)
     // Written as text, so that numbers keep every digit.
     const members = [
       `"body":${isJson(body) ? body : JSON.stringify(body)}`,
-      `"attributes":${isUnchanged ? oldAttributes : attributesJson(attributes)}`,
+      `"attributes":${attributeText === '{}' ? 'null' : attributeText}`,
       `"tags":${JSON.stringify(labelsIn(labels))}`,
       `"delay_time":${delayMs}`,
     ]
@@ -52,9 +54,13 @@ export function QueueSendDialog({ queue, original, onSent, onClose }: QueueSendD
       description={original && 'This is a new message, which every group gets.'}
       size="wide"
       submitLabel="Send"
+      canSubmit={labelsFault(labels) === null}
       onSubmit={send}
       onClose={onClose}
     >
+      {original?.value?.encoding === 'base64' && (
+        <Notice tone="warning">The original is binary. This sends its base64 form, as a string.</Notice>
+      )}
       <TextArea
         label="Body"
         mono
@@ -66,7 +72,14 @@ export function QueueSendDialog({ queue, original, onSent, onClose }: QueueSendD
         onChange={setBody}
       />
       <Columns>
-        <TextField label="Labels" mono hint="Up to three, separated by commas" value={labels} onChange={setLabels} />
+        <TextField
+          label="Labels"
+          mono
+          hint="Up to three, separated by commas"
+          error={labelsFault(labels)}
+          value={labels}
+          onChange={setLabels}
+        />
         <TextField
           label="Delay in seconds"
           type="number"

@@ -49,7 +49,7 @@ export function QueueSettings(props: QueueProps) {
           ]}
         />
       </Card>
-      <Policies queue={queue} />
+      <Policies queue={queue} onChange={props.reload} />
       <Tags queue={queue} />
       {canChange && queryParam('edit') !== '' && <EditDialog {...props} />}
       {isDeleting && (

@@ -76,13 +76,14 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await admin.sees('Attempt 1 of 2 failed')
     await receiveAnd('Fail', 'The message is now a dead letter')
     await page.getByRole('link', { name: 'Show dead letters' }).click()
-    await admin.sees('Failed 1')
+    await admin.sees('Failed (1)')
     await admin.sees('<script>')
     await admin.inspect('dead-letters')
     await page.getByTitle('Its fate in every group').click()
     await admin.sees('Cause: failed, on attempt 2.')
     await admin.inspect('fate')
     await page.getByRole('link', { name: 'Open the dead letter' }).click()
+    await dialog.getByRole('button', { name: 'Redrive to default' }).waitFor()
     await click('Close', dialog)
   })
 
@@ -176,6 +177,18 @@ export const flow: Flow = async ({ broker, visit, step }) => {
       assert.equal(await controls.count(), 0, path)
     }
     await viewer.page.close()
+  })
+
+  await step('a policy that denies its author everything can be removed again', async () => {
+    admin.expectStatus(403)
+    await broker.rest('PUT', `${url}/policies`, {
+      policies: [{ effect: 'Deny', users: ['admin'], actions: ['DMS:*'] }],
+    })
+    await admin.sees('Access denied')
+    await click('Remove policy 1')
+    await dialog.getByLabel('Type admin to confirm').fill('admin')
+    await submit('Remove')
+    await admin.sees('Backlog')
   })
 
   await step('deletes the queue only after its name is typed', async () => {

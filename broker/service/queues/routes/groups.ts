@@ -5,9 +5,10 @@ import { DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../http/route.ts'
 import { applied, type QueueContext } from '../context.ts'
-import { groupCounters, groupProgress } from '../counters.ts'
+import { groupCounters, groupLags } from '../counters.ts'
 import { deadLetterName, type Group, labelRuleOf, newId, type Queue } from '../definition.ts'
 import { badRequest, QUEUE_ERROR, unknownGroup } from '../errors.ts'
+import { groupState } from '../inspect/delivery-state.ts'
 import { planReset, type ResetTarget, reset } from '../reset.ts'
 import {
   auditedGroup,
@@ -189,15 +190,16 @@ export const groupRoutes = (context: QueueContext): Route[] => [
       const target = targetOf(body)
       await context.access.whenReady(found.queue, found.group)
       const { extent, positions } = await planReset(context, found.queue, target)
-      const progress = await groupProgress(context, found, extent)
-      const partitions = positions.map(({ partitionIndex: partition, startOffset }) => ({
+      const lags = await groupLags(context, found, extent)
+      const moves = positions.map(async ({ partitionIndex: partition, startOffset }) => ({
         partition,
-        message_offset: progress[partition]!.position,
+        // The leader's start offset, because the persisted one is an acknowledgement behind.
+        message_offset: Math.max(extent.starts[partition]!, (await groupState(context, found, partition)).startOffset),
         new_message_offset: startOffset,
-        available_messages: progress[partition]!.lag,
+        available_messages: lags[partition],
         new_available_messages: extent.ends[partition]! - Number(startOffset),
       }))
-      return jsonResponse(200, { partitions })
+      return jsonResponse(200, { partitions: await Promise.all(moves) })
     },
   }),
 ]

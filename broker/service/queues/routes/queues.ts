@@ -65,7 +65,7 @@ const ShownQueue = Type.Object({
   max_consume_count: Type.Optional(Type.Integer()),
   retention_hours: Type.Optional(Type.Integer()),
   partition_count: Type.Integer(),
-  available_messages: Type.Optional(Type.Integer({ description: 'Of the group that has the most' })),
+  available_messages: Type.Optional(Type.Integer({ description: 'Of the shared group that has the most' })),
   available_deadletters: Type.Optional(Type.Integer({ description: 'Of all groups together' })),
 })
 
@@ -261,8 +261,10 @@ async function backlogOf(context: QueueContext, caller: ProjectCaller, queue: Qu
   const all = await Promise.all(visible.map((group) => groupCounters(context, queue, group)))
   const known = all.filter((counters) => counters !== null)
   if (known.length === 0 || known.length < all.length) return null
+  // A broadcast group's own position does not move when its subscribers acknowledge.
+  const backlogs = known.flatMap(({ available }, index) => (visible[index]!.isBroadcast ? [] : available))
   return {
-    available_messages: Math.max(...known.map(({ available }) => available)),
+    available_messages: backlogs.length === 0 ? undefined : Math.max(...backlogs),
     available_deadletters: known.reduce((sum, { availableDeadLetters }) => sum + availableDeadLetters, 0),
   }
 }

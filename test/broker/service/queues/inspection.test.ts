@@ -102,6 +102,20 @@ await t.test('looking at an unused group of a Kafka mode does not decide its kin
   t.strictSame(await fates(queue, 0), ['filtered'])
 })
 
+await t.test('a preview starts from the last acknowledgement, and a backlog leaves broadcast groups out', async (t) => {
+  const { queue, group } = await cluster.createQueue({ name: 'listed' }, [
+    { name: 'a' },
+    { name: 'b', mode: 'broadcast' },
+  ])
+  await cluster.send(queue, [1, 2])
+  await cluster.ack(group, await cluster.receive(group, 'max_msgs=1'))
+  t.strictSame((await cluster.ok('POST', `${group}/reset-message-offset/preview`, { position: 'end' })).partitions, [
+    { partition: 0, message_offset: 1, new_message_offset: 2, available_messages: 1, new_available_messages: 0 },
+  ])
+  const { queues } = await cluster.ok('GET', '/queues?name=listed&include_backlog=true')
+  t.strictSame(column(queues, 'available_messages'), [1])
+})
+
 await t.test('roles and policies apply, and bad input is refused', async (t) => {
   const { queue, group } = await cluster.createQueue(REDRIVE)
   await cluster.send(queue, [1])
