@@ -6,7 +6,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { freePorts, startBroker } from '../brokers.ts'
+import { freePorts, reservePorts, startBroker } from '../brokers.ts'
 import { Report, run } from '../harness.ts'
 import { jars, toolJvm } from '../java/kafka.ts'
 import { python } from '../python/suite.ts'
@@ -14,6 +14,7 @@ import { ADMIN_PASSWORD, logIn, serviceProperties } from './session.ts'
 import { checkShareConsumer } from './share-consumers.ts'
 
 const SUITE_LIMIT_MS = 600_000
+const INSTANCE_PORT_COUNT = 8
 const BRISK_GROUPS = ['group.share.min.heartbeat.interval.ms=500', 'group.share.heartbeat.interval.ms=500']
 
 const here = (...path: string[]) => join(import.meta.dirname, ...path)
@@ -40,6 +41,8 @@ const suites: Readonly<Record<string, (report: Report) => Promise<void>>> = {
   },
   openstack: async (report) => relay(report, await sdkPython('openstack_checks.py')),
   huaweicloudsdkdms: async (report) => relay(report, await sdkPython('huawei_checks.py')),
+  'openstack-instances': async (report) => relay(report, await sdkPython('openstack_instance_checks.py')),
+  huaweicloudsdkkafka: async (report) => relay(report, await sdkPython('huawei_kafka_checks.py')),
   gophertelekomcloud: async (report) => relay(report, await go(here('go'), '.')),
   openstack4j: async (report) => relay(report, await java('openstack4j', 'Openstack4j.java')),
   'share-java': async (report) => share(report, await java('tools', 'ShareConsumers.java')),
@@ -53,7 +56,9 @@ if (unknown.length > 0) throw new Error(`no suite named ${unknown}; there are ${
 
 const directory = mkdtempSync(join(tmpdir(), 'milena-dms-'))
 const address = `127.0.0.1:${await freePorts(1)}`
-const broker = await startBroker('milena', [...serviceProperties(address), ...BRISK_GROUPS])
+const firstPort = await reservePorts(INSTANCE_PORT_COUNT)
+const instancePorts = `milena.instances.ports=${firstPort}-${firstPort + INSTANCE_PORT_COUNT - 1}`
+const broker = await startBroker('milena', [...serviceProperties(address), instancePorts, ...BRISK_GROUPS])
 const session = await logIn(address)
 const { access, secret } = await session.createAccessKey()
 

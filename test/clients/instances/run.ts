@@ -5,6 +5,7 @@
 import { Report } from '../harness.ts'
 import { cluster } from './cluster.ts'
 import { crashes } from './crashes.ts'
+import { replicas } from './inside/replicas.ts'
 import { inside } from './inside/suite.ts'
 import { lifeCycle } from './life-cycle.ts'
 import { limits } from './limits.ts'
@@ -17,6 +18,7 @@ const suites: Readonly<Record<string, (report: Report) => Promise<void>>> = {
   security,
   crashes,
   cluster,
+  replicas,
 }
 
 const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(suites)

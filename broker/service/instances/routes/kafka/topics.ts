@@ -13,6 +13,7 @@ import {
 } from '../../../../../client/admin/topics.ts'
 import { ClientError, hasCode } from '../../../../../client/errors.ts'
 import type { KafkaClient } from '../../../../../client/kafka-client.ts'
+import type { HttpRequest } from '../../../../../host/http.ts'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
@@ -79,7 +80,7 @@ const Deletion = Type.Object({ id: Type.String(), success: Type.Boolean(), error
 export const topicRoutes = (context: InstanceContext, turns: Turns): Route[] => [
   createRoute(context, V1_PATHS, newTopicSchema(4, 64, 100)),
   createRoute(context, v2Paths(TOPICS), newTopicSchema(3, 200, MAX_PARTITIONS)),
-  listRoute(context, V1_PATHS, String),
+  listRoute(context, V1_PATHS, v1Flag),
   listRoute(context, v2Paths(TOPICS), (flag) => flag),
   route({
     method: 'PUT',
@@ -137,7 +138,12 @@ function createRoute(context: InstanceContext, paths: readonly string[], schema:
   })
 }
 
-function listRoute(context: InstanceContext, paths: readonly string[], spell: (flag: boolean) => unknown): Route {
+/** Go clients need the strings of v1.0, but the OpenStack SDK converts any string to true, also "false". */
+function v1Flag(flag: boolean, { headers }: HttpRequest): boolean | string {
+  return headers['user-agent']?.includes('openstacksdk') ? flag : String(flag)
+}
+
+function listRoute(context: InstanceContext, paths: readonly string[], spell: typeof v1Flag): Route {
   return route({
     method: 'GET',
     paths,
@@ -147,7 +153,7 @@ function listRoute(context: InstanceContext, paths: readonly string[], spell: (f
     query: Paging,
     responses: { 200: TopicList },
     audit: null,
-    handle: async ({ caller, params, query }) => {
+    handle: async ({ caller, params, query, request }) => {
       const { instance, client } = await openInstance(context, caller, params.instance_id)
       const all = await listTopics(client)
       const page = pageOf(all, query)
@@ -162,8 +168,8 @@ function listRoute(context: InstanceContext, paths: readonly string[], spell: (f
         topic_max_partitions: MAX_PARTITIONS,
         topics: views.map((view) => ({
           ...view,
-          sync_replication: spell(view.sync_replication),
-          sync_message_flush: spell(view.sync_message_flush),
+          sync_replication: spell(view.sync_replication, request),
+          sync_message_flush: spell(view.sync_message_flush, request),
         })),
       })
     },
