@@ -2,6 +2,7 @@
 // time. Source: ClientQuotaManager, ClientRequestQuotaManager.
 
 import type { Clock } from '../../host/host.ts'
+import { BROKER_PRINCIPAL } from '../metadata/acl.ts'
 import type { Bounds } from './bounds.ts'
 import { WindowedRate, type Windows } from './rate.ts'
 
@@ -12,6 +13,8 @@ const MAX_RATES = 10_000
 export interface QuotaClient {
   readonly user: string
   readonly clientId: string
+  /** The brokers' own principal. A default quota would mute the connection by which the quota is removed. */
+  readonly isExempt?: boolean
 }
 
 const USER_PREFIX = 'User:'
@@ -19,7 +22,7 @@ const USER_PREFIX = 'User:'
 /** Converts the principal and client id of a request. */
 export function quotaClient(principal: string, clientId: string | null): QuotaClient {
   const user = principal.startsWith(USER_PREFIX) ? principal.slice(USER_PREFIX.length) : principal
-  return { user, clientId: clientId ?? '' }
+  return { user, clientId: clientId ?? '', isExempt: principal === BROKER_PRINCIPAL }
 }
 
 export class ClientQuota {
@@ -42,8 +45,8 @@ export class ClientQuota {
   }
 
   /** Returns the total throttle time in milliseconds; 0 within the quota. */
-  record({ user, clientId }: QuotaClient, amount: number): number {
-    const bound = this.#bounds.find(user, clientId)
+  record(client: QuotaClient, amount: number): number {
+    const bound = this.#boundOf(client)
     if (bound === null) return 0
     const now = this.#clock.monotonic()
     const rate = this.#rate(bound.key, now)
@@ -52,17 +55,21 @@ export class ClientQuota {
   }
 
   /** Refunds an amount that was recorded but not sent. */
-  takeBack({ user, clientId }: QuotaClient, amount: number): void {
-    const bound = this.#bounds.find(user, clientId)
+  takeBack(client: QuotaClient, amount: number): void {
+    const bound = this.#boundOf(client)
     if (bound !== null) this.#rates.get(bound.key)?.record(-amount, this.#clock.monotonic())
   }
 
   /** The quota of all windows but one. A larger single amount could never be within the quota. */
-  maxAtOnce({ user, clientId }: QuotaClient): number {
-    const bound = this.#bounds.find(user, clientId)
+  maxAtOnce(client: QuotaClient): number {
+    const bound = this.#boundOf(client)
     if (bound === null) return Number.POSITIVE_INFINITY
     const { count, sizeMs } = this.#windows
     return (bound.limit * Math.max(1, count - 1) * sizeMs) / 1000
+  }
+
+  #boundOf({ user, clientId, isExempt }: QuotaClient) {
+    return isExempt ? null : this.#bounds.find(user, clientId)
   }
 
   #rate(key: string, now: number): WindowedRate {

@@ -5,8 +5,8 @@ import { DMS_ERROR } from '../../../../broker/service/http/failure.ts'
 import { INSTANCE_ERROR } from '../../../../broker/service/instances/errors.ts'
 import type { Report } from '../../harness.ts'
 import { PASSWORD } from '../kafka.ts'
-import { Api, type Json } from '../service.ts'
-import { Fixture } from './fixture.ts'
+import { Api, type Json, until } from '../service.ts'
+import { Fixture, pick } from './fixture.ts'
 import { signedAs } from './signed.ts'
 
 type Call = readonly [method: string, path: string, body?: object]
@@ -70,6 +70,21 @@ export async function checkAccess(report: Report, it: Fixture): Promise<void> {
     for (const call of MESSAGES) await viewer.fails(DMS_ERROR.readOnly, ...call)
     for (const call of MESSAGES) await user.ok(...call)
     for (const call of CHANGES) await user.fails(DMS_ERROR.role, ...call)
+  })
+
+  await report.check("changes are traced under DMS's names, without passwords", async () => {
+    const names = ['Kafka_create_topic', 'Kafka_alter_topics', 'Kafka_delete_topics', 'createUser', 'deleteUser']
+    for (const name of [
+      ...names,
+      'updateUserPoliciesTask',
+      'Kafka_reset_consumer_offset',
+      'Kafka_batch_delete_group',
+    ]) {
+      const path = `/v1.0/{p}/system/trace?trace_name=${name}&limit=1`
+      const trace = await until(name, async () => (await it.api.ok('GET', path)).traces[0])
+      assert.deepEqual(pick(trace, 'resource_type', 'resource_id'), ['kafka', it.instance.instance_id])
+      assert.doesNotMatch(JSON.stringify(trace), /Odd,pass/)
+    }
   })
 
   await report.check("another project's instance does not exist", async () => {

@@ -68,6 +68,13 @@ export async function checkSettings(report: Report, it: Fixture): Promise<void> 
     await it.fails(INSTANCE_ERROR.notSupported, 'POST', '/kafka-topic-quota', { topic: 'tuned', ...rate })
   })
 
+  await report.check('a default quota does not throttle the API itself', async () => {
+    await it.ok('POST', QUOTAS, { client_default: true, producer_byte_rate: 1, consumer_byte_rate: 1 })
+    await it.ok('POST', '/messages/action', { topic: 'tuned', body: 'x'.repeat(100_000) })
+    assert.equal((await it.ok('GET', '/messages?topic=tuned&keyword=xx')).total, 1)
+    await it.ok('DELETE', QUOTAS, { client_default: true })
+  })
+
   await report.check('a reassignment checks its plan, and has a task', async () => {
     const plan = (members: object, rest = {}) => ({ reassignments: [{ topic: 'tuned', ...members }], ...rest })
     assert.equal(await taskStatus((await it.ok('POST', '/reassign', plan({ brokers: [0] }))).job_id), 'SUCCESS')
