@@ -8,7 +8,6 @@ import {
   GROUP_TYPES,
   type GroupListing,
   type GroupType,
-  listGroups,
 } from '../../../../client/admin/groups.ts'
 import { type GroupLag, groupLag, groupLags } from '../../../../client/admin/lag.ts'
 import { ClientError } from '../../../../client/errors.ts'
@@ -19,6 +18,7 @@ import type { Caller } from '../../http/route.ts'
 import { type AdminContext, Decimal, nullable } from '../context.ts'
 import { contains, type Paging, pageOf } from '../paging.ts'
 import { Ownership, OwningQueue } from '../topics/ownership.ts'
+import { knownGroups } from './listing.ts'
 
 export const SORT_KEYS = ['id', 'type', 'state', 'lag'] as const
 
@@ -81,7 +81,7 @@ export async function groupPage({ services, localClient }: AdminContext, caller:
   const { search, type, topic, counts = true } = query
   const kafka = localClient.as(caller)
   const ownership = new Ownership(services)
-  const { groups, failures } = await listGroups(kafka)
+  const { groups, unavailableBrokers } = await knownGroups(services, kafka)
   const named = groups.filter((group) => {
     const queue = ownership.queueOf('group', group.id)
     const isNamed = contains(group.id, search) || (queue !== undefined && contains(queue.name, search))
@@ -109,7 +109,7 @@ export async function groupPage({ services, localClient }: AdminContext, caller:
     member_count: memberCounts[index] ?? null,
     topics: [...new Set(lags.get(id)?.partitions.map((one) => one.topic))],
   }))
-  return { total, groups: rows, unavailable_brokers: failures.map(({ brokerId }) => brokerId) }
+  return { total, groups: rows, unavailable_brokers: unavailableBrokers }
 }
 
 /** null if the group's coordinator does not tell, which must not fail the list. */

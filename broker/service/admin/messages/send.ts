@@ -4,6 +4,7 @@ import { type Static, Type } from 'typebox'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { produceRecords } from '../../../../client/records/producer.ts'
 import type { OutgoingRecord } from '../../../../client/records/record.ts'
+import { RETRY_FOR_MS } from '../../../../client/retries.ts'
 import { DELAY_HEADER, LABEL_HEADER, MAX_DELAY_MS } from '../../../../protocol/records/queue-headers.ts'
 import { DELAY_ENABLE, inletName } from '../../../metadata/derived-topics.ts'
 import type { Services } from '../../../services.ts'
@@ -50,7 +51,7 @@ export async function send(services: Services, kafka: KafkaClient, name: string,
   }
   const topic = delayMs > 0 ? inletName(name) : name
   const headers = delayMs > 0 ? [...record.headers, textHeader(DELAY_HEADER, String(delayMs))] : record.headers
-  const [stored] = await produceRecords(kafka, topic, [{ ...record, headers }])
+  const [stored] = await produceRecords(kafka, topic, [{ ...record, headers }], { retryForMs: RETRY_FOR_MS })
   return { topic, partition: stored!.partition, offset: String(stored!.offset) }
 }
 

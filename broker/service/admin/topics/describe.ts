@@ -1,6 +1,5 @@
 // What the routes say about topics. Offsets, sizes and lag cost requests, so a list has them for one page only.
 
-import { listGroups } from '../../../../client/admin/groups.ts'
 import { groupLags, totalLag } from '../../../../client/admin/lag.ts'
 import { type ReplicaSizes, replicaSizes } from '../../../../client/admin/log-dirs.ts'
 import { type OffsetRange, offsetRanges } from '../../../../client/admin/offsets.ts'
@@ -19,6 +18,7 @@ import { Access } from '../../../security/acl/access.ts'
 import type { Services } from '../../../services.ts'
 import type { Caller } from '../../http/route.ts'
 import type { AdminContext } from '../context.ts'
+import { knownGroups } from '../groups/listing.ts'
 import { contains, type Paging, pageOf } from '../paging.ts'
 import { Ownership } from './ownership.ts'
 
@@ -58,7 +58,7 @@ export async function topicPage(context: AdminContext, caller: Caller, query: To
   const [sizes, ranges, lags] = await Promise.all([
     allSizes ?? sizesOf(context, caller, partitions),
     rangesOf(kafka, counted),
-    lagsOf(kafka, counted),
+    lagsOf(services, kafka, counted),
   ])
   const rows = topics.map((topic) => {
     const ofGroups = lags === null ? null : (lags.get(topic.name) ?? [])
@@ -139,10 +139,10 @@ async function rangesOf(kafka: KafkaClient, topics: readonly TopicDescription[])
 }
 
 /** By topic, the lag of each group that has offsets in it. null if not all groups are known. */
-async function lagsOf(kafka: KafkaClient, topics: readonly TopicDescription[]) {
+async function lagsOf(services: Services, kafka: KafkaClient, topics: readonly TopicDescription[]) {
   if (topics.length === 0) return null
-  const { groups, failures } = await listGroups(kafka)
-  if (groups.length > MAX_GROUPS_FOR_LAG || failures.length > 0) return null
+  const { groups, unavailableBrokers } = await knownGroups(services, kafka)
+  if (groups.length > MAX_GROUPS_FOR_LAG || unavailableBrokers.length > 0) return null
   const lags = new Map<string, (bigint | null)[]>()
   for (const { partitions } of await groupLags(kafka, groups, { topics: new Set(topics.map(({ name }) => name)) })) {
     for (const [topic, own] of byTopic(partitions)) lags.set(topic, [...(lags.get(topic) ?? []), totalLag(own).lag])
