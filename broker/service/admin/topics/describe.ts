@@ -5,15 +5,16 @@ import { type ReplicaSizes, replicaSizes } from '../../../../client/admin/log-di
 import { type OffsetRange, offsetRanges } from '../../../../client/admin/offsets.ts'
 import {
   describeTopic,
+  findTopics,
   isOffline,
   isUnderReplicated,
-  listTopics,
   type TopicDescription,
 } from '../../../../client/admin/topics.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { byTopic, partitionKey, type TopicPartition } from '../../../../client/partitions.ts'
 import { DELAY_ENABLE, delayTargetOf, enablesDelay, viewSourceOf } from '../../../metadata/derived-topics.ts'
 import { RESOURCE } from '../../../metadata/image.ts'
+import { isInternalTopic } from '../../../metadata/internal-topics.ts'
 import { Access } from '../../../security/acl/access.ts'
 import type { Services } from '../../../services.ts'
 import type { Caller } from '../../http/route.ts'
@@ -39,20 +40,24 @@ export async function topicPage(context: AdminContext, caller: Caller, query: To
   const { search, internal = false, counts = true } = query
   const kafka = localClient.as(caller)
   const ownership = new Ownership(services)
-  const matches = (await listTopics(kafka, { includeInternal: internal })).filter(({ name }) => {
+  const access = new Access(services, caller, 'REST')
+  // The page is chosen in the image, because encoding and decoding a Metadata response of all topics stalls the broker.
+  const matches = [...services.metadata.image.topics.values()].filter(({ name }) => {
     const queue = ownership.queueOf('topic', name)
-    return contains(name, search) || (queue !== undefined && contains(queue.name, search))
+    const isNamed = contains(name, search) || (queue !== undefined && contains(queue.name, search))
+    return isNamed && (internal || !isInternalTopic(name)) && access.allows('describe', 'topic', name)
   })
   const allSizes = query.sort === 'size' ? await sizesOf(context, caller) : null
-  const sortable = matches.map((topic) => ({
-    topic,
-    name: topic.name,
-    partition_count: topic.partitions.length,
-    replication_factor: topic.replicationFactor,
-    size: allSizes && sizeOf(topic, allSizes),
+  const sortable = matches.map(({ name, partitions }) => ({
+    name,
+    partition_count: partitions.length,
+    replication_factor: partitions.reduce((least, { replicas }) => Math.min(least, replicas.length), Infinity),
+    size: allSizes && sizeOf(name, partitions.length, allSizes),
   }))
   const { total, items } = pageOf(sortable, query, 'name')
-  const topics = items.map(({ topic }) => topic)
+  const names = items.map(({ name }) => name)
+  const found = new Map((await findTopics(kafka, names)).map((topic) => [topic.name, topic]))
+  const topics = names.flatMap((name) => found.get(name) ?? [])
   const counted = counts ? topics : []
   const partitions = counted.flatMap((topic) => topic.partitions)
   const [sizes, ranges, lags] = await Promise.all([
@@ -115,14 +120,19 @@ function summaryOf(
     replication_factor: topic.replicationFactor,
     offline_partitions: partitions.filter(isOffline).length,
     under_replicated_partitions: partitions.filter(isUnderReplicated).length,
-    size: sizeOf(topic, sizes),
+    size: sizeOf(name, partitions.length, sizes),
     messages: messages?.toString() ?? null,
   }
 }
 
-function sizeOf({ partitions }: TopicDescription, sizes: ReplicaSizes): number | null {
-  const known = partitions.flatMap((partition) => sizes.of(partition) ?? [])
-  return known.length < partitions.length ? null : known.reduce((sum, size) => sum + size, 0)
+function sizeOf(topic: string, partitionCount: number, sizes: ReplicaSizes): number | null {
+  let sum = 0
+  for (let partition = 0; partition < partitionCount; partition++) {
+    const size = sizes.of({ topic, partition })
+    if (size === null) return null
+    sum += size
+  }
+  return sum
 }
 
 /** A caller who may not ask is not asked for, because each refresh of a list would add a denial to the audit log. */
