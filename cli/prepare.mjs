@@ -20,6 +20,12 @@ if (!isOwnProject) {
   run('node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json')
 }
 
+// `npx milena` in a clone links the project's own command, which has to exist by then. The launcher builds it.
+if (isOwnProject && process.env.npm_command === 'exec') {
+  const { status } = spawnSync(join(root, 'milena'), ['--version'], { stdio: 'inherit' })
+  if (status !== 0) process.exit(status ?? 1)
+}
+
 function run(...args) {
   const { status } = spawnSync(process.execPath, args, { cwd: root, stdio: 'inherit' })
   if (status !== 0) process.exit(status ?? 1)
