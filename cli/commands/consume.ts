@@ -1,5 +1,6 @@
 // milena consume: prints the records of a topic.
 
+import { fstatSync } from 'node:fs'
 import { type Command, InvalidArgumentError } from 'commander'
 import { formatRecord } from '../../client/records/json-lines.ts'
 import { type Position, type ResolvedRange, resolveRanges } from '../../client/records/ranges.ts'
@@ -91,6 +92,8 @@ async function consume(topic: string, options: Options, context: Context): Promi
   const format = formatter(options, output)
   const signal = context.interruption()
   if (until === 'never' && output.isTerminal) output.note(`Following ${topic}. Press Ctrl-C to stop.`)
+  // The reader of a pipe may be writing to the same terminal.
+  const showsProgress = until !== 'never' && fstatSync(1).isFile()
   let printedCount = 0
   try {
     for await (const { partition, records, nextOffset } of readChunks(client, topic, ranges, { ...read, signal })) {
@@ -99,7 +102,7 @@ async function consume(topic: string, options: Options, context: Context): Promi
       printedCount += wanted.length
       await group?.commit(partition, records[wanted.length]?.offset ?? nextOffset)
       if (printedCount === count) return
-      if (until !== 'never' && !output.isTerminal) output.progress(`Read ${countOf(printedCount, 'record')}`)
+      if (showsProgress) output.progress(`Read ${countOf(printedCount, 'record')}`)
     }
   } catch (error) {
     // A signal is the normal end of a read that has no other.

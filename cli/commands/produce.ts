@@ -90,7 +90,8 @@ async function produce(topic: string, options: Options, context: Context): Promi
         lineNumber = number
         await producer.send(complete(lineToRecord(bytes, form)), number)
       }
-      if (!isTyped) output.progress(`Wrote ${countOf(producer.acknowledgedCount, 'record')}`)
+      const count = producer.acknowledgedCount
+      if (!isTyped && count > 0) output.progress(`Wrote ${countOf(count, 'record')}`)
     }
   } catch (error) {
     failure = error
