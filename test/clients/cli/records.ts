@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import kafkajs from 'kafkajs'
-import { expect, type Report, until } from '../harness.ts'
+import { expect, type Report, sleep, until } from '../harness.ts'
 import type { Cli, CliSuite } from './cli.ts'
 
 const { Kafka, logLevel, Partitioners } = kafkajs
@@ -33,6 +33,7 @@ export const suite: CliSuite = async (cli, report) => {
       { topic: 'rec-small', configEntries: [{ name: 'max.message.bytes', value: '2000' }] },
     ]
     await admin.createTopics({ topics, waitForLeaders: false })
+    for (const { topic } of topics) await untilServed(admin, topic)
     await producer.send({ topic: 'rec-odd', messages: ODD_MESSAGES })
     await checkCopies(cli, report)
     await checkInput(cli, report, producer)
@@ -40,6 +41,22 @@ export const suite: CliSuite = async (cli, report) => {
     if (cli.target.kind === 'milena') await checkDelay(cli, report, admin)
   } finally {
     await Promise.all([admin.disconnect(), producer.disconnect()])
+  }
+}
+
+/** KafkaJS repeats a whole request if one partition has no leader yet, which duplicates the others' records. */
+const untilServed = (admin: kafkajs.Admin, topic: string) => retried(() => admin.fetchTopicOffsets(topic))
+
+/** KafkaJS gives up early on a leader or a coordinator that is still being set up. */
+async function retried<T>(attempt: () => Promise<T>): Promise<T> {
+  const endMs = performance.now() + 120_000
+  for (;;) {
+    try {
+      return await attempt()
+    } catch (error) {
+      if (performance.now() > endMs) throw error
+      await sleep(100)
+    }
   }
 }
 
@@ -147,7 +164,7 @@ async function checkReading(cli: Cli, report: Report, kafka: kafkajs.Kafka): Pro
     await producer.connect()
     try {
       for (const outcome of ['commit', 'abort', 'commit', 'open'] as const) {
-        const transaction = await producer.transaction()
+        const transaction = await retried(() => producer.transaction())
         await transaction.send({ topic: 'rec-txn', messages: [{ value: outcome }], compression: 1 })
         if (outcome !== 'open') await transaction[outcome]()
       }
@@ -174,8 +191,8 @@ async function checkDelay(cli: Cli, report: Report, admin: kafkajs.Admin): Promi
   await report.check('--delay goes through the inlet, or says how to get one', async () => {
     expect((await cli.run('produce rec-odd --delay 1s', { exitCode: 1 })).stderr, /milena\.delay\.enable/)
     const configEntries = [{ name: 'milena.delay.enable', value: 'true' }]
-    await admin.createTopics({ topics: [{ topic: 'rec-later', configEntries }] })
-    await admin.fetchTopicOffsets('rec-later.delayed')
+    await admin.createTopics({ topics: [{ topic: 'rec-later', configEntries }], waitForLeaders: false })
+    await untilServed(admin, 'rec-later.delayed')
     const startMs = Date.now()
     await cli.run('produce rec-later --delay 500ms', { input: 'later' })
     const [value, timestamp] = (await cli.run('consume rec-later -n 1 -f %s,%T')).stdout.split(',')
