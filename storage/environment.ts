@@ -14,7 +14,7 @@ import { ReadPolicy } from './read/read-policy.ts'
 import { TailCache } from './read/tail-cache.ts'
 
 export interface StorageOptions {
-  /** Bytes of recently appended batches kept for consumers at the end of a log. */
+  /** The most bytes of recently appended batches kept for consumers at the end of a log. */
   readonly tailCacheSize: number
   /** Bytes of index entries in memory. */
   readonly indexMemorySize: number

@@ -283,6 +283,7 @@ export class LogSync implements Syncable, JournaledLog {
     if (this.#hasNewEntries && this.#log.segments.length > 1) return NOT_JOURNALED
     const { tail, writtenEndOffset } = this.#log
     const index = tail.indexOf(this.#durableEndOffset)
+    if (index < 0) tail.noteMiss()
     const size = index < 0 ? -1 : tail.sizeFrom(index, writtenEndOffset, journal.maxEntrySize)
     if (size < 0 || size > journal.maxEntrySize) return NOT_JOURNALED
     const syncs = this.#segments.length + (this.#isTopicIdWritten ? 1 : 0) + directorySyncCounts[this.#newEntries]

@@ -91,6 +91,7 @@ export function readLog(
     readTail(log.tail, offset, maxSize, bound, minOneBatch, done)
     return
   }
+  log.tail.noteMiss()
   const segment = log.segments[segmentIndexFor(log.segments, offset)]!
   // The log is closed.
   if (segment.isReleased) {
@@ -171,6 +172,7 @@ export function sendPart(
 ): boolean {
   const bound = Math.min(endOffset, log.writtenEndOffset)
   if (offset < logStartOffset || offset >= Math.min(bound, log.tail.startOffset)) return false
+  log.tail.noteMiss()
   const found = partAt(given, log, offset, maxSize, bound)
   if (found !== null) done(ErrorCode.NONE, [found.part], found.part.length, found.nextOffset)
   return found !== null

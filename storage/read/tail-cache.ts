@@ -1,5 +1,5 @@
 // Keeps the most recently appended batches in memory, so that a consumer at the end of a log never reads the disk. Each
-// log has a tail. One limit covers all tails, and the oldest chunk of any log is evicted first.
+// log has a tail. One capacity covers all tails, and the oldest chunk of any log is evicted first.
 //
 //   log A   ······│ a1 │ a2 │ a3 │        TailCache, in the order of appending: a1 b1 a2 b2 a3 …
 //   log B        ···│ b1 │ b2 │           over the limit, a1 goes: always the head of its own tail
@@ -8,6 +8,9 @@
 // tail retains them until eviction. A slice keeps its whole buffer alive, so the limit counts slabs. The slices of a
 // slab arrive and are evicted at about the same time, unless compaction or a log's close removes most of them. A small
 // slice of a large buffer that is not a slab is copied.
+//
+// The capacity follows the need. It starts small, doubles up to the limit when a reader misses a full cache, and halves
+// after much traffic without a miss. Readers that keep up thus cost little memory.
 //
 // The queue holds a tail once for each of its chunks. The entries of a cleared tail are stale: they are skipped at the
 // head of the queue, and swept out when they make up half of it.
@@ -66,6 +69,11 @@ export class Tail {
       this.#baseOffsets.push(baseOffset)
     }
     this.#cache.added(this, retainCached(bytes))
+  }
+
+  /** A reader has needed an offset below startOffset. */
+  noteMiss(): void {
+    this.#cache.noteMiss()
   }
 
   /** The index of the chunk that holds `offset`, which must not be below startOffset. */
@@ -155,9 +163,18 @@ export class Tail {
 
 /** The memory that a chunk needs on top of its bytes: the typed array's header and the cache's entries. */
 const CHUNK_OVERHEAD = 200
+const MIN_CAPACITY = 4 * 1024 * 1024
+/** The capacity halves after this many times the limit has been appended without a miss. */
+const SHRINK_AFTER_LIMITS = 8
 
 export class TailCache {
   readonly #limit: number
+  readonly #minCapacity: number
+  #capacity: number
+  /** A chunk has been evicted since the capacity last grew. Until then a miss is not caused by the capacity. */
+  #isFull = false
+  /** Bytes appended since the last miss, or since the capacity last shrank. */
+  #sizeSinceMiss = 0
   #queue: Tail[] = []
   #head = 0
   #size = 0
@@ -165,8 +182,10 @@ export class TailCache {
   #staleCount = 0
 
   /** `limit` in bytes; 0 keeps nothing. */
-  constructor(limit: number) {
+  constructor(limit: number, minCapacity = MIN_CAPACITY) {
     this.#limit = limit
+    this.#minCapacity = Math.min(limit, minCapacity)
+    this.#capacity = this.#minCapacity
   }
 
   get size(): number {
@@ -181,7 +200,13 @@ export class TailCache {
   added(tail: Tail, size: number): void {
     this.#queue.push(tail)
     this.#size += size + CHUNK_OVERHEAD
-    while (this.#size > this.#limit && this.#head < this.#queue.length) {
+    this.#sizeSinceMiss += size
+    if (this.#sizeSinceMiss > SHRINK_AFTER_LIMITS * this.#limit) {
+      this.#sizeSinceMiss = 0
+      this.#capacity = Math.max(this.#minCapacity, this.#capacity / 2)
+    }
+    while (this.#size > this.#capacity && this.#head < this.#queue.length) {
+      this.#isFull = true
       const oldest = this.#queue[this.#head]!
       this.#head++
       if (this.#isStale(oldest)) continue
@@ -191,6 +216,13 @@ export class TailCache {
       this.#queue = this.#queue.slice(this.#head)
       this.#head = 0
     }
+  }
+
+  noteMiss(): void {
+    this.#sizeSinceMiss = 0
+    if (!this.#isFull) return
+    this.#isFull = false
+    this.#capacity = Math.min(this.#limit, this.#capacity * 2)
   }
 
   removed(size: number): void {

@@ -17,7 +17,7 @@ t.test('the tail keeps no more alive than it counts', async (t) => {
 t.test('a slice of a slab counts with all the memory that it keeps', async (t) => {
   const MIB = 1 << 20
   const slabs = new SlabPool()
-  const cache = new TailCache(8 * MIB)
+  const cache = new TailCache(8 * MIB, 8 * MIB)
   const [compacted, quiet] = [new Tail(cache), new Tail(cache)]
   const append = (tail: Tail, size: number, offset: number) => {
     const bytes = slabs.cut(size)
@@ -38,7 +38,7 @@ t.test('a slice of a slab counts with all the memory that it keeps', async (t) =
 t.test('a slab that is still retained elsewhere when the tail releases it is counted', async (t) => {
   const MIB = 1 << 20
   const slabs = new SlabPool()
-  const tail = new Tail(new TailCache(8 * MIB))
+  const tail = new Tail(new TailCache(8 * MIB, 8 * MIB))
   const held: Uint8Array[] = []
   for (let offset = 0; offset < 400; offset++) {
     const bytes = slabs.cut(100_000)
@@ -111,4 +111,27 @@ t.test('a tail has no gaps: an append beyond its end clears it', async (t) => {
   t.equal(tail.count, 0)
   tail.append(new Uint8Array(100), 25, 26)
   t.same([tail.count, tail.startOffset, tail.endOffsetAt(tail.find(25))], [1, 25, 26])
+})
+
+t.test('the capacity doubles when a full cache is missed, and shrinks again without misses', async (t) => {
+  const MIB = 1 << 20
+  const cache = new TailCache(16 * MIB)
+  const tail = new Tail(cache)
+  const chunk = new Uint8Array(MIB - 1000)
+  let offset = 0
+  const countAfter = (appends: number) => {
+    for (let index = 0; index < appends; index++) tail.append(chunk, offset, ++offset)
+    return tail.count
+  }
+  tail.noteMiss()
+  t.equal(countAfter(20), 4, 'a miss of a cache with room changes nothing')
+  tail.noteMiss()
+  tail.noteMiss()
+  t.equal(countAfter(20), 8, 'it grows once until it is full again')
+  tail.noteMiss()
+  t.equal(countAfter(20), 16)
+  tail.noteMiss()
+  t.equal(countAfter(100), 16, 'not beyond the limit')
+  t.equal(countAfter(50), 8)
+  t.equal(countAfter(400), 4)
 })
