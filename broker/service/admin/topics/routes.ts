@@ -13,8 +13,7 @@ import { SORT_KEYS, topicDetails, topicPage } from './describe.ts'
 import { authorizeUnmanaged, Ownership } from './ownership.ts'
 import { ListedTopic, TOPIC, TOPICS, TopicDetails, TopicName, TopicParams } from './schemas.ts'
 
-/** The controller writes at most this many records for one request. */
-const PartitionCount = Type.Integer({ minimum: 1, maximum: 10_000 })
+const PartitionCount = Type.Integer({ minimum: 1, maximum: 2 ** 31 - 1, description: 'At most 10,000 new ones' })
 
 export function topicRoutes(context: AdminContext): Route[] {
   const { services, localClient } = context
