@@ -69,7 +69,7 @@ function optionsFor(element: HTMLElement, props: ChartProps, onCursor: (index: n
     hooks: { setCursor: [(plot) => onCursor(plot.cursor.idx ?? null)] },
     scales: { x: { range: timeRange }, y: { range: (_, __, max) => [0, Math.max(MIN_TOP, (max ?? 0) * 1.15)] } },
     axes: [
-      { ...axis, size: 26, space: 90, grid: { show: false }, values: timeLabels },
+      { ...axis, size: 26, space: 72, grid: { show: false }, values: timeLabels },
       {
         ...axis,
         size: (_, labels) => AXIS_MARGIN + DIGIT_WIDTH * Math.max(1, ...(labels ?? []).map(({ length }) => length)),

@@ -31,7 +31,10 @@ export async function startBroker() {
   const args = [...command, 'serve', '--listen', '127.0.0.1:0', '--data', directory, ...PROPERTIES]
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] })
   const exited = once(child, 'exit')
-  process.on('exit', () => child.kill('SIGKILL'))
+  process.on('exit', () => {
+    child.kill('SIGKILL')
+    rmSync(directory, { recursive: true, force: true, maxRetries: 3 })
+  })
 
   let log = ''
   const { port, address } = await new Promise<{ port: number; address: string }>((resolve, reject) => {
@@ -82,7 +85,6 @@ export async function startBroker() {
       kafka.close()
       child.kill('SIGKILL')
       await exited
-      rmSync(directory, { recursive: true, force: true })
     },
   }
 }

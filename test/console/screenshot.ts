@@ -1,4 +1,4 @@
-// Makes the README's picture of the overview, from a real broker under a minute and a half of made-up traffic.
+// Makes the README's picture of the overview, from a real broker under 80 seconds of made-up traffic.
 //
 //   node test/console/screenshot.ts docs/console.png
 //
@@ -11,7 +11,7 @@ import { Producer } from '../../client/records/producer.ts'
 import { startBroker } from './broker.ts'
 import { launchChromium, Visitor } from './visitor.ts'
 
-const DURATION_MS = 90_000
+const DURATION_MS = 80_000
 const TICK_MS = 250
 /** `rate` is the mean number of records in a tick. The group reads `pace` times that many. */
 const TOPICS = [
@@ -21,21 +21,33 @@ const TOPICS = [
   { name: 'inventory.updates', rate: 12, group: 'search-indexer', pace: 0 },
 ]
 
+const FETCH = {
+  maxWaitMs: 0,
+  minBytes: 0,
+  maxBytes: 1 << 24,
+  isolationLevel: 0,
+  sessionId: 0,
+  sessionEpoch: -1,
+  forgottenTopicsData: [],
+  rackId: '',
+}
+
 const path = process.argv[2]
 if (path === undefined) throw new Error('usage: node test/console/screenshot.ts FILE.png')
 const broker = await startBroker()
 const { kafka, admin } = broker
+let isTaken = false
 
-async function load({ name: topic, rate, group, pace }: (typeof TOPICS)[number], phase: number, endMs: number) {
+async function load({ name: topic, rate, group, pace }: (typeof TOPICS)[number], phase: number) {
   await createTopic(kafka, { name: topic, partitions: 6 })
   const producer = await Producer.open(kafka, topic)
   const value = Buffer.alloc(200 + phase * 150, 'x')
   let [produced, consumed, fetched] = [0, 0, 0n]
-  for (let lastMs = Date.now(); Date.now() < endMs; ) {
+  for (let lastMs = Date.now(); !isTaken; ) {
     // By the clock, so that the curves stay smooth on a busy machine.
     const ticks = (Date.now() - lastMs) / TICK_MS
     lastMs = Date.now()
-    const tick = (endMs - lastMs) / TICK_MS
+    const tick = performance.now() / TICK_MS
     const count = Math.round(ticks * rate * (1 + 0.25 * Math.sin(tick / 37 + phase) + 0.1 * Math.sin(tick / 9)))
     for (let index = 0; index < count; index++) await producer.send({ partition: 0, value })
     await producer.flush()
@@ -43,7 +55,7 @@ async function load({ name: topic, rate, group, pace }: (typeof TOPICS)[number],
     consumed = Math.min(produced, consumed + Math.round(ticks * rate * pace))
     if (pace > 0) {
       const partitions = [{ partition: 0, fetchOffset: fetched, partitionMaxBytes: count * value.length }]
-      await kafka.send('Fetch', { maxWaitMs: 0, minBytes: 0, topics: [{ topic, partitions }] }, { maxVersion: 12 })
+      await kafka.send('Fetch', { ...FETCH, topics: [{ topic, partitions }] }, { maxVersion: 12 })
       fetched = BigInt(consumed)
     }
     await setGroupOffsets(kafka, { id: group, type: 'classic' }, [{ topic, partition: 0, offset: BigInt(consumed) }])
@@ -66,13 +78,14 @@ async function failMessages(): Promise<void> {
 try {
   const browser = await launchChromium()
   const visitor = await Visitor.arrive(browser, broker.url)
-  const loads = Promise.all(TOPICS.map((topic, index) => load(topic, index, Date.now() + DURATION_MS + 20_000)))
+  const loads = Promise.all(TOPICS.map((topic, index) => load(topic, index)))
   await sleep(3000)
   await visitor.logIn('admin', '/')
   await Promise.all([sleep(5000).then(failMessages), sleep(DURATION_MS)])
   await visitor.page.setViewportSize({ width: 1360, height: 920 })
-  await visitor.inspect('overview')
+  await visitor.sees('Groups are stalled')
   await visitor.page.screenshot({ path })
+  isTaken = true
   await browser.close()
   await loads
 } finally {

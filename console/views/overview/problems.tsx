@@ -66,7 +66,7 @@ const WORDING: Readonly<Record<string, Wording>> = {
   group_stalled: {
     tone: 'warning',
     title: 'Groups are stalled',
-    advice: 'Messages are waiting, and a partition has not advanced for a minute or more.',
+    advice: 'Messages are waiting, but the consumers make no progress.',
     detail: ({ value, stalled_ms }) => `${formatNumber(value)} behind, stalled for ${formatDuration(stalled_ms, 1)}`,
   },
   dead_letters_waiting: {
