@@ -2,7 +2,9 @@
 
 import { groupOffsets, setGroupOffsets } from '../../client/admin/group-offsets.ts'
 import { findGroup } from '../../client/admin/groups.ts'
+import { hasCode } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
+import { Backoff, COORDINATOR_ERRORS } from '../../client/retries.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 
 export interface GroupPosition {
@@ -11,8 +13,11 @@ export interface GroupPosition {
   commit(partition: number, offset: bigint): Promise<void>
 }
 
+/** A cluster's first group has to wait until all partitions of the offsets topic are created. */
+const COORDINATOR_WAIT_MS = 60_000
+
 export async function groupPosition(client: KafkaClient, id: string, topic: string): Promise<GroupPosition> {
-  const { type = 'classic', members = [] } = (await findGroup(client, id)) ?? {}
+  const { type = 'classic', members = [] } = (await findGroupPatiently(client, id)) ?? {}
   const hint = 'Without --group, consume reads the topic and changes no group.'
   if (type === 'share') throw new CommandFailure(`group ${id} is a share group`, ExitCode.FAILED, hint)
   if (members.length > 0) throw new CommandFailure(`group ${id} has active members`, ExitCode.FAILED, hint)
@@ -20,5 +25,16 @@ export async function groupPosition(client: KafkaClient, id: string, topic: stri
   return {
     offsets: new Map(committed.map(({ partition, offset }) => [partition, offset])),
     commit: (partition, offset) => setGroupOffsets(client, { id, type }, [{ topic, partition, offset }]),
+  }
+}
+
+async function findGroupPatiently(client: KafkaClient, id: string) {
+  const backoff = new Backoff(client.host, COORDINATOR_WAIT_MS)
+  for (;;) {
+    try {
+      return await findGroup(client, id)
+    } catch (error) {
+      if (!hasCode(error, ...COORDINATOR_ERRORS) || !(await backoff.wait())) throw error
+    }
   }
 }
