@@ -4,6 +4,7 @@ import type { MetadataImage } from '../../../metadata/image.ts'
 import { type GroupSample, isDeadLetterName, type Sample } from './sample.ts'
 import { type Finding, PROBLEM_KINDS, type Problem, type ProblemKind, type Subject } from './schemas.ts'
 import type { Subjects } from './subjects.ts'
+import { topicIndexOf } from './topic-index.ts'
 
 const MAX_FINDINGS = 5
 const STALLED_AFTER_MS = 60_000
@@ -46,16 +47,11 @@ export function* partitionFindings(
   for (const { name, belowMinIsrCount } of [...reports.values()].flatMap((report) => report?.topics ?? [])) {
     if (belowMinIsrCount > 0) belowMinIsr.set(name, (belowMinIsr.get(name) ?? 0) + belowMinIsrCount)
   }
-  for (const { name, partitions } of image.topics.values()) {
-    let offline = 0
-    let underReplicated = 0
-    for (const { leader, isr, replicas, addingReplicas } of partitions) {
-      if (leader < 0) offline++
-      // A replica that a reassignment is still filling takes no copy away.
-      else if (isr.length < replicas.length - addingReplicas.length) underReplicated++
-    }
+  const { impaired } = topicIndexOf(image)
+  for (const name of new Set([...impaired.keys(), ...belowMinIsr.keys()])) {
+    if (!isVisible(name)) continue
+    const { offline = 0, underReplicated = 0 } = impaired.get(name) ?? {}
     const refusing = belowMinIsr.get(name) ?? 0
-    if (offline + underReplicated + refusing === 0 || !isVisible(name)) continue
     const subject = subjects.topic(name)
     if (offline > 0) yield ['offline_partitions', { subject, value: offline }]
     if (refusing > 0) yield ['below_min_isr', { subject, value: refusing }]

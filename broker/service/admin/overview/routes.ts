@@ -14,6 +14,7 @@ import { brokerFindings, groupFindings, isStalled, partitionFindings, problemsOf
 import { type GroupSample, isDeadLetterName, isUserTopic, type Sample } from './sample.ts'
 import { ClusterOverview, ProjectOverview } from './schemas.ts'
 import { Subjects } from './subjects.ts'
+import { topicIndexOf } from './topic-index.ts'
 
 const TOP_COUNT = 5
 
@@ -63,8 +64,8 @@ function clusterOverview(
   const subjects = new Subjects(context, queues)
   const brokers = [...image.brokers.values()]
   const live = brokers.filter(({ fenced }) => !fenced)
-  const topics = [...image.topics.values()].filter(
-    ({ name }) => isUserTopic(image, name) && subjects.topic(name).type === 'topic' && isVisible(name),
+  const topics = topicIndexOf(image).userTopics.filter(
+    ({ name }) => subjects.topic(name).type === 'topic' && isVisible(name),
   )
   const groups = [...latest.groups.values()].filter(({ id }) => access.allows('describe', 'group', id))
   return {
