@@ -21,9 +21,9 @@ COPY --from=build /opt/milena/node_modules /opt/milena/node_modules
 COPY --from=build /opt/milena/dist /opt/milena/dist
 # The default data directory is ./data below the working directory.
 WORKDIR /var/lib/milena
-RUN mkdir data && chown node:node . data
+RUN mkdir data data-instances && chown node:node . data data-instances
 USER node
-VOLUME /var/lib/milena/data
+VOLUME /var/lib/milena/data /var/lib/milena/data-instances
 ENV KAFKA_LISTENERS=PLAINTEXT://:9092
 EXPOSE 9092
 ENTRYPOINT ["node", "/opt/milena/dist/cli/milena.js", "serve"]
