@@ -12,7 +12,8 @@ import { AcknowledgeRecords, type Lease, type LeasedRecord, OUTCOME, ReceiveReco
 import { unavailable } from '../../http/failure.ts'
 import type { InstanceContext } from '../context.ts'
 import { badRequest, INSTANCE_ERROR } from '../errors.ts'
-import { type Session, wrongCredentials } from './sessions.ts'
+import { wrongCredentials } from './logins.ts'
+import type { Session } from './sessions.ts'
 
 /** Calls share a connection, so none waits at the broker. A call without messages asks again at growing intervals. */
 const FIRST_INTERVAL_MS = 20

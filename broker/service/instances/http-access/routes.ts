@@ -20,7 +20,8 @@ import { GroupId, integer, notFound, TopicParams } from '../routes/kafka/common.
 import { INSTANCE } from '../routes/schemas.ts'
 import { toContent, toRecord } from './content.ts'
 import { Delivery } from './delivery.ts'
-import { type Session, Sessions, wrongCredentials } from './sessions.ts'
+import { wrongCredentials } from './logins.ts'
+import { type Session, Sessions } from './sessions.ts'
 
 const TOPIC = `${INSTANCE}/v1/topic/{topic}`
 const GROUP_MESSAGES = `${TOPIC}/group/{group}/messages`

@@ -113,4 +113,12 @@ export async function checkHttpAccess(report: Report, it: Fixture): Promise<void
     }
     assert.equal((await root('HEAD', GROUP)).status, 405)
   })
+
+  await report.check('HTTP access: an address gets five guesses for a user, also in parallel', async () => {
+    const guess = (_: unknown, index: number) => signedAs(address, 'http_none', `Guess-${index}`)('POST', SEND, ONE)
+    const responses = await Promise.all(Array.from({ length: 8 }, guess))
+    assert.deepEqual(responses.map(({ status }) => status).sort(), [401, 401, 401, 401, 401, 429, 429, 429])
+    assert.equal((await signedAs(address, 'http_none')('POST', SEND, ONE)).status, 429)
+    assert.equal((await signedAs(address, ROOT_USER)('POST', SEND, ONE)).status, 200)
+  })
 }
