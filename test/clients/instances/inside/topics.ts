@@ -46,13 +46,13 @@ export async function checkTopics(report: Report, it: Fixture): Promise<void> {
     const topic = await it.topic('few')
     assert.deepEqual(pick(topic, ...SETTINGS, 'topic_desc'), [3, 3, 72, false, false, description])
     assert.deepEqual(pick(topic.topic_other_configs[0], 'name', 'value'), ['max.message.bytes', '200'])
-    assert.deepEqual(await it.topicConfigs('few', 'milena.flush.on.acks.all'), ['false'])
+    assert.deepEqual(await it.topicConfigs('few', 'milena.flush.on.acks.all'), [''])
     await assert.rejects(produce(it.kafka(), 'few', ['x'.repeat(200)]), { type: 'MESSAGE_TOO_LARGE' })
   })
 
   await report.check('topics of Kafka clients are listed, in pages', async () => {
     await createTopic(it.kafka(), '1st')
-    assert.deepEqual(pick(await it.topic('1st'), ...SETTINGS), [1, 1, 72, false, true])
+    assert.deepEqual(pick(await it.topic('1st'), ...SETTINGS), [1, 1, 72, false, false])
     const page = await it.ok('GET', '/topics?offset=1&limit=1')
     const counts = pick(page, 'total', 'size', 'remain_partitions', 'max_partitions')
     assert.deepEqual([...counts, page.topics[0].name], [3, 1, PARTITION_LIMIT - 6, PARTITION_LIMIT, 'few'])
@@ -81,6 +81,7 @@ export async function checkTopics(report: Report, it: Fixture): Promise<void> {
       await it.fails(code, 'PUT', '/topics', { topics: [{ id: 'ordered', retention_time: 1 }, topic] })
     }
     assert.deepEqual(pick(await it.topic('ordered'), ...SETTINGS, 'topic_desc'), [3, 2, 100, false, false, 'new'])
+    assert.deepEqual(await it.topicConfigs('ordered', 'milena.flush.on.acks.all'), ['true'])
   })
 
   await report.check('details, partitions, producers, disk usage and the cluster', async () => {

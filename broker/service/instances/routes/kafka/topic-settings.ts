@@ -23,7 +23,8 @@ const MAX_RETENTION_HOURS = 720
 const SEGMENTS_PER_RETENTION = 12
 const SYNCHRONOUS_REPLICAS = 2
 const MIN_ISR = 'min.insync.replicas'
-const FLUSH = 'milena.flush.on.acks.all'
+const FLUSH_ON_ACKS_ALL = 'milena.flush.on.acks.all'
+const FLUSH_MESSAGES = 'flush.messages'
 
 const OTHER_CONFIGS = new Map<string, ConfigRule>([
   ['max.message.bytes', { min: 0, max: MAX_MESSAGE_SIZE, defaultValue: String(MAX_MESSAGE_SIZE) }],
@@ -31,7 +32,14 @@ const OTHER_CONFIGS = new Map<string, ConfigRule>([
 ])
 
 /** The configs that `topicView` reads. */
-export const VIEW_CONFIGS = ['retention.ms', MIN_ISR, FLUSH, ANNOTATIONS, ...OTHER_CONFIGS.keys()]
+export const VIEW_CONFIGS = [
+  'retention.ms',
+  MIN_ISR,
+  FLUSH_ON_ACKS_ALL,
+  FLUSH_MESSAGES,
+  ANNOTATIONS,
+  ...OTHER_CONFIGS.keys(),
+]
 
 const Switch = Type.Optional(
   Type.Unsafe<boolean | 'true' | 'false'>({
@@ -69,8 +77,9 @@ export function configsOf(settings: Static<typeof TopicSettings>, { ordered, eff
     configs.set(MIN_ISR, isOn(isReplicated) ? String(Math.min(SYNCHRONOUS_REPLICAS, effective)) : null)
   }
   if (isFlushed !== undefined) {
-    configs.set(FLUSH, String(isOn(isFlushed)))
-    configs.set('flush.messages', isOn(isFlushed) ? '1' : null)
+    // Clients send false when their user has said nothing, so false must not turn off the fsync of acks=all.
+    if (isOn(isFlushed)) configs.set(FLUSH_ON_ACKS_ALL, 'true')
+    configs.set(FLUSH_MESSAGES, isOn(isFlushed) ? '1' : null)
   }
   return configs
 }
@@ -113,8 +122,8 @@ export function topicView(topic: TopicDescription, configs: readonly ConfigEntry
     effective_replication: effective,
     retention_time: retentionMs < 0 ? -1 : Math.ceil(retentionMs / HOUR_MS),
     sync_replication: ordered >= SYNCHRONOUS_REPLICAS && minIsr >= Math.min(SYNCHRONOUS_REPLICAS, effective),
-    // The broker lists this config only where it is set, and its default is true.
-    sync_message_flush: overrideOf(configs, FLUSH) !== 'false',
+    // The broker lists milena.flush.on.acks.all only where it is set, and its default is true.
+    sync_message_flush: textOf(FLUSH_MESSAGES) === '1' && overrideOf(configs, FLUSH_ON_ACKS_ALL) !== 'false',
     policiesOnly: false,
     topic_type: 0,
     external_configs: {},

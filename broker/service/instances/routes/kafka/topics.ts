@@ -40,7 +40,7 @@ const TOPICS = `${INSTANCE}/topics`
 const V1_PATHS = [`/v1.0/{project_id}${TOPICS}`]
 const MAX_PARTITIONS = 200
 const MAX_TOPICS_PER_CALL = 50
-const DEFAULTS = { partition: 3, replication: 3, retention_time: 72, sync_message_flush: false }
+const DEFAULTS = { partition: 3, replication: 3, retention_time: 72 }
 
 function newTopicSchema(minLength: number, maxLength: number, maxPartitions: number) {
   return Type.Object({
