@@ -23,6 +23,7 @@ import { type ConfigRow, configFault, parseConfig, splitList } from './config-ro
 import { isCordoned } from './cordoned-log-dirs.ts'
 import { derivedLogConfig } from './derived-log-config.ts'
 import { usesEtcd } from './etcd.ts'
+import { limitedLogConfig } from './limited-log-config.ts'
 import type { ListenerBound } from './listener-configs.ts'
 import { type TopicConfigValues, toLogConfig, topicConfigValues } from './log-configs.ts'
 import type { Properties } from './properties.ts'
@@ -140,9 +141,8 @@ export class BrokerConfig {
 
   #logConfigOf(own: ReadonlyMap<string, string>): LogConfig {
     const config = toLogConfig(topicConfigValues(this, own), { validatesRecords: this.get('milena.validate.records') })
-    if (this.get('milena.limit.storage.bytes') === null) return config
-    // Deleted segments do not count towards the limit, so a topic must not keep them longer than the broker does.
-    return { ...config, fileDeleteDelayMs: Math.min(config.fileDeleteDelayMs, this.get('log.segment.delete.delay.ms')) }
+    const limit = this.get('milena.limit.storage.bytes')
+    return limit === null ? config : limitedLogConfig(config, limit, this.get('log.segment.delete.delay.ms'))
   }
 
   /** The values that the topic itself sets, as text. The object stays the same until a change. */

@@ -20,6 +20,7 @@ import { CIDR_METADATA_VERSION } from '../metadata/features.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
+import { metadataAllowance } from './metadata-limit.ts'
 
 const invalid = (message: string): ApiError => apiError(ErrorCode.INVALID_REQUEST, message)
 
@@ -28,10 +29,12 @@ const CREATED = apiError(ErrorCode.NONE, '')
 export const INVALID_FILTER = invalid('The filter has an unknown resource type, pattern type, operation or permission.')
 
 export function createAcls(
-  { image, newUuid }: ControllerState,
+  state: ControllerState,
   { creations }: RequestOf<'CreateAcls'>,
 ): Decision<ResponseInputOf<'CreateAcls'>> {
   checkCount(creations.length)
+  const { image, newUuid } = state
+  const take = metadataAllowance(state)
   const make = recordMaker(image)
   const records = new Map<string, MetadataRecord>()
   const results = creations.map((creation) => {
@@ -40,9 +43,10 @@ export function createAcls(
     const binding = { resourceType, resourceName, patternType, principal, host, operation, permissionType }
     const error = bindingError(binding) ?? hostError(image, host)
     if (error !== null) return error
-    if (!exists(image, binding)) {
-      records.set(JSON.stringify(binding), make('AccessControlEntryRecord', { id: newUuid(), ...binding }))
-    }
+    if (exists(image, binding)) return CREATED
+    const overLimit = take(binding)
+    if (overLimit !== null) return overLimit
+    records.set(JSON.stringify(binding), make('AccessControlEntryRecord', { id: newUuid(), ...binding }))
     return CREATED
   })
   return { records: [...records.values()], response: { throttleTimeMs: 0, results } }

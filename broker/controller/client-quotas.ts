@@ -10,6 +10,7 @@ import type { MetadataRecord } from '../metadata/records.ts'
 import { ENTITIES, ENTITY, QUOTA } from '../quotas/names.ts'
 import { sortedEntity } from '../quotas/order.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
+import { type MetadataAllowance, metadataAllowance } from './metadata-limit.ts'
 
 type Response = ResponseInputOf<'AlterClientQuotas'>
 type Operation = RequestOf<'AlterClientQuotas'>['entries'][number]['ops'][number]
@@ -23,11 +24,12 @@ export function alterClientQuotas(state: ControllerState, request: RequestOf<'Al
   checkCount(request.entries.reduce((sum, { ops }) => sum + Math.max(1, ops.length), 0))
   const records: MetadataRecord[] = []
   const results = new Map<string, Response['entries'][number]>()
+  const take = metadataAllowance(state)
   for (const { entity, ops } of request.entries) {
     const key = entityKey(entity)
     const done = results.has(key)
       ? invalid(`Ignoring duplicate entity ${shown(entity)}`)
-      : alterEntity(state, entity, ops)
+      : alterEntity(state, entity, ops, take)
     const error = 'errorCode' in done ? done : NO_ERROR
     if (!('errorCode' in done)) records.push(...done)
     const parts = entity.map(({ entityType, entityName }) => ({ entityType, entityName }))
@@ -47,6 +49,7 @@ function alterEntity(
   state: ControllerState,
   entity: QuotaEntity,
   ops: readonly Operation[],
+  take: MetadataAllowance,
 ): MetadataRecord[] | ApiError {
   const wrongEntity = entityError(entity)
   if (wrongEntity !== null) return wrongEntity
@@ -62,7 +65,7 @@ function alterEntity(
       if (current !== undefined) records.push(make('ClientQuotaRecord', { entity, key, value: 0, remove: true }))
       continue
     }
-    const error = valueError(key, value, allowed)
+    const error = valueError(key, value, allowed) ?? (current === undefined ? take({ entity, key, value }) : null)
     if (error !== null) return error
     if (current !== value) records.push(make('ClientQuotaRecord', { entity, key, value, remove: false }))
   }

@@ -14,7 +14,9 @@ import { ELR_VERSION } from './bootstrap.ts'
 import { resourceConfigError } from './config-validation.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
 import { derivedOnAlter, isFixedConfig } from './derived-topics.ts'
+import { configEntries, metadataAllowance } from './metadata-limit.ts'
 import { clearElr } from './partition-change.ts'
+import { partitionAllowance } from './partition-limit.ts'
 
 /** Operations of IncrementalAlterConfigs. */
 export const ALTER = { set: 0, delete: 1, append: 2, subtract: 3 } as const
@@ -55,13 +57,15 @@ function alter<R extends { readonly resourceType: number; readonly resourceName:
   const make = recordMaker(state.image)
   const records: MetadataRecord[] = []
   const responses: AlterResult[] = []
+  const overLimit = limitsOf(state)
   for (const resource of resources) {
     const { resourceType, resourceName } = resource
     const changes = changesOf(resource)
     const error = 'errorCode' in changes ? changes : changesError(state, resourceType, resourceName, changes)
     const derived = 'errorCode' in changes ? changes : (error ?? derivedRecords(state, resource, changes))
-    responses.push({ resourceType, resourceName, ...('errorCode' in derived ? derived : NO_ERROR) })
-    if ('errorCode' in derived || validateOnly || 'errorCode' in changes) continue
+    const refusal = 'errorCode' in derived || 'errorCode' in changes ? null : overLimit(resource, changes, derived)
+    responses.push({ resourceType, resourceName, ...('errorCode' in derived ? derived : (refusal ?? NO_ERROR)) })
+    if ('errorCode' in derived || validateOnly || 'errorCode' in changes || refusal !== null) continue
     const current = state.image.configs.of(resourceType, resourceName)
     for (const [name, value] of changes) {
       // An unchanged broker config still gets a record: setting it again makes the broker reload the file it names.
@@ -75,6 +79,25 @@ function alter<R extends { readonly resourceType: number; readonly resourceName:
     for (const record of derived) records.push(record)
   }
   return { records, response: { throttleTimeMs: 0, responses } }
+}
+
+/** For one request. Brokers' configs are exempt, because they hold the limits. `derived` may create an inlet. */
+function limitsOf(state: ControllerState) {
+  const [takeSize, takePartitions] = [metadataAllowance(state), partitionAllowance(state)]
+  return (
+    { resourceType, resourceName }: Pick<Resource, 'resourceType' | 'resourceName'>,
+    changes: Changes,
+    derived: readonly MetadataRecord[],
+  ): ApiError | null => {
+    if (resourceType === RESOURCE.broker) return null
+    const current = state.image.configs.of(resourceType, resourceName)
+    const replaced = [...current].filter(([name]) => changes.has(name))
+    const partitionCount = derived.filter(({ type }) => type === 'PartitionRecord').length
+    return (
+      (partitionCount === 0 ? null : takePartitions(resourceName, partitionCount)) ??
+      takeSize(configEntries(resourceName, changes), configEntries(resourceName, replaced))
+    )
+  }
 }
 
 function derivedRecords(

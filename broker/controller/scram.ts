@@ -20,6 +20,7 @@ import {
   saltPasswordSync,
 } from '../security/scram-keys.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
+import { metadataAllowance } from './metadata-limit.ts'
 
 type Request = RequestOf<'AlterUserScramCredentials'>
 type Response = ResponseInputOf<'AlterUserScramCredentials'>
@@ -56,11 +57,13 @@ export function alterScramCredentials(state: ControllerState, request: Request):
     const record = () => make('RemoveUserScramCredentialRecord', { name, mechanism })
     decide(name, () => deletionError(state, name, mechanism), record)
   }
+  const take = metadataAllowance(state)
   for (const upsertion of upsertions) {
     const { name, mechanism, salt, iterations, saltedPassword } = upsertion
     const keys = () => keysOf(hashOf(mechanism)!, saltedPassword)
     const record = () => make('UserScramCredentialRecord', { name, mechanism, salt, iterations, ...keys() })
-    decide(name, () => upsertionError(upsertion), record)
+    const replaced = state.image.kept.get(scramKey(mechanism, name))?.value
+    decide(name, () => upsertionError(upsertion) ?? take(upsertion, replaced), record)
   }
   const response = { throttleTimeMs: 0, results: Array.from(results, ([user, one]) => ({ user, ...one })) }
   return { records: [...records.values()], response }

@@ -9,11 +9,12 @@ import { JOURNAL_NAME } from '../../storage/durability/journal/journal-layout.ts
 import { describeTopicValues } from '../config/describe.ts'
 import { DELAY_ENABLE, enablesDelay, inletName } from '../metadata/derived-topics.ts'
 import { collisionKey, type MetadataImage, RESOURCE, type TopicImage } from '../metadata/image.ts'
-import { METADATA_TOPIC } from '../metadata/internal-topics.ts'
+import { isInternalTopic, METADATA_TOPIC } from '../metadata/internal-topics.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { nullConfigs, topicConfigError } from './config-validation.ts'
 import { type ControllerState, type Decision, isActive, NO_ERROR, QUOTA_EXCEEDED, recordMaker } from './decision.ts'
 import { derivedOnCreate, derivedTopicError, inletIdOf } from './derived-topics.ts'
+import { configEntries, metadataAllowance } from './metadata-limit.ts'
 import { partitionAllowance } from './partition-limit.ts'
 import { newPartition, placeReplicas } from './placement.ts'
 import { MAX_TOPIC_NAME_LENGTH, topicNameError } from './topic-names.ts'
@@ -50,6 +51,7 @@ export function createTopics(
   }
   let left = MAX_PARTITIONS_PER_REQUEST
   const take = partitionAllowance(state)
+  const takeSize = metadataAllowance(state)
   const inlets = new Set(wanted.filter(isDelayed).map(({ name }) => collisionKey(inletName(name))))
   for (const topic of request.topics) {
     if (duplicates.has(topic.name)) continue
@@ -59,7 +61,8 @@ export function createTopics(
       results.push(refusal(topic.name, outcome))
       continue
     }
-    const overLimit = take(topic.name, outcome.partitionCount)
+    const configs = isInternalTopic(topic.name) ? [] : topic.configs.map(({ name, value }) => [name, value] as const)
+    const overLimit = take(topic.name, outcome.partitionCount) ?? takeSize(configEntries(topic.name, configs))
     if (overLimit !== null) {
       results.push(refusal(topic.name, overLimit))
       continue

@@ -40,6 +40,11 @@ export const instanceConfigs = {
     dynamic: 'cluster',
     doc: 'Limit for what all clients together produce to this broker, and separately for what they fetch.',
   }),
+  'milena.limit.metadata.bytes': long(null, {
+    min: 1024,
+    dynamic: 'cluster',
+    doc: "Approximate limit for the size of all ACLs, users, quotas and configs. Only Milena's controllers enforce it.",
+  }),
   'milena.limit.partitions': int(null, {
     min: 0,
     dynamic: 'cluster',

@@ -2,6 +2,7 @@
 // that come from one are validated numbers, choices and the initial user's name.
 
 import { STANDARD_AUTHORIZER } from '../../../config/authorizer-settings.ts'
+import { segmentSizeWithin } from '../../../config/limited-log-config.ts'
 import { MIN_ITERATIONS, SALT_SIZE, SCRAM_HASHES, saltPassword } from '../../../security/scram-keys.ts'
 import type { Issued } from '../../../security/tls/issue.ts'
 import type { Services } from '../../../services.ts'
@@ -37,9 +38,9 @@ const CLIENT = 'listener.name.client.'
 const INTERNAL = 'listener.name.internal.'
 const PLAIN_MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule'
 const MAX_REPLICAS = 3
-/** The storage limit frees whole segments, so a broker needs many. */
-const SEGMENTS_PER_BROKER = 32
-const SEGMENT_SIZE = { min: 1024 * 1024, max: 1024 * 1024 * 1024 }
+/** Enough for about 70,000 ACLs. A hundred full instances fit in etcd's default quota of 2 GiB. */
+const MAX_METADATA_SIZE = 8 * 1024 * 1024
+const MAX_SEGMENT_SIZE = 1024 * 1024 * 1024
 
 /** The internal listener's password crosses a network only under TLS. */
 export function brokerHosts(node: InstanceNode, instance: Instance): BrokerHosts {
@@ -62,7 +63,7 @@ export async function brokerProperties(
   const { config } = services
   const { diskKey } = instance
   const rack = config.get('broker.rack')
-  const segmentSize = Math.floor(storagePerBroker(config, instance) / SEGMENTS_PER_BROKER)
+  const segmentSize = segmentSizeWithin(storagePerBroker(config, instance))
   return {
     'node.id': String(broker.id),
     ...(rack ? { 'broker.rack': rack } : {}),
@@ -71,10 +72,11 @@ export async function brokerProperties(
     'group.initial.rebalance.delay.ms': '0',
     'log.retention.hours': '72',
     'log.retention.check.interval.ms': '60000',
-    'log.segment.bytes': String(Math.min(SEGMENT_SIZE.max, Math.max(SEGMENT_SIZE.min, segmentSize))),
+    'log.segment.bytes': String(Math.min(MAX_SEGMENT_SIZE, segmentSize)),
     'log.segment.delete.delay.ms': '1000',
     'max.connections.per.ip': '1000',
     'message.max.bytes': '10485760',
+    'milena.limit.metadata.bytes': String(MAX_METADATA_SIZE),
     ...replicationAndTenantProperties(instance),
     ...limitProperties(config, instance),
     ...listenerProperties(instance, broker, hosts),
