@@ -73,6 +73,8 @@ export class InstanceStore {
 
   /** Where clients reach the brokers that have ever served. */
   addressesOf(instance: Instance): (Address & { readonly id: number })[] {
+    // A creation that fails removes the directories, so no client may be sent to a broker before it has succeeded.
+    if (instance.state === 'creating' || instance.state === 'failed') return []
     return this.brokersOf(instance).flatMap(({ id, port, report }) =>
       report?.hasServed ? { id, host: report.host, port } : [],
     )

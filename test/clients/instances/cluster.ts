@@ -1,6 +1,8 @@
 // Instances on three nodes in three racks, with a real etcd.
 
 import assert from 'node:assert/strict'
+import { renameSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { INSTANCE_ERROR } from '../../../broker/service/instances/errors.ts'
 import { RealEtcd } from '../../etcd/real-etcd.ts'
 import { milenaCommand } from '../built.ts'
@@ -71,6 +73,25 @@ export async function cluster(report: Report): Promise<void> {
     const after = nodes.flatMap((node) => node.brokerPids(id))
     assert.equal(new Set([...before, ...after]).size, 6)
     await until('replicas in sync', async () => (await replicaCounts())[0] === 2)
+  })
+
+  await report.check('no broker starts empty, and the copies of the metadata restore what etcd has lost', async () => {
+    const directories = nodes.map((node) => join(node.instancesPath, id))
+    /** Resolves to the first group of the pattern in each node's output, once all have it. */
+    const logged = (pattern: RegExp) =>
+      Promise.all(nodes.map((node) => until(`${pattern}`, () => pattern.exec(node.output)?.[1])))
+    await Promise.all(nodes.map((node) => node.kill('SIGTERM')))
+    await etcd.ctl('del', '--prefix', `/milena/default.${id}/`)
+    for (const directory of directories) renameSync(directory, `${directory}.away`)
+    await Promise.all(nodes.map((node) => node.start()))
+    await logged(/data is (missing); put it back/)
+    for (const directory of directories) renameSync(`${directory}.away`, directory)
+    const offsets = (await logged(/copy of the metadata ends at offset (\d+)/)).map(Number)
+    const highest = Math.max(...offsets)
+    writeFileSync(join(directories[offsets.indexOf(highest)]!, 'restore-offset'), `${highest}\n`)
+    await api.status(id, 'RUNNING')
+    await until('replicas in sync', async () => (await replicaCounts())[0] === 2)
+    assert.deepEqual(await consume(await kafka(), 'orders'), ['first'])
   })
 
   await report.check('it serves without one node, and its status names that node', async () => {

@@ -2,14 +2,17 @@
 //
 //   data-instances/ID/data/          the broker's log directory
 //                     broker.log     its output, and broker.log.1 before that
+//                     restore-offset written by the operator: the broker's milena.etcd.restore.offset
 
 import { join, resolve } from 'node:path'
+import { readConfigFile } from '../../../../host/config-file.ts'
 import { type Disk, DiskError, type DiskFile } from '../../../../host/disk.ts'
 import type { Host } from '../../../../host/host.ts'
 import { LogRateLimiter } from '../../../../host/logging/log-rate-limiter.ts'
 import type { InstanceNode } from './node.ts'
 
 const MAX_LOG_SIZE = 4 * 1024 * 1024
+const MAX_OFFSET_FILE_SIZE = 64
 
 export class InstanceDirectory {
   readonly path: string
@@ -32,6 +35,18 @@ export class InstanceDirectory {
     this.#logErrors = new LogRateLimiter(host.clock)
   }
 
+  get exists(): boolean {
+    return this.#host.disk.exists(this.dataPath)
+  }
+
+  /** As text, which the broker validates; null without the file. Throws DiskError. */
+  get restoreOffset(): string | null {
+    const path = join(this.path, 'restore-offset')
+    return this.#host.disk.exists(path)
+      ? readConfigFile(this.#host, path, MAX_OFFSET_FILE_SIZE).toString().trim()
+      : null
+  }
+
   get hasData(): boolean {
     return this.#host.disk.exists(join(this.dataPath, 'meta.properties'))
   }
@@ -52,7 +67,7 @@ export class InstanceDirectory {
   /** Throws DiskError. */
   create(): void {
     const { disk } = this.#host
-    if (disk.exists(this.dataPath)) return
+    if (this.exists) return
     disk.makeDirectory(this.dataPath)
     // The broker syncs only what lies in its own directory.
     for (const path of [this.path, this.#root, resolve(this.#root, '..')]) disk.syncDirectory(path)

@@ -123,9 +123,15 @@ export class Supervisor {
     if (this.#hasServed && instance.brokers.length === 1 && !directory.hasData) {
       throw new Error(`${directory.dataPath} is missing, and no other broker has a copy`)
     }
+    // An empty broker would lead the partitions that have no other replica, or whose other replicas are missing too.
+    if (this.#hasServed && !directory.exists) {
+      throw new Error(`${directory.dataPath} is missing; put it back, or create it to copy the other brokers' records`)
+    }
     const hosts = brokerHosts(this.#node, instance)
     if (!this.#hasServed && (await this.#replacesTakenPorts(broker, hosts))) return
     const properties = await brokerProperties(this.#node, this.#authority, instance, broker, hosts)
+    const { restoreOffset } = directory
+    if (restoreOffset !== null) properties['milena.etcd.restore.offset'] = restoreOffset
     if (this.#isStopped) return
     directory.create()
     const onReady = (): void => {
