@@ -1,4 +1,4 @@
-"""The `openstack dms` commands for instances and their topics, in one process."""
+"""The `openstack dms` commands for instances and their topics, and their traces, in one process."""
 
 import io
 import json
@@ -10,10 +10,10 @@ from checks import check, equal, eventually
 shell = OpenStackShell()
 
 
-def command(line, exit_code=0, run=shell.run_subcommand):
+def command(line, exit_code=0, run=shell.run_subcommand, service="dms"):
     """After the first command, the others run as they do in the shell's interactive mode."""
     shell.stdout = io.StringIO()
-    equal(run(["dms", *line.split()]), exit_code)
+    equal(run([service, *line.split()]), exit_code)
     return json.loads(shell.stdout.getvalue() or "null")
 
 
@@ -53,3 +53,15 @@ def _():
     # The client does not look a name up for this command.
     command(f"instance delete {instance.id}")
     eventually(listed, [])
+
+
+@check("cts trace list shows the instance's calls under DMS's names")
+def _():
+    def names(options=""):
+        rows = command(f"trace list --resource_id {instance.id} {options} -f json", service="cts")
+        return [row["name"] for row in reversed(rows)]
+
+    topics = ["Kafka_create_topicSuccess"] * 2 + ["Kafka_create_topicFailure", "Kafka_delete_topicsSuccess"]
+    eventually(names, [*topics, "batchRestartDMSInstanceSuccess", "deleteDMSInstanceTaskSuccess"])
+    equal(names("--trace_name Kafka_create_topicFailure"), ["Kafka_create_topicFailure"])
+    equal(names("--trace_name Kafka_create_topic"), topics[:3])

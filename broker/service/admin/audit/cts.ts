@@ -26,6 +26,15 @@ const RATINGS: Readonly<Record<AuditOutcome, string>> = {
   unknown: 'incident',
 }
 
+/** DMS appends the outcome to the names of an instance's traces. */
+const SUFFIXES: Readonly<Record<AuditOutcome, string>> = {
+  success: 'Success',
+  partial: 'Failure',
+  failure: 'Failure',
+  denied: 'Failure',
+  unknown: '',
+}
+
 /** The operations that CTS knows under another name. */
 const TRACE_NAMES = new Map([['updateQueuePolicies', 'update resource access policy']])
 
@@ -114,7 +123,11 @@ export const ctsRoutes = (context: AdminContext): Route[] => [
   }),
 ]
 
-const nameOf = ({ operation }: AuditEvent): string => TRACE_NAMES.get(operation) ?? operation
+function nameOf({ operation, resources, outcome }: AuditEvent): string {
+  if (resources[0]?.['type'] === 'kafka') return operation + SUFFIXES[outcome]
+  return TRACE_NAMES.get(operation) ?? operation
+}
+
 const serviceOf = ({ resources }: AuditEvent): string => (resources[0]?.['type'] === 'cmk' ? 'KMS' : 'DMS')
 
 function isWanted(event: AuditEvent, query: Query): boolean {
@@ -124,7 +137,7 @@ function isWanted(event: AuditEvent, query: Query): boolean {
   return (
     matchesFilter(event, { fromMs: query.from, toMs: query.to, user: query.user }) &&
     accepts(query.trace_id, String(event.offset)) &&
-    accepts(query.trace_name, nameOf(event)) &&
+    (accepts(query.trace_name, nameOf(event)) || query.trace_name === event.operation) &&
     accepts(query.trace_rating?.toLowerCase(), RATINGS[event.outcome]) &&
     accepts(query.service_type?.toUpperCase(), serviceOf(event)) &&
     (isWantedResource({}) || event.resources.some(isWantedResource))
