@@ -1,29 +1,33 @@
-// Unpatched clients of the queue service against one broker: the SDKs and tools of the REST API, and Kafka's share
-// consumers.
+// Unpatched clients of the message service against one broker: the SDKs and tools of the REST API, OpenTofu, and
+// Kafka's share consumers.
 //
-//   node test/clients/dms/run.ts [SUITE …]
+//   node test/clients/dms/run.ts [--except] [SUITE …]
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { parseArgs } from 'node:util'
 import { freePorts, reservePorts, startBroker } from '../brokers.ts'
 import { Report, run } from '../harness.ts'
 import { jars, toolJvm } from '../java/kafka.ts'
 import { python } from '../python/suite.ts'
+import { checkAcceptance } from './acceptance.ts'
+import { checkOpenTofu } from './opentofu.ts'
 import { ADMIN_PASSWORD, logIn, serviceProperties } from './session.ts'
 import { checkShareConsumer } from './share-consumers.ts'
 
 const SUITE_LIMIT_MS = 600_000
-const INSTANCE_PORT_COUNT = 8
+const INSTANCE_PORT_COUNT = 10
 const BRISK_GROUPS = ['group.share.min.heartbeat.interval.ms=500', 'group.share.heartbeat.interval.ms=500']
 
 const here = (...path: string[]) => join(import.meta.dirname, ...path)
+const scratch = (name: string) => mkdtempSync(join(directory, `${name}-`))
 const java = async (set: 'tools' | 'openstack4j', source: string) => {
   return ['java', ...toolJvm, '-cp', `${await jars(set)}/*`, here(source)]
 }
 
 async function go(module: string, source: string): Promise<string[]> {
-  const program = join(mkdtempSync(join(directory, 'go-')), 'program')
+  const program = join(scratch('go'), 'program')
   await run('go', ['build', '-o', program, source], { cwd: module, timeoutMs: SUITE_LIMIT_MS })
   return [program]
 }
@@ -42,16 +46,22 @@ const suites: Readonly<Record<string, (report: Report) => Promise<void>>> = {
   openstack: async (report) => relay(report, await sdkPython('openstack_checks.py')),
   huaweicloudsdkdms: async (report) => relay(report, await sdkPython('huawei_checks.py')),
   'openstack-instances': async (report) => relay(report, await sdkPython('openstack_instance_checks.py')),
+  'openstack-kms': async (report) => relay(report, await sdkPython('openstack_kms_checks.py')),
   huaweicloudsdkkafka: async (report) => relay(report, await sdkPython('huawei_kafka_checks.py')),
   gophertelekomcloud: async (report) => relay(report, await go(here('go'), '.')),
+  'otc-acceptance': (report) => checkAcceptance(report, session, scratch('acceptance')),
+  'otc-provider': async (report) => relay(report, await go(here('otc'), '.')),
+  opentofu: (report) => checkOpenTofu(report, session, scratch('tofu')),
   openstack4j: async (report) => relay(report, await java('openstack4j', 'Openstack4j.java')),
   'share-java': async (report) => share(report, await java('tools', 'ShareConsumers.java')),
   'share-librdkafka': async (report) => share(report, [await python(), '-u', here('share_consumers.py')]),
   'share-franz': async (report) => share(report, await go(here('..', 'go'), './share')),
 }
 
-const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(suites)
-const unknown = names.filter((name) => !(name in suites))
+const { values, positionals } = parseArgs({ allowPositionals: true, options: { except: { type: 'boolean' } } })
+const others = Object.keys(suites).filter((name) => !positionals.includes(name))
+const names = values.except || positionals.length === 0 ? others : positionals
+const unknown = positionals.filter((name) => !(name in suites))
 if (unknown.length > 0) throw new Error(`no suite named ${unknown}; there are ${Object.keys(suites).join(', ')}`)
 
 const directory = mkdtempSync(join(tmpdir(), 'milena-dms-'))

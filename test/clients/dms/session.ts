@@ -1,4 +1,4 @@
-// The administrator of a broker's REST service, for tests and benchmarks that set up queues.
+// The administrator of a broker's REST service, for tests and benchmarks that set up queues and instances.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 
@@ -45,8 +45,8 @@ export class Session {
   }
 
   /** `path` is below the project. Resolves to the parsed body, and rejects unless the status is 2xx. */
-  async call(method: string, path: string, body?: unknown) {
-    return bodyOf(await send(`${this.url}/v1.0/${this.projectId}${path}`, method, this.token, body))
+  async call(method: string, path: string, body?: unknown, version = 'v1.0') {
+    return bodyOf(await send(`${this.url}/${version}/${this.projectId}${path}`, method, this.token, body))
   }
 
   async untilServed(): Promise<void> {
@@ -61,6 +61,18 @@ export class Session {
   /** Resolves to the group's id. */
   async createGroup(queuePath: string, group: object): Promise<string> {
     return (await this.call('POST', `${queuePath}/groups`, { groups: [group] })).groups[0].id
+  }
+
+  /** For an instance with TLS. Resolves when it runs. */
+  async createInstance(order: object): Promise<{ path: string; bootstrap: string; authority: string }> {
+    const path = `/instances/${(await this.call('POST', '/instances', order)).instance_id}`
+    const bootstrap = await retried(async () => {
+      const { status, kafka_private_connect_address: address } = await this.call('GET', path)
+      if (status !== 'RUNNING') throw new Error(`the instance is ${status}`)
+      return address
+    })
+    const response = await send(`${this.url}/v1.0/${this.projectId}${path}/certificate`, 'GET', this.token, undefined)
+    return { path, bootstrap, authority: await textOf(response) }
   }
 
   async createProject(name: string): Promise<void> {
@@ -82,10 +94,12 @@ function send(url: string, method: string, token: string, body: unknown): Promis
   })
 }
 
-async function bodyOf(response: Response) {
+const bodyOf = async (response: Response) => JSON.parse((await textOf(response)) || 'null')
+
+async function textOf(response: Response): Promise<string> {
   const text = await response.text()
   if (!response.ok) throw new Error(`${response.url}: ${response.status} ${text}`)
-  return JSON.parse(text || 'null')
+  return text
 }
 
 async function retried<Result>(attempt: () => Promise<Result>): Promise<Result> {

@@ -35,8 +35,8 @@ func check(login string, options sdk.AuthOptionsProvider) {
 	}()
 	provider := must(openstack.AuthenticatedClient(options))
 	client := must(openstack.NewDMSServiceV1(provider, sdk.EndpointOpts{Region: "eu-de"}))
-	manage(client, queues.CreateOps{Name: "go-fifo", QueueMode: "FIFO", RedrivePolicy: "enable", MaxConsumeCount: 3}, 72)
-	manage(client, queues.CreateOps{Name: "go-kafka", QueueMode: "KAFKA_HA", RetentionHours: 24}, 24)
+	manage(client, queues.CreateOps{Name: "go-fifo", QueueMode: "FIFO", Description: "Orders & refunds", RedrivePolicy: "enable", MaxConsumeCount: 3}, 72)
+	manage(client, queues.CreateOps{Name: "go-kafka", QueueMode: "KAFKA_HA", RedrivePolicy: "disable", RetentionHours: 24}, 24)
 	fmt.Println("ok -", name)
 }
 
@@ -47,6 +47,9 @@ func manage(client *sdk.ServiceClient, definition queues.CreateOps, retentionHou
 	pair := must(groups.Create(client, created.ID, names).Extract())
 
 	queue := must(queues.Get(client, created.ID, true).Extract())
+	equal(queue.Name, definition.Name)
+	equal(queue.Description, definition.Description)
+	equal(queue.RedrivePolicy, definition.RedrivePolicy)
 	equal(queue.QueueMode, definition.QueueMode)
 	equal(queue.MaxConsumeCount, definition.MaxConsumeCount)
 	equal(queue.Reservation, retentionHours*60)
@@ -56,6 +59,7 @@ func manage(client *sdk.ServiceClient, definition queues.CreateOps, retentionHou
 	equal(groups.Delete(client, created.ID, pair[0].ID).ExtractErr(), nil)
 	left := must(groups.ExtractGroups(must(groups.List(client, created.ID, true).AllPages())))
 	equal(len(left), 1)
+	equal(slices.Equal(must(groups.ExtractGroups(must(groups.List(client, created.ID, false).AllPages()))), left), true)
 	equal(left[0], groups.Group{ID: pair[1].ID, Name: "b"})
 
 	equal(queues.Delete(client, created.ID).ExtractErr(), nil)
