@@ -53,7 +53,9 @@ function print(finding: Finding, output: Output): void {
 
 async function* examineAll(options: Options, context: Context): AsyncGenerator<Finding> {
   const [host, settings] = await Promise.all([context.host(), context.settings()])
-  const { bootstrap, security } = await kafkaTarget(host, settings)
+  // With only a remote REST API in the settings, the doctor still goes on to examine that.
+  const { service: given, ...kafkaSettings } = settings
+  const { bootstrap, security } = await kafkaTarget(host, kafkaSettings)
   const examiner = { host, security, timeoutMs: Math.min(options.timeout || TIMEOUT_MS, MAX_TIMEOUT_MS) }
   const results = await Promise.all(
     bootstrap.map(async (address) => ({ address, ...(await examine(address, examiner)) })),
@@ -75,7 +77,7 @@ async function* examineAll(options: Options, context: Context): AsyncGenerator<F
     yield* examineAccess(working.address, { ...options, group }, principalOf(security, settings), examiner)
   }
   const isLocal = settings.bootstrap === undefined && settings['command-config'] === undefined
-  const service = settings.service ?? (isLocal && working !== undefined ? DEFAULT_SERVICE : undefined)
+  const service = given ?? (isLocal && working !== undefined ? DEFAULT_SERVICE : undefined)
   if (service === undefined) return
   const subject = `REST API ${service}`
   const diagnosis = await diagnoseService(new URL(service), security.tls, examiner.timeoutMs)

@@ -22,7 +22,7 @@ export async function kafkaTarget(host: Host, settings: Settings): Promise<Kafka
   if (!PROTOCOLS.includes(protocol)) {
     throw new UsageError(`${file}: security.protocol must be one of ${PROTOCOLS.join(', ')}`)
   }
-  const servers = settings.bootstrap ?? properties.get('bootstrap.servers') ?? DEFAULT_BOOTSTRAP
+  const servers = settings.bootstrap ?? properties.get('bootstrap.servers') ?? defaultBootstrap(settings)
   const bootstrap = parseBootstrap(checkSetting('bootstrap', servers, `${file}: bootstrap.servers`))!
   const impliesTls = protocol.endsWith('SSL') || (settings.ca ?? settings.cert ?? settings.key) !== undefined
   const usesTls = settings.tls === undefined ? impliesTls : settings.tls === 'true'
@@ -30,6 +30,13 @@ export async function kafkaTarget(host: Host, settings: Settings): Promise<Kafka
   const tls = usesTls ? await (await import('./tls.ts')).tlsOptions(host, settings, properties) : undefined
   const sasl = usesSasl ? (await import('./sasl.ts')).saslClient(host, settings, properties) : undefined
   return { bootstrap, security: { tls, sasl } }
+}
+
+/** Throws UsageError if only the REST API of another machine is given: the local broker is not its cluster. */
+function defaultBootstrap({ service }: Settings): string {
+  if (service === undefined || /^(127\.[\d.]+|localhost|\[::1\])$/.test(new URL(service).hostname))
+    return DEFAULT_BOOTSTRAP
+  throw new UsageError(`this command uses the Kafka protocol; give a broker of ${service} with --bootstrap HOST:PORT`)
 }
 
 async function readClientProperties(path: string): Promise<Map<string, string>> {

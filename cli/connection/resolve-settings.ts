@@ -2,7 +2,8 @@
 //
 //   options  >  the profile of --profile  >  MILENA_* variables  >  the profile of MILENA_PROFILE, or the current one
 //
-// The current profile is left out when another address is given, so that its credentials go to its own cluster only.
+// Credentials go to their own cluster only. So the variables are left out if they name another address than the profile
+// of --profile, and the last source is left out if an earlier one names another address.
 
 import { UsageError } from '../arguments.ts'
 import { profileNamed, readProfiles } from './profile-file.ts'
@@ -23,16 +24,27 @@ export async function resolveSettings(options: CommonOptions, warn: (text: strin
   const given = settingsOfOptions(options)
   const variables = settingsOfVariables()
   const profiles = await readProfiles(warn)
-  if (options.profile !== undefined) return { ...variables, ...profileNamed(profiles, options.profile), ...given }
+  if (options.profile !== undefined) {
+    const chosen = profileNamed(profiles, options.profile)
+    const isMixUp = hasAddress(chosen) && isElsewhere(variables, chosen)
+    return { ...(isMixUp ? {} : variables), ...chosen, ...given }
+  }
   const overrides = { ...variables, ...given }
   const named = process.env['MILENA_PROFILE']
-  if (named) return { ...profileNamed(profiles, named), ...overrides }
-  const current = profiles.current === null ? {} : profileNamed(profiles, profiles.current)
-  const isElsewhere = (['bootstrap', 'service', 'command-config'] as const).some(
-    (name) => overrides[name] !== undefined && overrides[name] !== current[name],
-  )
-  return isElsewhere ? overrides : { ...current, ...overrides }
+  const name = named || profiles.current
+  const profile = name === null ? {} : profileNamed(profiles, name)
+  // A profile of credentials alone is for any address, provided that it was asked for.
+  const isPortable = Boolean(named) && !hasAddress(profile)
+  return isElsewhere(overrides, profile) && !isPortable ? overrides : { ...profile, ...overrides }
 }
+
+const ADDRESSES = ['bootstrap', 'service', 'command-config'] as const
+
+const hasAddress = (settings: Settings): boolean => ADDRESSES.some((name) => settings[name] !== undefined)
+
+/** Whether the settings name an address that the profile does not have. */
+const isElsewhere = (settings: Settings, profile: Settings): boolean =>
+  ADDRESSES.some((name) => settings[name] !== undefined && settings[name] !== profile[name])
 
 /** Throws UsageError. */
 export function settingsOfOptions({ bootstrap, service, commandConfig, X = [] }: CommonOptions): Settings {

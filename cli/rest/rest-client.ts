@@ -30,11 +30,12 @@ export async function restClient(context: Context): Promise<RestClient> {
 
 /** Throws UsageError if only a Kafka address of another cluster is given: the default URL is not its service. */
 export function httpService(settings: Settings): HttpService {
-  const { service, bootstrap } = settings
+  const { service, bootstrap, 'command-config': file } = settings
   const addresses = bootstrap === undefined ? [] : (parseBootstrap(bootstrap) ?? [])
   const isLocal = addresses.every(({ host, port }) => port === 9092 && ['127.0.0.1', 'localhost'].includes(host))
-  if (service === undefined && !isLocal) {
-    throw new UsageError(`this command uses the REST API; give that of the cluster at ${bootstrap} with --service URL`)
+  if (service === undefined && (bootstrap === undefined ? file !== undefined : !isLocal)) {
+    const cluster = bootstrap === undefined ? `of ${file}` : `at ${bootstrap}`
+    throw new UsageError(`this command uses the REST API; give that of the cluster ${cluster} with --service URL`)
   }
   return new HttpService(service ?? DEFAULT_SERVICE, settings)
 }

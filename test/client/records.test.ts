@@ -2,9 +2,11 @@
 
 import { Readable } from 'node:stream'
 import t from 'tap'
+import { kafkaTarget } from '../../cli/connection/kafka-target.ts'
 import { readLines } from '../../cli/input/lines.ts'
 import { duration, timeOrNull } from '../../cli/options.ts'
 import { tableLines } from '../../cli/output/table.ts'
+import { httpService } from '../../cli/rest/rest-client.ts'
 import { isClientCommand } from '../../cli/routing.ts'
 import { deleteRecords } from '../../client/admin/offsets.ts'
 import { addPartitions, createTopic, deleteTopic } from '../../client/admin/topics.ts'
@@ -14,6 +16,7 @@ import { Producer, produceRecords } from '../../client/records/producer.ts'
 import { readRecords } from '../../client/records/reader.ts'
 import { type ConsumedRecord, headerOf } from '../../client/records/record.ts'
 import { WireClient } from '../../client/wire-client.ts'
+import { realHost } from '../../host/real/host.ts'
 import { FaultyCluster } from '../sim/faulty-cluster.ts'
 
 const cluster = new FaultyCluster({ 'log.message.timestamp.after.max.ms': '9223372036854775807' })
@@ -160,4 +163,14 @@ t.test('times and durations are parsed strictly, and tables align wide and escap
     ],
   )
   t.strictSame(lines, ['NAME   N', '漢字   8', 'a\\nb  27'])
+})
+
+await t.test('settings for a remote cluster never fall back to the local broker', async (t) => {
+  const host = realHost({ logLevel: 'error' })
+  await t.rejects(kafkaTarget(host, { service: 'https://milena.example' }), /--bootstrap/)
+  t.strictSame((await kafkaTarget(host, { service: 'http://127.0.0.1:1' })).bootstrap, [
+    { host: '127.0.0.1', port: 9092 },
+  ])
+  t.throws(() => httpService({ 'command-config': 'client.properties' }), /--service/)
+  t.throws(() => httpService({ bootstrap: 'kafka.example:9092' }), /--service/)
 })
