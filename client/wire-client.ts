@@ -1,4 +1,4 @@
-// A KafkaClient over sockets, for Milena and for Apache Kafka 3.0 or later.
+// A KafkaClient over sockets, for Milena and for Apache Kafka (tested with 4.4).
 //
 // `send` uses the bootstrap addresses, so it works even where the advertised ones are wrong. It tries each address once
 // and then fails, so that a mistyped address is reported at once. Advertised addresses are cached from every Metadata

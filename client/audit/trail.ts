@@ -60,6 +60,8 @@ export async function scanAudit(client: KafkaClient, options: ScanOptions): Prom
     events.push(...found.slice(0, limit - events.length))
     cursor = events.length < limit || events.at(-1) === found.at(-1) ? start : events.at(-1)!.offset
     size += window.size
+    // Inside a broker, cached records arrive without I/O, and other requests must not wait for the whole scan.
+    await new Promise<void>((resolve) => client.host.timers.endOfTurn(resolve))
   }
   return { events, next: cursor > first ? cursor : null, remaining: max(0n, cursor - first), endOffset }
 }

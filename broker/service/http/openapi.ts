@@ -51,7 +51,8 @@ function documentOf(routes: readonly Route[]) {
   return { openapi: '3.1.0', info: { title: 'Milena REST API', version: '1' }, paths, components: COMPONENTS }
 }
 
-function operationOf({ summary, access, params, query, body, responses, audit }: Route, path: string) {
+function operationOf(row: Route, path: string) {
+  const { summary, access, params, query, body, responses, audit, isAuditedByHandler = false } = row
   const inPath = Array.from(path.matchAll(/\{([\w*]+)\}/g), ([, name = '']) => ({
     name,
     in: 'path',
@@ -76,7 +77,7 @@ function operationOf({ summary, access, params, query, body, responses, audit }:
     summary,
     security: access === 'public' ? [] : [{ token: [] }, { signature: [] }],
     'x-access': access,
-    'x-audited': audit !== null,
+    'x-audited': audit !== null || isAuditedByHandler,
     parameters: [...inPath, ...inQuery],
     requestBody: body && { required: true, content: asJson(body) },
     responses: { ...Object.fromEntries(successes), default: { $ref: '#/components/responses/Error' } },

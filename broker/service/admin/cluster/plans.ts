@@ -97,6 +97,7 @@ export const planRoutes = (context: AdminContext): Route[] => [
     body: Start,
     responses: { 200: Result },
     audit: null,
+    isAuditedByHandler: true,
     handle: async ({ caller, body }) => {
       const { id, moves } = await plan(context, caller, body)
       if (id !== body.plan_id) throw conflict('The cluster has changed since the preview. Look at the new plan.')

@@ -84,6 +84,7 @@ export const reassignmentRoutes = (context: AdminContext): Route[] => [
     }),
     responses: { 200: Result },
     audit: null,
+    isAuditedByHandler: true,
     handle: async ({ caller, body: { all = false, partitions } }) => {
       authorize(context, caller, 'alter', 'cluster')
       if (all === (partitions !== undefined)) throw badRequest('Give either partitions, or all as true.')
@@ -101,6 +102,7 @@ export const reassignmentRoutes = (context: AdminContext): Route[] => [
     access: 'admin',
     responses: { 200: Result },
     audit: null,
+    isAuditedByHandler: true,
     handle: async ({ caller }) => {
       authorize(context, caller, 'alter', 'cluster')
       const misled = partitionsOf(context.services.metadata.image).filter(

@@ -61,6 +61,7 @@ export function groupRoutes(context: AdminContext): Route[] {
       maxBodySize: MAX_RESET_BODY_SIZE,
       responses: { 200: ResetResponse },
       audit: null,
+      isAuditedByHandler: true,
       async handle({ caller, params: { group }, body }) {
         await authorizeUnmanaged(context, caller, 'read', 'group', group)
         return jsonResponse(200, await reset(context, caller, group, body))
@@ -74,6 +75,7 @@ export function groupRoutes(context: AdminContext): Route[] {
       params: GroupParams,
       responses: { 204: null },
       audit: null,
+      isAuditedByHandler: true,
       async handle({ caller, params: { group } }) {
         await authorizeUnmanaged(context, caller, 'delete', 'group', group)
         await deleteGroup(context.localClient.as(caller), group)

@@ -20,13 +20,14 @@ export const ImportQuery = Type.Object({
   first_line: Type.Optional(Type.Integer({ minimum: 1, default: 1, description: 'For errors in a part of a file' })),
 })
 
-/** Resolves to the number of messages. */
+/** Resolves to the number of messages. `adapt` changes each record before it is checked. */
 export async function importLines(
   services: Services,
   kafka: KafkaClient,
   topic: string,
   bytes: Uint8Array,
   query: Static<typeof ImportQuery>,
+  adapt = (record: OutgoingRecord) => record,
 ): Promise<number> {
   const { keep_partitions: keepsPartitions = true, keep_timestamps: keepsTimestamps = true } = query
   const faultOf = await recordCheckOf(services, kafka, topic)
@@ -37,7 +38,7 @@ export async function importLines(
     const parsed = recordIn(line, lineNumber)
     if (parsed === null) continue
     const partition = keepsPartitions ? parsed.partition : undefined
-    const record = { ...parsed, partition, timestamp: keepsTimestamps ? parsed.timestamp : undefined }
+    const record = adapt({ ...parsed, partition, timestamp: keepsTimestamps ? parsed.timestamp : undefined })
     const fault = faultOf(record)
     if (fault !== null) throw invalid(`Line ${lineNumber}: ${fault}.`)
     records.push(record)

@@ -4,9 +4,9 @@
 // The partitions are merged by timestamp, and each keeps the order of its offsets. The cursor remembers the timestamp
 // at which each partition continues, so a step reads only those whose turn it is.
 
-import type { ClientHost, KafkaClient } from '../../../../client/kafka-client.ts'
+import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import type { ConsumedRecord } from '../../../../client/records/record.ts'
-import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
+import { concurrencyLimit } from '../concurrency-limit.ts'
 import { type Cursor, formatCursor, type Range } from './cursor.ts'
 import { matcherOf } from './filter.ts'
 import { positionOf } from './ranges.ts'
@@ -33,10 +33,8 @@ export interface ScanStep<Shown> {
 /** A step starts no further read after either. */
 const MAX_STEP_COST = 8 * 1024 * 1024
 const MAX_STEP_MS = 500
-/** For each node, which bounds the memory of all scans. */
-const MAX_CONCURRENT_STEPS = 16
 
-const runningSteps = new WeakMap<ClientHost, number>()
+const limited = concurrencyLimit(16, 'searches')
 
 /** A step can return fewer messages than `limit`, or none, while its cursor is not null. The caller authorizes. */
 export async function scan<Shown>(
@@ -101,17 +99,3 @@ const isUnfinished = ({ low, high }: Range): boolean => low < high
 
 const offsetCount = (ranges: readonly Range[]): number =>
   ranges.reduce((sum, { low, high }) => sum + Number(high - low), 0)
-
-async function limited<Result>(host: ClientHost, work: () => Promise<Result>): Promise<Result> {
-  const running = runningSteps.get(host) ?? 0
-  if (running >= MAX_CONCURRENT_STEPS) {
-    const message = `This node runs ${MAX_CONCURRENT_STEPS} searches already; try again.`
-    throw new ApiFailure(429, DMS_ERROR.flowControl, message, { 'Retry-After': '1' })
-  }
-  runningSteps.set(host, running + 1)
-  try {
-    return await work()
-  } finally {
-    runningSteps.set(host, runningSteps.get(host)! - 1)
-  }
-}

@@ -95,6 +95,7 @@ export const aclRoutes = (context: AdminContext): Route[] => [
     body: Type.Object({ acls: Type.Array(AclView, { minItems: 1, maxItems: 100 }) }),
     responses: { 204: null },
     audit: null,
+    isAuditedByHandler: true,
     handle: async ({ caller, body: { acls } }) => {
       authorize(context, caller, 'alter', 'cluster')
       // The controller accepts any text, but a deny for a host name would silently match nobody.
@@ -113,6 +114,7 @@ export const aclRoutes = (context: AdminContext): Route[] => [
     query: Type.Object({ ...AclView.properties, principal: Text }),
     responses: { 204: null },
     audit: null,
+    isAuditedByHandler: true,
     handle: async ({ caller, query }) => {
       authorize(context, caller, 'alter', 'cluster')
       const deleted = await deleteAcls(context.localClient.as(caller), [entryOf(query)])

@@ -56,6 +56,7 @@ export const quotaRoutes = (context: AdminContext): Route[] => [
     body: Type.Object({ entity: Entity, values: Changes }),
     responses: { 204: null },
     audit: null,
+    isAuditedByHandler: true,
     handle: async ({ caller, body }) => {
       authorize(context, caller, 'alterConfigs', 'cluster')
       const entity = Object.fromEntries(body.entity.map(({ type, name }) => [MEMBERS[type], name]))

@@ -48,6 +48,7 @@ export const scramUserRoutes = (context: AdminContext): Route[] => [
     }),
     responses: { 204: null },
     audit: null,
+    isAuditedByHandler: true,
     handle: async ({ caller, body: { name, password, mechanisms } }) => {
       authorize(context, caller, 'alter', 'cluster')
       const client = context.localClient.as(caller)
@@ -66,6 +67,7 @@ export const scramUserRoutes = (context: AdminContext): Route[] => [
     body: Type.Object({ password: NewPassword }),
     responses: { 204: null },
     audit: null,
+    isAuditedByHandler: true,
     handle: async ({ caller, params: { name }, body: { password } }) => {
       authorize(context, caller, 'alter', 'cluster')
       const client = context.localClient.as(caller)
@@ -85,6 +87,7 @@ export const scramUserRoutes = (context: AdminContext): Route[] => [
     params: ByName,
     responses: { 204: null },
     audit: null,
+    isAuditedByHandler: true,
     handle: async ({ caller, params: { name } }) => {
       authorize(context, caller, 'alter', 'cluster')
       await deleteScramUser(context.localClient.as(caller), name)

@@ -4,12 +4,11 @@ import { Type } from 'typebox'
 import { alterConfigs, describeConfigs, topicResource } from '../../../../client/admin/configs.ts'
 import { compareText } from '../../../../client/partitions.ts'
 import { CONFIG_SOURCE, describeTopicDefaults } from '../../../config/describe.ts'
-import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { type Caller, type Route, route } from '../../http/route.ts'
 import { type AdminContext, authorize, nullable } from '../context.ts'
 import { invalid } from '../invalid.ts'
-import { Ownership } from './ownership.ts'
+import { managedFailure, Ownership } from './ownership.ts'
 import { TOPIC, TopicParams } from './schemas.ts'
 
 export const MAX_CONFIGS = 100
@@ -72,12 +71,14 @@ export function configRoutes(context: AdminContext): Route[] {
       }),
       responses: { 204: null },
       audit: null,
+      isAuditedByHandler: true,
       async handle({ caller, params: { topic }, body }) {
         authorize(context, caller, 'alterConfigs', 'topic', topic)
         const ownership = await Ownership.of(services, topic)
         const managed = body.configs.find(({ name }) => ownership.isManagedConfig(topic, name))
         if (managed !== undefined) {
-          throw new ApiFailure(403, DMS_ERROR.denied, `Milena manages ${managed.name} of the topic ${topic}.`)
+          const request = { operation: 'alterConfigs', resourceType: 'topic', resourceName: topic } as const
+          throw managedFailure(context, caller, request, `Milena manages ${managed.name} of the topic ${topic}`)
         }
         await alterConfigs(localClient.as(caller), topicResource(topic), byName(body.configs))
         // So that the next read at this node has the change, which is committed whether or not this succeeds.

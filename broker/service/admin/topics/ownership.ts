@@ -2,6 +2,7 @@
 // whatever the authorizer's settings: internal topics hold secrets, and only a queue's own routes apply its policies.
 
 import { Type } from 'typebox'
+import type { Denial } from '../../../audit/audit.ts'
 import { owningGroup } from '../../../coordinator/share/subscribers.ts'
 import type { Operation } from '../../../metadata/acl.ts'
 import { DELAY_ENABLE, delayTargetOf, inletName, viewSourceOf } from '../../../metadata/derived-topics.ts'
@@ -26,8 +27,8 @@ export const OwningQueue = nullable(
   }),
 )
 
-/** How the names of the queues' topics and groups begin (queues/definition.ts). */
-const QUEUE_RESOURCE = /^(k-[0-9a-f]{32}|(dlq\.)?g)-[0-9a-f]{8}-/
+/** Occurs in the names of the queues' topics and groups (queues/definition.ts). Dead letters have any prefix. */
+const QUEUE_RESOURCE = /(k-[0-9a-f]{32}|g)-[0-9a-f]{8}-/
 
 /** For one request. */
 export class Ownership {
@@ -94,6 +95,17 @@ export class Ownership {
   }
 }
 
+/** Audits the denial, and returns its 403. */
+export function managedFailure(
+  { services }: AdminContext,
+  caller: Caller,
+  request: Pick<Denial, 'operation' | 'resourceType' | 'resourceName'>,
+  refusal: string,
+): ApiFailure {
+  services.audit.denied(caller, { api: 'REST', ...request, reason: 'managed by Milena', acl: null })
+  return new ApiFailure(403, DMS_ERROR.denied, `${refusal}.`)
+}
+
 /** Throws a 403, and audits it, if the ACLs deny the operation or Milena manages the resource. */
 export async function authorizeUnmanaged(
   context: AdminContext,
@@ -105,11 +117,7 @@ export async function authorizeUnmanaged(
   const { services } = context
   authorize(context, caller, operation, resourceType, resourceName)
   const refusal = (await Ownership.of(services, resourceName)).refusalOf(resourceType, resourceName)
-  if (refusal !== null) {
-    const reason = 'managed by Milena'
-    services.audit.denied(caller, { api: 'REST', operation, resourceType, resourceName, reason, acl: null })
-    throw new ApiFailure(403, DMS_ERROR.denied, `${refusal}.`)
-  }
+  if (refusal !== null) throw managedFailure(context, caller, { operation, resourceType, resourceName }, refusal)
   // A view holds copies of its source's records.
   const isTopicRead = operation === 'read' && resourceType === 'topic'
   const source = isTopicRead ? viewSourceOf(services.metadata.image.configs, resourceName) : null

@@ -56,6 +56,7 @@ export function topicRoutes(context: AdminContext): Route[] {
         }),
       },
       audit: null,
+      isAuditedByHandler: true,
       async handle({ caller, body }) {
         const { name, partition_count: partitions, replication_factor: replicationFactor } = body
         const configs = byName(body.configs ?? [])
@@ -91,6 +92,7 @@ export function topicRoutes(context: AdminContext): Route[] {
       params: TopicParams,
       responses: { 204: null },
       audit: null,
+      isAuditedByHandler: true,
       async handle({ caller, params: { topic } }) {
         await authorizeUnmanaged(context, caller, 'delete', 'topic', topic)
         await deleteTopic(localClient.as(caller), topic)
@@ -106,6 +108,7 @@ export function topicRoutes(context: AdminContext): Route[] {
       body: Type.Object({ partition_count: PartitionCount }),
       responses: { 204: null },
       audit: null,
+      isAuditedByHandler: true,
       async handle({ caller, params: { topic }, body }) {
         await authorizeUnmanaged(context, caller, 'alter', 'topic', topic)
         await addPartitions(localClient.as(caller), topic, body.partition_count)
