@@ -75,8 +75,10 @@ export class QueueAccess {
   #enforce(caller: ProjectCaller, action: Action, queue: Queue, group: Group | undefined): void {
     const denial = this.#denial(caller, action, queue, group)
     if (denial === null) return
-    this.#services.audit.denied(caller, denial)
-    if (!isVisibleTo(queue, actorOf(caller))) throw unknownQueue(queue.id)
+    const isVisible = isVisibleTo(queue, actorOf(caller))
+    // A trace in the caller's project would reveal that the queue exists, and its topic names the owner.
+    this.#services.audit.denied(isVisible ? caller : { ...caller, auditProjectId: undefined }, denial)
+    if (!isVisible) throw unknownQueue(queue.id)
     throw new ApiFailure(403, DMS_ERROR.denied, `${denial.api} is denied on this queue: ${denial.reason}.`)
   }
 

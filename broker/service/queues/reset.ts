@@ -13,10 +13,10 @@ import { badRequest, kafkaFailure } from './errors.ts'
 import { extentOf, offsetsAt } from './offsets.ts'
 
 /** Without `partition` all partitions move. An offset outside the log means its nearest end. */
-export type ResetTarget = { readonly partition: number | null } & (
-  | { readonly timestamp: number }
-  | { readonly offset: number }
-)
+export type ResetTarget =
+  | { readonly partition: number | null; readonly timestamp: number }
+  | { readonly partition: number | null; readonly offset: number }
+  | { readonly offsetsByPartition: ReadonlyMap<number, number> }
 
 type Position = { readonly partitionIndex: number; readonly startOffset: bigint }
 
@@ -25,20 +25,29 @@ const HAS_MEMBERS: ReadonlySet<number> = new Set([ErrorCode.NON_EMPTY_GROUP, Err
 /** Where a reset would put the group. Changes nothing. */
 export async function planReset(context: QueueContext, queue: Queue, target: ResetTarget) {
   const topic = topicImage(context, topicOf(queue))
-  const { partition } = target
-  if (partition !== null && partition >= topic.partitions.length) {
+  const indexes = partitionsOf(target, topic)
+  if (indexes.some((index) => index >= topic.partitions.length)) {
     throw badRequest(DMS_ERROR.invalidField, `The queue has the partitions 0 to ${topic.partitions.length - 1}.`)
   }
   // The ends are read first, so that a message which arrives during the search by time is not skipped.
   const extent = await extentOf(context, topic)
   const { starts, ends } = extent
-  const found =
-    'timestamp' in target ? await offsetsAt(context, topic, target.timestamp) : ends.map(() => target.offset)
-  const positions = (partition === null ? [...ends.keys()] : [partition]).map((index) => {
-    const offset = found[index]! < 0 ? ends[index]! : Math.max(starts[index]!, Math.min(ends[index]!, found[index]!))
+  const byTime = 'timestamp' in target ? await offsetsAt(context, topic, target.timestamp) : []
+  const wantedIn = (index: number): number => {
+    if ('offsetsByPartition' in target) return target.offsetsByPartition.get(index)!
+    return 'offset' in target ? target.offset : byTime[index]!
+  }
+  const positions = indexes.map((index) => {
+    const wanted = wantedIn(index)
+    const offset = wanted < 0 ? ends[index]! : Math.max(starts[index]!, Math.min(ends[index]!, wanted))
     return { partitionIndex: index, startOffset: BigInt(offset) }
   })
   return { extent, positions }
+}
+
+function partitionsOf(target: ResetTarget, topic: TopicImage): number[] {
+  if ('offsetsByPartition' in target) return [...target.offsetsByPartition.keys()]
+  return target.partition === null ? [...topic.partitions.keys()] : [target.partition]
 }
 
 export async function reset(context: QueueContext, { queue, group }: QueueGroup, target: ResetTarget): Promise<void> {

@@ -77,7 +77,12 @@ export function registerGroups(queues: Command, context: Context): void {
       if (!output.isJson) printMoves(context, partitions)
       if (!context.isDryRun) {
         await context.confirm(`Move the group ${group.name}?`)
-        await rest.call('POST', `${path}/reset-message-offset`, { body })
+        // The previewed offsets are sent, so that messages which arrive during the question are not skipped.
+        const shown = partitions.map(({ partition, new_message_offset }) => ({
+          partition,
+          message_offset: new_message_offset,
+        }))
+        await rest.call('POST', `${path}/reset-message-offset`, { body: { partitions: shown } })
       }
       const backlog = countOf(
         partitions.reduce((sum, move) => sum + move.new_available_messages, 0),

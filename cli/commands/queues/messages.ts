@@ -39,9 +39,15 @@ export interface FilterOptions {
 
 export const filterOptions = (command: Command): Command =>
   command
-    .option('--search <text>', 'Only messages that contain this text, in any letter case')
+    .option('--search <text>', 'Only messages that contain this text, in any letter case', searchText)
     .option('--label <label>', 'Only messages with this label')
     .option('--field <path=value>', 'Only messages whose JSON body has this value, as in order.id=7', keyValue)
+
+/** Every message contains the empty text, so an unset shell variable would have `discard` take all letters. */
+function searchText(text: string): string {
+  if (text === '') throw new InvalidArgumentError('It must not be empty.')
+  return text
+}
 
 export const isFiltered = ({ search, label, field }: FilterOptions): boolean => (search ?? label ?? field) !== undefined
 

@@ -116,11 +116,13 @@ async function receive(context: Context, target: GroupRef, options: ReceiveOptio
   else if (ack) output.note(`Acknowledged ${countOf(count, 'message')}.`)
 }
 
-/** One line. In a pipe, a string that escapes would change is printed as JSON, which `send` reads back. */
+/** One line. In a pipe, a string that is blank or that escapes would change is printed as JSON, which `send` reads. */
 function shownBody({ output }: Context, one: Received): string {
   const plain = bodyText(one)
   const escaped = escapeControls(plain)
-  return output.isTerminal || escaped === plain ? escaped : toJson(one.message.body)
+  if (one.message.body_encoding === 'base64')
+    output.note(`Message ${positionText(one)} is binary, and shown in base64.`)
+  return output.isTerminal || (escaped === plain && plain.trim() !== '') ? escaped : toJson(one.message.body)
 }
 
 function attemptText({ queue }: GroupRef, { delivery_count: attempt }: Received): string {

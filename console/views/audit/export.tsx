@@ -28,11 +28,14 @@ const CSV_MEMBERS = [
   'acl',
 ] as const
 
-/** A spreadsheet would run text that begins like a formula, and anybody can put text here with a failed login. */
+/**
+ * A spreadsheet would run text that begins like a formula, and anybody can put text here with a failed login. One that
+ * splits at semicolons or tabs overlooks the quotes, so a cell can also begin after those and after a line break.
+ */
 function csvCell(value: unknown): string {
   const text = typeof value === 'object' && value !== null ? JSON.stringify(value) : String(value ?? '')
-  const isFormula = typeof value === 'string' && /^(\s*[=+@-]|[\t\r\n])/.test(text)
-  return `"${isFormula ? "'" : ''}${text.replaceAll('"', '""')}"`
+  const inert = typeof value === 'number' ? text : text.replace(/(?<=^|[;\t\r\n])(?=[ "]*[=+@-])|^(?=[\t\r\n])/g, "'")
+  return `"${inert.replaceAll('"', '""')}"`
 }
 
 function saveCsv(events: readonly AuditEvent[]): void {

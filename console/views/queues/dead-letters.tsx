@@ -80,7 +80,7 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
   /** `chosen` are keys of rows; null means all letters of the chosen cause. */
   const apply = async (operation: 'resend' | 'discard', chosen: readonly string[] | null) => {
     const messages = chosen?.map((key) => ({ message_offset: Number(key.split(':')[1]) }))
-    const body = messages ? { messages } : { cause: cause || undefined }
+    const body = messages ? { messages } : cause === '' ? { all: true } : { cause }
     try {
       const outcome = await api<Outcome>('POST', `${url}/${operation}`, { body })
       report(outcome, chosen?.length ?? counted)
@@ -184,6 +184,7 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
         >
           <p>
             This drops {subject} of the group {group.name}. They cannot be redriven afterwards.
+            {keys.size === 0 && ' A search does not narrow it; select letters for that.'}
           </p>
         </ConfirmByName>
       )}

@@ -44,7 +44,12 @@ export function ResetDialog(props: { queue: Queue; group: Group; onDone(): void;
     [JSON.stringify(body)],
   )
   const reset = async () => {
-    await api('POST', url, { body })
+    // The previewed offsets are sent, so that messages which have arrived since are not skipped.
+    const partitions = preview.data!.map((move) => ({
+      partition: move.partition,
+      message_offset: move.new_message_offset,
+    }))
+    await api('POST', url, { body: { partitions } })
     toast(`Moved the group ${group.name}`)
     onDone()
   }

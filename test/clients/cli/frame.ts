@@ -20,12 +20,18 @@ export const suite: CliSuite = async (cli, report) => {
     assert.deepEqual(await cli.json('profiles show', { env }), { bootstrap, user: 'ada', password: '(hidden)' })
     expect((await cli.run('topics list', { env })).stdout, /^frame-a /m)
     assert.deepEqual(await cli.json('-b elsewhere:1 profiles show', { env }), { bootstrap: 'elsewhere:1' })
+    const named = { ...env, MILENA_PROFILE: 'here' }
+    assert.deepEqual(await cli.json('-b elsewhere:1 profiles show', { env: named }), { bootstrap: 'elsewhere:1' })
+    const other = { ...env, MILENA_SERVICE: 'elsewhere:1', MILENA_TOKEN: 'theirs' }
+    const shown = await cli.json('profiles show --profile here', { env: other })
+    assert.deepEqual(shown, { bootstrap, user: 'ada', password: '(hidden)' })
   })
   await report.check('mistakes have exit code 2, and print nothing on the standard output', async () => {
     const mistakes = [
       ['topcs list', /Did you mean topics/],
       ['consume t --from yesterday', /Write beginning, end/],
       ['topics list --profile none', /no profile is named 'none'/],
+      ['queues discard q --search ', /must not be empty/],
       ['topics list -X password=hunter2', /set MILENA_PASSWORD/],
     ] as const
     for (const [words, message] of mistakes) {

@@ -95,6 +95,11 @@ async function checkCopies(cli: Cli, report: Report): Promise<void> {
     if (process.platform === 'linux') assert.deepEqual(await recordsOf(cli, 'rec-pipe'), original)
     else expect(stderr, /--json/)
   })
+  await report.check('a produce with a key separator gets plain lines from the pipe', async () => {
+    await cli.run('produce rec-pairs', { input: 'k:v\n' })
+    await cli.shell('milena consume rec-pairs --until end | milena produce rec-split -K :')
+    assert.equal((await cli.run('consume rec-split --until end -f %k/%s')).stdout, 'k/v')
+  })
   await report.check('plain lines in a file keep every value', async () => {
     const { stdout, stderr } = await cli.run('consume rec-odd --until end')
     expect(stdout, /^plain$/m, /^\{"id": 12345678901234567890, "é": "😀"\}$/m)

@@ -2,17 +2,18 @@
 // those of a topic's messages under /milena/v1, so the console shows both with one browser.
 
 import { type Static, Type } from 'typebox'
-import type { ConsumedRecord } from '../../../../client/records/record.ts'
+import type { ConsumedRecord, OutgoingRecord, RecordHeader } from '../../../../client/records/record.ts'
+import { ONLY_GROUP_HEADER } from '../../../../protocol/records/queue-headers.ts'
 import { BROKER } from '../../../local-client/local-client.ts'
 import { ImportQuery, importLines } from '../../admin/messages/import.ts'
-import { previewOf } from '../../admin/messages/present.ts'
+import { lenientText, previewOf } from '../../admin/messages/present.ts'
 import { exportResponse, messageResponse } from '../../admin/messages/read.ts'
 import { scan } from '../../admin/messages/scan.ts'
 import { ExportResponse, Message, messageParams, ScanRequest, ScanResponse } from '../../admin/messages/schemas.ts'
 import { jsonResponse } from '../../http/json-response.ts'
 import { type ProjectCaller, type Route, route } from '../../http/route.ts'
 import type { QueueContext } from '../context.ts'
-import { topicOf } from '../definition.ts'
+import { type Queue, topicOf } from '../definition.ts'
 import {
   allMessages,
   backlog,
@@ -117,11 +118,20 @@ export function browseRoutes(context: QueueContext): Route[] {
       responses: { 200: Type.Object({ count: Type.Integer() }) },
       audit: null,
       handle: async ({ caller, params, query, rawBody }) => {
-        const topic = topicOf(await readyQueue(caller, 'ProduceMessages', params.queue_id))
-        return jsonResponse(200, { count: await importLines(services, localClient.as(BROKER), topic, rawBody, query) })
+        const queue = await readyQueue(caller, 'ProduceMessages', params.queue_id)
+        const adapt = (record: OutgoingRecord) => withoutForeignGroup(queue, record)
+        const count = await importLines(services, localClient.as(BROKER), topicOf(queue), rawBody, query, adapt)
+        return jsonResponse(200, { count })
       },
     }),
   ]
+}
+
+/** A resent dead letter names its group. No group of another queue would ever receive it with that header. */
+function withoutForeignGroup({ groups }: Queue, record: OutgoingRecord): OutgoingRecord {
+  const isForeign = ({ key, value }: RecordHeader) =>
+    key === ONLY_GROUP_HEADER && !groups.some(({ id }) => value !== null && id === lenientText(value))
+  return { ...record, headers: record.headers?.filter((header) => !isForeign(header)) }
 }
 
 function readRoutes({ localClient }: QueueContext, { path, noun, params, open }: Browsable): Route[] {

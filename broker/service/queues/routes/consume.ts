@@ -79,6 +79,11 @@ const LetterChoice = Type.Object({
   ),
 })
 
+const DiscardRequest = Type.Object({
+  ...LetterChoice.properties,
+  all: Type.Optional(Type.Boolean({ description: 'Instead of messages or cause' })),
+})
+
 const ResendRequest = Type.Object({
   ...LetterChoice.properties,
   rate: Type.Optional(Type.Integer({ minimum: 1, maximum: MAX_RATE, description: 'Messages per second' })),
@@ -154,13 +159,17 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     summary: 'Acknowledges dead letters without receiving them, all or chosen ones',
     access: 'user',
     params: GroupParams,
-    body: LetterChoice,
+    body: DiscardRequest,
     responses: { 200: Type.Object({ discarded: Type.Integer(), complete: Type.Boolean() }) },
     audit: { name: 'discardDeadLetters', resources: auditedGroup },
     handle: async ({ caller, params, body, request: { signal } }) => {
       // The same rights as receiving the letters and acknowledging them.
       await context.access.group(caller, 'ConsumeDeadLetters', params)
       const found = await context.access.group(caller, 'AckDeadLetters', params)
+      // Unknown members are ignored, so a misspelt choice must not stand for all letters.
+      if ((body.all === true) === ((body.messages ?? body.cause) !== undefined)) {
+        throw badRequest(DMS_ERROR.invalidField, 'Give messages, cause, or all as true.')
+      }
       await context.access.whenReady(found.queue, found.group)
       return jsonResponse(200, await discard(context, found, choiceOf(body), signal))
     },

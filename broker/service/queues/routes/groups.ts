@@ -80,6 +80,12 @@ const Reset = Type.Object({
   timestamp: Type.Optional(Offset),
   message_offset: Type.Optional(Offset),
   partition: Type.Optional(Type.Integer({ minimum: -1, description: 'All partitions if absent or -1' })),
+  partitions: Type.Optional(
+    Type.Array(Type.Object({ partition: Type.Integer({ minimum: 0 }), message_offset: Offset }), {
+      minItems: 1,
+      description: 'Instead of all other members: an offset for each partition, such as those of a preview',
+    }),
+  ),
 })
 
 const PlannedMove = Type.Object({
@@ -163,10 +169,8 @@ export const groupRoutes = (context: QueueContext): Route[] => [
     responses: { 204: null },
     audit: {
       name: 'resetGroupOffset',
-      resources: ({
-        params,
-        body: { position = null, timestamp = null, message_offset: offset = null, partition = -1 },
-      }) => auditedGroup({ params }).map((group) => ({ ...group, position, timestamp, offset, partition })),
+      resources: ({ params, body }) =>
+        auditedGroup({ params }).flatMap((group) => auditedMoves(body).map((move) => ({ ...group, ...move }))),
     },
     handle: async ({ caller, params, body }) => {
       const found = await context.access.group(caller, 'ResetOffsets', params)
@@ -253,14 +257,21 @@ async function show(context: QueueContext, queue: Queue, group: Group, query: St
   }
 }
 
-function targetOf({
-  position,
-  timestamp,
-  message_offset: offset,
-  partition: asked,
-}: Static<typeof Reset>): ResetTarget {
-  if ([position, timestamp, offset].filter((member) => member !== undefined).length !== 1) {
-    throw badRequest(DMS_ERROR.invalidField, 'Give exactly one of position, timestamp and message_offset.')
+function auditedMoves({ position, timestamp, partitions, ...one }: Static<typeof Reset>) {
+  return (partitions ?? [one]).map(({ message_offset: offset = null, partition = -1 }) => {
+    return { position: position ?? null, timestamp: timestamp ?? null, offset, partition }
+  })
+}
+
+function targetOf(request: Static<typeof Reset>): ResetTarget {
+  const { position, timestamp, message_offset: offset, partition: asked, partitions } = request
+  if ([position, timestamp, offset, partitions].filter((member) => member !== undefined).length !== 1) {
+    throw badRequest(DMS_ERROR.invalidField, 'Give exactly one of position, timestamp, message_offset and partitions.')
+  }
+  if (partitions !== undefined) {
+    const offsetsByPartition = new Map(partitions.map((one) => [one.partition, one.message_offset]))
+    if (asked === undefined && offsetsByPartition.size === partitions.length) return { offsetsByPartition }
+    throw badRequest(DMS_ERROR.invalidField, 'Name each partition once, and only in partitions.')
   }
   const partition = asked === undefined || asked < 0 ? null : asked
   if (timestamp !== undefined) return { partition, timestamp }

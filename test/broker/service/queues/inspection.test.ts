@@ -74,8 +74,17 @@ await t.test('looking shows every state, and changes no counter and no attempt',
   t.strictSame(resent, { resent: 1, complete: true })
   t.strictSame(bodies(await search(`${group}/deadletters`)), ['bad'])
   t.strictSame(await fates(queue, 5), ['waiting', 'filtered', 'filtered'])
-  t.strictSame(await cluster.ok('POST', `${group}/deadletters/discard`, {}), { discarded: 1, complete: true })
+  const discard = `${group}/deadletters/discard`
+  t.equal((await cluster.call('POST', discard, { offsets: [7] })).status, 400, 'a misspelt choice does not mean all')
+  t.strictSame(await cluster.ok('POST', discard, { all: true }), { discarded: 1, complete: true })
   t.strictSame(await search(`${group}/deadletters`), [])
+
+  const { lines } = await cluster.ok('POST', `${queue}/messages/export`, { from_offset: '5' })
+  const other = await cluster.createQueue()
+  await cluster.ok('POST', `${other.queue}/messages/import`, JSON.parse(lines))
+  t.strictSame(bodies(await cluster.receive(other.group)), ['slow'], 'a resent letter is delivered in another queue')
+  await cluster.ok('POST', `${queue}/messages/import`, JSON.parse(lines))
+  t.strictSame(await fates(queue, 6), ['waiting', 'filtered', 'filtered'])
 })
 
 await t.test('dead letters can be turned on later, and a locked FIFO message blocks its partition', async (t) => {
@@ -114,6 +123,9 @@ await t.test('a preview starts from the last acknowledgement, and a backlog leav
   ])
   const { queues } = await cluster.ok('GET', '/queues?name=listed&include_backlog=true')
   t.strictSame(column(queues, 'available_messages'), [1])
+  await cluster.send(queue, [3])
+  await cluster.ok('POST', `${group}/reset-message-offset`, { partitions: [{ partition: 0, message_offset: 2 }] })
+  t.strictSame(bodies(await cluster.receive(group)), [3])
 })
 
 await t.test('roles and policies apply, and bad input is refused', async (t) => {
@@ -141,6 +153,9 @@ await t.test('roles and policies apply, and bad input is refused', async (t) => 
     policies: [{ effect: 'Deny', users: ['intern'], actions: ['DMS:*'] }],
   })
   t.strictSame(await statuses(stranger, [...counting, ...reading, `PATCH ${queue}`]), [404])
+  await simulation.run(1000)
+  const { traces } = (await stranger.expect(200, 'GET', `/v1.0/${stranger.projectId}/system/trace`)).body
+  t.notOk(JSON.stringify(traces).includes(cluster.admin.projectId), 'no trace reveals the owner of a hidden queue')
   t.strictSame(await statuses(intern, [...counting, ...reading, `PATCH ${queue}`]), [403])
   t.strictSame(await statuses(viewer, reading), [403])
   t.strictSame(await statuses(viewer, counting), [200])
@@ -150,6 +165,7 @@ await t.test('roles and policies apply, and bad input is refused', async (t) => 
     [400, 'POST', `${queue}/messages/search`, { limit: 0 }],
     [400, 'POST', `${group}/deadletters/search`, { cause: 'bored' }],
     [400, 'POST', `${group}/deadletters/discard`, { cause: 'failed', messages: [] }],
+    [400, 'POST', `${group}/reset-message-offset`, { partitions: [{ partition: 1, message_offset: 0 }] }],
     [400, 'GET', `${queue}/messages/0/-1/fate`],
     [404, 'GET', `${queue}/messages/0/1/fate`],
     [400, 'GET', `${queue}/messages/1/0/fate`],
