@@ -106,7 +106,7 @@ interface RouteOf<Access, Params, Query, Body, TypedCall> {
     readonly name: string | ((call: TypedCall) => string)
     resources(call: TypedCall): readonly AuditedResource[]
   } | null
-  /** For the OpenAPI document: `audit` is null because the handler, or the Kafka API that it calls, writes the record. */
+  /** For OpenAPI: `audit` is null because the handler, or the Kafka API that it calls, writes the record. */
   readonly isAuditedByHandler?: true
   /** Throws ApiFailure or ClientError. CatalogUnavailable and KeyUnavailable become a 503; anything else is a 500. */
   handle(call: TypedCall): HttpResponse | Promise<HttpResponse>
