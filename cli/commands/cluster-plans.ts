@@ -7,6 +7,7 @@ import {
   addedReplicas,
   type Layout,
   type Move,
+  type PlanPartition,
   planDrain,
   planRebalance,
   planReplicationFactor,
@@ -32,6 +33,11 @@ interface PlanOptions {
   /** false with --no-throttle. */
   readonly throttle?: number | false
   readonly wait: boolean
+}
+
+interface ReplicateOptions extends PlanOptions {
+  readonly factor: number
+  readonly lower?: boolean
 }
 
 interface Goal {
@@ -69,13 +75,8 @@ export function registerPlans(cluster: Command, context: Context): void {
   )
     .description('Raise or lower the replication factor')
     .requiredOption('--factor <count>', 'The number of replicas of each partition', integer(1, 2 ** 15 - 1))
-    .action((options: PlanOptions & { factor: number }) =>
-      execute(context, options, {
-        plan: (layout) => planReplicationFactor(layout, options.factor),
-        whenNothingToDo: `Every partition has ${countOf(options.factor, 'replica')}.`,
-        nextStep: 'Leaders and min.insync.replicas are as they were: see milena cluster rebalance and milena configs.',
-      }),
-    )
+    .option('--lower', 'Without --topic, also drop replicas of the topics that have more')
+    .action((options: ReplicateOptions) => execute(context, options, replicate(options, context.output)))
 }
 
 function withPlanOptions(command: Command): Command {
@@ -110,6 +111,23 @@ function drain(id: number, { topic }: PlanOptions): Goal {
     nextStep: topic
       ? undefined
       : `New topics can use broker ${id} until you stop it and run: milena cluster unregister ${id}`,
+  }
+}
+
+/** A script is not asked, so raising the whole cluster's factor must not lower that of its best protected topics. */
+function replicate({ factor, topic, lower }: ReplicateOptions, output: Output): Goal {
+  const mayLower = topic !== undefined || lower === true
+  return {
+    plan({ brokers, partitions }) {
+      const isKept = ({ replicas }: PlanPartition) => !mayLower && replicas.length > factor
+      const keptCount = byTopic(partitions.filter(isKept)).length
+      if (keptCount > 0) {
+        output.warn(`left as is, with more replicas: ${countOf(keptCount, 'topic')}; --topic or --lower drops replicas`)
+      }
+      return planReplicationFactor({ brokers, partitions: partitions.filter((one) => !isKept(one)) }, factor)
+    },
+    whenNothingToDo: `Every partition has ${mayLower ? '' : 'at least '}${countOf(factor, 'replica')}.`,
+    nextStep: 'Leaders and min.insync.replicas are as they were: see milena cluster rebalance and milena configs.',
   }
 }
 

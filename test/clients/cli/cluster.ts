@@ -104,7 +104,9 @@ async function moves(cli: Cli, report: Report, cluster: Cluster, admin: kafkajs.
     await cli.run(at('replicate --factor 3'))
     await holds('three replicas', [2, 2, 2], [6, 6, 6])
     assert.match((await cli.run(at('drain 1'), { exitCode: 1 })).stderr, /lower the replication factor/)
-    await cli.run(at('replicate --factor 2'))
+    assert.match((await cli.run(at('replicate --factor 2'))).stderr, /left as is/)
+    await holds('still three replicas', [2, 2, 2], [6, 6, 6])
+    await cli.run(at('replicate --factor 2 --lower'))
     await holds('two replicas', [2, 2, 2], [4, 4, 4])
   })
 
