@@ -7,6 +7,8 @@ import { type GroupSources, groupEndOffsets, groupPositions, lag } from './group
 import type { MetricSources } from './sources.ts'
 
 const report = {
+  /** Tells one process of the broker from the next. */
+  startedAtMs: float64(),
   /** Only topics with a value that is not 0. The counters start again when the broker does. */
   topics: array({
     name: string(),
@@ -38,7 +40,9 @@ type Progress = Map<string, { readonly done: number; readonly sinceMs: number }>
 
 export function serveNodeReports(sources: Sources): void {
   const progress: Progress = new Map()
+  const startedAtMs = sources.host.clock.now()
   sources.privateCalls.serve(DescribeNode, async () => ({
+    startedAtMs,
     groups: await groupsOf(sources, progress),
     topics: topicsOf(sources),
     logDirs: logDirsOf(sources),

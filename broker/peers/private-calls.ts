@@ -126,9 +126,13 @@ export class PrivateCalls {
 
   /** Handles a call from the network. The sender must prove that it is a broker, also where nobody is authenticated. */
   async receive(request: MilenaCallRequest, listener: string): Promise<Reply> {
-    const { callName, callVersion, body } = request
     const isPeer = isBrokerProof(this.#options.metadata.image, request.brokerProof)
     if (!isPeer || listener !== this.#options.listener) return refusal(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+    return await this.receiveTrusted(request)
+  }
+
+  /** Handles a call from the network whose sender the caller has authorized. */
+  async receiveTrusted({ callName, callVersion, body }: MilenaCallRequest): Promise<Reply> {
     const served = this.#served.get(callName)
     if (!served?.call.request.supports(callVersion)) {
       return { ...refusal(ErrorCode.UNSUPPORTED_VERSION), maxCallVersion: served?.call.request.maxVersion ?? -1 }

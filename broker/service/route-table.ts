@@ -14,6 +14,8 @@ import { quotaRoutes } from './admin/security/quotas.ts'
 import { scramUserRoutes } from './admin/security/scram-users.ts'
 import { sessionRoutes } from './admin/session.ts'
 import { topicRoutes } from './admin/topics/routes.ts'
+import { hierarchyRoute } from './cloud-eye/hierarchy.ts'
+import { cloudEyeRoutes } from './cloud-eye/routes.ts'
 import type { CallCounts } from './http/call-counts.ts'
 import { Dispatcher } from './http/dispatcher.ts'
 import { withOpenApi } from './http/openapi.ts'
@@ -58,6 +60,8 @@ export function createDispatcher({ identity, counts, keys, queues }: RunningPart
     ...accessKeyRoutes(context),
     ...withAuditedNames(queues, queueRoutes(queues)),
     ...instanceRoutes(instances),
+    ...cloudEyeRoutes(queues),
+    hierarchyRoute(instances),
     ...sessionRoutes(admin),
     ...topicRoutes(admin),
     ...messageRoutes(admin),

@@ -4,6 +4,7 @@
 import { ListenerError } from '../network/listeners.ts'
 import type { Services } from '../services.ts'
 import { startThrottleCleaner } from './admin/cluster/throttle-cleaner.ts'
+import { sampleOnDemand } from './cloud-eye/on-demand.ts'
 import { CallCounts } from './http/call-counts.ts'
 import { PROJECTS } from './identity/directory.ts'
 import { Identity } from './identity/identity.ts'
@@ -45,6 +46,7 @@ export async function openService(options: ServiceOptions): Promise<readonly str
   guardInstances(catalog, identity.directory, keys)
   shutdownHooks.push(startKeyPurge(services, keys))
   const queues = startQueues({ ...options, directory: identity.directory, signingKey: identity.signingKey })
+  shutdownHooks.push(sampleOnDemand(queues))
   listeners.serve(async () => (await import('./route-table.ts')).createDispatcher({ identity, counts, keys, queues }))
   // Again, so that the listeners close before the parts that requests use.
   shutdownHooks.push(() => listeners.close())

@@ -23,6 +23,12 @@ export const serviceConfigs = {
     check: (text) => (/^https?:\/\/[^\s@?#]+$/.test(text) && URL.canParse(text) ? null : 'Must be an http(s) URL'),
     doc: "The REST API's URL behind a proxy, for the service catalog; by default the one that the caller used.",
   }),
+  'milena.service.metrics.period.ms': int(60_000, {
+    min: 100,
+    max: 60_000,
+    internal: true,
+    doc: 'The time between the samples of Cloud Eye, so that tests need not wait for minutes.',
+  }),
   'milena.service.region': string('eu-de', {
     nonEmpty: true,
     doc: 'The region in the service catalog, which OpenStack clients must name.',

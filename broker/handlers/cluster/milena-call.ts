@@ -7,11 +7,15 @@ import type { Guard } from '../authorization/guard.ts'
 import { handler } from '../handler.ts'
 import { isClientLeaseCall, serveClientLeaseCall } from '../share/client-leases.ts'
 
-export const milenaCall = handler('MilenaCall', (services, request, context) =>
-  isClientLeaseCall(request)
-    ? serveClientLeaseCall(services, request, context)
-    : services.privateCalls.receive(request, context.listener),
-)
+/** The service measures an instance by this call of metrics/node-report.ts. It is no broker there, so it has no proof. */
+const OPERATOR_CALL = 'DescribeNode'
+
+export const milenaCall = handler('MilenaCall', (services, request, context) => {
+  if (isClientLeaseCall(request)) return serveClientLeaseCall(services, request, context)
+  const isOperator = context.listener === services.config.get('milena.operator.listener')?.toUpperCase()
+  if (isOperator && request.callName === OPERATOR_CALL) return services.privateCalls.receiveTrusted(request)
+  return services.privateCalls.receive(request, context.listener)
+})
 
 /** The calls of clients check the ACLs of their topic and group themselves. */
 export const milenaCallGuard: Guard<'MilenaCall'> = (access, request, next) =>

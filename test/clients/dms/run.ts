@@ -13,7 +13,7 @@ import { jars, toolJvm } from '../java/kafka.ts'
 import { python } from '../python/suite.ts'
 import { checkAcceptance } from './acceptance.ts'
 import { checkOpenTofu } from './opentofu.ts'
-import { ADMIN_PASSWORD, logIn, serviceProperties } from './session.ts'
+import { ADMIN_PASSWORD, BRISK_METRICS, logIn, METRICS_PERIOD_MS, serviceProperties } from './session.ts'
 import { checkShareConsumer } from './share-consumers.ts'
 
 const SUITE_LIMIT_MS = 600_000
@@ -44,6 +44,12 @@ const suites: Readonly<Record<string, (report: Report) => Promise<void>>> = {
     await relay(report, ['env', ...settings, ...(await sdkPython('functional_tests.py'))])
   },
   openstack: async (report) => relay(report, await sdkPython('openstack_checks.py')),
+  'cloud-eye': async (report) => {
+    await session.createProject('metered')
+    const settings = ['OS_PROJECT_NAME=metered', `DMS_METRICS_PERIOD_MS=${METRICS_PERIOD_MS}`]
+    const otherToken = `DMS_OTHER_TOKEN=${session.token}`
+    await relay(report, ['env', ...settings, otherToken, ...(await sdkPython('cloud_eye_checks.py'))])
+  },
   huaweicloudsdkdms: async (report) => relay(report, await sdkPython('huawei_checks.py')),
   'openstack-instances': async (report) => relay(report, await sdkPython('openstack_instance_checks.py')),
   'openstack-kms': async (report) => relay(report, await sdkPython('openstack_kms_checks.py')),
@@ -68,7 +74,12 @@ const directory = mkdtempSync(join(tmpdir(), 'milena-dms-'))
 const address = `127.0.0.1:${await freePorts(1)}`
 const firstPort = await reservePorts(INSTANCE_PORT_COUNT)
 const instancePorts = `milena.instances.ports=${firstPort}-${firstPort + INSTANCE_PORT_COUNT - 1}`
-const broker = await startBroker('milena', [...serviceProperties(address), instancePorts, ...BRISK_GROUPS])
+const broker = await startBroker('milena', [
+  ...serviceProperties(address),
+  instancePorts,
+  BRISK_METRICS,
+  ...BRISK_GROUPS,
+])
 const session = await logIn(address)
 const { access, secret } = await session.createAccessKey()
 

@@ -11,6 +11,10 @@ export const serviceProperties = (address: string): string[] => [
   `milena.service.admin.password=${ADMIN_PASSWORD}`,
 ]
 
+/** Of Cloud Eye's samples, for tests that wait for some. */
+export const METRICS_PERIOD_MS = 2000
+export const BRISK_METRICS = `milena.service.metrics.period.ms=${METRICS_PERIOD_MS}`
+
 export const LOGIN = {
   auth: {
     identity: {

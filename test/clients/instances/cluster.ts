@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { INSTANCE_ERROR } from '../../../broker/service/instances/errors.ts'
 import { RealEtcd } from '../../etcd/real-etcd.ts'
 import { milenaCommand } from '../built.ts'
+import { BRISK_METRICS } from '../dms/session.ts'
 import type { Report } from '../harness.ts'
 import { connected, consume, createTopic, kafkaOf, PASSWORD, produce } from './kafka.ts'
 import { type Json, ROOT, Service, until } from './service.ts'
@@ -20,7 +21,7 @@ export async function cluster(report: Report): Promise<void> {
     await Service.start({
       command: milenaCommand(ROOT),
       // A busy machine must not get a node fenced that is only slow.
-      properties: [`milena.etcd.endpoints=${etcd.endpoints}`, 'broker.session.timeout.ms=9000'],
+      properties: [`milena.etcd.endpoints=${etcd.endpoints}`, 'broker.session.timeout.ms=9000', BRISK_METRICS],
       nodes: RACKS.map((rack, index) => [`node.id=${index + 1}`, `broker.rack=${rack}`]),
     }),
   )
@@ -54,6 +55,25 @@ export async function cluster(report: Report): Promise<void> {
     await createTopic(await kafka(), 'orders')
     await produce(await kafka(), 'orders', ['first'])
     assert.deepEqual(await replicaCounts(), [2])
+  })
+
+  await report.check('every node gives the same metrics, which count both replicas', async () => {
+    const apis = await Promise.all(nodes.map((_, index) => service.apiAt(index)))
+    const read = async (at: typeof api, metric: string, toMs: number): Promise<Json[]> => {
+      const series = `namespace=SYS.DMS&metric_name=${metric}&dim.0=kafka_instance_id,${id}&dim.1=kafka_topics,orders`
+      return (await at.ok('GET', `/V1.0/{p}/metric-data?${series}&from=0&to=${toMs}&period=1&filter=max`)).datapoints
+    }
+    const { partitions } = await api.ok('GET', `${path}/management/topics/orders`)
+    const size = 2 * partitions[0].replicas.find(({ leader }: Json) => leader).size
+    const newest = await until(
+      'a sample',
+      async () => {
+        return (await read(api, 'topic_data_size', Date.now())).find(({ max }) => max === size)
+      },
+      200,
+    )
+    const [first, ...others] = await Promise.all(apis.map((at) => read(at, 'topic_data_size', newest.timestamp)))
+    assert.deepEqual([first!.at(-1), ...others], [newest, first, first])
   })
 
   await report.check('a third broker is added on the free node, and a fourth is refused', async () => {

@@ -126,7 +126,7 @@ export class Api {
 
   /** A path that does not begin with a version is below /v2/{project_id}. `{p}` stands for the project's id. */
   async call(method: string, path: string, body?: unknown): Promise<{ status: number; body: Json }> {
-    const whole = /^\/(v\d|milena|compute)/.test(path) ? path : `/v2/{p}${path}`
+    const whole = /^\/([vV]\d|milena|compute)/.test(path) ? path : `/v2/{p}${path}`
     const response = await fetch(this.url + whole.replace('{p}', this.projectId), {
       method,
       headers: { 'Content-Type': 'application/json', 'X-Auth-Token': this.token },

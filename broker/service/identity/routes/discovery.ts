@@ -17,6 +17,7 @@ const ENDPOINTS = {
   kmsv1: '/v1.0/{project}',
   cts: '/v1.0/{project}',
   ctsv2: '/v2.0/{project}',
+  ces: '/V1.0/{project}',
   network: '',
   compute: '/compute/v2.1/{project}',
 }

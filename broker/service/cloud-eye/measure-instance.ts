@@ -1,0 +1,156 @@
+// Measures an instance through its internal listener. What a broker does not tell is left out, and never guessed.
+
+import { listGroups } from '../../../client/admin/groups.ts'
+import { groupLags, type PartitionLag } from '../../../client/admin/lag.ts'
+import { describeLogDirs } from '../../../client/admin/log-dirs.ts'
+import { offsetRanges } from '../../../client/admin/offsets.ts'
+import { listTopics, type TopicDescription } from '../../../client/admin/topics.ts'
+import { ClientError, checked } from '../../../client/errors.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { isInternalTopic } from '../../metadata/internal-topics.ts'
+import { DescribeNode, type NodeReport } from '../../metrics/node-report.ts'
+import { ApiFailure } from '../http/failure.ts'
+import { createInstanceContext, type InstanceContext } from '../instances/context.ts'
+import type { Instance } from '../instances/definition.ts'
+import { storagePerBroker } from '../instances/limits.ts'
+import type { ServiceParts } from '../parts.ts'
+import type { Measurement, MetricName } from './metrics.ts'
+import { type Growth, NO_GROWTH, type Traffic, type TrafficMeter } from './traffic.ts'
+
+/** The first by name get series of their own. */
+const MAX_TOPICS = 200
+const MAX_GROUPS = 100
+const MAX_GROUP_ID_LENGTH = 256
+const REPORT_TIMEOUT_MS = 10_000
+
+export interface InstanceRound {
+  readonly instance: Instance
+  readonly meter: TrafficMeter
+  readonly slot: number
+  /** Gets each measurement as soon as it is made, so that a broker that hangs does not hold up the others'. */
+  readonly record: (measurement: Measurement) => void
+}
+
+/** `labels` are those after the instance's id. */
+type Recorder = (metric: MetricName, labels: readonly string[], value: number, periodCount?: number) => void
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((total, one) => total + one, 0)
+
+/** null if the instance, or the broker that is needed, does not serve. */
+async function ifServed<Result>(attempt: Promise<Result>): Promise<Result | null> {
+  try {
+    return await attempt
+  } catch (error) {
+    if (error instanceof ClientError || error instanceof ApiFailure) return null
+    throw error
+  }
+}
+
+export function instanceMeasurer(parts: ServiceParts, periodMs: number): (round: InstanceRound) => Promise<void> {
+  const context = createInstanceContext(parts)
+  return (round) => measure(context, round, periodMs)
+}
+
+async function measure({ services, clients }: InstanceContext, round: InstanceRound, periodMs: number): Promise<void> {
+  const { instance, meter, slot } = round
+  const record: Recorder = (metric, labels, value, periodCount = 1) =>
+    round.record({ metric, labels: [instance.id, ...labels], value, periodCount })
+  const client = await ifServed(clients.service(instance))
+  const listing = Promise.resolve(client && ifServed(listTopics(client)))
+  const detailed = async () => (await listing)?.slice(0, MAX_TOPICS) ?? []
+
+  const measureBroker = async (brokerId: number): Promise<NodeReport | null> => {
+    const report = client && (await ifServed(nodeReport(client, brokerId)))
+    record('broker_alive', [String(brokerId)], report === null ? 0 : 1)
+    const traffic = report && meter.advance(brokerId, slot, report)
+    if (traffic !== null) recordTraffic(record, brokerId, traffic, await detailed(), periodMs)
+    return report
+  }
+  const measureBrokers = async () => {
+    const reports = await Promise.all(instance.brokers.map(({ id }) => measureBroker(id)))
+    if (reports.includes(null)) return
+    record('group_msgs', [], sum(reports.flatMap((report) => report!.groups.map(({ lag }) => lag))))
+  }
+  const measureContents = async () => {
+    const [all, topics] = [await listing, await detailed()]
+    if (client === null || all === null) return
+    record('current_topics', [], all.length)
+    record('current_partitions', [], sum(all.map(({ partitions }) => partitions.length)))
+    const capacity = storagePerBroker(services.config, instance)
+    await Promise.all([
+      ifServed(measureStorage(record, client, instance, capacity, topics)),
+      ifServed(countMessages(record, client, topics)),
+      ifServed(measureGroups(record, client)),
+    ])
+  }
+  await Promise.all([measureBrokers(), measureContents()])
+}
+
+async function nodeReport(client: KafkaClient, brokerId: number): Promise<NodeReport> {
+  const body = DescribeNode.request.encodeBytes({}, 0)
+  const request = { brokerProof: null, callName: DescribeNode.name, callVersion: 0, body }
+  const response = await client.toBroker(brokerId, 'MilenaCall', request, { timeoutMs: REPORT_TIMEOUT_MS })
+  return DescribeNode.response.decode(checked(response, `the report of broker ${brokerId}`).body, 0)
+}
+
+function recordTraffic(
+  record: Recorder,
+  brokerId: number,
+  { periodCount, topics }: Traffic,
+  detailed: readonly TopicDescription[],
+  periodMs: number,
+): void {
+  const seconds = (periodCount * periodMs) / 1000
+  const recordRates = (level: 'instance' | 'broker' | 'topic', labels: string[], grown: readonly Growth[]) => {
+    const rate = (counter: keyof Growth) => sum(grown.map((one) => one[counter])) / seconds
+    record(`${level}_messages_in_rate`, labels, rate('recordsIn'), periodCount)
+    record(`${level}_bytes_in_rate`, labels, rate('bytesIn'), periodCount)
+    record(`${level}_bytes_out_rate`, labels, rate('bytesOut'), periodCount)
+  }
+  const ofUsers = [...topics].flatMap(([name, growth]) => (isInternalTopic(name) ? [] : growth))
+  recordRates('instance', [], ofUsers)
+  recordRates('broker', [String(brokerId)], ofUsers)
+  for (const { name } of detailed) recordRates('topic', [name], [topics.get(name) ?? NO_GROWTH])
+}
+
+async function measureStorage(
+  record: Recorder,
+  client: KafkaClient,
+  { brokers }: Instance,
+  capacity: number,
+  topics: readonly TopicDescription[],
+): Promise<void> {
+  const { logDirs, failures } = await describeLogDirs(client, { brokerIds: brokers.map(({ id }) => id) })
+  const sizeOf = (replicas: readonly { sizeBytes: number }[]) => sum(replicas.map(({ sizeBytes }) => sizeBytes))
+  for (const [brokerId, own] of Map.groupBy(logDirs, (logDir) => logDir.brokerId)) {
+    const size = sizeOf(own.flatMap(({ replicas }) => replicas))
+    record('broker_data_size', [String(brokerId)], size)
+    record('broker_disk_usage', [String(brokerId)], (100 * size) / capacity)
+  }
+  if (failures.length > 0) return
+  const all = logDirs.flatMap(({ replicas }) => replicas)
+  record('instance_data_size', [], sizeOf(all))
+  const byTopic = Map.groupBy(all, ({ topic }) => topic)
+  for (const { name } of topics) record('topic_data_size', [name], sizeOf(byTopic.get(name) ?? []))
+}
+
+async function countMessages(record: Recorder, client: KafkaClient, topics: readonly TopicDescription[]) {
+  const all = topics.flatMap(({ name, partitions }) => partitions.map((_, partition) => ({ topic: name, partition })))
+  for (const [name, ranges] of Map.groupBy(await offsetRanges(client, all), ({ topic }) => topic)) {
+    if (ranges.some(({ end }) => end === null)) continue
+    record('topic_messages', [name], sum(ranges.map(({ start, end }) => Number(end! - start!))))
+  }
+}
+
+async function measureGroups(record: Recorder, client: KafkaClient): Promise<void> {
+  const groups = (await listGroups(client)).groups.filter(({ id }) => id.length <= MAX_GROUP_ID_LENGTH)
+  const recordLag = (level: 'consumer' | 'topic', labels: string[], partitions: readonly PartitionLag[]) => {
+    if (partitions.length === 0 || partitions.some(({ lag }) => lag === null)) return
+    record(`${level}_messages_consumed`, labels, sum(partitions.map(({ end, lag }) => Number(end! - lag!))))
+    record(`${level}_messages_remained`, labels, sum(partitions.map(({ lag }) => Number(lag))))
+  }
+  for (const { id, partitions } of await groupLags(client, groups.slice(0, MAX_GROUPS))) {
+    recordLag('consumer', [id], partitions)
+    for (const [name, own] of Map.groupBy(partitions, ({ topic }) => topic)) recordLag('topic', [id, name], own)
+  }
+}

@@ -1,0 +1,60 @@
+// Measures queues and their groups.
+
+import { DescribeNode } from '../../metrics/node-report.ts'
+import { ApiFailure } from '../http/failure.ts'
+import { type QueueContext, topicImage } from '../queues/context.ts'
+import { groupCounters } from '../queues/counters.ts'
+import { type Group, type Queue, topicOf } from '../queues/definition.ts'
+import { extentOf } from '../queues/offsets.ts'
+import type { Measurement } from './metrics.ts'
+import type { Traffic, TrafficMeter } from './traffic.ts'
+
+const REPORT_TIMEOUT_MS = 10_000
+
+/** Of each node that responds. */
+export async function nodeTraffic({ services }: QueueContext, meter: TrafficMeter, slot: number): Promise<Traffic[]> {
+  const live = [...services.metadata.image.brokers.values()].filter(({ fenced }) => !fenced)
+  const measured = live.map(async ({ id }) => {
+    const report = await services.privateCalls.toBroker(id, DescribeNode, {}, REPORT_TIMEOUT_MS)
+    return (report && meter.advance(id, slot, report)) ?? []
+  })
+  return (await Promise.all(measured)).flat()
+}
+
+export async function measureQueue(context: QueueContext, queue: Queue, traffic: readonly Traffic[]) {
+  const sizes = traffic.map(({ periodCount, topics }): Measurement => {
+    const size = topics.get(topicOf(queue))?.bytesIn ?? 0
+    return { metric: 'message_size', labels: [queue.id], value: size / periodCount, periodCount }
+  })
+  // Each subscriber of a broadcast group has a position of its own.
+  const groups = queue.groups.filter(({ isBroadcast }) => !isBroadcast)
+  const counts = [countRetained(context, queue), ...groups.map((group) => measureGroup(context, queue, group))]
+  return [...sizes, ...(await Promise.all(counts)).flat()]
+}
+
+async function countRetained(context: QueueContext, queue: Queue): Promise<Measurement[]> {
+  try {
+    const { starts, ends } = await extentOf(context, topicImage(context, topicOf(queue)))
+    const value = ends.reduce((sum, end, index) => sum + Math.max(0, end - starts[index]!), 0)
+    return [{ metric: 'queued_messages', labels: [queue.id], value }]
+  } catch (error) {
+    if (error instanceof ApiFailure) return []
+    throw error
+  }
+}
+
+async function measureGroup(context: QueueContext, queue: Queue, group: Group): Promise<Measurement[]> {
+  const counters = await groupCounters(context, queue, group)
+  if (counters === null) return []
+  const labels = [group.id]
+  const measured: Measurement[] = [
+    { metric: 'accumulated_messages', labels, value: counters.available },
+    { metric: 'consumed_messages', labels, value: counters.produced - counters.available },
+  ]
+  if (group.deadLetters === null) return measured
+  return [
+    ...measured,
+    { metric: 'dead_avail_messages', labels, value: counters.availableDeadLetters },
+    { metric: 'dead_his_messages', labels, value: counters.producedDeadLetters },
+  ]
+}
