@@ -4,7 +4,13 @@ import { resolve } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { type Command, Option } from 'commander'
 import { UsageError } from '../arguments.ts'
-import { profileNamed, profilesPath, readProfiles, writeProfiles } from '../connection/profile-file.ts'
+import {
+  checkProfileName,
+  profileNamed,
+  profilesPath,
+  readProfiles,
+  writeProfiles,
+} from '../connection/profile-file.ts'
 import { settingsOfOptions } from '../connection/resolve-settings.ts'
 import {
   checkSetting,
@@ -99,9 +105,7 @@ function registerSet(set: Command, context: Context): void {
     .option('--unset <setting>', 'Remove a setting', repeated(String))
     .option('--use', 'Also make it the current profile')
     .action(async (name: string, options: { unset?: string[]; use?: boolean }) => {
-      if (!/^\w[\w.-]{0,63}$/.test(name)) {
-        throw new UsageError("a profile's name has 1 to 64 letters, digits and _ . -, and begins with none of . -")
-      }
+      checkProfileName(name)
       const changes = settingsOfOptions(context.options)
       for (const [setting, option] of flags) {
         const value = set.getOptionValue(option.attributeName())

@@ -1,6 +1,6 @@
 // milena users: the users that log in to Kafka listeners by SCRAM. A password is never an argument.
 
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, InvalidArgumentError } from 'commander'
 import { MAX_ITERATIONS, MIN_ITERATIONS } from '../../broker/security/scram-keys.ts'
 import {
   deleteScramUser,
@@ -12,19 +12,14 @@ import {
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
+import { type PasswordSource, readPassword, refusePasswordArgument, withPasswordSource } from '../input/password.ts'
 import { destructive, examples, integer } from '../options.ts'
-import { ask } from '../output/prompt.ts'
-import { readSmallFile } from '../text-file.ts'
 import { forEachName } from './partial-failure.ts'
 
-interface PasswordOptions {
-  readonly passwordFile?: string
-  readonly password?: unknown
+interface PasswordOptions extends PasswordSource {
   readonly mechanism?: ScramMechanism
   readonly iterations?: number
 }
-
-const MAX_PASSWORD_SIZE = 4096
 
 export function register(users: Command, context: Context): void {
   examples(users.command('list').alias('ls'), 'milena users list')
@@ -50,10 +45,8 @@ export function register(users: Command, context: Context): void {
 }
 
 function withPassword(command: Command): Command {
-  return command
+  return withPasswordSource(command)
     .argument('<name>')
-    .option('--password-file <file>', 'Read the password from this file')
-    .addOption(new Option('--password [-]').hideHelp())
     .option('--mechanism <name>', `${SCRAM_MECHANISMS.join(' or ')} (default: both, or those the user has)`, mechanism)
     .option('--iterations <count>', `Of the hash (default: ${MIN_ITERATIONS})`, integer(MIN_ITERATIONS, MAX_ITERATIONS))
 }
@@ -84,9 +77,7 @@ const notFound = (name: string) => new CommandFailure(`user ${name} does not exi
 
 async function setPassword(context: Context, name: string, options: PasswordOptions, { isNew }: { isNew: boolean }) {
   const { output } = context
-  if (typeof options.password === 'string' && options.password !== '-') {
-    throw new UsageError('other users can see a password on the command line; type it, pipe it, or use --password-file')
-  }
+  refusePasswordArgument(options)
   if (name === '') throw new UsageError("a user's name must not be empty")
   const client = await context.kafka()
   const [user] = await listScramUsers(client, [name])
@@ -103,31 +94,6 @@ async function setPassword(context: Context, name: string, options: PasswordOpti
 }
 
 const iterationsOf = ({ iterations }: { readonly iterations: number }) => iterations
-
-async function readPassword(name: string, { passwordFile = '-' }: PasswordOptions): Promise<string> {
-  if (passwordFile === '-' && process.stdin.isTTY) {
-    const typed = await ask(`Password for ${name}:`, { isSecret: true })
-    if (typed !== (await ask('Again:', { isSecret: true }))) throw new CommandFailure('the passwords differ')
-    return typed
-  }
-  const bytes = passwordFile === '-' ? await readInput() : readSmallFile(passwordFile)
-  if (bytes.length > MAX_PASSWORD_SIZE) throw new UsageError(`a password has at most ${MAX_PASSWORD_SIZE} bytes`)
-  // The decoder drops a byte order mark, and turns bytes that are not UTF-8 into U+FFFD.
-  const password = new TextDecoder().decode(bytes).replace(/[\r\n]+$/, '')
-  if (password === '') throw new UsageError('no password: pipe one in, or give --password-file')
-  if (/[\r\n\0\ufffd]/.test(password)) throw new UsageError('a password is one line of UTF-8 text')
-  return password
-}
-
-/** Stops after the limit, so that endless input ends too. */
-async function readInput(): Promise<Buffer> {
-  let bytes = Buffer.alloc(0)
-  for await (const chunk of process.stdin) {
-    bytes = Buffer.concat([bytes, chunk])
-    if (bytes.length > MAX_PASSWORD_SIZE) break
-  }
-  return bytes
-}
 
 async function remove(context: Context, names: readonly string[]): Promise<void> {
   const { output, isDryRun } = context

@@ -78,3 +78,9 @@ export function profileNamed({ byName }: Profiles, name: string): Settings {
   const known = byName.size === 0 ? 'create it with milena profiles set' : `there are ${[...byName.keys()].join(', ')}`
   throw new UsageError(`no profile is named '${name}'; ${known}`)
 }
+
+export function checkProfileName(name: string): void {
+  if (!/^\w[\w.-]{0,63}$/.test(name)) {
+    throw new UsageError("a profile's name has 1 to 64 letters, digits and _ . -, and begins with none of . -")
+  }
+}

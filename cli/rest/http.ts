@@ -13,6 +13,8 @@ const RESPONSE_TIMEOUT_MS = 130_000
 const { rawJSON } = JSON as JSON & { rawJSON(text: string): unknown }
 
 export interface HttpCall {
+  /** A successful response of this media type is returned as text. */
+  readonly textType?: string | undefined
   readonly method: string
   /** Percent-encoded, with its query. */
   readonly path: string
@@ -59,7 +61,8 @@ export class HttpService {
     const { status, headers, text } = await this.#send(call).catch((error: unknown) => {
       throw call.signal?.aborted || error instanceof CommandFailure ? error : this.#unreachable(error)
     })
-    const body = parseLosslessly(text)
+    const isText = call.textType !== undefined && headers['content-type'] === call.textType
+    const body = isText ? text : parseLosslessly(text)
     const isSuccess = status >= 200 && status < 300
     if (isSuccess && body !== undefined) return { headers, body }
     if (typeof body?.error_msg === 'string') throw new RestFailure(status, body.error_msg)

@@ -21,6 +21,8 @@ export interface RestOptions {
   /** A string is JSON text already. */
   readonly body?: object | string
   readonly signal?: AbortSignal
+  /** A response of this media type is returned as text. */
+  readonly textType?: string
 }
 
 export async function restClient(context: Context): Promise<RestClient> {
@@ -65,9 +67,9 @@ export class RestClient {
   }
 
   /** Resolves to the response's JSON, or to null if it has none. The caller encodes the parameters in `path`. */
-  async call<Body = null>(method: string, path: string, { query, body, signal }: RestOptions = {}): Promise<Body> {
+  async call<Body = null>(method: string, path: string, { query, body, ...others }: RestOptions = {}): Promise<Body> {
     const text = typeof body === 'object' ? JSON.stringify(body) : body
-    const call = { method, path: path + queryText(query ?? {}), body: text, signal }
+    const call = { method, path: path + queryText(query ?? {}), body: text, ...others }
     if (this.#key !== null) return this.#exchange(call, signatureHeaders(this.#key.access, this.#key.secret, call))
     const used = await this.#currentSession()
     try {

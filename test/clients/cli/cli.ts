@@ -38,8 +38,8 @@ export interface Running {
 export interface CliTarget {
   readonly kind: 'milena' | 'kafka'
   readonly bootstrap: string
-  /** The REST API and the password of its user admin; null with Apache Kafka. */
-  readonly service: { readonly url: string; readonly password: string } | null
+  /** The REST API, the password of its user admin, and where its instances are kept; null with Apache Kafka. */
+  readonly service: { readonly url: string; readonly password: string; readonly instancesPath: string } | null
 }
 
 export class Cli {

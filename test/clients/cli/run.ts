@@ -7,8 +7,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { freePorts, startBroker } from '../brokers.ts'
-import { ADMIN_PASSWORD, serviceProperties } from '../dms/session.ts'
+import { freePorts, reservePorts, startBroker } from '../brokers.ts'
+import { ADMIN_PASSWORD, BRISK_METRICS, serviceProperties } from '../dms/session.ts'
 import { Report } from '../harness.ts'
 import { Cli, type CliSuite } from './cli.ts'
 
@@ -17,6 +17,7 @@ const suites: Readonly<Record<string, 'both' | 'milena'>> = {
   frame: 'both',
   records: 'both',
   queues: 'milena',
+  instances: 'milena',
   doctor: 'milena',
   admin: 'both',
   security: 'both',
@@ -38,8 +39,11 @@ if (unknown.length > 0) throw new Error(`no suite named ${unknown}; there are ${
 
 const directory = mkdtempSync(join(tmpdir(), 'milena-cli-'))
 const address = `127.0.0.1:${await freePorts(1)}`
-const broker = await startBroker(kind, [...AUTHORIZER, ...(kind === 'milena' ? serviceProperties(address) : [])])
-const service = kind === 'milena' ? { url: `http://${address}`, password: ADMIN_PASSWORD } : null
+const firstPort = await reservePorts(2)
+const own = [...serviceProperties(address), BRISK_METRICS, `milena.instances.ports=${firstPort}-${firstPort + 1}`]
+const broker = await startBroker(kind, [...AUTHORIZER, ...(kind === 'milena' ? own : [])])
+const instancesPath = `${broker.dataDir}-instances`
+const service = kind === 'milena' ? { url: `http://${address}`, password: ADMIN_PASSWORD, instancesPath } : null
 let [passed, failed] = [0, 0]
 try {
   for (const name of positionals.length > 0 ? positionals : known) {
