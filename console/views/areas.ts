@@ -30,6 +30,7 @@ import type { Area } from '../core/area.ts'
 import { auditArea } from './audit/area.ts'
 import { clusterArea } from './cluster/area.ts'
 import { groupsArea } from './groups/area.ts'
+import { instancesArea } from './instances/area.ts'
 import { overviewArea } from './overview/area.ts'
 import { queuesArea } from './queues/area.ts'
 import { securityArea } from './security/area.ts'
@@ -42,8 +43,9 @@ export const AREAS: readonly Area[] = [
   topicsArea,
   groupsArea,
 
-  // Queues.
+  // What belongs to a project.
   queuesArea,
+  instancesArea,
 
   // Cluster and security.
   clusterArea,

@@ -7,8 +7,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { WireClient } from '../../client/wire-client.ts'
 import { realHost } from '../../host/real/host.ts'
+import { reservePorts } from '../clients/brokers.ts'
 import { milenaCommand } from '../clients/built.ts'
-import { logIn, serviceProperties } from '../clients/dms/session.ts'
+import { BRISK_METRICS, logIn, serviceProperties } from '../clients/dms/session.ts'
 
 export const USER_PASSWORD = 'User-password-1'
 
@@ -18,6 +19,7 @@ const PROPERTIES = [
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users=User:admin;User:ANONYMOUS',
   'allow.everyone.if.no.acl.found=true',
+  BRISK_METRICS,
   'group.initial.rebalance.delay.ms=0',
   'offsets.topic.num.partitions=2',
   'share.coordinator.state.topic.num.partitions=2',
@@ -28,7 +30,10 @@ export type TestBroker = Awaited<ReturnType<typeof startBroker>>
 export async function startBroker() {
   const directory = mkdtempSync(join(tmpdir(), 'milena-console-'))
   const command = milenaCommand(join(import.meta.dirname, '..', '..'))
-  const args = [...command, 'serve', '--listen', '127.0.0.1:0', '--data', directory, ...PROPERTIES]
+  const data = join(directory, 'data')
+  const firstPort = await reservePorts(2)
+  const properties = [...PROPERTIES, `milena.instances.ports=${firstPort}-${firstPort + 1}`]
+  const args = [...command, 'serve', '--listen', '127.0.0.1:0', '--data', data, ...properties]
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] })
   const exited = once(child, 'exit')
   process.on('exit', () => {
@@ -66,6 +71,7 @@ export async function startBroker() {
   return {
     url: admin.url,
     bootstrap: `127.0.0.1:${port}`,
+    instancesPath: `${data}-instances`,
     /** With helpers that create queues and groups. */
     admin,
     /** A super user's client, for client/admin/ and client/records/. */

@@ -12,15 +12,25 @@ const DEFAULT_SERVICE = 'http://127.0.0.1:9292'
 /** One word of a POSIX shell. */
 const quoted = (text: string): string => (/^[\w.:/-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`)
 
+const serviceUrl = (): string => new URL('.', location.href).href.replace(/\/$/, '')
+
+/** They log the command line in to the current project. */
+export function loginCommands(): string[] {
+  const { user, project } = currentSession()
+  return [
+    ...(serviceUrl() === DEFAULT_SERVICE ? [] : [`export MILENA_SERVICE=${quoted(serviceUrl())}`]),
+    `milena login --user ${quoted(user.name)} --project ${quoted(project?.name ?? '')}`,
+  ]
+}
+
 export function Connect({ queue, groups }: QueueProps) {
   const { user, project } = currentSession()
   const group = chosenGroup(groups)
   const [groupName, groupId] = [group?.name ?? 'GROUP', group?.id ?? 'GROUP_ID']
   const isBroadcast = group?.mode === 'broadcast'
-  const service = new URL('.', location.href).href.replace(/\/$/, '')
+  const service = serviceUrl()
   const commandLine = [
-    ...(service === DEFAULT_SERVICE ? [] : [`export MILENA_SERVICE=${quoted(service)}`]),
-    `milena login --user ${quoted(user.name)} --project ${quoted(project?.name ?? '')}`,
+    ...loginCommands(),
     `milena queues send ${queue.name} '{"order": 1}'`,
     `milena queues receive ${queue.name} --group ${groupName}${isBroadcast ? ' --subscriber me' : ''} --ack`,
   ]

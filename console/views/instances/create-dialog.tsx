@@ -1,0 +1,96 @@
+// Orders an instance, by default with logins and TLS.
+
+import { useState } from 'preact/hooks'
+import { api, inProject } from '../../core/api.ts'
+import { navigate } from '../../core/location.ts'
+import { FormDialog } from '../../ui/dialog.tsx'
+import { Checkbox, SelectField, TextField } from '../../ui/fields.tsx'
+import { Columns, Disclosure } from '../../ui/layout.tsx'
+import { type Instance, instanceHref, NAME_HINT, NAME_PATTERN, RETENTION_POLICIES } from './instance.ts'
+import { LoginFields } from './login-fields.tsx'
+
+type Policy = Instance['retention_policy']
+
+const PROTOCOLS = [
+  { value: 'SASL_SSL', label: 'Login and TLS' },
+  { value: 'SASL_PLAINTEXT', label: 'Login without TLS' },
+  { value: 'PLAINTEXT', label: 'No login' },
+]
+const POLICIES = Object.entries(RETENTION_POLICIES).map(([value, label]) => ({ value: value as Policy, label }))
+
+export function CreateInstanceDialog({ onClose }: { onClose(): void }) {
+  const [name, setName] = useState('')
+  const [description, setDescription] = useState('')
+  const [sizes, setSizes] = useState({ bandwidth: '100', storage: '100', partitions: '', brokers: '3' })
+  const [protocol, setProtocol] = useState('SASL_SSL')
+  const [login, setLogin] = useState({ user: 'root', password: '' })
+  const [policy, setPolicy] = useState<Policy>('produce_reject')
+  const [createsTopics, setCreatesTopics] = useState(false)
+  const [isEncrypted, setEncrypted] = useState(false)
+  const hasLogins = protocol !== 'PLAINTEXT'
+
+  const create = async () => {
+    const body = {
+      name,
+      description,
+      specification: `${Number(sizes.bandwidth)}MB`,
+      storage_space: Number(sizes.storage),
+      partition_num: Number(sizes.partitions) || undefined,
+      broker_num: Number(sizes.brokers) || undefined,
+      retention_policy: policy,
+      enable_auto_topic: createsTopics,
+      disk_encrypted_enable: isEncrypted,
+      ...(hasLogins && { kafka_security_protocol: protocol, access_user: login.user, password: login.password }),
+    }
+    const created = await api<{ instance_id: string }>('POST', inProject('/instances'), { body })
+    navigate(instanceHref(created), { replace: true })
+  }
+  const size = (key: keyof typeof sizes) =>
+    ({
+      type: 'number',
+      min: 1,
+      value: sizes[key],
+      onChange: (text: string) => setSizes({ ...sizes, [key]: text }),
+    }) as const
+  return (
+    <FormDialog title="Create an instance" size="wide" submitLabel="Create" onSubmit={create} onClose={onClose}>
+      <TextField
+        label="Name"
+        required
+        mono
+        minLength={4}
+        maxLength={64}
+        pattern={NAME_PATTERN}
+        hint={NAME_HINT}
+        value={name}
+        onChange={setName}
+      />
+      <Columns>
+        <TextField label="Bandwidth" required hint="MiB per second, in each direction" {...size('bandwidth')} />
+        <TextField label="Storage" required hint="GiB, for all replicas" {...size('storage')} />
+      </Columns>
+      <SelectField
+        label="Security"
+        options={PROTOCOLS}
+        hint={hasLogins ? 'It cannot be changed later.' : 'Whoever reaches its port can use the instance.'}
+        value={protocol}
+        onChange={setProtocol}
+      />
+      {hasLogins && <LoginFields value={login} onChange={setLogin} />}
+      <Disclosure summary="More settings">
+        <TextField label="Description" maxLength={1024} value={description} onChange={setDescription} />
+        <Columns>
+          <TextField label="Partitions" hint="Of all topics; by default 300 or more" {...size('partitions')} />
+          <TextField label="Brokers" hint="At most one on each node" {...size('brokers')} />
+        </Columns>
+        <SelectField<Policy> label="When the storage is full" options={POLICIES} value={policy} onChange={setPolicy} />
+        <Checkbox
+          label="Create a topic when a client first uses it"
+          value={createsTopics}
+          onChange={setCreatesTopics}
+        />
+        <Checkbox label="Encrypt the records on disk" value={isEncrypted} onChange={setEncrypted} />
+      </Disclosure>
+    </FormDialog>
+  )
+}

@@ -1,0 +1,128 @@
+// Instances: a creation that fails, then one from its order to its deletion, and what a read-only user sees of it.
+
+import assert from 'node:assert/strict'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { until } from '../../clients/instances/service.ts'
+import type { Flow } from '../flow.ts'
+
+const NAME = 'instances-shop'
+const PASSWORD = 'Some-secret-1'
+
+export const flow: Flow = async ({ broker, visit, step }) => {
+  const admin = await visit('admin', '/instances')
+  const { page } = admin
+  const dialog = page.getByRole('dialog')
+  const click = (name: string, within = page.locator('body')) =>
+    within.getByRole('button', { name, exact: true }).click()
+  const fill = (label: string, text: string) => dialog.getByLabel(label, { exact: true }).fill(text)
+  const tab = (name: string) => page.getByLabel('Views of the instance').getByRole('link', { name }).click()
+  const submit = async (name: string) => {
+    await click(name, dialog)
+    await dialog.waitFor({ state: 'detached' })
+  }
+  const remove = async (button: string, name: string) => {
+    await click(button)
+    assert.ok(await dialog.getByRole('button', { name: 'Delete' }).isDisabled())
+    await dialog.getByLabel('to confirm').fill(name)
+    await submit('Delete')
+  }
+  const removeInstance = async (name: string) => {
+    // A poll of the instance's page may be in flight.
+    admin.expectStatus(404)
+    await remove('Delete', name)
+    await admin.sees('No instances yet')
+  }
+  const shown = async () => (await broker.rest('GET', `/v2/{project}/instances?name=${NAME}`)).instances[0]
+
+  await step('shows why a creation has failed', async () => {
+    writeFileSync(broker.instancesPath, 'a file in place of the directory')
+    await click('Create instance')
+    await fill('Name', 'instances-broken')
+    await dialog.getByLabel('Security').selectOption('PLAINTEXT')
+    await submit('Create')
+    await admin.sees('The instance could not be created')
+    await admin.sees((await broker.rest('GET', '/v2/{project}/instances')).instances[0].status_reason)
+    await admin.inspect('failed')
+    rmSync(broker.instancesPath)
+    await removeInstance('instances-broken')
+  })
+
+  await step('creates an instance, and shows its address and its certificate', async () => {
+    await click('Create instance')
+    for (const [label, text] of Object.entries({ Name: NAME, Bandwidth: '5', Storage: '2', Password: PASSWORD })) {
+      await fill(label, text)
+    }
+    await admin.inspect('create')
+    await submit('Create')
+    await page.getByRole('button', { name: 'Copy the bootstrap servers' }).waitFor()
+    await admin.sees(`bootstrap.servers=${(await shown()).kafka_private_connect_address}`)
+    await admin.inspect('connect')
+    const [saved] = await Promise.all([page.waitForEvent('download'), click('Download')])
+    assert.match(readFileSync(await saved.path(), 'utf8'), /^-----BEGIN CERTIFICATE-----/)
+  })
+
+  await step('creates and deletes topics and users', async () => {
+    await tab('Topics')
+    for (const name of ['orders', 'spare']) {
+      await click('Create topic')
+      await fill('Name', name)
+      await submit('Create')
+    }
+    await remove('Delete spare', 'spare')
+    await page.getByRole('cell', { name: 'spare', exact: true }).waitFor({ state: 'detached' })
+    await admin.inspect('topics')
+    await tab('Users')
+    await click('Create user')
+    await fill('User', 'billing')
+    await fill('Password', PASSWORD)
+    await submit('Create')
+    await page.getByRole('button', { name: 'Delete billing' }).waitFor()
+    await admin.inspect('users')
+    await remove('Delete billing', 'billing')
+    await page.getByRole('button', { name: 'Delete billing' }).waitFor({ state: 'detached' })
+  })
+
+  await step('compares the usage with the order, and charts it', async () => {
+    const { instance_id: id } = await shown()
+    const message = { topic: 'orders', body: 'x'.repeat(50_000) }
+    await broker.rest('POST', `/v2/{project}/instances/${id}/messages/action?action_id=send`, message)
+    const series = `namespace=SYS.DMS&metric_name=instance_data_size&dim.0=kafka_instance_id,${id}`
+    const data = `/V1.0/{project}/metric-data?${series}&from=0&to=${Number.MAX_SAFE_INTEGER}&period=1&filter=max`
+    const hasSamples = async () => (await broker.rest('GET', data)).datapoints.slice(1).at(-1)?.max > 50_000
+    await until('two samples', hasSamples, 200)
+    await tab('Usage')
+    await admin.sees('of 5 MiB/s')
+    await admin.sees('of 2 GiB')
+    await page.locator('.stat', { hasText: 'Partitions' }).getByText('3', { exact: true }).waitFor()
+    await page.getByRole('figure', { name: 'Storage' }).getByText(/KiB/).waitFor()
+    await admin.inspect('usage')
+  })
+
+  await step('offers a read-only user no change', async () => {
+    await broker.createUser('instances-rita', 'read-only', 'project')
+    const rita = await visit('instances-rita', '/instances')
+    const buttons = rita.page.locator('main').getByRole('button', { name: /^(Create|Delete|Restart)/ })
+    await rita.sees(NAME)
+    await rita.inspect('list')
+    assert.equal(await buttons.count(), 0)
+    for (const [name, text] of Object.entries({ topics: 'orders', users: 'Super user' })) {
+      await rita.open(`/instances/${NAME}/${name}`)
+      await rita.sees(text)
+      assert.equal(await buttons.count(), 0)
+    }
+    await rita.page.close()
+  })
+
+  await step('restarts the instance, and deletes it', async () => {
+    await tab('Connect')
+    await click('Restart')
+    await submit('Restart')
+    const tasks = `/v2/{project}/instances/${(await shown()).instance_id}/tasks`
+    await until(
+      'the restart',
+      async () => /restartInstance.*SUCCESS/.test(JSON.stringify(await broker.rest('GET', tasks))),
+      200,
+    )
+    await removeInstance(NAME)
+  })
+}
