@@ -6,6 +6,7 @@
 
 // Loaded here, because virtual time would race ahead while the broker imports them.
 import '../../../broker/audit/audit-log.ts'
+import '../../../broker/service/cloud-eye/sampler.ts'
 import '../../../broker/service/route-table.ts'
 import '../../../broker/service/service.ts'
 import type { SimulatedHttp } from '../../../host/simulated/http.ts'
