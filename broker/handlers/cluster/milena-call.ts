@@ -7,7 +7,7 @@ import type { Guard } from '../authorization/guard.ts'
 import { handler } from '../handler.ts'
 import { isClientLeaseCall, serveClientLeaseCall } from '../share/client-leases.ts'
 
-/** The service measures an instance by this call of metrics/node-report.ts. It is no broker there, so it has no proof. */
+/** The service measures an instance by this call (metrics/node-report.ts), without the proof of a broker. */
 const OPERATOR_CALL = 'DescribeNode'
 
 export const milenaCall = handler('MilenaCall', (services, request, context) => {
