@@ -24,15 +24,15 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { crc32c } from '../protocol/records/crc32c.ts'
 import { run } from '../test/clients/harness.ts'
-import { resultFile } from './compare.ts'
 import { describe, machine } from './machine.ts'
-import { Latencies } from './statistics.ts'
+import { resultFile } from './result-file.ts'
+import { type Figures, Latencies } from './statistics.ts'
 import { markdown, type Table } from './table.ts'
 
 const amount = 2e9
 const chunkSize = 256 * 1024
 const blockSize = 1024 * 1024
-const syncMs = 1500
+const defaultSyncMs = 1500
 /** More than the rounds before have left behind. */
 const freshAmount = 6e9
 const syncSizes = [4096, 16_384, 262_144, 1_048_576]
@@ -156,7 +156,22 @@ function readBack(path: string): number {
   return cost
 }
 
-function syncsOf(path: string, size: number): number[] {
+/**
+ * The disk's limits for a durable write: the throughput of appends with an fdatasync each, at the better of two block
+ * sizes, and the p99 of a small one. `ms` is the time for each of the three.
+ */
+export function fsyncLimits(ms: number): Promise<Figures> {
+  return inDirectory(tmpdir(), async (directory) => {
+    const probe = (size: number) => syncsOf(join(directory, `${size}`), size, ms)
+    const [, , , p99] = probe(4096)
+    const throughputs = [blockSize, 8 * blockSize].map((size) => probe(size)[1])
+    return { 'disk MB/s': Math.max(...throughputs), 'disk p99 ms': p99 }
+  })
+}
+
+type Syncs = [perSecond: number, megabytesPerSecond: number, p50Ms: number, p99Ms: number]
+
+function syncsOf(path: string, size: number, syncMs = defaultSyncMs): Syncs {
   const block = Buffer.alloc(size, 7)
   const file = openSync(path, 'w')
   const latencies = new Latencies()

@@ -6,11 +6,12 @@
 
 import { writeFileSync } from 'node:fs'
 import { runCase } from './cases.ts'
-import { prepareMachine, resultFile } from './compare.ts'
+import { prepareMachine } from './detail.ts'
 import { type Costs, costs } from './limits.ts'
 import { BrokerProcess } from './load/broker.ts'
 import { Preload } from './load/preload.ts'
 import { describe, machine } from './machine.ts'
+import { resultFile } from './result-file.ts'
 import { cpuSecondsByThread, type Load, readySeconds } from './sampler.ts'
 import type { Figures } from './statistics.ts'
 import { type Stack, stackedBars } from './svg.ts'

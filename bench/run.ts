@@ -2,15 +2,17 @@
 
 import { writeFileSync } from 'node:fs'
 import * as codec from './codec.ts'
-import { compare, inShort, resultFile, runOnce } from './compare.ts'
+import { detail, inShort, runOnce } from './detail.ts'
 import { BrokerProcess } from './load/broker.ts'
 import { describe, machine } from './machine.ts'
 import * as records from './records.ts'
+import { resultFile } from './result-file.ts'
 import { markdown, type Table } from './table.ts'
 
 const usage = `npm run bench                        codec, records, append, and some cases on a fresh broker
 npm run bench -- codec records       some of them; \`broker\` are the cases
-npm run bench -- compare …           beside Apache Kafka: --cases GLOB,GLOB --rounds N --quick --continue
+npm run bench -- compare …           one table beside Kafka: --cases GLOB,GLOB --rounds N --quick --continue --scale X
+npm run bench -- detail …            the detailed cases beside Kafka: --cases GLOB,GLOB --rounds N --quick --continue
 npm run bench -- cluster …           three nodes beside three of Kafka: --cases GLOB,GLOB --rounds N --quick
 npm run bench -- queues [CASE …]     queues over REST and the wire: send, wire, wake, backlog; --scale X
 npm run bench -- instances           from the request for a dedicated instance to its first acknowledged record
@@ -96,7 +98,8 @@ async function all(names: readonly string[]): Promise<void> {
 
 async function main([command = '', ...args]: readonly string[]): Promise<void> {
   if (command === '--help' || args.includes('--help')) print(usage)
-  else if (command === 'compare') await compare(args)
+  else if (command === 'compare') await (await import('./compare/run.ts')).compare(args)
+  else if (command === 'detail') await detail(args)
   else if (command === 'cluster') await (await import('./cluster/run.ts')).cluster(args)
   else if (command === 'queues') await (await import('./queues/run.ts')).queues(args)
   else if (command === 'instances') await (await import('./instances.ts')).instances()

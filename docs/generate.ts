@@ -3,6 +3,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
+import { comparisonSection } from './generators/comparison.ts'
 import { figureSections } from './generators/figures.ts'
 import { type Sections, withSections } from './generators/markdown.ts'
 import { metricSections } from './generators/metrics.ts'
@@ -17,7 +18,7 @@ export async function generatedPages(): Promise<Map<string, string>> {
   const pages: Readonly<Record<string, Sections>> = {
     'README.md': { headline },
     'docs/METRICS.md': await metricSections(),
-    'docs/PERFORMANCE.md': figures,
+    'docs/PERFORMANCE.md': { ...figures, comparison: comparisonSection() },
     'docs/PROPERTIES.md': propertySections(),
     'docs/PROTOCOL.md': protocolSections(),
   }

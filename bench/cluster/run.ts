@@ -11,10 +11,10 @@
 
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import { resultFile } from '../compare.ts'
 import { matches } from '../goals.ts'
 import { type Kind, kinds } from '../load/broker.ts'
 import { describe, machine } from '../machine.ts'
+import { resultFile } from '../result-file.ts'
 import { type Figures, median } from '../statistics.ts'
 import { format, markdown } from '../table.ts'
 import { cases } from './cases.ts'

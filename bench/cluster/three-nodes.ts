@@ -31,10 +31,10 @@ export class ThreeNodes {
   readonly #port: number
 
   /** The caller starts the cluster, and disposes of it also if that fails. */
-  static async create(kind: Kind): Promise<ThreeNodes> {
+  static async create(kind: Kind, settings: readonly string[] = []): Promise<ThreeNodes> {
     const cluster = new ThreeNodes(kind, await reservePorts(9))
-    if (kind === 'kafka') await cluster.#createKafka()
-    else cluster.#createMilena()
+    if (kind === 'kafka') await cluster.#createKafka(settings)
+    else cluster.#createMilena(settings)
     return cluster
   }
 
@@ -127,7 +127,7 @@ export class ThreeNodes {
     this.nodes[id] = new Server({ name: `node${id}`, root: this.root, machine: loopback, command, readyLine: null })
   }
 
-  #createMilena(): void {
+  #createMilena(settings: readonly string[]): void {
     const places = NODE_IDS.map((id) => ({
       machine: loopback,
       clientPort: this.#port + 3 + id,
@@ -138,11 +138,11 @@ export class ThreeNodes {
     const serve = [process.execPath, ...milenaCommand(join(import.meta.dirname, '..', '..')), 'serve']
     for (const id of NODE_IDS) {
       const place = ['--listen', this.addresses[id]!, '--data', join(this.root, `node${id}`)]
-      this.#addNode(id, [...serve, ...place, `node.id=${id}`, `milena.etcd.endpoints=${endpoints}`])
+      this.#addNode(id, [...serve, ...place, `node.id=${id}`, `milena.etcd.endpoints=${endpoints}`, ...settings])
     }
   }
 
-  async #createKafka(): Promise<void> {
+  async #createKafka(settings: readonly string[]): Promise<void> {
     const classPath = ['-cp', `${await jars('broker')}/*`]
     const controllerOf = (id: number) => `127.0.0.1:${this.#port + 3 + id}`
     const create = async (id: number) => {
@@ -154,6 +154,7 @@ export class ThreeNodes {
         'controller.listener.names=CONTROLLER',
         `controller.quorum.voters=${NODE_IDS.map((other) => `${other}@${controllerOf(other)}`).join(',')}`,
         `log.dirs=${join(this.root, `node${id}`)}`,
+        ...settings,
       ]
       writeFileSync(config, `${properties.join('\n')}\n`)
       const format = ['format', '--cluster-id', 'MilenaPeerKafkaBrokerA', '--config', config]

@@ -13,6 +13,9 @@ import { Peer } from '../../test/conformance/peer.ts'
 import type { Load } from '../sampler.ts'
 import type { TlsTarget } from './connection.ts'
 
+/** That of test/clients/java/broker.xml. */
+export const kafkaVersion = '4.4.0'
+
 export const kinds = ['kafka', 'milena'] as const
 export type Kind = (typeof kinds)[number]
 

@@ -1,4 +1,4 @@
-// The benchmark tables of README.md and docs/PERFORMANCE.md, from bench/results/compare.json.
+// The benchmark tables of README.md and docs/PERFORMANCE.md, from bench/results/detail.json.
 
 import { readFileSync } from 'node:fs'
 import { type Run, valuesOf } from '../../bench/goals.ts'
@@ -45,7 +45,7 @@ const families: Readonly<Record<string, readonly [cases: RegExp, figures: readon
 }
 
 export function figureSections(): Sections & { readonly headline: string } {
-  const file = new URL('../../bench/results/compare.json', import.meta.url)
+  const file = new URL('../../bench/results/detail.json', import.meta.url)
   const { machine, runs }: Comparison = JSON.parse(readFileSync(file, 'utf8'))
   const tables = Object.entries(families).map(([name, [cases, figures]]) => [name, familyTable(runs, cases, figures)])
   const both = ([, benchCase, figure, unit]: Figure) =>

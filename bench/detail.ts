@@ -1,4 +1,4 @@
-// Milena beside Apache Kafka under the same load: npm run bench -- compare [options]
+// The detailed cases on one Milena and one Apache Kafka: npm run bench -- detail [options]
 //
 //   --cases GLOB,GLOB   of cases.ts; all by default
 //   --rounds N          3 by default; in each round every case runs on both, which take turns at being first
@@ -6,24 +6,21 @@
 //   --continue          resumes an interrupted run: keeps the results in its file and runs the missing ones
 //
 // Needs Java 17, and Maven for the first time; Linux. Both brokers stand all the while; cases about starting, memory
-// and connections start their own. A run of all cases replaces bench/results/compare.*; a quick run, or one of some
-// cases, goes to bench/results/partial-compare.*, which git ignores. The files are saved after every case.
+// and connections start their own. A run of all cases replaces bench/results/detail.*; a quick run, or one of some
+// cases, goes to bench/results/partial-detail.*, which git ignores. The files are saved after every case.
 
-import { closeSync, existsSync, fdatasyncSync, openSync, readFileSync, rmSync, writeFileSync, writeSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { run } from '../test/clients/harness.ts'
 import { allCases, limitMs } from './cases.ts'
 import { matches, type Run } from './goals.ts'
-import { BrokerProcess, type Kind, kinds, type Subject } from './load/broker.ts'
+import { BrokerProcess, type Kind, kafkaVersion, kinds, type Subject } from './load/broker.ts'
 import { describe, machine } from './machine.ts'
+import { awaitQuietDisk, touchFreeMemory, writeBackDirtyPages } from './prepare.ts'
 import { type Comparison, page, picture, reason } from './report.ts'
+import { resultFile } from './result-file.ts'
 import { format } from './table.ts'
 
-const kafkaVersion = '4.4.0'
 const quickScale = 0.3
 const tooLong = ['parts/5000', 'parts/10000', 'parts/20000', 'conns/10000', 'many-groups/1000']
 /** Half a minute: both run on virtual machines that compile what they run often. */
@@ -35,15 +32,13 @@ const warmUps = [
 ]
 /** For the end of a case that was too long. */
 const endLimitMs = 60_000
-const syncLimitMs = 60_000
 /** Cases that take pages from the kernel by the GB, and how much at most. */
 const appending = /^(raw-produce|sync-produce|stalls)\//
 const appendedSize = 4e9
 /** Cases that time single syncs. */
 const timing = /^(lat|sync-lat|lat-beside)\//
-const quiet = { probes: 40, pauseMs: 50, slowestMs: 20, limitMs: 30_000 }
 
-export async function compare(args: readonly string[]): Promise<void> {
+export async function detail(args: readonly string[]): Promise<void> {
   const options = {
     cases: { type: 'string', default: '*' },
     rounds: { type: 'string' },
@@ -59,7 +54,7 @@ export async function compare(args: readonly string[]): Promise<void> {
   const scale = values.quick ? quickScale : 1
 
   const isPartial = values.quick || !allCases.every((name) => names.includes(name))
-  const file = resultFile('compare.json', { isPartial })
+  const file = resultFile('detail.json', { isPartial })
   const before = values.continue && existsSync(file) ? readRuns(file) : []
   const runs: Run[] = [...before]
   const done = (name: string, kind: Kind, round: number) =>
@@ -101,19 +96,14 @@ function chosen(globs: string): string[] {
   return [...names, ...exact]
 }
 
-const scratch = join(tmpdir(), `milena-bench-${process.pid}`)
 const print = (line: string) => process.stdout.write(`${line}\n`)
 
-type Outcome = Pick<Run, 'figures'> | Pick<Run, 'error'>
+export type Outcome = Pick<Run, 'figures'> | Pick<Run, 'error'>
 
-/**
- * No case pays for the dirty pages of the one before, nor for free memory that the host of a virtual machine has taken
- * back: a page of that costs up to ten times as much, so which broker gets it would decide.
- */
 export async function prepareMachine(name: string): Promise<void> {
-  await run('sync', [], { timeoutMs: syncLimitMs })
-  if (appending.test(name)) touchFreeMemory()
-  if (timing.test(name)) await diskIsQuiet()
+  await writeBackDirtyPages()
+  if (appending.test(name)) touchFreeMemory(appendedSize)
+  if (timing.test(name)) await awaitQuietDisk()
 }
 
 /** In a process of its own. */
@@ -129,38 +119,10 @@ export async function runOnce(name: string, scale: number, { kind, bootstrap, pi
   }
 }
 
-/** A disk with a quota lets every few syncs wait 50 to 300 ms once gigabytes were written, whoever asks for them. */
-async function diskIsQuiet(): Promise<void> {
-  const file = openSync(scratch, 'w')
-  const startedAt = performance.now()
-  for (let quick = 0; quick < quiet.probes && performance.now() - startedAt < quiet.limitMs; quick++) {
-    await sleep(quiet.pauseMs)
-    const askedAt = performance.now()
-    writeSync(file, 'probe')
-    fdatasyncSync(file)
-    if (performance.now() - askedAt > quiet.slowestMs) quick = 0
-  }
-  closeSync(file)
-  rmSync(scratch)
-}
-
-function touchFreeMemory(): void {
-  const block = Buffer.alloc(1024 * 1024, 7)
-  const file = openSync(scratch, 'w')
-  for (let written = 0; written < appendedSize; written += block.length) writeSync(file, block)
-  closeSync(file)
-  rmSync(scratch)
-}
-
 export function inShort(outcome: Outcome): string {
   if ('error' in outcome) return `ERROR ${reason(outcome.error)}`
   const figures = Object.entries('figures' in outcome ? (outcome.figures ?? {}) : {})
   return figures.map(([name, value]) => `${name} ${format(value)}`).join(', ')
-}
-
-/** A partial run gets a file of its own, so that it cannot replace the full results that the docs quote. */
-export function resultFile(name: string, { isPartial = false } = {}): string {
-  return fileURLToPath(new URL(`results/${isPartial ? 'partial-' : ''}${name}`, import.meta.url))
 }
 
 function readRuns(file: string): readonly Run[] {

@@ -1,0 +1,162 @@
+// One table of Milena beside Apache Kafka: npm run bench -- compare [options]
+//
+//   --cases GLOB,GLOB   of cases.ts, such as 'one/produce/*,tls/*'; all by default
+//   --rounds N          3 by default; the brokers take turns at being first
+//   --quick             one round of shorter measurements, after the same warm-up
+//   --continue          keeps the saved results, and runs only what is missing or has failed
+//   --scale X           multiplies every time and size, also of the warm-up; below 1 it only tests the benchmark
+//
+// Needs Linux, JDK 17, Maven, Go, Python 3 and etcd. A run of all cases at scale 1 replaces bench/results/compare.*;
+// another goes to bench/results/partial-compare.*, which git ignores. The files are saved after every measurement.
+
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { parseArgs } from 'node:util'
+import { inShort } from '../detail.ts'
+import { matches, type Run } from '../goals.ts'
+import { fsyncLimits } from '../limits.ts'
+import { type Kind, kafkaVersion, kinds } from '../load/broker.ts'
+import { describe, machine } from '../machine.ts'
+import { writeBackDirtyPages } from '../prepare.ts'
+import { resultFile } from '../result-file.ts'
+import { markdown } from '../table.ts'
+import { type Case, type Client, cases, isDurable } from './cases.ts'
+import { buildClient, type Command } from './clients.ts'
+import { deploy } from './deployment.ts'
+import { Session, type Sizes } from './session.ts'
+import { caption, comparisonTable, type Results } from './table.ts'
+
+const SECONDS = { quick: 3, full: 8 }
+const DISK_PROBE_MS = 400
+
+const print = (line: string) => process.stdout.write(`${line}\n`)
+const log = (line: string) => print(`${Math.round(performance.now() / 1000)} s, ${line}`)
+
+export async function compare(args: readonly string[]): Promise<void> {
+  const { chosen, rounds, sizes, isContinued } = readOptions(args)
+  const file = resultFile('compare.json', { isPartial: chosen.length < cases.length || sizes.scale !== 1 })
+  const runs = isContinued && existsSync(file) ? successfulRuns(file, sizes) : []
+  const results: Results = { machine: { ...machine(), kafka: kafkaVersion }, ...sizes, runs }
+  const missing = (each: Case) =>
+    schedule(each, rounds).filter(
+      ({ kind, round }) => !runs.some((run) => run.name === each.name && run.kind === kind && run.round === round),
+    )
+  const pending = chosen.filter((each) => missing(each).length > 0)
+  const commands = new Map<Client, Command>()
+  for (const each of pending) {
+    if ('client' in each && !commands.has(each.client)) commands.set(each.client, await buildClient(each.client))
+  }
+  for (const nodes of [1, 3] as const) {
+    const group = pending.filter((each) => each.nodes === nodes)
+    if (group.length === 0) continue
+    await withSessions(nodes, commands, sizes, async (sessions) => {
+      const warmPaths = new Set<string>()
+      for (const each of group) {
+        if (each.action !== 'start' && !warmPaths.has(pathOf(each))) await warmUp(each, sessions)
+        warmPaths.add(pathOf(each))
+        for (const { kind, round } of missing(each)) {
+          const outcome = await measure(each, sessions.get(kind)!, sizes)
+          runs.push({ name: each.name, kind, round, ...outcome })
+          log(`${each.name}, ${kind}, round ${round}: ${inShort(outcome)}`)
+          save(file, results)
+        }
+      }
+    })
+  }
+  print(`\n${page(results)}\nSaved in ${file.replace(/json$/, 'md')}`)
+  if (runs.some(({ error }) => error !== undefined)) process.exitCode = 1
+}
+
+/** The first broker alternates between rounds and between cases, because the second inherits the disk's state. */
+function schedule(each: Case, rounds: number): { kind: Kind; round: number }[] {
+  return Array.from({ length: rounds }, (_, index) => {
+    const order = (index + cases.indexOf(each)) % 2 === 0 ? kinds : kinds.toReversed()
+    return order.map((kind) => ({ kind, round: index + 1 }))
+  }).flat()
+}
+
+/** Cases with the same value run the same code in the broker. */
+const pathOf = (each: Case) => `${each.action}${'isTls' in each && each.isTls ? ' over TLS' : ''}`
+
+/** Runs the case once on both and discards the figures. An error shows again in the measurement. */
+async function warmUp(each: Case, sessions: ReadonlyMap<Kind, Session>): Promise<void> {
+  for (const [kind, session] of sessions) log(`${each.name}, ${kind}, warm-up: ${inShort(await session.measure(each))}`)
+}
+
+async function measure(each: Case, session: Session, { scale }: Sizes): Promise<Pick<Run, 'figures' | 'error'>> {
+  const outcome: Pick<Run, 'figures' | 'error'> = await session.measure(each)
+  if (outcome.figures === undefined || session.deployment.kind !== 'milena' || !isDurable(each)) return outcome
+  await writeBackDirtyPages()
+  return { figures: { ...outcome.figures, ...(await fsyncLimits(DISK_PROBE_MS * scale)) } }
+}
+
+/** Both deployments run side by side, so that their rounds can alternate without a cold start. */
+async function withSessions(
+  nodes: 1 | 3,
+  commands: ReadonlyMap<Client, Command>,
+  sizes: Sizes,
+  work: (sessions: ReadonlyMap<Kind, Session>) => Promise<void>,
+): Promise<void> {
+  const sessions = new Map<Kind, Session>()
+  try {
+    for (const kind of kinds) {
+      const session = new Session(await deploy(kind, nodes), commands, sizes)
+      sessions.set(kind, session)
+      // An interrupted run must not leave gigabytes behind.
+      process.once('exit', () => rmSync(session.deployment.root, { recursive: true, force: true, maxRetries: 3 }))
+      log(`${nodes} × ${kind}, warm-up: ${inShort({ figures: await session.fillBacklog() })}`)
+    }
+    await work(sessions)
+  } finally {
+    for (const { deployment } of sessions.values()) await deployment.dispose()
+  }
+}
+
+const misuse = (message: string) => Object.assign(new Error(message), { code: 'ERR_PARSE_ARGS_INVALID_OPTION_VALUE' })
+
+function readOptions(args: readonly string[]) {
+  const options = {
+    cases: { type: 'string', default: '*' },
+    rounds: { type: 'string' },
+    scale: { type: 'string', default: '1' },
+    quick: { type: 'boolean', default: false },
+    continue: { type: 'boolean', default: false },
+  } as const
+  const { values } = parseArgs({ args: [...args], options })
+  const rounds = Number(values.rounds ?? (values.quick ? 1 : 3))
+  if (!Number.isInteger(rounds) || rounds < 1) throw misuse('--rounds needs a positive whole number')
+  const scale = Number(values.scale)
+  if (!Number.isFinite(scale) || scale <= 0) throw misuse('--scale needs a positive number')
+  const globs = values.cases.split(',')
+  const unknown = globs.find((glob) => !cases.some(({ name }) => matches(name, glob)))
+  if (unknown !== undefined) {
+    throw misuse(`no case matches ${unknown}; there are:\n${cases.map(({ name }) => name).join('\n')}`)
+  }
+  return {
+    chosen: cases.filter(({ name }) => globs.some((glob) => matches(name, glob))),
+    rounds,
+    sizes: { seconds: values.quick ? SECONDS.quick : SECONDS.full, scale },
+    isContinued: values.continue,
+  }
+}
+
+function successfulRuns(file: string, { seconds, scale }: Sizes): Run[] {
+  const saved: Results = JSON.parse(readFileSync(file, 'utf8'))
+  const measuredOn = describe(saved.machine)
+  if (measuredOn !== describe(machine())) throw misuse(`cannot continue ${file}: it was measured on ${measuredOn}`)
+  if (saved.seconds !== seconds || saved.scale !== scale) {
+    throw misuse(`cannot continue ${file}: it was measured with another --quick or --scale`)
+  }
+  return saved.runs.filter(({ error }) => error === undefined)
+}
+
+function page(results: Results): string {
+  const failures = results.runs.flatMap(({ name, kind, round, error }) =>
+    error === undefined ? [] : [`- ${name}, ${kind}, round ${round}: ${inShort({ error })}\n`],
+  )
+  return [markdown(comparisonTable(results)), `${caption(results)}\n`, ...failures].join('\n')
+}
+
+function save(file: string, results: Results): void {
+  writeFileSync(file, `${JSON.stringify(results, null, 1)}\n`)
+  writeFileSync(file.replace(/json$/, 'md'), page(results))
+}
