@@ -7,6 +7,7 @@
 // Loaded here, because virtual time would race ahead while the broker imports them.
 import '../../../broker/audit/audit-log.ts'
 import '../../../broker/service/cloud-eye/sampler.ts'
+import '../../../broker/service/instances/runtime/runtime.ts'
 import '../../../broker/service/route-table.ts'
 import '../../../broker/service/service.ts'
 import type { SimulatedHttp } from '../../../host/simulated/http.ts'
@@ -75,7 +76,13 @@ export class RestClient {
     const response = await http.call(SERVICE_PORT, {
       method,
       target,
-      headers: { host: `node${this.nodeId}:${SERVICE_PORT}`, 'x-auth-token': this.token, ...options.headers },
+      headers: {
+        host: `node${this.nodeId}:${SERVICE_PORT}`,
+        // Otherwise `/` is the console, which is bundled in real time while virtual time races ahead.
+        accept: 'application/json',
+        'x-auth-token': this.token,
+        ...options.headers,
+      },
       body: body instanceof Uint8Array ? body : Buffer.from(json),
       peer: { host: options.from ?? '10.0.0.1', port: 50_000 },
       signal: options.signal,
