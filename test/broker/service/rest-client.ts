@@ -4,12 +4,7 @@
 //   const admin = await RestClient.logIn(nodes)
 //   const { status, body } = await admin.at(2).call('GET', `/v2/${admin.projectId}/queues`)
 
-// Loaded here, because virtual time would race ahead while the broker imports them.
-import '../../../broker/audit/audit-log.ts'
-import '../../../broker/service/cloud-eye/sampler.ts'
-import '../../../broker/service/instances/runtime/runtime.ts'
-import '../../../broker/service/route-table.ts'
-import '../../../broker/service/service.ts'
+import './preload.ts'
 import type { SimulatedHttp } from '../../../host/simulated/http.ts'
 import type { Nodes } from '../encryption/nodes.ts'
 
