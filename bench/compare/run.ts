@@ -27,6 +27,8 @@ import { caption, comparisonTable, type Results } from './table.ts'
 
 const SECONDS = { quick: 3, full: 8 }
 const DISK_PROBE_MS = 400
+/** The JVM needs longer for the paths that filling the backlog has not run. */
+const KAFKA_WARM_UP_RUNS: Readonly<Record<string, number>> = { queue: 3, 'produce over TLS': 3 }
 
 const print = (line: string) => process.stdout.write(`${line}\n`)
 const log = (line: string) => print(`${Math.round(performance.now() / 1000)} s, ${line}`)
@@ -74,12 +76,21 @@ function schedule(each: Case, rounds: number): { kind: Kind; round: number }[] {
   }).flat()
 }
 
-/** Cases with the same value run the same code in the broker. */
-const pathOf = (each: Case) => `${each.action}${'isTls' in each && each.isTls ? ' over TLS' : ''}`
+/** Cases with the same path run the same code in the broker. */
+function pathOf(each: Case): string {
+  if (each.action === 'large-batches') return 'produce'
+  if (each.action === 'fetch') return 'consume'
+  return 'isTls' in each && each.isTls ? `${each.action} over TLS` : each.action
+}
 
-/** Runs the case once on both and discards the figures. An error shows again in the measurement. */
+/** Runs the case on both and discards the figures. An error shows again in the measurement. */
 async function warmUp(each: Case, sessions: ReadonlyMap<Kind, Session>): Promise<void> {
-  for (const [kind, session] of sessions) log(`${each.name}, ${kind}, warm-up: ${inShort(await session.measure(each))}`)
+  for (const [kind, session] of sessions) {
+    const count = kind === 'kafka' ? (KAFKA_WARM_UP_RUNS[pathOf(each)] ?? 1) : 1
+    for (let index = 0; index < count; index++) {
+      log(`${each.name}, ${kind}, warm-up: ${inShort(await session.measure(each))}`)
+    }
+  }
 }
 
 async function measure(each: Case, session: Session, { scale }: Sizes): Promise<Pick<Run, 'figures' | 'error'>> {
