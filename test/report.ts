@@ -1,4 +1,4 @@
-// Reads the TAP stream of a run: one line for a file that passed, every failure in full, counts at the end.
+// Reads the TAP stream of one test file: every failure in full, and the counts.
 
 import type { Readable } from 'node:stream'
 import { Parser } from 'tap-parser'
@@ -19,40 +19,29 @@ interface Assertion {
   readonly fullname: string
   readonly skip: string | boolean
   readonly todo: string | boolean
-  readonly time: number | null
   readonly diag: Record<string, unknown> | null
 }
 
-export function report(tap: Readable, print: (line: string) => void): Promise<Counts> {
+/** A stream that ends before its plan is complete counts as a failure. */
+export function report(file: string, tap: Readable, print: (line: string) => void): Promise<Counts> {
   let passed = 0
   let failed = 0
   let skipped = 0
-  let passedInFile = 0
-  let failedInFile = 0
-  const parser = new Parser()
-  // A leaf: subtests and files are counted by what is in them.
+  const parser = new Parser({ name: file })
+  // A leaf: subtests are counted by what is in them.
   parser.on('result', (result: Assertion) => {
     if (result.skip || result.todo) skipped++
-    else if (result.ok) {
-      passed++
-      passedInFile++
-    } else {
+    else if (result.ok) passed++
+    else {
       failed++
-      failedInFile++
       for (const line of failureLines(result)) print(line)
     }
   })
-  parser.on('assert', (file: Assertion) => {
-    const seconds = ((file.time ?? 0) / 1000).toFixed(1)
-    if (passedInFile + failedInFile === 0 && file.ok) {
-      failed++
-      print(`FAILED ${file.name}: it has no tests`)
-    } else if (file.ok) print(`ok ${file.name}  ${passedInFile} in ${seconds} s`)
-    passedInFile = 0
-    failedInFile = 0
-  })
   return new Promise((resolve, reject) => {
-    parser.on('complete', () => resolve({ passed, failed, skipped }))
+    parser.on('complete', ({ ok }: { ok: boolean }) => {
+      if (!ok && failed === 0) print(`FAILED ${file}: its output is incomplete`)
+      resolve({ passed, failed: ok ? failed : Math.max(1, failed), skipped })
+    })
     tap.on('error', reject)
     tap.pipe(parser)
   })

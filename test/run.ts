@@ -1,7 +1,8 @@
-// `npm test`: types, lint, then every test file with tap. The last line is `N passed, N failed`; the exit code is 1
+// `npm test`: types, lint, then the test files. The last line is `N passed, N failed`; the exit code is 1
 // when something failed, types and lint included, or when no test ran.
 //
-//   npm test                            everything
+//   npm test                            everything but the files named *.slow.test.ts
+//   npm test -- --slow                  only those, without types and lint
 //   npm test -- test/host               only these files or folders, without types and lint
 //   SEED=7 npm test -- test/host/…      replays a random test
 //
@@ -9,14 +10,24 @@
 
 import { spawn, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
+import { once } from 'node:events'
 import { existsSync, globSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { report } from './report.ts'
+import { type Counts, report } from './report.ts'
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
 const modules = join(root, 'node_modules')
 const tapScript = join(modules, 'tap/dist/esm/run.mjs')
+/** One more than the cores of the smallest machine, because tests of real clients mostly wait. */
+const JOBS = 3
+const FILE_LIMIT_SECONDS = 600
+const NODE_OPTIONS = [
+  '--conditions=milena-source',
+  '--import=./test/exact-arrays.ts',
+  // kafkajs sets timers in the past, on which Node comments.
+  '--disable-warning=TimeoutNegativeWarning',
+]
 
 const print = (line: string) => process.stdout.write(`${line}\n`)
 
@@ -54,21 +65,44 @@ function testFiles(names: readonly string[]): string[] {
   return [...new Set(found)].sort()
 }
 
-async function runTap(files: readonly string[]): Promise<{ passed: number; failed: number; skipped: number }> {
-  const child = spawn(process.execPath, [tapScript, '--reporter=tap', ...files], {
-    cwd: root,
-    // Without the cache, each test file spends over a second on stripping the types of the same modules.
-    env: { NODE_COMPILE_CACHE: join(modules, '.cache', 'milena-tests'), ...process.env },
+/** Not through tap's runner, whose module hooks cost each file a third of a second. */
+async function runFile(file: string): Promise<Counts> {
+  const startMs = performance.now()
+  const child = spawn(process.execPath, [...NODE_OPTIONS, file], {
+    env: {
+      // Without the cache, each test file spends over a second on stripping the types of the same modules.
+      NODE_COMPILE_CACHE: join(modules, '.cache', 'milena-tests'),
+      TAP_TIMEOUT: String(FILE_LIMIT_SECONDS),
+      ...process.env,
+    },
     stdio: ['ignore', 'pipe', 'inherit'],
+    // For a file that blocks its event loop, or does not end.
+    timeout: (FILE_LIMIT_SECONDS + 30) * 1000,
+    killSignal: 'SIGKILL',
   })
-  const exited = new Promise<number>((resolve) => {
-    child.on('close', (code) => resolve(code ?? 1))
-  })
-  const counts = await report(child.stdout, print)
-  const exitCode = await exited
-  if (exitCode === 0 || counts.failed > 0) return counts
-  print(`FAILED tap ended with exit code ${exitCode}`)
-  return { ...counts, failed: counts.failed + 1 }
+  const [counts, [code, signal]] = await Promise.all([report(file, child.stdout, print), once(child, 'close')])
+  if (counts.failed > 0) return counts
+  if (code === 0 && counts.passed > 0) {
+    print(`ok ${file}  ${counts.passed} in ${((performance.now() - startMs) / 1000).toFixed(1)} s`)
+    return counts
+  }
+  print(`FAILED ${file}: ${code === 0 ? 'it has no tests' : `it ended with ${signal ?? `exit code ${code}`}`}`)
+  return { ...counts, failed: 1 }
+}
+
+async function runFiles(files: readonly string[]): Promise<Counts> {
+  const total = { passed: 0, failed: 0, skipped: 0 }
+  const waiting = files.values()
+  const work = async (): Promise<void> => {
+    for (const file of waiting) {
+      const { passed, failed, skipped } = await runFile(file)
+      total.passed += passed
+      total.failed += failed
+      total.skipped += skipped
+    }
+  }
+  await Promise.all(Array.from({ length: JOBS }, work))
+  return total
 }
 
 process.chdir(root)
@@ -80,11 +114,15 @@ if (names.length === 0) {
   if (!check('types of the console', 'typescript/bin/tsc', ['-p', 'console'])) failed++
   if (!check('lint', '@biomejs/biome/bin/biome', ['check'])) failed++
 }
-const files = testFiles(names.length === 0 ? ['test'] : names)
+const wantsSlow = names[0] === '--slow'
+const files =
+  names.length === 0 || wantsSlow
+    ? testFiles(['test']).filter((file) => file.endsWith('.slow.test.ts') === wantsSlow)
+    : testFiles(names)
 let passed = 0
 if (files.length > 0) {
   buildTapPlugins()
-  const counts = await runTap(files)
+  const counts = await runFiles(files)
   passed = counts.passed
   failed += counts.failed
   if (counts.skipped > 0) print(`${counts.skipped} skipped`)
