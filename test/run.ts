@@ -1,8 +1,7 @@
 // `npm test`: types, lint, then the test files. The last line is `N passed, N failed`; the exit code is 1
 // when something failed, types and lint included, or when no test ran.
 //
-//   npm test                            everything but the files named *.slow.test.ts
-//   npm test -- --slow                  only those, without types and lint
+//   npm test                            everything
 //   npm test -- test/host               only these files or folders, without types and lint
 //   SEED=7 npm test -- test/host/…      replays a random test
 //
@@ -114,11 +113,7 @@ if (names.length === 0) {
   if (!check('types of the console', 'typescript/bin/tsc', ['-p', 'console'])) failed++
   if (!check('lint', '@biomejs/biome/bin/biome', ['check'])) failed++
 }
-const wantsSlow = names[0] === '--slow'
-const files =
-  names.length === 0 || wantsSlow
-    ? testFiles(['test']).filter((file) => file.endsWith('.slow.test.ts') === wantsSlow)
-    : testFiles(names)
+const files = testFiles(names.length === 0 ? ['test'] : names)
 let passed = 0
 if (files.length > 0) {
   buildTapPlugins()
