@@ -16,7 +16,7 @@
 //   dist/broker/index.cjs, index.d.cts
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname, join, relative, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
 import { bundleConsole } from '../console/bundle.mjs'
@@ -61,6 +61,25 @@ const requireProgram = {
     })),
 }
 
+/**
+ * esbuild makes a chunk for each set of entry points that share a module, so every lazy part of the broker would cut
+ * the core into more files. If each imports the whole core, which is loaded before it anyway, the core stays one chunk.
+ */
+const keepCoreWhole = {
+  name: 'keep-core-whole',
+  setup(build) {
+    build.onResolve({ filter: /^\..*\.ts$/ }, ({ kind, importer, path, resolveDir }) =>
+      kind === 'dynamic-import' && !importer.startsWith(join(root, 'cli', sep))
+        ? { namespace: 'lazy', path: relative(root, join(resolveDir, path)) }
+        : undefined,
+    )
+    build.onLoad({ filter: /./, namespace: 'lazy' }, ({ path }) => ({
+      contents: `import './broker/assembly.ts'; export * from ${JSON.stringify(`./${path}`)}`,
+      resolveDir: root,
+    }))
+  },
+}
+
 const options = {
   absWorkingDir: root,
   outdir: dist,
@@ -97,7 +116,7 @@ const programBuild = build({
 })
 const brokerBuild = build({
   ...options,
-  plugins: [...options.plugins, requireProgram],
+  plugins: [...options.plugins, requireProgram, keepCoreWhole],
   entryPoints: ['cli/milena.mjs', 'broker/index.ts'],
   chunkNames: 'chunks/[name]-[hash]',
   splitting: true,
