@@ -3,7 +3,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { comparisonSection } from './generators/comparison.ts'
+import { comparisonSections } from './generators/comparison.ts'
 import { figureSections } from './generators/figures.ts'
 import { type Sections, withSections } from './generators/markdown.ts'
 import { metricSections } from './generators/metrics.ts'
@@ -14,11 +14,11 @@ const fileOf = (page: string): URL => new URL(`../${page}`, import.meta.url)
 
 /** The up-to-date text of every page that has generated sections, by its path in the repository. */
 export async function generatedPages(): Promise<Map<string, string>> {
-  const { headline, ...figures } = figureSections()
+  const { headline, comparison } = comparisonSections()
   const pages: Readonly<Record<string, Sections>> = {
     'README.md': { headline },
     'docs/METRICS.md': await metricSections(),
-    'docs/PERFORMANCE.md': { ...figures, comparison: comparisonSection() },
+    'docs/PERFORMANCE.md': { ...figureSections(), comparison },
     'docs/PROPERTIES.md': propertySections(),
     'docs/PROTOCOL.md': protocolSections(),
   }

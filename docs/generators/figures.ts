@@ -1,4 +1,4 @@
-// The benchmark tables of README.md and docs/PERFORMANCE.md, from bench/results/detail.json.
+// The benchmark tables of the detailed cases in docs/PERFORMANCE.md, from bench/results/detail.json.
 
 import { readFileSync } from 'node:fs'
 import { type Run, valuesOf } from '../../bench/goals.ts'
@@ -10,17 +10,6 @@ import { format } from '../../bench/table.ts'
 import { code, type Sections, table } from './markdown.ts'
 
 type Figure = readonly [label: string, benchCase: string, figure: string, unit: string]
-
-const headline: readonly Figure[] = [
-  ['Start to first response', 'startup/cold', 'start to Metadata ms', 'ms'],
-  ['Idle memory', 'startup/cold', 'idle MB', 'MB'],
-  ['Produce, acks=1', 'raw-produce/1024/acks1/p12/none/b16k', 'MB/s', 'MB/s'],
-  ['Produce, acks=all (only Milena fsyncs)', 'raw-produce/1024/acksall/p12/none/b16k', 'MB/s', 'MB/s'],
-  ['Produce, both fsync (`flush.messages=1`), one partition', 'sync-produce/1024/p1/default', 'MB/s', 'MB/s'],
-  ['p99 latency at 5,000 records/s, acks=1', 'lat/5000/1024/acks1/p12', 'ack p99 ms', 'ms'],
-  ['p99 latency at 5,000 records/s, acks=all (only Milena fsyncs)', 'lat/5000/1024/acksall/p12', 'ack p99 ms', 'ms'],
-  ['Consume from the page cache', 'raw-consume/1024/p12/none', 'MB/s', 'MB/s'],
-]
 
 const footprint: readonly Figure[] = [
   ['Start to first Metadata response', 'startup/cold', 'start to Metadata ms', 'ms'],
@@ -44,7 +33,7 @@ const families: Readonly<Record<string, readonly [cases: RegExp, figures: readon
   stalls: [/^stalls/, ['stall p99 ms', 'stall p99.9 ms', 'stall max ms']],
 }
 
-export function figureSections(): Sections & { readonly headline: string } {
+export function figureSections(): Sections {
   const file = new URL('../../bench/results/detail.json', import.meta.url)
   const { machine, runs }: Comparison = JSON.parse(readFileSync(file, 'utf8'))
   const tables = Object.entries(families).map(([name, [cases, figures]]) => [name, familyTable(runs, cases, figures)])
@@ -53,10 +42,6 @@ export function figureSections(): Sections & { readonly headline: string } {
   return {
     ...Object.fromEntries(tables),
     machine: `${describe(machine)}; Apache Kafka ${machine.kafka}.`,
-    headline: table(
-      ['Measurement', `Kafka ${machine.kafka}`, 'Milena'],
-      headline.map((row) => [row[0], ...both(row)]),
-    ),
     footprint: table(
       ['Measurement', 'Case', 'Kafka', 'Milena'],
       footprint.map((row) => [row[0], code(row[1]), ...both(row)]),
