@@ -149,7 +149,8 @@ export class TlsConnection implements Connection, OutboxOwner {
 
   onOutboxEmpty(): void {
     this.#outbox = null
-    this.#onSent()
+    // A full queue is no drain: #onQueueEmpty reports it.
+    if (this.#queue!.size < HIGH_WATER_MARK) this.#onSent()
   }
 
   onUnreadable(error: Error): void {
