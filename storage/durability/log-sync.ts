@@ -36,8 +36,11 @@ import { SyncRun } from './sync-run.ts'
 
 /** The backoff after an fsync that could not open its file, for lack of file descriptors. */
 const RETRY_AFTER_MS = 100
-/** Write-behind starts at this many dirty bytes, a millisecond of disk time (docs/decisions/group-commit.md). */
+/** Write-behind starts at this many dirty bytes, a millisecond of disk time (docs/decisions/write-behind.md). */
 const WRITE_BEHIND_SIZE = 512 * 1024
+/** A busy log collects up to this much if its last fsync started less than WRITE_BEHIND_INTERVAL_MS ago. */
+const MAX_WRITE_BEHIND_SIZE = 2 * 1024 * 1024
+const WRITE_BEHIND_INTERVAL_MS = 200
 /** Write-behind also requires this many awaited fsyncs since the log's last one. Rare offset commits stay below it. */
 const WRITE_BEHIND_AFTER_SYNCS = 10
 
@@ -94,7 +97,10 @@ export class LogSync implements Syncable, JournaledLog {
   #isOwnFileDue = false
   /** Bytes written since the last fsync of the log's own files started. */
   #unsyncedSize = 0
+  #lastWriteSize = 0
   #awaitedCountAtLastSync: number
+  /** When the last fsync of the log's own files started, in monotonic milliseconds. */
+  #syncStartMs = 0
   #run: SyncRun | null = null
   /** The segments written or rolled since their last fsync, oldest first. */
   #segments: Segment[] = NO_SEGMENTS
@@ -148,6 +154,7 @@ export class LogSync implements Syncable, JournaledLog {
 
   written(segment: Segment, size: number): void {
     this.#unsyncedSize += size
+    this.#lastWriteSize = size
     this.#changed(segment)
   }
 
@@ -237,7 +244,10 @@ export class LogSync implements Syncable, JournaledLog {
 
   get #isWriteBehindDue(): boolean {
     if (this.#unsyncedSize < WRITE_BEHIND_SIZE) return false
-    return this.#environment.commits.awaitedCount - this.#awaitedCountAtLastSync >= WRITE_BEHIND_AFTER_SYNCS
+    const { commits, host } = this.#environment
+    if (commits.awaitedCount - this.#awaitedCountAtLastSync < WRITE_BEHIND_AFTER_SYNCS) return false
+    if (this.#unsyncedSize >= MAX_WRITE_BEHIND_SIZE) return true
+    return host.clock.monotonic() - this.#syncStartMs >= WRITE_BEHIND_INTERVAL_MS
   }
 
   get #hasWantedBytes(): boolean {
@@ -283,9 +293,11 @@ export class LogSync implements Syncable, JournaledLog {
     if (this.#hasNewEntries && this.#log.segments.length > 1) return NOT_JOURNALED
     const { tail, writtenEndOffset } = this.#log
     const index = tail.indexOf(this.#durableEndOffset)
-    if (index < 0) tail.noteMiss()
-    const size = index < 0 ? -1 : tail.sizeFrom(index, writtenEndOffset, journal.maxEntrySize)
-    if (size < 0 || size > journal.maxEntrySize) return NOT_JOURNALED
+    const limit = journal.entrySizeLimit
+    // A larger cache would not bring a large write into the journal.
+    if (index < 0 && this.#lastWriteSize <= limit) tail.noteMiss()
+    const size = index < 0 ? -1 : tail.sizeFrom(index, writtenEndOffset, limit)
+    if (size < 0 || size > limit) return NOT_JOURNALED
     const syncs = this.#segments.length + (this.#isTopicIdWritten ? 1 : 0) + directorySyncCounts[this.#newEntries]
     return journal.admits(syncs) ? size : NOT_JOURNALED
   }
@@ -367,6 +379,7 @@ export class LogSync implements Syncable, JournaledLog {
     this.#hasRolledSegment = false
     this.#isOwnFileDue = false
     this.#unsyncedSize = 0
+    this.#syncStartMs = Math.floor(this.#environment.host.clock.monotonic())
     this.#awaitedCountAtLastSync = this.#environment.commits.awaitedCount
     this.#isTopicIdInFlight = this.#isTopicIdWritten
     this.#isTopicIdWritten = false

@@ -33,12 +33,18 @@ export class WriteCoalescer {
   #inFlight = 0
   #queued: CoalescedLog[] = []
   #waiting: CoalescedLog[] = []
+  #busyLogCount = 1
 
   constructor(commits: GroupCommit, clock: Clock, options: WritePolicyOptions, memory: UnwrittenMemory = UNBOUNDED) {
     this.#commits = commits
     this.#clock = clock
     this.policy = new WritePolicy(clock, options)
     this.memory = memory
+  }
+
+  /** How many logs the latest turns have written. It falls gradually, so that one quiet turn changes little. */
+  get busyLogCount(): number {
+    return this.#busyLogCount
   }
 
   /** A log calls this at most once per turn. */
@@ -50,6 +56,7 @@ export class WriteCoalescer {
   readonly #run = (): void => {
     const logs = this.#waiting
     this.#waiting = []
+    this.#busyLogCount = Math.max(logs.length, Math.floor((this.#busyLogCount * 3) / 4))
     let nextTurn: CoalescedLog[] | null = null
     let count = 0
     const startMs = this.#clock.monotonic()

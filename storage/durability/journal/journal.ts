@@ -20,7 +20,7 @@
 // - A clean stop invalidates the journal.
 //
 // This file holds the state machine (journal-state.ts). Its parts: journal-files.ts, journal-recovery.ts,
-// journal-preallocation.ts, journal-writer.ts, journal-erasure.ts. Measurements: docs/decisions/group-commit.md.
+// journal-preallocation.ts, journal-writer.ts, journal-erasure.ts. Measurements: docs/decisions/journal.md.
 
 import { DiskError } from '../../../host/disk.ts'
 import { type Coroutine, runBlocking } from '../../../host/scheduling/coroutines.ts'
@@ -35,11 +35,15 @@ import type { JournalState } from './journal-state.ts'
 import { JournalWriter } from './journal-writer.ts'
 import type { JournaledLog } from './journaled-log.ts'
 
-/** Per log and record. Journaled bytes are written twice: from 64 KiB on that costs more than the fsyncs it saves. */
-const MAX_ENTRY_SIZE = 32 * 1024
+/**
+ * Journaled bytes are written twice, which must cost less than the fsyncs that it saves. A record saves more of them
+ * the more logs share it, so the limit of an entry grows with the number of busy logs (docs/decisions/journal.md).
+ */
+const ENTRY_SIZE_PER_BUSY_LOG = 32 * 1024
+const MAX_ENTRY_SIZE = 96 * 1024
 
 export class Journal implements PreallocationOwner {
-  /** A log with more bytes than this to make durable fsyncs its own file. */
+  /** The most bytes of one log in one record. */
   readonly maxEntrySize: number
   readonly #environment: StorageEnvironment
   readonly #onFailed: (error: DiskError) => void
@@ -134,6 +138,11 @@ export class Journal implements PreallocationOwner {
   }
 
   // Writing
+
+  /** At present, a log with more bytes than this to make durable fsyncs its own file. */
+  get entrySizeLimit(): number {
+    return Math.min(this.maxEntrySize, ENTRY_SIZE_PER_BUSY_LOG * this.#environment.writer.busyLogCount)
+  }
 
   /** Whether a log may be added. `syncCount`: the fsyncs of its own files that the log needs otherwise. */
   admits(syncCount: number): boolean {

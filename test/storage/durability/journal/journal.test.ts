@@ -10,11 +10,11 @@ import { defaultLogConfig } from '../../../../storage/log/log-config.ts'
 import { append, id, losePower, open, record, valuesOf } from './journaled-logs.ts'
 
 /** A machine with an open journal, and logs that each have two records in their own file. */
-async function setUp(seed: number, logCount: number) {
+async function setUp(seed: number, logCount: number, options = {}) {
   const simulation = simulate(seed)
   const node = simulation.node('a', { disk: { syncLatencyMs: [1, 1], writeLatencyMs: [0.1, 0.1] } })
   // One more log triggers the journal's creation. Until then each log needs fsyncs of its files, id and directories.
-  const opened = open(node, { journalAfterSyncs: 5 * logCount })
+  const opened = open(node, { journalAfterSyncs: 5 * logCount, ...options })
   const logs = Array.from({ length: logCount }, (_, partition) => opened.log(partition))
   await simulation.complete(opened.directory.whenRecovered())
   for (const value of ['first', 'second']) {
@@ -57,6 +57,26 @@ t.test('a large append is fsynced in the own file of its log', async (t) => {
   losePower(node)
   t.ok(node.disk.bytes(fileOf(0)).length > 50_000)
 })
+
+const routes = [
+  { logCount: 2, size: 50_000, syncCount: 1 },
+  { logCount: 2, size: 80_000, syncCount: 2 },
+  { logCount: 3, size: 80_000, syncCount: 1 },
+  { logCount: 3, size: 110_000, syncCount: 3 },
+]
+
+for (const { logCount, size, syncCount } of routes) {
+  t.test(`appends of ${size} bytes to ${logCount} logs take ${syncCount} fsyncs, and survive a crash`, async (t) => {
+    const { simulation, node, logs, commits } = await setUp(2, logCount, { journalSize: 8 << 20 })
+    const before = commits.startedCount
+    for (const log of logs) append(log, 'medium', size)
+    await simulation.run(100)
+    t.equal(commits.startedCount - before, syncCount)
+    losePower(node)
+    const next = open(node, { journalSize: 8 << 20 })
+    for (const { partition } of logs) t.equal(next.log(partition).logEndOffset, 3)
+  })
+}
 
 t.test('new logs are durable in the journal alone, and are recreated from it', async (t) => {
   const { simulation, node, log, commits } = await setUp(2, 1)
