@@ -1,12 +1,14 @@
 // What a batch costs the broker, per batch and per byte: npm run bench -- records
 //
-// The first table is the produce path (check with checksum, then offset and epoch in place); the second is what happens
-// only where records must be looked into: the walk of a compacted topic, and the decoding by coordinators and tools.
+// The first table is the produce path (check with checksum, then offset and epoch in place); the second is the work
+// per record: validation (`walk`), and the decoding and building by coordinators and tools.
 
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import * as batch from '../protocol/records/batch.ts'
 import { buildBatch } from '../protocol/records/builder.ts'
-import { CODECS, type Codec } from '../protocol/records/layout.ts'
-import { plainRecords, readBatch } from '../protocol/records/record.ts'
+import { transientChunks } from '../protocol/records/compression.ts'
+import { CODECS, type Codec, MAX_DECOMPRESSED_SIZE, RECORDS } from '../protocol/records/layout.ts'
+import { readBatch } from '../protocol/records/record.ts'
 import { NO_RULES, RecordValidator } from '../protocol/records/record-validator.ts'
 import type { Table } from './table.ts'
 
@@ -16,7 +18,7 @@ const VALUE_SIZE = 100
 const DECODED_COUNT = 150
 
 /** Best of some rounds: the nearest to a machine that does nothing else. */
-function nsPerCall(run: () => void): number {
+async function nsPerCall(run: () => void): Promise<number> {
   let best = Infinity
   for (let round = 0; round < ROUNDS; round++) {
     const startedAt = performance.now()
@@ -24,6 +26,8 @@ function nsPerCall(run: () => void): number {
     while (performance.now() - startedAt < ROUND_MS) {
       for (let index = 0; index < 50; index++) run()
       calls += 50
+      // The memory of a native package's results is released between turns.
+      await nextTurn()
     }
     best = Math.min(best, ((performance.now() - startedAt) * 1e6) / calls)
   }
@@ -39,10 +43,10 @@ function make(count: number, compression: Codec): Uint8Array {
   return buildBatch({ compression, timestamp: 1_700_000_000_000, records })
 }
 
-function produced(count: number): [string, number, number, number] {
+async function produced(count: number): Promise<[string, number, number, number]> {
   const bytes = make(count, 'none')
   const view = batch.viewOf(bytes)
-  const ns = nsPerCall(() => {
+  const ns = await nsPerCall(() => {
     batch.setBaseOffset(view, 0, 0)
     if (batch.producedBatchFault(bytes, view, 0, bytes.length) !== null) throw new Error('fault')
     batch.setBaseOffset(view, 0, 123_456_789_012)
@@ -51,36 +55,39 @@ function produced(count: number): [string, number, number, number] {
   return [`${count}`, bytes.length, ns, bytes.length / ns]
 }
 
-function lookedInto(codec: Codec): [string, number, number, number, number] {
+async function lookedInto(codec: Codec): Promise<[string, number, number, number, number]> {
   const bytes = make(DECODED_COUNT, codec)
   const view = batch.viewOf(bytes)
-  const walk = nsPerCall(() => {
-    const plain = plainRecords(bytes, view, 0, Number.MAX_SAFE_INTEGER)
+  const walk = await nsPerCall(() => {
     const validator = new RecordValidator(view, NO_RULES)
-    validator.write(plain.bytes.subarray(plain.position, plain.end))
+    for (const chunk of transientChunks(codec, bytes.subarray(RECORDS), MAX_DECOMPRESSED_SIZE)) validator.write(chunk)
     validator.end()
   })
-  const decode = nsPerCall(() => {
+  const decode = await nsPerCall(() => {
     if (readBatch(bytes, view, 0).length !== DECODED_COUNT) throw new Error('count')
   })
   const records = readBatch(bytes, view, 0)
-  const build = nsPerCall(() => {
+  const build = await nsPerCall(() => {
     if (buildBatch({ compression: codec, records }).length === 0) throw new Error('empty')
   })
   return [codec, bytes.length, walk / DECODED_COUNT, decode / DECODED_COUNT, build / DECODED_COUNT]
 }
 
-export function run(): Table[] {
+export async function run(): Promise<Table[]> {
+  const checks = []
+  for (const count of [1, 10, 150, 8_000]) checks.push(await produced(count))
+  const codecs = []
+  for (const codec of CODECS) codecs.push(await lookedInto(codec))
   return [
     {
       title: 'Produce: check, checksum, offset',
       columns: ['records', 'bytes', 'ns/batch', 'GB/s'],
-      rows: [1, 10, 150, 8_000].map(produced),
+      rows: checks,
     },
     {
       title: `${DECODED_COUNT} records of ${VALUE_SIZE} bytes, ns a record`,
       columns: ['codec', 'bytes', 'walk', 'decode', 'build'],
-      rows: CODECS.map(lookedInto),
+      rows: codecs,
     },
   ]
 }

@@ -20,10 +20,10 @@ export interface Host {
   /** Memory for batches, from a socket to the disk and on to consumers. */
   readonly slabs: SlabPool
   /**
-   * For work that takes milliseconds of CPU time. The real host calls `inPool`, which uses Node's thread pool; the
-   * simulated host calls `inline`.
+   * For work that takes milliseconds of CPU time. The real host calls `inPool`, which uses Node's thread pool, or
+   * works in pieces and awaits `nextTurn` between them. The simulated host calls `inline`.
    */
-  readonly offload: <T>(inPool: () => Promise<T>, inline: () => T) => Promise<T>
+  readonly offload: <T>(inPool: (nextTurn: () => Promise<void>) => Promise<T>, inline: () => T) => Promise<T>
   readonly logger: Logger
   /** Absent where open files have no limit. */
   readonly descriptors?: FileDescriptors

@@ -1,8 +1,8 @@
 // Validates produced batches that are compressed, or have to be, without blocking the event loop. Their results are
 // delivered in the order in which the batches came to their partition:
 //
-//   batch 1   large: in the thread pool ──────────┐ append
-//   batch 2   large: in the thread pool ────┐       append
+//   batch 1   large: offloaded ───────────────────┐ append
+//   batch 2   large: offloaded ─────────────┐       append
 //   batch 3   small: validated at once              append
 //
 // Small batches are validated at once, unless their request has already used up its turn: then in slices. A batch for
@@ -113,7 +113,7 @@ export class ValidationQueue {
     try {
       const view = viewOf(batch)
       return await this.#host.offload(
-        () => acceptInPool(batch, view, config, now),
+        (nextTurn) => acceptInPool(batch, view, config, now, nextTurn),
         () => acceptProduced(batch, view, config, now),
       )
     } finally {

@@ -9,7 +9,7 @@ import { clearInterval, setInterval } from './globals.ts'
 import { realHttp } from './http.ts'
 import { RealNetwork } from './network.ts'
 import { realRandom } from './random.ts'
-import { holdProcess, realClock, realTimers } from './time.ts'
+import { holdProcess, nextTurn, realClock, realTimers } from './time.ts'
 
 /** Pooled memory that was unused for this long is freed. */
 const TRIM_INTERVAL_MS = 10_000
@@ -41,7 +41,7 @@ export function realHost(options: RealHostOptions = {}): Host {
     network: new RealNetwork(logger),
     http: realHttp,
     slabs,
-    offload: (inPool) => inPool(),
+    offload: (inPool) => inPool(nextTurn),
     logger,
     descriptors: watchDescriptors(),
     usage,

@@ -1,4 +1,9 @@
-/** The native packages of lz4 and snappy. Each is loaded at its first use; a load that fails is tried again. */
+/**
+ * The native packages of lz4 and snappy. Each is loaded at its first use; a load that fails is tried again.
+ *
+ * Their asynchronous functions are left out on purpose. Each thread of the pool keeps the memory of its results, which
+ * adds up to a gigabyte with 64 threads (docs/decisions/native-packages.md).
+ */
 
 import { loadNativePackage, PackageUnavailable } from '../native-package.ts'
 import { CodecUnavailable } from './errors.ts'
@@ -6,14 +11,11 @@ import { CodecUnavailable } from './errors.ts'
 interface Lz4Package {
   compressFrameSync(bytes: Uint8Array, options?: { contentChecksum?: boolean; blockChecksums?: boolean }): Uint8Array
   decompressFrameSync(bytes: Uint8Array): Uint8Array
-  compressFrame(bytes: Uint8Array): Promise<Uint8Array>
-  decompressFrame(bytes: Uint8Array): Promise<Uint8Array>
 }
 
 interface SnappyPackage {
   compressSync(bytes: Uint8Array, options: { copyOutputData: boolean }): Uint8Array
   uncompressSync(bytes: Uint8Array, options: { copyOutputData: boolean; asBuffer: true }): Uint8Array
-  uncompress(bytes: Uint8Array, options: { copyOutputData: boolean; asBuffer: true }): Promise<Uint8Array>
 }
 
 let lz4: Lz4Package | undefined

@@ -1,5 +1,6 @@
 /**
- * The codecs of record batches, each on the calling thread or in Node's thread pool.
+ * The codecs of record batches, each at once or without blocking the event loop. The functions named InPool use Node's
+ * thread pool for gzip and zstd; lz4 and snappy are fast enough to run on the event loop, a piece per turn.
  *
  * Every decompression has a limit on its output. Bytes that cannot be decoded throw CorruptBatch, output beyond the
  * limit throws OversizeBatch, and a library that cannot be loaded throws CodecUnavailable.
@@ -10,20 +11,30 @@ import { lz4Package } from './codec-packages.ts'
 import { CodecUnavailable, CorruptBatch } from './errors.ts'
 import { gzipChunks, gzipChunksInPool } from './gzip.ts'
 import type { Codec } from './layout.ts'
-import { lz4Chunks, lz4ChunksInPool, repairLz4Header } from './lz4.ts'
+import { joinLz4Frames, lz4Chunks, repairLz4Header } from './lz4.ts'
 import { OutputLimit } from './output-limit.ts'
-import { compressXerial, snappyChunks, snappyChunksInPool } from './snappy.ts'
+import { compressXerial, snappyChunks } from './snappy.ts'
 import { POOL_CHUNK_SIZE } from './zlib-calls.ts'
 import { requireZstd, zstdChunks, zstdChunksInPool } from './zstd.ts'
 
-const DECODERS = {
-  gzip: { sync: gzipChunks, inPool: gzipChunksInPool },
-  snappy: { sync: snappyChunks, inPool: snappyChunksInPool },
-  lz4: { sync: lz4Chunks, inPool: lz4ChunksInPool },
-  zstd: { sync: zstdChunks, inPool: zstdChunksInPool },
-} as const
+/** Resolves when other work on the event loop has had its turn. */
+export type NextTurn = () => Promise<void>
 
-/** The sizes from which the thread pool is worth its overhead: 0.2 to 0.5 ms of work. Snappy never uses it. */
+type Decoder = (bytes: Uint8Array, limit: OutputLimit, chunkSize?: number) => Iterable<Uint8Array>
+
+const DECODERS: Readonly<Record<Exclude<Codec, 'none'>, Decoder>> = {
+  gzip: gzipChunks,
+  snappy: snappyChunks,
+  lz4: lz4Chunks,
+  zstd: zstdChunks,
+}
+
+/** Uncompressed bytes that lz4 and snappy handle in one turn of the event loop: 1 to 2 ms with their validation. */
+const TURN_SIZE = 1024 * 1024
+/** Records rarely compress better than this, so an output buffer of this multiple of the input mostly suffices. */
+const EXPECTED_RATIO = 16
+
+/** The sizes from which the InPool functions are worth their overhead: 0.2 to 0.5 ms of work. */
 const POOLED_FROM: Readonly<Record<Codec, number>> = {
   none: Number.POSITIVE_INFINITY,
   gzip: 4 * 1024,
@@ -57,16 +68,30 @@ export function compress(codec: Codec, bytes: Uint8Array, level?: number): Uint8
   }
 }
 
-/** Like `compress`, in the thread pool except for snappy. Without the input size, zstd takes three times as long. */
-export async function compressInPool(codec: Codec, bytes: Uint8Array, level?: number): Promise<Uint8Array> {
+/** Like `compress`; snappy is compressed at once. Without the input size, zstd takes three times as long. */
+export async function compressInPool(
+  codec: Codec,
+  bytes: Uint8Array,
+  nextTurn: NextTurn,
+  level?: number,
+): Promise<Uint8Array> {
   const chunkSize = POOL_CHUNK_SIZE
   if (codec === 'gzip') return await inPool((done) => zlib.gzip(bytes, { ...gzipLevel(level), chunkSize }, done))
-  if (codec === 'lz4') return await lz4Package().compressFrame(bytes)
+  if (codec === 'lz4') return await compressLz4InTurns(bytes, nextTurn)
   if (codec !== 'zstd') return compress(codec, bytes)
   requireZstd()
   return await inPool((done) =>
     zlib.zstdCompress(bytes, { ...zstdLevel(level), chunkSize, pledgedSrcSize: bytes.length }, done),
   )
+}
+
+async function compressLz4InTurns(bytes: Uint8Array, nextTurn: NextTurn): Promise<Uint8Array> {
+  const frames: Uint8Array[] = []
+  for (let start = 0; start < bytes.length || start === 0; start += TURN_SIZE) {
+    await nextTurn()
+    frames.push(compress('lz4', bytes.subarray(start, start + TURN_SIZE)))
+  }
+  return frames.length === 1 ? frames[0]! : joinLz4Frames(frames)
 }
 
 function inPool(start: (done: (error: Error | null, result: Uint8Array) => void) => void): Promise<Uint8Array> {
@@ -79,16 +104,41 @@ export function decompress(codec: Codec, bytes: Uint8Array, maxSize: number, leg
   const limit = new OutputLimit(maxSize)
   const input = codec === 'lz4' && legacyLz4 ? repairLz4Header(bytes) : bytes
   try {
-    return joinChunks([...DECODERS[codec].sync(input, limit)])
+    return joinChunks([...DECODERS[codec](input, limit)])
   } catch (cause) {
     throw decodingError(codec, limit, cause)
   }
 }
 
-/** As `decompress`, in the pool. */
-export async function decompressInPool(codec: Codec, bytes: Uint8Array, maxSize: number): Promise<Uint8Array> {
+/**
+ * As `decompress`, for a caller that keeps nothing: each piece is freed when the next one is asked for. The next batch
+ * then reuses the memory, which takes half the time of touching fresh pages until a garbage collection.
+ */
+export function* transientChunks(codec: Codec, bytes: Uint8Array, maxSize: number): Generator<Uint8Array> {
+  if (codec === 'none') return yield bytes
+  const limit = new OutputLimit(maxSize)
+  // Node cuts smaller buffers from a shared one, which must not be freed.
+  const chunkSize = Math.max(Buffer.poolSize, Math.min(TURN_SIZE, EXPECTED_RATIO * bytes.length))
+  try {
+    for (const chunk of DECODERS[codec](bytes, limit, chunkSize)) {
+      if (chunk.length === 0) continue
+      yield chunk
+      if (chunk.buffer instanceof ArrayBuffer) chunk.buffer.transfer(0)
+    }
+  } catch (cause) {
+    throw decodingError(codec, limit, cause)
+  }
+}
+
+/** As `decompress`, without blocking the event loop. */
+export async function decompressInPool(
+  codec: Codec,
+  bytes: Uint8Array,
+  maxSize: number,
+  nextTurn: NextTurn,
+): Promise<Uint8Array> {
   const chunks: Uint8Array[] = []
-  for await (const chunk of decompressedChunks(codec, bytes, maxSize)) chunks.push(chunk)
+  for await (const chunk of decompressedChunks(codec, bytes, maxSize, nextTurn)) chunks.push(chunk)
   return joinChunks(chunks)
 }
 
@@ -97,12 +147,28 @@ export async function* decompressedChunks(
   codec: Codec,
   bytes: Uint8Array,
   maxSize: number,
+  nextTurn: NextTurn,
 ): AsyncGenerator<Uint8Array> {
   const limit = new OutputLimit(maxSize)
   try {
-    yield* codec === 'none' ? [bytes] : DECODERS[codec].inPool(bytes, limit)
+    if (codec === 'none') yield bytes
+    else if (codec === 'gzip') yield* gzipChunksInPool(bytes, limit)
+    else if (codec === 'zstd') yield* zstdChunksInPool(bytes, limit)
+    else yield* inTurns(DECODERS[codec](bytes, limit), nextTurn)
   } catch (cause) {
     throw decodingError(codec, limit, cause)
+  }
+}
+
+async function* inTurns(chunks: Iterable<Uint8Array>, nextTurn: NextTurn): AsyncGenerator<Uint8Array> {
+  await nextTurn()
+  let size = 0
+  for (const chunk of chunks) {
+    size += chunk.length
+    yield chunk
+    if (size < TURN_SIZE) continue
+    size = 0
+    await nextTurn()
   }
 }
 

@@ -28,10 +28,10 @@ interface Inflated {
   readonly engine: { readonly bytesWritten: number }
 }
 
-export function* gzipChunks(bytes: Uint8Array, limit: OutputLimit): Generator<Uint8Array> {
+export function* gzipChunks(bytes: Uint8Array, limit: OutputLimit, chunkSize?: number): Generator<Uint8Array> {
   for (let start = firstMember(bytes); start !== NO_MEMBER; ) {
     limit.addFrame()
-    const options = { ...syncOptions(limit), info: true }
+    const options = { ...syncOptions(limit, chunkSize), info: true }
     const { buffer, engine } = zlib.inflateRawSync(bytes.subarray(start), options) as unknown as Inflated
     limit.addOutput(buffer.length)
     start = nextMember(bytes, start + engine.bytesWritten, zlib.crc32(buffer), buffer.length)

@@ -6,7 +6,7 @@
  *
  * Kafka verifies neither the content size nor the content checksum, and ignores what follows the first frame. The
  * package verifies both and has no limit on its output. So it is given the blocks in new frames ("parts") that have
- * neither field and whose output is bounded.
+ * neither field and whose output is bounded, unless the frame is such a part already.
  */
 
 import { lz4Package } from './codec-packages.ts'
@@ -17,6 +17,7 @@ const FRAME_MAGIC = 0x184d2204
 const FLAGS = 4
 const BLOCK_DESCRIPTOR = 5
 const SHORT_HEADER_SIZE = 7
+const END_MARK_SIZE = 4
 const INDEPENDENT_BLOCKS_FLAG = 0x20
 const BLOCK_CHECKSUM_FLAG = 0x10
 const CONTENT_SIZE_FLAG = 0x08
@@ -39,13 +40,11 @@ export function* lz4Chunks(frame: Uint8Array, limit: OutputLimit): Generator<Uin
   }
 }
 
-export async function* lz4ChunksInPool(frame: Uint8Array, limit: OutputLimit): AsyncGenerator<Uint8Array> {
-  const lz4 = lz4Package()
-  for (const part of partsOf(frame, limit)) {
-    const plain = await lz4.decompressFrame(part)
-    limit.addOutput(plain.length)
-    yield plain
-  }
+/** One frame with the blocks of `frames`, which the package has made of consecutive pieces, the largest first. */
+export function joinLz4Frames(frames: readonly Uint8Array[]): Uint8Array {
+  const first = frames[0]!
+  const blocks = frames.map((frame) => frame.subarray(SHORT_HEADER_SIZE, -END_MARK_SIZE))
+  return Buffer.concat([first.subarray(0, SHORT_HEADER_SIZE), ...blocks, first.subarray(-END_MARK_SIZE)])
 }
 
 /** Whether blocks may refer to earlier blocks. That is valid LZ4, but Kafka's Java client cannot read it. */
@@ -87,20 +86,21 @@ function* partsOf(frame: Uint8Array, limit: OutputLimit): Generator<Uint8Array> 
     partStart = position
     partOutputSize = 0
   }
-  const end = position + 4 + ((flags & CONTENT_CHECKSUM_FLAG) !== 0 ? 4 : 0)
+  const end = position + END_MARK_SIZE + ((flags & CONTENT_CHECKSUM_FLAG) !== 0 ? 4 : 0)
   if (end > frame.length) throw new CorruptBatch('an lz4 frame without its content checksum')
-  if (position > partStart) yield part(frame, partStart, position)
+  const isOwnPart = partStart === SHORT_HEADER_SIZE && end === position + END_MARK_SIZE && uint32(frame, position) === 0
+  if (position > partStart) yield isOwnPart ? frame.subarray(0, end) : part(frame, partStart, position)
 }
 
 /** A frame of the blocks between `start` and `end`. */
 function part(frame: Uint8Array, start: number, end: number): Uint8Array {
-  const bytes = Buffer.allocUnsafe(SHORT_HEADER_SIZE + end - start + 4)
+  const bytes = Buffer.allocUnsafe(SHORT_HEADER_SIZE + end - start + END_MARK_SIZE)
   bytes.writeUInt32LE(FRAME_MAGIC)
   bytes[FLAGS] = frame[FLAGS]! & ~(CONTENT_SIZE_FLAG | CONTENT_CHECKSUM_FLAG)
   bytes[BLOCK_DESCRIPTOR] = frame[BLOCK_DESCRIPTOR]!
   bytes[SHORT_HEADER_SIZE - 1] = headerChecksum(bytes, SHORT_HEADER_SIZE)
   bytes.set(frame.subarray(start, end), SHORT_HEADER_SIZE)
-  bytes.writeUInt32LE(0, bytes.length - 4)
+  bytes.writeUInt32LE(0, bytes.length - END_MARK_SIZE)
   return bytes
 }
 

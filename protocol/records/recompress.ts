@@ -4,7 +4,7 @@
  */
 
 import * as batch from './batch.ts'
-import { compress, compressInPool, decompressInPool } from './compression.ts'
+import { compress, compressInPool, decompressInPool, type NextTurn } from './compression.ts'
 import { crc32c } from './crc32c.ts'
 import { CorruptBatch } from './errors.ts'
 import * as at from './layout.ts'
@@ -24,19 +24,19 @@ export function recompressBatch(
   return withRecords(bytes, position, codec, compress(codec, plain.bytes.subarray(plain.position, plain.end), level))
 }
 
-/** As recompressBatch, for a batch that has records; the thread pool does the work. */
+/** As recompressBatch, for a batch that has records, without blocking the event loop. */
 export async function recompressInPool(
   bytes: Uint8Array,
   view: DataView,
   position: number,
   codec: Codec,
-  level?: number,
+  nextTurn: NextTurn,
 ): Promise<Uint8Array> {
   const before = batch.batchCodec(view, position)
   if (before === undefined) throw new CorruptBatch('a batch of an unknown compression type')
   const records = bytes.subarray(position + at.RECORDS, position + batch.batchSize(view, position))
-  const plain = await decompressInPool(before, records, MAX_DECOMPRESSED_SIZE)
-  return withRecords(bytes, position, codec, await compressInPool(codec, plain, level))
+  const plain = await decompressInPool(before, records, MAX_DECOMPRESSED_SIZE, nextTurn)
+  return withRecords(bytes, position, codec, await compressInPool(codec, plain, nextTurn))
 }
 
 /** The header of the batch at `position` around `records`, which are compressed with `codec`. */

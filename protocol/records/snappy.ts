@@ -17,8 +17,6 @@ const XERIAL_HEADER_SIZE = 16
 const BLOCK_SIZE = 32 * 1024
 /** A copy of 64 bytes takes 3; no block can grow by more than this. */
 const MAX_RATIO = 32
-/** A block takes less time to decode than a round trip to the thread pool, so several are sent there together. */
-const BLOCKS_IN_FLIGHT = 16
 /** Without this option the output is external memory, whose fresh pages made compression three times slower. */
 const COPY = { copyOutputData: true } as const
 const COPY_BUFFER = { copyOutputData: true, asBuffer: true } as const
@@ -49,15 +47,6 @@ export function compressXerial(bytes: Uint8Array): Uint8Array {
 export function* snappyChunks(bytes: Uint8Array, limit: OutputLimit): Generator<Uint8Array> {
   const snappy = snappyPackage()
   for (const block of blocksOf(bytes, limit)) yield snappy.uncompressSync(block, COPY_BUFFER)
-}
-
-export async function* snappyChunksInPool(bytes: Uint8Array, limit: OutputLimit): AsyncGenerator<Uint8Array> {
-  const snappy = snappyPackage()
-  const blocks = blocksOf(bytes, limit)
-  for (let start = 0; start < blocks.length; start += BLOCKS_IN_FLIGHT) {
-    const group = blocks.slice(start, start + BLOCKS_IN_FLIGHT)
-    yield* await Promise.all(group.map((block) => snappy.uncompress(block, COPY_BUFFER)))
-  }
 }
 
 /** The compressed blocks. Their stated sizes are counted against the limit. */

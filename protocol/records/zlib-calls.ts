@@ -1,13 +1,16 @@
 /** What gzip and zstd share in calling node:zlib. */
 
-import type { InflateRaw, ZstdDecompress } from 'node:zlib'
+import { constants, type InflateRaw, type ZstdDecompress } from 'node:zlib'
 import type { OutputLimit } from './output-limit.ts'
 
 /** Output of one trip to the thread pool. Node's default of 16 KiB takes zstd twice as long. */
 export const POOL_CHUNK_SIZE = 256 * 1024
 
-/** zlib rejects a limit of 0. */
-export const syncOptions = (limit: OutputLimit) => ({ maxOutputLength: Math.max(1, limit.left) })
+/** zlib rejects a limit of 0. `chunkSize`: of each buffer that it allocates for the output. */
+export const syncOptions = (limit: OutputLimit, chunkSize = constants.Z_DEFAULT_CHUNK) => ({
+  maxOutputLength: Math.max(1, limit.left),
+  chunkSize,
+})
 
 /** Every stream allocates a whole chunk, so only the first frame of a batch gets a large one. */
 export const streamOptions = (frameIndex: number) => (frameIndex === 0 ? { chunkSize: POOL_CHUNK_SIZE } : {})

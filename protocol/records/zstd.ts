@@ -31,10 +31,10 @@ export function requireZstd(): void {
   throw new CodecUnavailable(`zstd compression needs Node 22.15 or later; this is ${process.version}`, false)
 }
 
-export function* zstdChunks(bytes: Uint8Array, limit: OutputLimit): Generator<Uint8Array> {
+export function* zstdChunks(bytes: Uint8Array, limit: OutputLimit, chunkSize?: number): Generator<Uint8Array> {
   requireZstd()
   for (const frame of frames(bytes, limit)) {
-    const plain = zlib.zstdDecompressSync(frame, syncOptions(limit))
+    const plain = zlib.zstdDecompressSync(frame, syncOptions(limit, chunkSize))
     limit.addOutput(plain.length)
     yield plain
   }

@@ -7,6 +7,7 @@
 //
 // Each accept function returns the batch to append (under another codec, where the topic wants that), or an error.
 
+import { free } from '../../host/memory/free.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as batch from '../../protocol/records/batch.ts'
 import {
@@ -16,6 +17,8 @@ import {
   decompressedChunks,
   isForPool,
   joinChunks,
+  type NextTurn,
+  transientChunks,
 } from '../../protocol/records/compression.ts'
 import { CorruptBatch, OversizeBatch } from '../../protocol/records/errors.ts'
 import { type Codec, MAX_DECOMPRESSED_SIZE, RECORDS } from '../../protocol/records/layout.ts'
@@ -37,7 +40,7 @@ export const isClient = (origin: AppendOrigin): boolean => origin === 'client' |
 
 export type Acceptance = Uint8Array | AppendResult
 
-/** A compressed batch from this size on is decompressed in the thread pool. */
+/** A compressed batch from this size on is left to acceptInPool. */
 const LARGE_COMPRESSED_SIZE = 64 * 1024
 /** A smaller batch goes there too if its records exceed this size, which gzip inflates in about 3 ms. */
 const LARGE_DECOMPRESSED_SIZE = 1024 * 1024
@@ -67,12 +70,13 @@ export function acceptIfSmall(bytes: Uint8Array, view: DataView, config: LogConf
   }
 }
 
-/** As acceptProduced. The thread pool decompresses, and the event loop validates one chunk at a time. */
+/** As acceptProduced. The event loop validates one chunk at a time, and serves other clients in between. */
 export async function acceptInPool(
   bytes: Uint8Array,
   view: DataView,
   config: LogConfig,
   now: number,
+  nextTurn: NextTurn,
 ): Promise<Acceptance> {
   const error = headerError(bytes, view, config)
   if (error !== null) return error
@@ -80,13 +84,15 @@ export async function acceptInPool(
   const validator = new RecordValidator(view, rulesOf(view, config, now))
   const chunks: Uint8Array[] = []
   try {
-    for await (const chunk of decompressedChunks(codecOf(view), recordsOf(bytes, view), MAX_DECOMPRESSED_SIZE)) {
+    const sent = recordsOf(bytes, view)
+    for await (const chunk of decompressedChunks(codecOf(view), sent, MAX_DECOMPRESSED_SIZE, nextTurn)) {
       validator.write(chunk)
       if (target !== null) chunks.push(chunk)
+      else free(chunk)
     }
     const faults = finishRecords(bytes, view, validator)
     if (faults !== null || target === null) return faults ?? bytes
-    const records = await compressInPool(target, joinChunks(chunks), compressionLevel(target, config))
+    const records = await compressInPool(target, joinChunks(chunks), nextTurn, compressionLevel(target, config))
     return recompressed(bytes, target, records, config)
   } catch (cause) {
     return errors.decodingError(cause)
@@ -97,12 +103,16 @@ function acceptWithin(bytes: Uint8Array, view: DataView, config: LogConfig, now:
   const error = headerError(bytes, view, config)
   if (error !== null) return error
   if (!needsRecords(view, config, now)) return bytes
-  const plain = decompress(codecOf(view), recordsOf(bytes, view), maxSize)
   const validator = new RecordValidator(view, rulesOf(view, config, now))
+  const target = targetCodec(view, config)
+  if (target === null) {
+    for (const chunk of transientChunks(codecOf(view), recordsOf(bytes, view), maxSize)) validator.write(chunk)
+    return finishRecords(bytes, view, validator) ?? bytes
+  }
+  const plain = decompress(codecOf(view), recordsOf(bytes, view), maxSize)
   validator.write(plain)
   const faults = finishRecords(bytes, view, validator)
-  const target = targetCodec(view, config)
-  if (faults !== null || target === null) return faults ?? bytes
+  if (faults !== null) return faults
   return recompressed(bytes, target, compress(target, plain, compressionLevel(target, config)), config)
 }
 

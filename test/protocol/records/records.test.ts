@@ -1,8 +1,16 @@
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import t from 'tap'
+import { nextTurn } from '../../../host/real/time.ts'
 import * as batch from '../../../protocol/records/batch.ts'
 import { BatchBuilder, buildBatch, type RecordInput } from '../../../protocol/records/builder.ts'
-import { compress, decompress, decompressInPool } from '../../../protocol/records/compression.ts'
+import { lz4Package } from '../../../protocol/records/codec-packages.ts'
+import {
+  compress,
+  compressInPool,
+  decompress,
+  decompressInPool,
+  transientChunks,
+} from '../../../protocol/records/compression.ts'
 import * as control from '../../../protocol/records/control.ts'
 import { crc32, crc32c, hasNativeCrc32c, portableCrc32c } from '../../../protocol/records/crc32c.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
@@ -153,7 +161,7 @@ t.test('a batch goes from any codec to any other and is the same batch', async (
     const bytes = buildBatch({ ...options, compression: from })
     for (const to of at.CODECS) {
       const runBlocking = recompressBatch(bytes, batch.viewOf(bytes), 0, to)
-      const pooled = await recompressInPool(bytes, batch.viewOf(bytes), 0, to)
+      const pooled = await recompressInPool(bytes, batch.viewOf(bytes), 0, to, nextTurn)
       for (const changed of [runBlocking, pooled]) {
         t.equal(batch.batchFault(changed, batch.viewOf(changed), 0, changed.length), null)
         const back = recompressBatch(changed, batch.viewOf(changed), 0, 'none')
@@ -167,9 +175,47 @@ t.test('damage and too much of it are found in the pool as well', async (t) => {
   const large = new Uint8Array(1_000_000)
   for (const codec of ['gzip', 'snappy', 'lz4', 'zstd'] as const) {
     const bytes = compress(codec, large)
-    t.equal((await decompressInPool(codec, bytes, large.length)).length, large.length)
-    await t.rejects(decompressInPool(codec, bytes, large.length - 1), /records of more than/, codec)
-    await t.rejects(decompressInPool(codec, bytes.subarray(0, bytes.length / 2), large.length), CorruptBatch, codec)
+    t.equal((await decompressInPool(codec, bytes, large.length, nextTurn)).length, large.length)
+    await t.rejects(decompressInPool(codec, bytes, large.length - 1, nextTurn), /records of more than/, codec)
+    await t.rejects(
+      decompressInPool(codec, bytes.subarray(0, bytes.length / 2), large.length, nextTurn),
+      CorruptBatch,
+      codec,
+    )
+  }
+})
+
+t.test('lz4 and snappy let other work run after each MiB', async (t) => {
+  const plain = Buffer.concat([noise(1_500_000, 1), new Uint8Array(3_000_000)])
+  let turns = 0
+  const countTurn = async () => void turns++
+  const xerial = compress('snappy', plain)
+  t.ok(plain.equals(await decompressInPool('snappy', xerial, plain.length, countTurn)))
+  t.equal(turns, 5)
+  const frame = await compressInPool('lz4', plain, countTurn)
+  t.equal(turns, 10)
+  t.ok(plain.equals(lz4Package().decompressFrameSync(frame)), 'the pieces make one frame')
+  t.ok(plain.equals(await decompressInPool('lz4', frame, plain.length, countTurn)))
+  t.ok(turns >= 13, `${turns} turns`)
+  t.equal(decompress('lz4', await compressInPool('lz4', new Uint8Array(0), countTurn), 0).length, 0)
+})
+
+t.test('transient chunks are freed, and neither the input nor a buffer that Node shares is', async (t) => {
+  for (const codec of at.CODECS) {
+    for (const plain of [new Uint8Array(0), noise(10, 1), noise(70_000, 2), new Uint8Array(3_000_000)]) {
+      const packed = Buffer.from(compress(codec, plain))
+      const { length } = packed
+      const neighbour = Buffer.from('shared')
+      const chunks = []
+      const copies = []
+      for (const chunk of transientChunks(codec, packed, plain.length)) {
+        chunks.push(chunk)
+        copies.push(Uint8Array.from(chunk))
+      }
+      t.ok(Buffer.concat(copies).equals(plain), `${codec}, ${plain.length} bytes`)
+      t.same([packed.length, neighbour.toString()], [length, 'shared'])
+      if (codec !== 'none') t.ok(chunks.every((chunk) => chunk.buffer.detached))
+    }
   }
 })
 
@@ -178,7 +224,7 @@ t.test('zstd data of several frames is read to its end', async (t) => {
   const both = Buffer.concat(parts)
   const expected = `${'first'.repeat(1000)}${'second'.repeat(1000)}`
   t.equal(textOf(decompress('zstd', both, 20_000)), expected)
-  t.equal(textOf(await decompressInPool('zstd', both, 20_000)), expected)
+  t.equal(textOf(await decompressInPool('zstd', both, 20_000, nextTurn)), expected)
   t.throws(() => decompress('zstd', both, 10_000), /records of more than/)
   t.throws(() => decompress('zstd', Buffer.concat([both, Buffer.from('more')]), 20_000), CorruptBatch)
 })

@@ -2,6 +2,7 @@
 // same batches are compared in test/conformance/scenarios/validating.ts.
 
 import t from 'tap'
+import { nextTurn } from '../../../host/real/time.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { batchCodec, batchMaxTimestamp, isLogAppendTime, verifyCrc, viewOf } from '../../../protocol/records/batch.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
@@ -21,7 +22,10 @@ const codeOf = (result: Acceptance): number => (result instanceof Uint8Array ? E
 async function accept(batch: Uint8Array, settings: Partial<LogConfig> = {}): Promise<Acceptance[]> {
   const config = { ...defaultLogConfig, ...settings }
   const [first, second] = [Uint8Array.from(batch), Uint8Array.from(batch)]
-  return [acceptProduced(first, viewOf(first), config, NOW), await acceptInPool(second, viewOf(second), config, NOW)]
+  return [
+    acceptProduced(first, viewOf(first), config, NOW),
+    await acceptInPool(second, viewOf(second), config, NOW, nextTurn),
+  ]
 }
 
 async function codes(batch: Uint8Array, settings: Partial<LogConfig> = {}): Promise<number[]> {
@@ -108,7 +112,9 @@ t.test('large batches are left to the pool, which recompresses them if the topic
     const batch = buildBatch({ timestamp: BASE_TIME, compression, records })
     const config = { ...defaultLogConfig, maxMessageBytes: 3_000_000 }
     t.equal(acceptIfSmall(batch, viewOf(batch), config, NOW), compression === 'none' ? batch : null, compression)
-    const changed = accepted(await acceptInPool(batch, viewOf(batch), { ...config, compressionType: 'lz4' }, NOW))
+    const changed = accepted(
+      await acceptInPool(batch, viewOf(batch), { ...config, compressionType: 'lz4' }, NOW, nextTurn),
+    )
     t.equal(batchCodec(viewOf(changed), 0), 'lz4')
     t.equal(readRecords(changed).filter((record) => value.equals(record.value!)).length, records.length)
   }
