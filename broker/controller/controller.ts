@@ -46,7 +46,7 @@ import { createPartitions, createTopics, deleteTopics } from './topics.ts'
 /** How often the controller looks for expired sessions and for scheduled elections that are due. */
 const TICK_MS = 100
 const SINGLE_NODE_TICK_MS = 500
-/** For the previous controller's broker to make contact. It has usually been silent for a whole lease already. */
+/** For the previous controller's broker to make contact, if it may have lost only its connection to etcd. */
 const PREDECESSOR_GRACE_MS = 600
 const UNCLEAN_ELECTION = 'unclean.leader.election.enable'
 
@@ -95,6 +95,8 @@ interface Waiting {
 export interface Tenure {
   /** The node that was the controller just before, if this node saw it go. */
   readonly predecessorId: number | null
+  /** Before its lease ended, the predecessor had stopped serving this node too. */
+  readonly wasPredecessorSilent: boolean
   /** False while this node's listener does not serve: the silence of other brokers then means nothing. */
   readonly isReachable: () => boolean
   /** Asks for another node to take over. True: the controller has been closed. */
@@ -405,7 +407,7 @@ export class Controller {
     const tenure = this.#tenure
     const broker = this.image.brokers.get(tenure?.predecessorId ?? -1)
     if (broker === undefined || broker.fenced || broker.id === this.quorum.nodeId || !tenure?.isReachable()) return
-    this.#host.timers.after(PREDECESSOR_GRACE_MS, () => {
+    this.#host.timers.after(tenure.wasPredecessorSilent ? 0 : PREDECESSOR_GRACE_MS, () => {
       if (this.#stopped !== null || this.#sessions.metadataOffset(broker.id) >= 0) return
       this.#fence(broker.id, broker.epoch, 'broker is fenced: it has lost its lease as the controller, and is silent')
     })

@@ -41,6 +41,8 @@ export interface EtcdChannelOptions {
 
 export class EtcdChannel implements ControllerChannel {
   fault: string | null = null
+  /** Fetches that any controller has served. An idle one serves about two per second. */
+  fetchCount = 0
   readonly #options: EtcdChannelOptions
   readonly #waiting = new Set<() => void>()
   #target: LocalChannel | RemoteChannel | null = null
@@ -113,7 +115,11 @@ export class EtcdChannel implements ControllerChannel {
       const target = this.#target
       try {
         const leadershipId = this.#writer
-        if (target !== null) return { ...(await target.fetch(position, highWatermark, wait)), leadershipId }
+        if (target !== null) {
+          const fetched = await target.fetch(position, highWatermark, wait)
+          this.fetchCount++
+          return { ...fetched, leadershipId }
+        }
       } catch (error) {
         if (!(error instanceof NotCommitted)) throw error
         if (problem === null) onFailure()

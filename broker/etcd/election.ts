@@ -27,6 +27,11 @@ const POLL_MS = 250
 const HANDOVER_POLL_MS = 25
 /** A node that cannot be reached yet lets running nodes take over first. */
 const STARTING_GRACE_MS = 2 * POLL_MS
+/**
+ * A holder that has served this node nothing for this part of a lease counts as silent. The time is counted in polls,
+ * so that time in which this process stood still is left out.
+ */
+const SILENT_LEASE_FRACTION = 0.5
 /** After a take-over or a leadership that failed, so that another node gets its turn. */
 const ABSTAIN_MS = 1000
 /** Within this time after stepping down for silent brokers, a controller fences them instead. */
@@ -58,6 +63,16 @@ interface Leadership {
   active: { readonly quorum: EtcdQuorum; readonly controller: Controller } | null
 }
 
+/** Another process that holds the key. */
+interface Holder {
+  readonly leader: LeaderRecord
+  readonly probe: Probe
+  isDead: boolean
+  /** The channel's fetchCount at the last poll, and the polls in a row that have found it unchanged. */
+  fetchCount: number
+  silentPolls: number
+}
+
 export class Election {
   /** Whether the listener at `endpoint` serves. */
   isReachable = false
@@ -66,7 +81,7 @@ export class Election {
   readonly #backoff = new LeaseBackoff()
   #leadership: Leadership | null = null
   /** The last holder of the key, if it is another process. */
-  #holder: { readonly leader: LeaderRecord; readonly probe: Probe; isDead: boolean } | null = null
+  #holder: Holder | null = null
   #vacantSinceMs: number | null = null
   #abstainUntilMs = 0
   /** How long the last controller took to replay the log. No lease is renewed meanwhile. */
@@ -145,6 +160,7 @@ export class Election {
       this.#vacantSinceMs = null
       if (other !== null) channel.follow(other.epoch > 0 ? other : null)
       if (other?.epoch === 0) return HANDOVER_POLL_MS
+      if (this.#holder !== null) this.#countSilence(this.#holder)
       this.#outage.succeeded()
       return POLL_MS
     }
@@ -174,8 +190,14 @@ export class Election {
       holder.isDead = true
       this.poll()
     })
-    const holder = { leader, probe, isDead: false }
+    const holder = { leader, probe, isDead: false, fetchCount: this.#options.channel.fetchCount, silentPolls: 0 }
     this.#holder = holder
+  }
+
+  #countSilence(holder: Holder): void {
+    const { fetchCount } = this.#options.channel
+    holder.silentPolls = fetchCount === holder.fetchCount ? holder.silentPolls + 1 : 0
+    holder.fetchCount = fetchCount
   }
 
   async #takeOver(leaderRevision: string): Promise<void> {
@@ -207,10 +229,11 @@ export class Election {
   }
 
   #activate(leadership: Leadership, quorum: EtcdQuorum): void {
-    const { host, channel, createController } = this.#options
+    const { host, channel, leaseMs, createController } = this.#options
     const startMs = host.clock.monotonic()
     const controller = createController(quorum, {
       predecessorId: this.#holder?.leader.nodeId ?? null,
+      wasPredecessorSilent: (this.#holder?.silentPolls ?? 0) * POLL_MS >= SILENT_LEASE_FRACTION * leaseMs,
       isReachable: () => this.isReachable,
       stepDown: () => this.#stepDown(leadership),
     })

@@ -64,7 +64,7 @@ t.test('a frozen controller is replaced and fenced, and decides nothing when it 
   const client = await cluster.connect(frozen)
   cluster.node(frozen).pause()
   const next = await cluster.successorOf(frozen, 3000)
-  await cluster.simulation.run(700)
+  await cluster.simulation.run(100)
   t.notOk((await cluster.describe(next)).brokers.includes(frozen))
   t.equal(await cluster.create('taken', next, 2), ErrorCode.NONE)
   // The deposed controller does not know the topic, and would both validate and create it.
@@ -80,6 +80,25 @@ t.test('a frozen controller is replaced and fenced, and decides nothing when it 
   }
   await cluster.simulation.run(1000)
   t.strictSame([cluster.controllerId, (await cluster.describe(frozen)).brokers], [next, NODES])
+})
+
+t.test('a controller that has only lost its lease is not fenced, also after a pause of the others', async (t) => {
+  const cluster = await EtcdCluster.withTopic()
+  const { standbys } = cluster
+  for (const id of standbys) cluster.node(id).pause()
+  await cluster.simulation.run(1400)
+  cluster.simulation.network.partition(`node${cluster.controllerId}`, 'etcd1')
+  const previous = cluster.controllerId!
+  cluster.etcd.revokeLeases()
+  for (const id of standbys) cluster.node(id).resume()
+  await cluster.simulation.run(200)
+  cluster.simulation.network.heal(`node${previous}`, 'etcd1')
+  await cluster.simulation.run(3000)
+  t.ok(standbys.includes(cluster.controllerId!))
+  t.strictSame(
+    NODES.map((id) => cluster.logged(id, /is fenced/)),
+    [0, 0, 0],
+  )
 })
 
 t.test('a longer broker.session.timeout.ms also lets the controller stand still for longer', async (t) => {
