@@ -22,6 +22,7 @@
 //
 // The flags are those of Node 24. Node 22 has other defaults (Maglev is off) and keeps them.
 
+import { executionAsyncResource } from 'node:async_hooks'
 import module from 'node:module'
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
@@ -50,6 +51,8 @@ const isBroker = process.argv.includes('serve')
 /** What was switched off on the command line stays off. */
 const paused = COMPILERS.filter((compiler) => isBroker && !process.execArgv.includes(`--no-${compiler}`))
 
+const keptAlive = []
+
 function optimise(isOn) {
   for (const compiler of paused) setFlagsFromString(`--${isOn ? '' : 'no-'}${compiler}`)
 }
@@ -67,8 +70,17 @@ function begin() {
 function settle() {
   module.flushCompileCache()
   setFlagsFromString('--no-flush-bytecode')
+  keepTickShape()
   fitGrowth()
   collectWhenIdle()
+}
+
+/**
+ * `collect` drops the hidden classes of which no object is alive. If that of process.nextTick's queue entries goes, V8
+ * creates them by its generic path from then on: 400 ns instead of 90, several times for each HTTP request.
+ */
+function keepTickShape() {
+  process.nextTick(() => keptAlive.push(executionAsyncResource()))
 }
 
 function fitGrowth(before = 0) {

@@ -147,7 +147,8 @@ export class BrokerProducer {
 
   async #write(queue: PartitionQueue, sends: readonly Send[]): Promise<SendResult> {
     const { host, metadata } = this.#options
-    const records = sends.flatMap((send) => send.records)
+    const records: RecordInput[] = []
+    for (const send of sends) for (const record of send.records) records.push(record)
     const deadline = sends.reduce((latest, send) => Math.max(latest, send.deadline), 0)
     let result: Appended = failure(ErrorCode.REQUEST_TIMED_OUT, null)
     let mayBeAppended = false

@@ -47,19 +47,22 @@ export type BatchOptions = {
 }
 
 const INITIAL_SIZE = 512
-const encoder = new TextEncoder()
+/** The usual size of a record's lengths and deltas. */
+const RECORD_OVERHEAD = 12
 
 export class BatchBuilder {
   readonly #options: BatchOptions
   readonly #baseOffset: number
-  #bytes = new Uint8Array(INITIAL_SIZE)
+  #bytes: Uint8Array
   #position: number = at.RECORDS
   #count = 0
   #lastOffset: number
   #baseTimestamp: number
   #maxTimestamp: number = at.NO_TIMESTAMP
 
-  constructor(options: BatchOptions = {}) {
+  /** `expectedSize`: of the uncompressed batch. The buffer grows if it is too small. */
+  constructor(options: BatchOptions = {}, expectedSize = INITIAL_SIZE) {
+    this.#bytes = new Uint8Array(Math.max(at.RECORDS, expectedSize))
     this.#options = options
     this.#baseOffset = options.baseOffset ?? 0
     this.#lastOffset = this.#baseOffset - 1
@@ -180,7 +183,10 @@ export class BatchBuilder {
 }
 
 export function buildBatch(options: BatchOptions & { records: readonly RecordInput[] }): Uint8Array {
-  const builder = new BatchBuilder(options)
+  let expectedSize = INITIAL_SIZE
+  for (const { key, value } of options.records)
+    expectedSize += RECORD_OVERHEAD + (key?.length ?? 0) + (value?.length ?? 0)
+  const builder = new BatchBuilder(options, expectedSize)
   for (const record of options.records) builder.append(record)
   return builder.build()
 }
@@ -192,7 +198,7 @@ function putHeaders(bytes: Uint8Array, position: number, { headers = [], encoded
   }
   position = putVarint(bytes, position, headers.length)
   for (const header of headers) {
-    position = putNullable(bytes, position, encoder.encode(header.key))
+    position = putNullable(bytes, position, Buffer.from(header.key))
     position = putNullable(bytes, position, header.value)
   }
   return position
