@@ -8,8 +8,8 @@
 
 import { createRequire } from 'node:module'
 import { crc32 as zlibCrc32 } from 'node:zlib'
+import { loadNativeCrc, type NativeCrc } from './crc32c-package.ts'
 
-type NativeCrc = (bytes: Uint8Array) => number
 type PortableCrc = { buf(bytes: Uint8Array): number }
 
 /** The size in bytes from which native code is the faster. */
@@ -27,15 +27,10 @@ const portable: PortableCrc = require('crc-32/crc32c.js')
 let native: NativeCrc | null = null
 let sizeUntilLoad = NATIVE_AFTER_SIZE
 
+/** Without a native package the portable checksum is used, which is slower and as correct. */
 function loadNative(): NativeCrc | null {
-  try {
-    const loaded: { crc32c: NativeCrc } = require('@node-rs/crc32')
-    return loaded.crc32c
-  } catch {
-    // The portable checksum is slower, and as correct.
-    sizeUntilLoad = RETRY_AFTER_SIZE
-    return null
-  }
+  sizeUntilLoad = RETRY_AFTER_SIZE
+  return loadNativeCrc()
 }
 
 /** True where checksums run at hardware speed. */

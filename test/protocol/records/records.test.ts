@@ -13,6 +13,7 @@ import {
 } from '../../../protocol/records/compression.ts'
 import * as control from '../../../protocol/records/control.ts'
 import { crc32, crc32c, hasNativeCrc32c, portableCrc32c } from '../../../protocol/records/crc32c.ts'
+import { crcPackages } from '../../../protocol/records/crc32c-package.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
 import { CorruptBatch } from '../../../protocol/records/errors.ts'
 import { getInt64, setInt64 } from '../../../protocol/records/int64.ts'
@@ -38,9 +39,16 @@ t.test('the checksums give their known values, natively and portably', async (t)
   t.equal(crc32c(bytesOf('123456789')), 0xe3069283)
   t.equal(crc32(bytesOf('123456789')), 0xcbf43926)
   t.ok(hasNativeCrc32c())
-  for (const size of [0, 1, 255, 256, 257, 5000]) {
+  for (const size of [0, 1, 255, 256, 257, 5000, 100_003]) {
     const bytes = noise(size + 20, size)
     t.equal(crc32c(bytes, 7, size + 7), portableCrc32c(bytes.slice(7, size + 7)), `${size} bytes`)
+  }
+})
+
+t.test('the build for SSE 4.2 is loaded only on a CPU that is known to have it', async (t) => {
+  t.same(crcPackages('processor\t: 0\nflags\t\t: fpu sse4_1 sse4_2 popcnt\n'), ['crc32c-sse42', '@node-rs/crc32'])
+  for (const cpuInfo of ['', 'flags\t\t: fpu sse sse2 pni sse4a\n', 'Features\t: fp crc32\nmodel name\t: sse4_2\n']) {
+    t.same(crcPackages(cpuInfo), ['@node-rs/crc32'])
   }
 })
 
