@@ -18,7 +18,7 @@ import type { EtcdClient } from './client.ts'
 import { EtcdError } from './etcd-error.ts'
 import { EtcdQuorum } from './etcd-quorum.ts'
 import type { LeaderRecord } from './layout.ts'
-import { Lease } from './lease.ts'
+import { Lease, MIN_TTL_SECONDS } from './lease.ts'
 import { LeaseBackoff } from './lease-backoff.ts'
 import type { ClusterState, LogStore } from './store.ts'
 
@@ -231,9 +231,10 @@ export class Election {
   #activate(leadership: Leadership, quorum: EtcdQuorum): void {
     const { host, channel, leaseMs, createController } = this.#options
     const startMs = host.clock.monotonic()
+    const silenceMs = SILENT_LEASE_FRACTION * Math.max(leaseMs, MIN_TTL_SECONDS * 1000)
     const controller = createController(quorum, {
       predecessorId: this.#holder?.leader.nodeId ?? null,
-      wasPredecessorSilent: (this.#holder?.silentPolls ?? 0) * POLL_MS >= SILENT_LEASE_FRACTION * leaseMs,
+      wasPredecessorSilent: (this.#holder?.silentPolls ?? 0) * POLL_MS >= silenceMs,
       isReachable: () => this.isReachable,
       stepDown: () => this.#stepDown(leadership),
     })

@@ -5,7 +5,7 @@ import type { EtcdClient } from './client.ts'
 import { EtcdError } from './etcd-error.ts'
 
 /** The shortest that etcd grants with its default election timeout. */
-const MIN_TTL_SECONDS = 2
+export const MIN_TTL_SECONDS = 2
 const RENEW_MS = 500
 const RETRY_MS = 100
 /** Beyond the TTL: an election in etcd stalls renewals for up to two seconds, and then renews all leases. */

@@ -101,6 +101,26 @@ t.test('a controller that has only lost its lease is not fenced, also after a pa
   )
 })
 
+t.test("with a short session timeout, an idle controller's long polls do not count as silence", async (t) => {
+  const cluster = await EtcdCluster.withTopic({
+    'broker.session.timeout.ms': '500',
+    'broker.heartbeat.interval.ms': '100',
+  })
+  for (let round = 0; round < 6; round++) {
+    await cluster.simulation.run(21_000 + 90 * round)
+    const previous = cluster.controllerId!
+    cluster.simulation.network.partition(`node${previous}`, 'etcd1')
+    cluster.etcd.revokeLeases()
+    await cluster.simulation.run(200)
+    cluster.simulation.network.heal(`node${previous}`, 'etcd1')
+  }
+  await cluster.simulation.run(2000)
+  t.strictSame(
+    NODES.map((id) => cluster.logged(id, /lost its lease as the controller/)),
+    [0, 0, 0],
+  )
+})
+
 t.test('a longer broker.session.timeout.ms also lets the controller stand still for longer', async (t) => {
   const cluster = new EtcdCluster({ 'broker.session.timeout.ms': '6000' })
   for (const id of [1, 2]) await cluster.start(id)
