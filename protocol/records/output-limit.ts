@@ -20,6 +20,10 @@ export class OutputLimit {
     return this.#maxSize - this.#size
   }
 
+  get frameCount(): number {
+    return this.#frameCount
+  }
+
   addOutput(size: number): void {
     this.#size += size
     if (this.#size > this.#maxSize) throw this.exceeded()

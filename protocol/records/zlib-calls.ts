@@ -6,10 +6,13 @@ import type { OutputLimit } from './output-limit.ts'
 /** Output of one trip to the thread pool. Node's default of 16 KiB takes zstd twice as long. */
 export const POOL_CHUNK_SIZE = 256 * 1024
 
-/** zlib rejects a limit of 0. `chunkSize`: of each buffer that it allocates for the output. */
+/**
+ * `chunkSize`: of each buffer that zlib allocates for the output. Every frame takes one, so among several frames it is
+ * capped at a size that Node still allocates apart from its shared buffer. zlib rejects a limit of 0.
+ */
 export const syncOptions = (limit: OutputLimit, chunkSize = constants.Z_DEFAULT_CHUNK) => ({
   maxOutputLength: Math.max(1, limit.left),
-  chunkSize,
+  chunkSize: limit.frameCount > 1 ? Math.min(chunkSize, Buffer.poolSize) : chunkSize,
 })
 
 /** Every stream allocates a whole chunk, so only the first frame of a batch gets a large one. */

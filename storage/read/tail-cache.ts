@@ -246,11 +246,11 @@ export class TailCache {
   }
 }
 
-/** Node allocates small buffers from shared pools of this size, so such a slice keeps little memory alive. */
-const POOL_SIZE = 8192
+/** A slice of a buffer up to this size keeps little memory alive, and is not worth a copy. */
+const SMALL_BUFFER_SIZE = 8192
 
 function ownBytes(chunk: Uint8Array): Uint8Array {
   if (isPooled(chunk)) return chunk
   const { byteLength } = chunk.buffer
-  return byteLength > POOL_SIZE && chunk.length * 2 < byteLength ? new Uint8Array(chunk) : chunk
+  return byteLength > SMALL_BUFFER_SIZE && chunk.length * 2 < byteLength ? new Uint8Array(chunk) : chunk
 }

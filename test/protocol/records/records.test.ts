@@ -227,6 +227,16 @@ t.test('transient chunks are freed, and neither the input nor a buffer that Node
   }
 })
 
+t.test('of many frames, only the first gets a large transient buffer', async (t) => {
+  for (const codec of ['gzip', 'zstd'] as const) {
+    const frames = Array.from({ length: 50 }, (_, index) => compress(codec, noise(1000, index)))
+    const neighbour = Buffer.from('shared')
+    const sizes = Array.from(transientChunks(codec, Buffer.concat(frames), 1 << 20), ({ buffer }) => buffer.byteLength)
+    t.same(sizes.slice(1), Array(49).fill(Buffer.poolSize), codec)
+    t.equal(neighbour.toString(), 'shared')
+  }
+})
+
 t.test('zstd data of several frames is read to its end', async (t) => {
   const parts = ['first', 'second'].map((text) => compress('zstd', bytesOf(text.repeat(1000))))
   const both = Buffer.concat(parts)
