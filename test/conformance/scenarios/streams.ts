@@ -295,9 +295,10 @@ async function topologies(s: Session): Promise<void> {
   const wrong = { sourceTopics: [inputOf(groupId)], stateChangelogTopics: [internal('streams-three')] }
   await fault('wrong-count', [part('0', wrong)])
   const refusedConfig = internal('streams-bad-changelog', 0, { 'cleanup.policy': 'never' })
-  const bad = await group(s, 'streams-bad')
+  await group(s, 'streams-bad')
   const unmade = [part('0', { sourceTopics: [inputOf(groupId)], stateChangelogTopics: [refusedConfig] })]
-  await bad('joins', { topology: { epoch: 0, subtopologies: unmade } })
+  // Not compared: Kafka creates the topic in the background, and may report the failure in this response already.
+  await s.get(API, 1, body('streams-bad', { topology: { epoch: 0, subtopologies: unmade } }))
   await s.settled(
     'what cannot be made',
     API,
