@@ -29,7 +29,9 @@ export async function mixed({ bootstrap, pid }: Subject, minutes: number): Promi
   const kafka = new Kafka({ brokers: [bootstrap], logLevel: logLevel.NOTHING })
   const admin = kafka.admin()
   await admin.connect()
+  // kafkajs's wait for leaders fails if Kafka's metadata does not have the topic yet. The producers retry instead.
   await admin.createTopics({
+    waitForLeaders: false,
     topics: [
       ...Array.from({ length: retainedCount }, (_, index) => topic(`retained-${index}`, 4, retained)),
       ...Array.from({ length: compactedCount }, (_, index) => topic(`compacted-${index}`, 2, compacted)),
@@ -77,7 +79,7 @@ export async function mixed({ bootstrap, pid }: Subject, minutes: number): Promi
   }
   const creating = async () => {
     for (let turn = 0; !isOver(); turn++) {
-      await admin.createTopics({ topics: [topic(`brief-${turn}`, 5, {})] })
+      await admin.createTopics({ waitForLeaders: false, topics: [topic(`brief-${turn}`, 5, {})] })
       await admin.deleteTopics({ topics: [`brief-${turn}`] })
       await sleep(500)
     }
