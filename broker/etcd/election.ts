@@ -28,8 +28,8 @@ const HANDOVER_POLL_MS = 25
 /** A node that cannot be reached yet lets running nodes take over first. */
 const STARTING_GRACE_MS = 2 * POLL_MS
 /**
- * A holder that has served this node nothing for this part of a lease counts as silent. The time is counted in polls,
- * so that time in which this process stood still is left out.
+ * A controller that has served this node no metadata fetch for this fraction of a lease counts as silent. The time is
+ * counted in polls of etcd, so that a pause of this process is left out.
  */
 const SILENT_LEASE_FRACTION = 0.5
 /** After a take-over or a leadership that failed, so that another node gets its turn. */
@@ -63,7 +63,7 @@ interface Leadership {
   active: { readonly quorum: EtcdQuorum; readonly controller: Controller } | null
 }
 
-/** Another process that holds the key. */
+/** Another process that holds etcd's `leader` key. */
 interface Holder {
   readonly leader: LeaderRecord
   readonly probe: Probe

@@ -117,7 +117,7 @@ export function decompress(codec: Codec, bytes: Uint8Array, maxSize: number, leg
 export function* transientChunks(codec: Codec, bytes: Uint8Array, maxSize: number): Generator<Uint8Array> {
   if (codec === 'none') return yield bytes
   const limit = new OutputLimit(maxSize)
-  // Node cuts smaller buffers from a shared one, which must not be freed.
+  // From Buffer.poolSize on, a chunk has memory of its own. Freeing one from Node's buffer pool would detach the pool.
   const chunkSize = Math.max(Buffer.poolSize, Math.min(TURN_SIZE, EXPECTED_RATIO * bytes.length))
   try {
     for (const chunk of DECODERS[codec](bytes, limit, chunkSize)) {

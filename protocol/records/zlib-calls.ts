@@ -8,7 +8,7 @@ export const POOL_CHUNK_SIZE = 256 * 1024
 
 /**
  * `chunkSize`: of each buffer that zlib allocates for the output. Every frame takes one, so among several frames it is
- * capped at a size that Node still allocates apart from its shared buffer. zlib rejects a limit of 0.
+ * capped at Buffer.poolSize, which Node still allocates outside its buffer pool. zlib rejects a limit of 0.
  */
 export const syncOptions = (limit: OutputLimit, chunkSize = constants.Z_DEFAULT_CHUNK) => ({
   maxOutputLength: Math.max(1, limit.left),

@@ -294,7 +294,7 @@ export class LogSync implements Syncable, JournaledLog {
     const { tail, writtenEndOffset } = this.#log
     const index = tail.indexOf(this.#durableEndOffset)
     const limit = journal.entrySizeLimit
-    // A larger cache would not bring a large write into the journal.
+    // A miss grows the tail cache, which is of no use for a write that is too large for the journal.
     if (index < 0 && this.#lastWriteSize <= limit) tail.noteMiss()
     const size = index < 0 ? -1 : tail.sizeFrom(index, writtenEndOffset, limit)
     if (size < 0 || size > limit) return NOT_JOURNALED
