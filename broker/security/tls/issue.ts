@@ -19,6 +19,7 @@ const AUTHORITY_LIFETIME_MS = 30 * 365 * DAY_MS
 /** A server gets a new certificate only when its node restarts. */
 const SERVER_LIFETIME_MS = 10 * 365 * DAY_MS
 const ALTERNATIVE_NAME = { dns: 2, ip: 7 }
+const MAX_COMMON_NAME_LENGTH = 64
 
 const library = (): typeof Forge => createRequire(import.meta.url)('node-forge')
 
@@ -31,15 +32,26 @@ export function newAuthority(host: IssuingHost, name: string): Promise<Issued> {
 
 /** `names` are host names and IP addresses. */
 export function newServerCertificate(host: IssuingHost, authority: Issued, names: readonly string[]): Promise<Issued> {
-  const altNames = [...new Set(names)].map((name) =>
-    /^[\d.]+$|:/.test(name) ? { type: ALTERNATIVE_NAME.ip, ip: name } : { type: ALTERNATIVE_NAME.dns, value: name },
-  )
+  const altNames = [...new Set(names)].map(alternativeName)
   return issue(host, 'Milena instance broker', SERVER_LIFETIME_MS, authority, [
     { name: 'basicConstraints', cA: false },
     { name: 'keyUsage', digitalSignature: true, keyEncipherment: true, critical: true },
     { name: 'extKeyUsage', serverAuth: true },
     { name: 'subjectAltName', altNames },
   ])
+}
+
+function alternativeName(name: string): object {
+  if (/^\d+(\.\d+){3}$/.test(name)) return { type: ALTERNATIVE_NAME.ip, ip: name }
+  if (!name.includes(':')) return { type: ALTERNATIVE_NAME.dns, value: name }
+  // node-forge reads only the hexadecimal groups of an IPv6 address: no zone, and no dotted part.
+  const { hostname } = new URL(`tcp://[${name.replace(/%.*/, '')}]`)
+  return { type: ALTERNATIVE_NAME.ip, ip: hostname.slice(1, -1) }
+}
+
+/** node-forge encodes a name as a PrintableString without checking it, and Go's TLS refuses other characters. */
+function printable(name: string): string {
+  return name.replace(/[^A-Za-z0-9 '()+,./:=?-]/g, '-').slice(0, MAX_COMMON_NAME_LENGTH)
 }
 
 /** Without an authority the certificate signs itself. */
@@ -60,7 +72,7 @@ async function issue(
   // Clients' clocks may be behind.
   certificate.validity.notBefore = new Date(clock.now() - DAY_MS)
   certificate.validity.notAfter = new Date(clock.now() + lifetimeMs)
-  certificate.setSubject([{ name: 'commonName', value: commonName }])
+  certificate.setSubject([{ name: 'commonName', value: printable(commonName) }])
   const issuer = authority === null ? certificate : pki.certificateFromPem(authority.certificate)
   certificate.setIssuer(issuer.subject.attributes)
   certificate.setExtensions([

@@ -57,7 +57,7 @@ export class Authority {
     const find = () => catalog.get(AUTHORITIES, NAME)?.value
     if (find() === undefined) await catalog.sync()
     if (find() === undefined) {
-      const { certificate, key } = await newAuthority(host, `Milena instances ${clusterId.slice(0, 40)}`)
+      const { certificate, key } = await newAuthority(host, `Milena instances ${clusterId}`)
       const stored = { certificate, key: await storeSecret(this.#services, key, CONTEXT) }
       // After a conflict the view holds the authority of the node that was first.
       await catalog.write([put(AUTHORITIES, NAME, stored, ABSENT)])

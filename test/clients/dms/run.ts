@@ -19,6 +19,8 @@ import { checkShareConsumer } from './share-consumers.ts'
 const SUITE_LIMIT_MS = 600_000
 const INSTANCE_PORT_COUNT = 10
 const BRISK_GROUPS = ['group.share.min.heartbeat.interval.ms=500', 'group.share.heartbeat.interval.ms=500']
+/** The name of the instances' authority holds the cluster id, and three in ten random ids have an underscore. */
+const CLUSTER_ID = 'milena.cluster.id=MkU3OEVB_TcwNT-ENDM2Qg'
 
 const here = (...path: string[]) => join(import.meta.dirname, ...path)
 const scratch = (name: string) => mkdtempSync(join(directory, `${name}-`))
@@ -77,6 +79,7 @@ const instancePorts = `milena.instances.ports=${firstPort}-${firstPort + INSTANC
 const broker = await startBroker('milena', [
   ...serviceProperties(address),
   instancePorts,
+  CLUSTER_ID,
   BRISK_METRICS,
   ...BRISK_GROUPS,
 ])
