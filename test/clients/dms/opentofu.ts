@@ -19,6 +19,9 @@ const BUILD_FLAGS = [
   '-ldflags=-s -w',
 ]
 
+/** With parallel operations, the provider's Kafka client sometimes sends a request before it has connected. */
+const TOFU_FLAGS = ['-no-color', '-input=false', '-parallelism=1']
+
 async function installTofu(): Promise<string> {
   const prefix = join(cacheDir(), `opentofu-${TOFU_VERSION}`)
   const program = join(prefix, 'bin', 'tofu')
@@ -52,7 +55,7 @@ export async function checkOpenTofu(report: Report, session: Session, directory:
     'TF_VAR_shop_password=Secret-pass-2',
   ]
   const tofu = (...args: string[]) =>
-    run('env', ['-i', ...environment, program, ...args, '-no-color', '-input=false'], { cwd: directory })
+    run('env', ['-i', ...environment, program, ...args, ...TOFU_FLAGS], { cwd: directory })
   const planIsEmpty = async () => expect(await tofu('plan', '-detailed-exitcode'), /No changes/)
   const read = (route: string) => session.call('GET', path + route, undefined, 'v2')
   const columns = (rows: Record<string, unknown>[], ...names: string[]) =>
