@@ -297,8 +297,14 @@ async function topologies(s: Session): Promise<void> {
   const refusedConfig = internal('streams-bad-changelog', 0, { 'cleanup.policy': 'never' })
   await group(s, 'streams-bad')
   const unmade = [part('0', { sourceTopics: [inputOf(groupId)], stateChangelogTopics: [refusedConfig] })]
-  // Not compared: Kafka creates the topic in the background, and may report the failure in this response already.
-  await s.get(API, 1, body('streams-bad', { topology: { epoch: 0, subtopologies: unmade } }))
+  const joined = await s.get(API, 1, body('streams-bad', { topology: { epoch: 0, subtopologies: unmade } }))
+  // Kafka creates the topic in the background, and may append the failure to this response already. That text is
+  // compared in the next response instead.
+  const status = joined.status?.map((one) => ({
+    ...one,
+    statusDetail: one.statusDetail.split('; Creation failed')[0]!,
+  }))
+  s.note('streams-bad: joins', API, 1, { ...joined, status: status ?? null })
   await s.settled(
     'what cannot be made',
     API,
