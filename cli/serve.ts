@@ -7,7 +7,9 @@ import { ConfigError } from '../broker/options.ts'
 import { SUPERVISED_VARIABLE } from '../host/broker-process.ts'
 import { DiskError, type DiskErrorReason } from '../host/disk.ts'
 import { NetworkError } from '../host/network.ts'
+import { readCpuInfo } from '../host/real/cpu-info.ts'
 import { realHost } from '../host/real/host.ts'
+import { enableSse42Crc } from '../protocol/records/crc32c-package.ts'
 import { StorageFault } from '../storage/storage-fault.ts'
 import { type ServeCommand, UsageError } from './arguments.ts'
 import { loadConfiguration, withDefaultService } from './configuration.ts'
@@ -20,6 +22,7 @@ const START_GRACE_MS = 3_000
 /** Resolves to the exit code once the broker has stopped. `whenUp` is called when it accepts requests. */
 export async function serve(command: ServeCommand, whenUp: () => void): Promise<number> {
   ignoreOutputErrors()
+  enableSse42Crc(readCpuInfo)
   const parent = process.env[SUPERVISED_VARIABLE] ? await (await import('./parent.ts')).connectParent() : undefined
   if (parent === null) return 0
   const configuration = loadConfiguration(command, process.env)

@@ -4,12 +4,21 @@
  * as QEMU's default model (napi-rs/node-rs#1205).
  */
 
-import { readFileSync } from 'node:fs'
 import { loadNativePackage, PackageUnavailable } from '../native-package.ts'
 
 export type NativeCrc = (bytes: Uint8Array) => number
 
 type CrcPackage = { readonly crc32c: NativeCrc }
+
+let readCpuInfo = (): string => ''
+
+/**
+ * Lets later loads choose the SSE 4.2 build, if the text of /proc/cpuinfo that `read` returns allows it. Without this
+ * call only the build for every CPU is loaded.
+ */
+export function enableSse42Crc(read: () => string): void {
+  readCpuInfo = read
+}
 
 /** The packages that may be loaded, the fastest first. `cpuInfo`: the text of /proc/cpuinfo. */
 export function crcPackages(cpuInfo: string): string[] {
@@ -27,13 +36,4 @@ export function loadNativeCrc(): NativeCrc | null {
     }
   }
   return null
-}
-
-function readCpuInfo(): string {
-  try {
-    return readFileSync('/proc/cpuinfo', 'latin1')
-  } catch {
-    // Only Linux has the file. A CPU that is unknown gets the build that runs everywhere.
-    return ''
-  }
 }

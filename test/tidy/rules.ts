@@ -240,7 +240,6 @@ const modules: Readonly<Record<string, readonly string[]>> = {
     'host',
   ],
   'node:module': ['broker/security/tls', 'broker/telemetry', 'protocol/native-package.ts', 'protocol/records'],
-  'node:fs': ['protocol/records/crc32c-package.ts'],
   'node:path': ['storage', 'broker'],
   'node:url': ['broker/security/sasl'],
   kafkajs: ['test', 'bench'],

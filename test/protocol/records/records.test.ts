@@ -1,5 +1,6 @@
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import t from 'tap'
+import { readCpuInfo } from '../../../host/real/cpu-info.ts'
 import { nextTurn } from '../../../host/real/time.ts'
 import * as batch from '../../../protocol/records/batch.ts'
 import { BatchBuilder, buildBatch, type RecordInput } from '../../../protocol/records/builder.ts'
@@ -13,7 +14,7 @@ import {
 } from '../../../protocol/records/compression.ts'
 import * as control from '../../../protocol/records/control.ts'
 import { crc32, crc32c, hasNativeCrc32c, portableCrc32c } from '../../../protocol/records/crc32c.ts'
-import { crcPackages } from '../../../protocol/records/crc32c-package.ts'
+import { crcPackages, enableSse42Crc } from '../../../protocol/records/crc32c-package.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
 import { CorruptBatch } from '../../../protocol/records/errors.ts'
 import { getInt64, setInt64 } from '../../../protocol/records/int64.ts'
@@ -25,6 +26,8 @@ import * as varint from '../../../protocol/records/varint.ts'
 const bytesOf = (text: string) => new TextEncoder().encode(text)
 const textOf = (bytes: Uint8Array | null) => (bytes === null ? null : Buffer.from(bytes).toString())
 const T = 1_700_000_000_000
+
+enableSse42Crc(readCpuInfo)
 
 function noise(size: number, seed: number): Uint8Array {
   const bytes = new Uint8Array(size)
