@@ -70,7 +70,7 @@ function begin() {
 function settle() {
   module.flushCompileCache()
   setFlagsFromString('--no-flush-bytecode')
-  keepTickShape()
+  keepNextTickHiddenClass()
   fitGrowth()
   collectWhenIdle()
 }
@@ -79,7 +79,7 @@ function settle() {
  * `collect` drops the hidden classes of which no object is alive. If that of process.nextTick's queue entries goes, V8
  * creates them by its generic path from then on: 400 ns instead of 90, several times for each HTTP request.
  */
-function keepTickShape() {
+function keepNextTickHiddenClass() {
   process.nextTick(() => keptAlive.push(executionAsyncResource()))
 }
 

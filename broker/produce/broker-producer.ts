@@ -147,6 +147,7 @@ export class BrokerProducer {
 
   async #write(queue: PartitionQueue, sends: readonly Send[]): Promise<SendResult> {
     const { host, metadata } = this.#options
+    // On this hot path a loop is faster than flatMap.
     const records: RecordInput[] = []
     for (const send of sends) for (const record of send.records) records.push(record)
     const deadline = sends.reduce((latest, send) => Math.max(latest, send.deadline), 0)

@@ -5,6 +5,7 @@ import { generateKeyPair } from 'node:crypto'
 import { createRequire } from 'node:module'
 import type Forge from 'node-forge'
 import type { Host } from '../../../host/host.ts'
+import { canonicalAddress } from '../../../host/network.ts'
 
 /** Both in PEM. */
 export interface Issued {
@@ -45,12 +46,11 @@ function alternativeName(name: string): object {
   if (/^\d+(\.\d+){3}$/.test(name)) return { type: ALTERNATIVE_NAME.ip, ip: name }
   if (!name.includes(':')) return { type: ALTERNATIVE_NAME.dns, value: name }
   // node-forge reads only the hexadecimal groups of an IPv6 address: no zone, and no dotted part.
-  const { hostname } = new URL(`tcp://[${name.replace(/%.*/, '')}]`)
-  return { type: ALTERNATIVE_NAME.ip, ip: hostname.slice(1, -1) }
+  return { type: ALTERNATIVE_NAME.ip, ip: canonicalAddress(name.replace(/%.*/, '')) }
 }
 
 /** node-forge encodes a name as a PrintableString without checking it, and Go's TLS refuses other characters. */
-function printable(name: string): string {
+function toPrintableString(name: string): string {
   return name.replace(/[^A-Za-z0-9 '()+,./:=?-]/g, '-').slice(0, MAX_COMMON_NAME_LENGTH)
 }
 
@@ -72,7 +72,7 @@ async function issue(
   // Clients' clocks may be behind.
   certificate.validity.notBefore = new Date(clock.now() - DAY_MS)
   certificate.validity.notAfter = new Date(clock.now() + lifetimeMs)
-  certificate.setSubject([{ name: 'commonName', value: printable(commonName) }])
+  certificate.setSubject([{ name: 'commonName', value: toPrintableString(commonName) }])
   const issuer = authority === null ? certificate : pki.certificateFromPem(authority.certificate)
   certificate.setIssuer(issuer.subject.attributes)
   certificate.setExtensions([
