@@ -1,0 +1,73 @@
+// The faults that keep a running broker from committing, and how the cluster learns of them.
+//
+//   broker ── heartbeat with a tagged field ──▶ controller ── amended registration ──▶ the image of every node
+//
+// The registration holds the faults as bits in the upper bound of the feature `milena.health`, which is never
+// finalized. Kafka and earlier releases keep that feature without reading it, and it ends with the broker's process.
+
+import type { RequestOf } from '../../protocol/apis.ts'
+import type { BrokerImage, FeatureRange, MetadataImage } from './image.ts'
+
+/** The bits are stored in the metadata log, and the names are label values of a metric. */
+export const FAULTS = {
+  disk_full: { bit: 1, text: 'its disk is full' },
+  disk_hung: { bit: 2, text: 'a write or an fsync does not return' },
+  disk_failing: { bit: 4, text: 'a log cannot be opened or written' },
+  unreachable: { bit: 8, text: 'its followers do not get its records' },
+} as const
+
+export type Fault = keyof typeof FAULTS
+
+export const FAULT_NAMES = Object.keys(FAULTS) as readonly Fault[]
+
+const HEALTH_FEATURE = 'milena.health'
+/** Far above the tags that Kafka assigns, which count from 0. Its controllers skip a tag that they do not know. */
+const HEARTBEAT_TAG = 10_000
+
+type Heartbeat = Pick<RequestOf<'BrokerHeartbeat'>, 'unknownTaggedFields'>
+
+export function bitsOf(faults: Iterable<Fault>): number {
+  let bits = 0
+  for (const fault of faults) bits |= FAULTS[fault].bit
+  return bits
+}
+
+export function healthFeature(bits: number): FeatureRange {
+  return { name: HEALTH_FEATURE, minSupportedVersion: 0, maxSupportedVersion: bits }
+}
+
+/** Undefined for a broker of Kafka or of a release that does not check its health. */
+export function recordedBits(broker: BrokerImage | undefined): number | undefined {
+  return broker?.features.find(({ name }) => name === HEALTH_FEATURE)?.maxSupportedVersion
+}
+
+export function faultsOf(broker: BrokerImage | undefined): Fault[] {
+  const bits = recordedBits(broker) ?? 0
+  return FAULT_NAMES.filter((fault) => (bits & FAULTS[fault].bit) !== 0)
+}
+
+export function hasFault(broker: BrokerImage | undefined): boolean {
+  return (recordedBits(broker) ?? 0) !== 0
+}
+
+/** Whether the broker is registered, unfenced, not in controlled shutdown, and has reported no fault. */
+export function isHealthy({ brokers }: Pick<MetadataImage, 'brokers'>, brokerId: number): boolean {
+  const broker = brokers.get(brokerId)
+  return broker !== undefined && !broker.fenced && !broker.inControlledShutdown && !hasFault(broker)
+}
+
+/**
+ * Whether the healthy members of an ISR are enough for writes with acks=all. Only then are unhealthy brokers kept out
+ * of it, because a partition that commits slowly serves better than one that refuses all writes.
+ */
+export function hasEnoughHealthy(image: MetadataImage, isr: readonly number[], minInsyncReplicas: number): boolean {
+  return isr.filter((id) => isHealthy(image, id)).length >= minInsyncReplicas
+}
+
+export function heartbeatFields(bits: number): Heartbeat {
+  return bits === 0 ? {} : { unknownTaggedFields: [{ tag: HEARTBEAT_TAG, bytes: Uint8Array.of(bits) }] }
+}
+
+export function reportedBits({ unknownTaggedFields }: Heartbeat): number {
+  return unknownTaggedFields?.find(({ tag }) => tag === HEARTBEAT_TAG)?.bytes[0] ?? 0
+}
