@@ -6,6 +6,7 @@
 
 import type { Host } from '../host/host.ts'
 import type { Address } from '../host/network.ts'
+import { Starvation } from '../host/scheduling/starvation.ts'
 import { LogCleaner } from '../storage/cleaner/log-cleaner.ts'
 import { createStorageEnvironment } from '../storage/environment.ts'
 import type { Audit } from './audit/audit.ts'
@@ -177,6 +178,8 @@ function createBase(
   const listeners = readListeners(config, isBrokerOnly(properties))
   const loggers = createLoggers(host.logger, config.get('milena.log.levels'))
   shutdownHooks.push(() => loggers.close())
+  const starvation = new Starvation(host)
+  shutdownHooks.push(() => starvation.stop())
   return {
     host,
     properties,
@@ -192,6 +195,7 @@ function createBase(
     },
     shutdownHooks,
     startup: new Startup(host, signal),
+    starvation,
     /** Before anything is written: a key file that cannot be used stops the start. */
     masterKey: new MasterKey(host, config),
     listeners,

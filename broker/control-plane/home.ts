@@ -2,6 +2,7 @@
 // controllers (remote-home.ts), or in etcd (etcd-home.ts). Everything else in a broker is the same for all homes.
 
 import type { Host } from '../../host/host.ts'
+import type { Starvation } from '../../host/scheduling/starvation.ts'
 import type { StorageEnvironment } from '../../storage/environment.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { LOGGERS } from '../config/loggers.ts'
@@ -25,6 +26,7 @@ export interface NodeContext {
   /** Shutdown hooks; they run in reverse order. */
   readonly shutdownHooks: (() => void | Promise<void>)[]
   readonly startup: Startup
+  readonly starvation: Starvation
   readonly listeners: ListenerSetup
   /** For connections to the listener with this name on other nodes. */
   readonly peerSecurity: (listener: string) => PeerSecurity
