@@ -3,10 +3,18 @@
 
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { hasEnoughHealthy, hasFault } from '../metadata/broker-health.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { canLead, type Decision, recordMaker } from './decision.ts'
-import { type ClusterState, nextState, RECOVERED, RECOVERING, recordsFor } from './partition-change.ts'
+import {
+  type ClusterState,
+  nextState,
+  type PartitionRef,
+  RECOVERED,
+  RECOVERING,
+  recordsFor,
+} from './partition-change.ts'
 
 type Request = RequestOf<'AlterPartition'>
 type Response = ResponseInputOf<'AlterPartition'>
@@ -36,9 +44,10 @@ export function alterPartition(state: ClusterState, request: Request): Decision<
     const members = membersOf(proposal)
     const errorCode = validate(image, partition, brokerId, proposal, members)
     if (errorCode !== ErrorCode.NONE) return refusal(index, errorCode)
-    changed.add(`${topicId}-${index}`)
     const ref = { topic, index, partition }
     const isr = members.map((member) => member.brokerId)
+    if (addsNeedlessUnhealthy(state, ref, isr)) return refusal(index, ErrorCode.INELIGIBLE_REPLICA)
+    changed.add(`${topicId}-${index}`)
     const next = nextState(state, ref, { set: { isr, leaderRecoveryState } })
     // An unchanged ISR raises the partition epoch too: the leader relies on that to fence an attempt still in flight.
     const [record] = recordsFor(image, ref, next)
@@ -97,6 +106,12 @@ function validate(
     if (brokerId !== senderId && !canLead(broker, partition)) return ErrorCode.INELIGIBLE_REPLICA
   }
   return ErrorCode.NONE
+}
+
+/** Leaders of Kafka and of earlier releases do not know that a follower is unhealthy. */
+function addsNeedlessUnhealthy({ image, config }: ClusterState, { topic, partition }: PartitionRef, isr: number[]) {
+  if (!isr.some((id) => !partition.isr.includes(id) && hasFault(image.brokers.get(id)))) return false
+  return hasEnoughHealthy(image, partition.isr, config.logConfigFor(topic.name).minInsyncReplicas)
 }
 
 function refusal(partitionIndex: number, errorCode: ErrorCode): Result {

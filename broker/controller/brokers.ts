@@ -9,6 +9,7 @@
 import { apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { reportedBits } from '../metadata/broker-health.ts'
 import type { BrokerImage, EndPoint, MetadataImage, PartitionImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import {
@@ -22,6 +23,7 @@ import {
   recordMaker,
 } from './decision.ts'
 import { changePartition, type Loss, NO_LEADER, nextState, partitionsOf, recordsFor } from './partition-change.ts'
+import { recordFaults } from './unhealthy-brokers.ts'
 
 /** Values of a BrokerRegistrationChangeRecord. */
 const YES = 1
@@ -121,6 +123,9 @@ export function brokerHeartbeat(state: ControllerState, request: RequestOf<'Brok
   if (request.wantFence) {
     return beat(broker.fenced ? [] : fence(state, broker), { isCaughtUp, isFenced: true })
   }
+  // The faults are recorded before the broker is unfenced, when it could be elected.
+  const faults = recordFaults(image, broker, reportedBits(request))
+  if (faults.length > 0) return beat(faults, { isCaughtUp, isFenced: broker.fenced })
   const lost = loseDirectories(state, broker, request.offlineLogDirs)
   if (lost.length > 0) return beat(lost, { isCaughtUp, isFenced: broker.fenced })
   const cordoned = cordonDirectories(image, broker, request.cordonedLogDirs)

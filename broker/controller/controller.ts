@@ -42,12 +42,15 @@ import { alterScramCredentials, bootstrapUserRecords } from './scram.ts'
 import { Sessions } from './sessions.ts'
 import { type LoadedSizes, Snapshotter } from './snapshotter.ts'
 import { createPartitions, createTopics, deleteTopics } from './topics.ts'
+import { relieveUnhealthy } from './unhealthy-brokers.ts'
 
 /** How often the controller looks for expired sessions and for scheduled elections that are due. */
 const TICK_MS = 100
 const SINGLE_NODE_TICK_MS = 500
 /** For the previous controller's broker to make contact, if it may have lost only its connection to etcd. */
 const PREDECESSOR_GRACE_MS = 600
+/** While a broker is unhealthy, each check for work to take from it looks at all partitions. */
+const RELIEF_INTERVAL_MS = 400
 const UNCLEAN_ELECTION = 'unclean.leader.election.enable'
 
 type Decide<Name extends ControllerApi> = (
@@ -124,7 +127,7 @@ export class Controller {
   readonly #probes: Probes
   readonly #snapshotter: Snapshotter
   /** When each kind of scheduled work last ran, on the monotonic clock. */
-  readonly #ranAtMs: { preferred: number; missing: number; tokens: number }
+  readonly #ranAtMs: { preferred: number; missing: number; relief: number; tokens: number }
   #replay: MetadataReplay
   /** The last committed image, followed by the image after each uncommitted append. */
   #images: MetadataImage[] = []
@@ -154,7 +157,7 @@ export class Controller {
       onRefused: (brokerId, epoch) => this.#fence(brokerId, epoch, 'broker is fenced: it refuses connections'),
     })
     const nowMs = options.host.clock.monotonic()
-    this.#ranAtMs = { preferred: nowMs, missing: nowMs, tokens: nowMs }
+    this.#ranAtMs = { preferred: nowMs, missing: nowMs, relief: nowMs, tokens: nowMs }
     this.#replay = new MetadataReplay(MetadataImage.empty)
     this.quorum.listener = {
       onCommit: () => this.#committed(),
@@ -375,6 +378,7 @@ export class Controller {
       if (this.#stopped !== null) return
       const config = this.#config
       this.#runIfDue('missing', config.get('unclean.leader.election.interval.ms'), electMissingLeaders)
+      this.#runIfDue('relief', RELIEF_INTERVAL_MS, relieveUnhealthy)
       if (config.get('auto.leader.rebalance.enable')) {
         const intervalMs = config.get('leader.imbalance.check.interval.seconds') * 1000
         this.#runIfDue('preferred', intervalMs, electPreferredLeaders)
@@ -427,7 +431,7 @@ export class Controller {
 
   /** `decide` responds whether work is left for the next tick. */
   #runIfDue(
-    kind: 'preferred' | 'missing' | 'tokens',
+    kind: 'preferred' | 'missing' | 'relief' | 'tokens',
     intervalMs: number,
     decide: (state: ControllerState) => Decision<boolean>,
   ): void {

@@ -10,6 +10,7 @@
 // `lastKnownElr` lists the last known leader first, if there is no leader, and then the replicas that would be in the
 // ELR but for a crash. If the last known leader returns with an empty disk, the next of them takes its place.
 
+import { hasFault } from '../metadata/broker-health.ts'
 import { DIRECTORIES_METADATA_VERSION } from '../metadata/features.ts'
 import type { BrokerImage, MetadataImage, PartitionImage, TopicImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
@@ -34,7 +35,7 @@ export interface Change {
   readonly set?: Partial<
     Pick<
       PartitionImage,
-      'isr' | 'replicas' | 'addingReplicas' | 'removingReplicas' | 'directories' | 'leaderRecoveryState'
+      'leader' | 'isr' | 'replicas' | 'addingReplicas' | 'removingReplicas' | 'directories' | 'leaderRecoveryState'
     >
   >
   /** A broker that the same decision changes, in its new state. */
@@ -120,10 +121,12 @@ function withElr(before: PartitionImage, next: PartitionImage, { leaving }: Chan
 function withLeader(image: MetadataImage, partition: PartitionImage, change: Change, allowsUnclean: boolean) {
   const { replicas, isr, leader: current, eligibleLeaderReplicas: elr, lastKnownElr } = partition
   const brokerOf = (id: number) => (id === change.broker?.id ? change.broker : image.brokers.get(id))
-  const live = replicas.filter((id) => canLead(brokerOf(id), partition))
+  const rank = (id: number) => Number(hasFault(brokerOf(id)))
+  // An unhealthy broker is elected only if no healthy one is as suitable.
+  const live = replicas.filter((id) => canLead(brokerOf(id), partition)).sort((a, b) => rank(a) - rank(b))
   const inSync = live.filter((id) => isr.includes(id))
   if (inSync.length > 0) {
-    const takesPreferred = change.election === 'preferred' && inSync[0] === replicas[0]
+    const takesPreferred = change.election === 'preferred' && inSync[0] === replicas[0] && rank(replicas[0]!) === 0
     return { ...partition, leader: inSync.includes(current) && !takesPreferred ? current : inSync[0]! }
   }
   // A leader in controlled shutdown that has no successor serves until it is fenced.

@@ -2,6 +2,7 @@
 
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { hasFault } from '../metadata/broker-health.ts'
 import { type BrokerImage, DIRECTORY, type MetadataImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { type ControllerState, isActive, recordMaker } from './decision.ts'
@@ -17,7 +18,8 @@ export function placeReplicas(
   firstIndex: number,
 ): number[][] | ApiError {
   const brokers = [...image.brokers.values()].filter(takesReplicas).sort((left, right) => left.id - right.id)
-  const live = alternateRacks(brokers.filter(isActive))
+  const active = brokers.filter(isActive)
+  const live = alternateRacks(active.every(hasFault) ? active : active.filter((broker) => !hasFault(broker)))
   if (live.length === 0)
     return unplaced(replicationFactor, 'All brokers are currently fenced or have all their log directories cordoned.')
   if (replicationFactor > brokers.length) {
@@ -26,13 +28,13 @@ export function placeReplicas(
     const why = `only ${brokers.length} broker(s) are registered ${cordoned}`
     return unplaced(replicationFactor, `${target} because ${why}`)
   }
-  const inactive = brokers.filter((broker) => !isActive(broker))
+  const inactive = brokers.filter((broker) => !live.includes(broker))
   return Array.from({ length: count }, (_, index) => {
     const [leader, ...others] = rotate(live, firstIndex + index)
     const replicas = [leader!]
     // Each round pairs a leader with other followers, so that a failed broker's load is spread over the cluster.
     addFollowers(replicas, rotate(others, Math.floor(index / live.length)), replicationFactor)
-    // Fenced and stopping brokers take followers only when there are too few others.
+    // Fenced, stopping and unhealthy brokers take followers only when there are too few others.
     addFollowers(replicas, rotate(inactive, index), replicationFactor)
     return replicas.map(({ id }) => id)
   })
@@ -89,7 +91,7 @@ export function newPartition(
     isr,
     removingReplicas: [],
     addingReplicas: [],
-    leader: isr[0]!,
+    leader: isr.find((id) => !hasFault(image.brokers.get(id))) ?? isr[0]!,
     leaderEpoch: 0,
     partitionEpoch: 0,
     directories: replicas.map((id) => directoryFor(image.brokers.get(id))),

@@ -66,6 +66,11 @@ export class Sessions {
     return !this.#hasExpired(brokerId, session, this.#clock.monotonic())
   }
 
+  /** The time since the broker's last heartbeat; infinite if it has no session. */
+  silenceMs(brokerId: number): number {
+    return this.#clock.monotonic() - (this.#sessions.get(brokerId)?.lastContact ?? Number.NEGATIVE_INFINITY)
+  }
+
   /** How many brokers have not been heard from for this long. */
   silentCount(forMs: number): number {
     const now = this.#clock.monotonic()

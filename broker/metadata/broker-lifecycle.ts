@@ -9,6 +9,7 @@ import type { Host, Timer } from '../../host/host.ts'
 import { randomUuid } from '../../host/random/random-uuid.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
+import { healthFeature, heartbeatFields } from './broker-health.ts'
 import { type ControllerChannel, ControllerUnavailable, NotCommitted } from './controller-channel.ts'
 import { CORDONED_METADATA_VERSION, DIRECTORIES_METADATA_VERSION, FEATURES, MILENA_FEATURE } from './features.ts'
 import type { EndPoint, MetadataImage } from './image.ts'
@@ -48,7 +49,15 @@ export interface BrokerLifecycleOptions {
 /** The cluster does not accept this broker. The message is one line for the operator. */
 export class RegistrationError extends Error {}
 
+/** What heartbeats say about this broker's ability to commit. */
+export interface ReportedHealth {
+  readonly faultBits: number
+  /** For a controller that does not read the faults, fencing is the only way to move the leaderships. */
+  readonly wantsFence: boolean
+}
+
 export class BrokerLifecycle {
+  health: ReportedHealth = { faultBits: 0, wantsFence: false }
   readonly #options: BrokerLifecycleOptions
   /** New with every process. */
   readonly incarnationId: string
@@ -110,7 +119,7 @@ export class BrokerLifecycle {
     return this.#stopping
   }
 
-  /** A heartbeat out of turn: a log directory has failed, or takes no new replicas any more. */
+  /** A heartbeat out of turn: the health has changed, or a log directory has failed or was cordoned. */
   report(): void {
     if (this.#timer === null || this.#stopping !== null) return
     void this.#beat()
@@ -191,16 +200,17 @@ export class BrokerLifecycle {
 
   #registration(): RequestOf<'BrokerRegistration'> {
     const { nodeId, clusterId, endPoints, rack, logDirs, offlineLogDirs, previousBrokerEpoch } = this.#options
+    const features = [...FEATURES, MILENA_FEATURE].map(({ name, min, max }) => ({
+      name,
+      minSupportedVersion: min,
+      maxSupportedVersion: max,
+    }))
     return {
       brokerId: nodeId,
       clusterId,
       incarnationId: this.incarnationId,
       listeners: endPoints.map((endPoint) => ({ ...endPoint })),
-      features: [...FEATURES, MILENA_FEATURE].map(({ name, min, max }) => ({
-        name,
-        minSupportedVersion: min,
-        maxSupportedVersion: max,
-      })),
+      features: [...features, healthFeature(0)],
       rack,
       isMigratingZkBroker: false,
       logDirs: logDirs.filter((id) => !offlineLogDirs().includes(id)),
@@ -243,6 +253,7 @@ export class BrokerLifecycle {
       wantShutDown,
       offlineLogDirs: [...offlineLogDirs()],
       cordonedLogDirs: metadata.image.metadataVersion < CORDONED_METADATA_VERSION ? null : [...cordonedLogDirs()],
+      ...heartbeatFields(this.health.faultBits),
     }
     return channel.send('BrokerHeartbeat', request, { timeoutMs: REQUEST_TIMEOUT_MS })
   }
@@ -268,7 +279,7 @@ export class BrokerLifecycle {
 
   async #beat(): Promise<void> {
     try {
-      const heartbeat = this.#heartbeat(false, this.#wantFence || this.#hasNoDisk)
+      const heartbeat = this.#heartbeat(false, this.#wantFence || this.#hasNoDisk || this.health.wantsFence)
       this.#beating = Promise.allSettled([heartbeat])
       const { errorCode } = await heartbeat
       if (this.#stopping !== null) return

@@ -38,7 +38,7 @@ function* kept(image: MetadataImage, prefix: string): IterableIterator<MetadataR
   for (const [key, record] of image.kept) if (key.startsWith(prefix)) yield record
 }
 
-function brokerRecord(metadataVersion: number, broker: BrokerImage): MetadataRecord {
+export function brokerRecord(metadataVersion: number, broker: BrokerImage): MetadataRecord {
   const { id, epoch, incarnationId, endPoints, features, rack, fenced, inControlledShutdown, logDirs } = broker
   return newRecord('RegisterBrokerRecord', metadataVersion, {
     brokerId: id,

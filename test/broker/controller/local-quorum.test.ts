@@ -100,12 +100,17 @@ t.test('a tail that a crash has torn is cut, also when the disk wrote its second
 
   const holed = await stopped('kill')
   file = holed.node.restart().disk.open(LOG, 'write')
-  const [first, second] = batches(bytes).slice(-2)
-  const sectorEnd = Math.ceil(first!.position / 512) * 512
-  t.ok(sectorEnd < second!.position, `${first!.position} ${second!.position}`)
-  file.writeSync([new Uint8Array(sectorEnd - first!.position)], first!.position)
+  // The lost sector has to cover more of a batch than the leading zeros of its offset, and a whole batch has to follow.
+  const sectorEndOf = (position: number) => position - (position % 512) + 512
+  const topicBatches = batches(bytes).slice(-3)
+  const index = topicBatches.findIndex(({ position }) => {
+    return sectorEndOf(position) > position + 8 && sectorEndOf(position) <= last.position
+  })
+  t.not(index, -1, JSON.stringify(topicBatches))
+  const { position } = topicBatches[index]!
+  file.writeSync([new Uint8Array(sectorEndOf(position) - position)], position)
   file.close()
-  t.equal(topicCount(holed.open()), 3)
+  t.equal(topicCount(holed.open()), 2 + index)
 })
 
 t.test('a hole in what an earlier life had left is damage', async (t) => {

@@ -1,0 +1,54 @@
+// Takes work away from brokers that run but cannot commit (metadata/broker-health.ts). Unlike a fenced broker, such a
+// broker keeps whatever no healthy one can take over, so a cluster whose disks are all full still serves reads.
+//
+// A leadership moves only to a healthy broker, and so it cannot circle among unhealthy ones.
+
+import { hasEnoughHealthy, hasFault, healthFeature, isHealthy, recordedBits } from '../metadata/broker-health.ts'
+import type { BrokerImage, MetadataImage } from '../metadata/image.ts'
+import { brokerRecord } from '../metadata/image-records.ts'
+import type { MetadataRecord } from '../metadata/records.ts'
+import { type ControllerState, canLead, type Decision, isActive } from './decision.ts'
+import { type Change, changePartition, type PartitionRef, partitionsOf } from './partition-change.ts'
+
+/** A successor that has been silent for longer may be frozen, and not fenced yet. Kafka's brokers beat every 2 s. */
+const MAX_SUCCESSOR_SILENCE_MS = 3000
+
+/** Amends the registration if the broker reports other faults than it holds. The broker's epoch stays. */
+export function recordFaults(image: MetadataImage, broker: BrokerImage, bits: number): MetadataRecord[] {
+  if ((recordedBits(broker) ?? bits) === bits) return []
+  const health = healthFeature(bits)
+  const features = broker.features.map((feature) => (feature.name === health.name ? health : feature))
+  return [brokerRecord(image.metadataVersion, { ...broker, features })]
+}
+
+/** To be called periodically, because a successor may catch up or recover at any time. The response is always false. */
+export function relieveUnhealthy(state: ControllerState): Decision<boolean> {
+  const unhealthy = [...state.image.brokers.values()].filter((broker) => isActive(broker) && hasFault(broker))
+  const records: MetadataRecord[] = []
+  for (const ref of unhealthy.length === 0 ? [] : partitionsOf(state.image)) {
+    const change = unhealthy.some(({ id }) => ref.partition.isr.includes(id)) ? reliefOf(state, ref) : null
+    if (change !== null) records.push(...changePartition(state, ref, change))
+  }
+  return { records, response: false, divisible: true, isRoutine: records.length === 0 }
+}
+
+function reliefOf({ image, config, sessions }: ControllerState, { topic, partition }: PartitionRef): Change | null {
+  const { replicas, isr, leader, eligibleLeaderReplicas } = partition
+  const minimum = Math.min(config.logConfigFor(topic.name).minInsyncReplicas, replicas.length)
+  const healthy = replicas.filter(
+    (id) =>
+      isHealthy(image, id) &&
+      canLead(image.brokers.get(id), partition) &&
+      sessions.silenceMs(id) <= MAX_SUCCESSOR_SILENCE_MS,
+  )
+  const successors = healthy.filter((id) => isr.includes(id))
+  if (successors.length > 0) {
+    const rest = hasEnoughHealthy(image, successors, minimum)
+      ? isr.filter((id) => !hasFault(image.brokers.get(id)))
+      : isr
+    return { set: { isr: rest, leader: hasFault(image.brokers.get(leader)) ? successors[0]! : leader } }
+  }
+  // A leader that was cut off has dropped its followers from the ISR. Those in the ELR have all committed records.
+  const hasEligible = isr.length === 1 && healthy.some((id) => eligibleLeaderReplicas.includes(id))
+  return hasEligible && healthy.length >= minimum ? { leaving: { brokerId: isr[0]!, lost: 'nothing' } } : null
+}
