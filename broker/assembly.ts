@@ -397,8 +397,19 @@ function createReplicas(
   const router = new Router({ host, nodeId, metadata, listener, security: peerSecurity(listener) })
   shutdownHooks.push(() => router.close())
   metadata.subscribe((_image, delta) => router.onBrokersChanged(delta.changedBrokers))
+  const calls = new PrivateCalls({ router, metadata, listener })
   const { directories, offlinePaths } = storage
-  const replicas = createReplicaManager({ host, config, metadata, channel, router, sender, directories, offlinePaths })
+  const replicas = createReplicaManager({
+    host,
+    config,
+    metadata,
+    channel,
+    router,
+    calls,
+    sender,
+    directories,
+    offlinePaths,
+  })
   shutdownHooks.push(() => replicas.stop())
   const createTopics: CreateTopics = (request) => channel.send('CreateTopics', request)
   const coordinators = createCoordinators(
@@ -408,7 +419,7 @@ function createReplicas(
   shutdownHooks.push(() => coordinators.shareCoordinator.close())
   shutdownHooks.push(() => coordinators.groups.close())
   shutdownHooks.push(() => coordinators.transactions.close())
-  return { replicas, router, coordinators, createTopics }
+  return { replicas, router, calls, coordinators, createTopics }
 }
 
 /** Only the library's Cluster gives a node this role: Broker.start refuses it. */
@@ -424,8 +435,7 @@ async function asController({ nodeId }: Base, { clusterId }: Storage, ports: Por
 /** The catalog and the keys in it, both idle until their first use. Needs a current image; logs need the ciphers. */
 function createCatalog(base: Base, storage: Storage, { channel: controller, metadata }: Control, data: Data) {
   const { config, hostOf, masterKey: master, shutdownHooks } = base
-  const { replicas, router, createTopics } = data
-  const calls = new PrivateCalls({ router, metadata, listener: base.listeners.interBroker })
+  const { replicas, calls, createTopics } = data
   const catalog = new Catalog({ host: hostOf('catalog'), config, metadata, replicas, calls, createTopics })
   shutdownHooks.push(() => catalog.close())
   const host = hostOf('encryption')

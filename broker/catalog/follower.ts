@@ -2,12 +2,14 @@
 // follows itself in the same way, so no view ever holds an entry that could be lost.
 //
 // A view is loaded aside and replaces the old one only when it is current: a prefix of a compacted log is no state
-// that the catalog ever had. The same happens after a long outage, in which compaction may have removed tombstones.
+// that the catalog ever had. The same happens when compaction has overtaken the view, because it may have removed
+// tombstones. A load expects gaps, and so begins again whenever it is interrupted or the leader changes.
 
 import type { Host } from '../../host/host.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
+import { endOfGaps, NO_GAP } from '../../protocol/records/gaps.ts'
 import { readRecords } from '../../protocol/records/record.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { CATALOG_TOPIC } from '../metadata/internal-topics.ts'
@@ -47,6 +49,8 @@ export class CatalogFollower {
   readonly #options: CatalogFollowerOptions
   readonly #errors: LogRateLimiter
   #loading: CatalogView | null = null
+  /** The leader epoch of the last read, or -1 if that read was part of a load and has failed. */
+  #lastReadEpoch = -1
   /** Wall-clock time, which also passes while the machine is suspended. */
   #lastReadMs = 0
   #isFollowing = false
@@ -82,6 +86,7 @@ export class CatalogFollower {
     const request = { topicId, offset: BigInt(target.endOffset), maxWaitMs: target === this.view ? maxWaitMs : 0 }
     const response = await calls.toLeader(CATALOG_TOPIC, 0, ReadCatalog, request, maxWaitMs + RESPONSE_TIMEOUT_MS)
     if (this.isEnded) return 'failed'
+    if (response?.errorCode !== ErrorCode.NONE && target === this.#loading) this.#lastReadEpoch = -1
     if (response === null) return this.#failed('it has no leader that responds')
     if (target !== (this.#loading ?? this.view)) return 'behind'
     if (response.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
@@ -89,6 +94,10 @@ export class CatalogFollower {
       this.#loading = new CatalogView(topicId)
     }
     if (response.errorCode !== ErrorCode.NONE) return this.#failed(`its leader says ${errorName(response.errorCode)}`)
+    if (target === this.view && endOfGaps(response.batches, target.endOffset) !== NO_GAP) {
+      this.#loading = new CatalogView(topicId)
+      return 'behind'
+    }
     const records = this.#decode(response.batches, target.endOffset)
     if (records === null) return 'failed'
     this.#lastReadMs = host.clock.now()
@@ -119,7 +128,10 @@ export class CatalogFollower {
   #targetFor(topicId: string): CatalogView {
     const target = this.#loading ?? this.view
     const isStale = target.endOffset > 0 && this.#options.host.clock.now() - this.#lastReadMs > RELOAD_AFTER_MS
-    if (target.topicId === topicId && !isStale) return target
+    const leaderEpoch = this.#options.metadata.image.topics.byId(topicId)?.partitions[0]?.leaderEpoch ?? 0
+    const isInterrupted = target !== this.view && target.endOffset > 0 && leaderEpoch !== this.#lastReadEpoch
+    this.#lastReadEpoch = leaderEpoch
+    if (target.topicId === topicId && !isStale && !isInterrupted) return target
     this.#loading = new CatalogView(topicId)
     return this.#loading
   }

@@ -188,6 +188,12 @@ function disk({ replicas, environment, cleaner }: MetricSources): Family[] {
       () => cleaner.uncleanable.size,
       'gauge',
     ),
+    count(
+      'milena_cleaner_held_back_partitions',
+      'Number of partitions that keep tombstones or transaction markers for a replica that is not in sync.',
+      () => cleaner.heldBack.size,
+      'gauge',
+    ),
     count('milena_cleaner_logs_total', 'Completed compactions of a log.', () => cleaner.totals.logs),
     count('milena_cleaner_read_bytes_total', 'Bytes read by compaction.', () => cleaner.totals.bytesRead),
     count('milena_cleaner_written_bytes_total', 'Bytes written by compaction.', () => cleaner.totals.bytesWritten),

@@ -6,8 +6,10 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import { LogPlacement } from '../log-dirs/log-placement.ts'
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataImage } from '../metadata/image.ts'
+import type { PrivateCalls } from '../peers/private-calls.ts'
 import type { Router } from '../peers/router.ts'
 import { IsrChanges } from './isr-changes.ts'
+import { GetPurgedOffset, type PurgedOffsetAt, purgedOffsetOf } from './purged-offset.ts'
 import { ReplicaFetchers } from './replica-fetchers.ts'
 import { ReplicaManager } from './replica-manager.ts'
 import { ReplicaRepairs } from './replica-repairs.ts'
@@ -18,6 +20,7 @@ export interface ReplicasOptions {
   readonly metadata: { readonly image: MetadataImage }
   readonly channel: Pick<ControllerChannel, 'send' | 'isKafka'>
   readonly router: Router
+  readonly calls: PrivateCalls
   /** This broker's id and current epoch. */
   readonly sender: () => { readonly brokerId: number; readonly brokerEpoch: bigint }
   readonly directories: readonly LogDirectory[]
@@ -26,7 +29,7 @@ export interface ReplicasOptions {
 }
 
 export function createReplicaManager(options: ReplicasOptions): ReplicaManager {
-  const { host, config, metadata, channel, router, sender, directories, offlinePaths } = options
+  const { host, config, metadata, channel, router, calls, sender, directories, offlinePaths } = options
   const { nodeId } = config
   const placement = new LogPlacement({
     nodeId,
@@ -42,7 +45,21 @@ export function createReplicaManager(options: ReplicasOptions): ReplicaManager {
   const fetchers = new ReplicaFetchers({ host, config, router, sender })
   const isrChanges = new IsrChanges({ host, sender, send: (request) => channel.send('AlterPartition', request) })
   const repairs = new ReplicaRepairs({ nodeId, host, metadata, router, incomplete: placement.incomplete })
-  const replicas = new ReplicaManager({ nodeId, host, config, metadata, placement, fetchers, isrChanges, repairs })
+  const purgedOffsetAt: PurgedOffsetAt = (brokerId, request) => calls.toBroker(brokerId, GetPurgedOffset, request)
+  const replicas = new ReplicaManager({
+    purgedOffsetAt,
+    nodeId,
+    host,
+    config,
+    metadata,
+    placement,
+    fetchers,
+    isrChanges,
+    repairs,
+  })
+  calls.serve(GetPurgedOffset, ({ topicId, index, leaderEpoch }) =>
+    purgedOffsetOf(replicas.partitionById(topicId, index), leaderEpoch),
+  )
   config.onLogConfigChange((topics) => replicas.refreshConfigs(topics))
   return replicas
 }

@@ -11,6 +11,7 @@ import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { offsetAt } from '../../storage/log/append-assign.ts'
 import { type AppendResult, appendError } from '../../storage/log/append-result.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
+import { GapGuard, type GapVerdict } from './gap-guard.ts'
 import type { Replica } from './role.ts'
 
 const NO_EPOCH = -1
@@ -20,6 +21,7 @@ export class Follower implements LogListener {
   readonly leaderId: number
   readonly leaderEpoch: number
   readonly #replica: Replica
+  readonly #gaps: GapGuard
   #hasEnded = false
   /** As the leader last reported it; -1 before. */
   #leaderHighWatermark = -1
@@ -30,6 +32,7 @@ export class Follower implements LogListener {
     this.#replica = replica
     this.leaderId = leaderId
     this.leaderEpoch = leaderEpoch
+    this.#gaps = new GapGuard(replica, leaderId, leaderEpoch)
   }
 
   get topic(): string {
@@ -92,6 +95,11 @@ export class Follower implements LogListener {
     }
   }
 
+  /** Whether the batches of a response may be appended, although compaction has removed records. Throws DiskError. */
+  judgeGaps(records: Uint8Array): GapVerdict {
+    return this.#gaps.judge(records)
+  }
+
   /** Appends the whole batches of a response that belong to this leadership or an earlier one. Throws DiskError. */
   append(records: Uint8Array): AppendResult {
     this.#checkCurrent()
@@ -116,6 +124,7 @@ export class Follower implements LogListener {
     this.#checkCurrent()
     const { log } = this.#replica
     this.#leaderHighWatermark = highWatermark
+    if (log.logEndOffset >= highWatermark) this.#gaps.reset()
     this.#raiseHighWatermark()
     const start = Math.min(logStartOffset, log.highWatermark)
     if (start > log.logStartOffset) log.deleteRecordsBefore(start)
@@ -128,6 +137,16 @@ export class Follower implements LogListener {
   commonEnd(epoch: number, endOffset: number): number {
     const ownEnd = this.#replica.log.endOffsetForEpoch(epoch).endOffset
     return ownEnd < 0 ? endOffset : Math.min(endOffset, ownEnd)
+  }
+
+  /**
+   * Where to truncate a log that diverges from the leader's at `offset`. After an unclean election the records above it
+   * may be committed ones, in favour of which compaction has removed earlier records. Only a new copy restores those.
+   */
+  truncationPoint(offset: number): number {
+    const { config, cleanedOffset, highWatermark } = this.#replica.log
+    const compactedEnd = Math.max(cleanedOffset ?? 0, config.cleanupPolicy.includes('compact') ? highWatermark : 0)
+    return offset < compactedEnd ? 0 : offset
   }
 
   /** Nothing may be appended until it has settled. Rejects with DiskError. */
@@ -159,6 +178,7 @@ export class Follower implements LogListener {
 
   #beforeCut(): void {
     this.#discardOffset = null
+    this.#gaps.reset()
     this.#replica.broker.beforeTruncation(this.#replica)
     this.#leaderHighWatermark = -1
   }

@@ -74,6 +74,15 @@ export class Leader implements LogListener, IsrProposer {
     return this.#isr.isBelowMinimum(this.#replica.log.config.minInsyncReplicas)
   }
 
+  /**
+   * Every follower has shown in this leader epoch that it holds all that compaction can reach. Followers that cross
+   * gaps rely on this rule (gap-guard.ts).
+   */
+  mayPurge(): boolean {
+    const { highWatermark } = this.#replica.log
+    return this.#isr.followers.every(({ endOffset }) => endOffset >= highWatermark)
+  }
+
   /** What acks=all may promise. The high watermark can be ahead of it: an acks=1 append takes earlier ones along. */
   get committedOffset(): number {
     const { log } = this.#replica

@@ -29,7 +29,7 @@ type Epochs = 'endOffsetForEpoch' | 'epochForOffset'
 type Facts = 'directory' | 'config' | 'size' | 'segments' | 'isOffline' | 'producers' | 'cipher' | 'damage'
 
 /** A log without the means to append, truncate or move an offset. */
-export type ReadableLog = Readonly<Pick<Log, Offsets | Reads | Copies | Epochs | Facts>>
+export type ReadableLog = Readonly<Pick<Log, Offsets | 'purgedOffset' | Reads | Copies | Epochs | Facts>>
 
 /** The state that a Partition shares with its role, and with nobody else. */
 class LocalReplica implements Replica {
@@ -92,6 +92,8 @@ export class Partition implements LogListener {
   #leader: Leader | null = null
   #follower: Follower | null = null
   #closeError: number = ErrorCode.NONE
+  #isIsrFull = false
+  #purgeHolds = 0
 
   constructor(topicId: string, log: Log, broker: ReplicaContext) {
     this.#replica = new LocalReplica(topicId, log, broker)
@@ -164,6 +166,7 @@ export class Partition implements LogListener {
     const isFirst = this.#leaderEpoch < 0
     const isNewEpoch = leaderEpoch !== this.#leaderEpoch
     this.#leaderEpoch = leaderEpoch
+    this.#isIsrFull = state.replicas.every((id) => state.isr.includes(id))
     if (leaderId === this.#replica.broker.nodeId) {
       if (this.#leader === null) this.#dropRole(ErrorCode.NOT_LEADER_OR_FOLLOWER)
       this.#leader ??= new Leader(this.#replica, state, isFirst)
@@ -273,6 +276,20 @@ export class Partition implements LogListener {
 
   onDamaged(): void {
     this.#replica.broker.onDamaged(this.#replica)
+  }
+
+  /**
+   * A follower knows only its metadata, which may be stale. If it removes a tombstone too early and leads later, the
+   * replica that missed the tombstone copies the log anew (gap-guard.ts).
+   */
+  mayPurge(): boolean {
+    return this.#isIsrFull && this.#purgeHolds === 0 && (this.#leader?.mayPurge() ?? this.#follower !== null)
+  }
+
+  /** Keeps tombstones and markers for a reader that replays the log, until it calls the returned function once. */
+  holdPurging(): () => void {
+    this.#purgeHolds++
+    return () => this.#purgeHolds--
   }
 
   get #role(): Leader | Follower | null {

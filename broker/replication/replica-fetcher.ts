@@ -263,6 +263,7 @@ export class ReplicaFetcher {
     }
     fetched.isMatched = true
     if (records !== null && records.length > 0) {
+      if (!this.#mayAppend(fetched, records)) return
       const result = follower.append(records)
       if (result.errorCode !== ErrorCode.NONE) {
         this.#delay(fetched, result.errorMessage ?? errorName(result.errorCode))
@@ -276,6 +277,19 @@ export class ReplicaFetcher {
     fetched.backoffMs = 0
   }
 
+  #mayAppend(fetched: Fetched, records: Uint8Array): boolean {
+    const { follower } = fetched
+    const verdict = follower.judgeGaps(records)
+    if (verdict === 'append') return true
+    if (verdict === 'copy anew') {
+      const fields = { partition: nameOf(follower), endOffset: follower.fetchOffset, leaderId: follower.leaderId }
+      this.#options.host.logger.warn('a replica may have missed tombstones, and copies the log anew', fields)
+      follower.discardFrom(0)
+    }
+    this.#delay(fetched)
+    return false
+  }
+
   #truncate(fetched: Fetched, toOffset: number): void {
     const { follower } = fetched
     const { logger } = this.#options.host
@@ -285,8 +299,9 @@ export class ReplicaFetcher {
       return
     }
     this.#whileLeftOut(fetched, async () => {
-      await follower.truncateTo(toOffset)
-      const fields = { partition: nameOf(follower), offset: toOffset, removed: before - toOffset, leaderId }
+      const offset = follower.truncationPoint(toOffset)
+      await follower.truncateTo(offset)
+      const fields = { partition: nameOf(follower), offset, removed: before - offset, leaderId }
       if (toOffset >= highWatermark) logger.info("log truncated to match the leader's", fields)
       else logger.warn('log truncated below its high watermark: the leader lacks records', { ...fields, highWatermark })
     })

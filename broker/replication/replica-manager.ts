@@ -16,6 +16,7 @@ import { Deadlines } from './deadlines.ts'
 import type { IsrChanges } from './isr-changes.ts'
 import type { Leader } from './leader.ts'
 import { Partition } from './partition.ts'
+import type { PurgedOffsetAt } from './purged-offset.ts'
 import type { ReplicaFetchers } from './replica-fetchers.ts'
 import type { ReplicaRepairs } from './replica-repairs.ts'
 import type { ReplicaContext } from './role.ts'
@@ -30,6 +31,7 @@ export interface ReplicaManagerOptions {
   readonly fetchers: ReplicaFetchers
   readonly isrChanges: IsrChanges
   readonly repairs: ReplicaRepairs
+  readonly purgedOffsetAt: PurgedOffsetAt
 }
 
 /** `isLeader` false: the broker has resigned, or the partition is gone. */
@@ -81,6 +83,7 @@ export class ReplicaManager {
         const broker = metadata.image.brokers.get(brokerId)
         return broker === undefined || broker.fenced || broker.inControlledShutdown ? null : broker.epoch
       },
+      purgedOffsetAt: options.purgedOffsetAt,
       submit: (proposer) => isrChanges.submit(proposer),
       beforeTruncation: ({ topicId, index }) => placement.moves.restart(this.partitionById(topicId, index)!),
       onDamaged: ({ topicId, index }) => {

@@ -3,6 +3,7 @@
 import type { Clock } from '../../host/host.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { EligibleEpoch, IsrProposal } from './isr.ts'
+import type { PurgedOffsetAt } from './purged-offset.ts'
 
 /** One replica's log, as only its current role may use it. */
 export interface Replica {
@@ -34,6 +35,7 @@ export interface ReplicaContext {
   readonly nodeId: number
   readonly clock: Clock
   readonly eligibleEpoch: EligibleEpoch
+  readonly purgedOffsetAt: PurgedOffsetAt
   /** Sends the proposal to the controller until it is decided. */
   submit(proposer: IsrProposer): void
   /** A copy of the log that is being made in another log directory is void from here on. */

@@ -8,6 +8,9 @@
 // Records of aborted transactions are removed. So is a marker when nothing is left of its transaction, also after the
 // horizon. The batch with the last sequence of an active producer stays, empty if need be; so does the last batch of
 // the round, so that consumers learn how far the log goes. Offsets never change. Source: Cleaner.
+//
+// Removing tombstones and markers is called purging. Unlike in Kafka, nothing is purged and no horizon is set while a
+// replica is behind (Log.mayPurge), so that the replica gets them, and its consumers have the full time to read them.
 
 import * as batch from '../../protocol/records/batch.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
@@ -47,6 +50,8 @@ export interface CleanedLog {
   readonly bytesWritten: number
   readonly recordsRead: number
   readonly recordsKept: number
+  /** Tombstones or markers were left as they are, because a replica may still need them. */
+  readonly isHeldBack: boolean
 }
 
 /** Throws CleaningAborted, DiskError, KeyUnavailable, and StorageFault for damage or too small a map. */
@@ -77,6 +82,10 @@ class Cleaning {
   #bytesWritten = 0
   #recordsRead = 0
   #recordsKept = 0
+  #isHeldBack = false
+  // The state of the current group of segments.
+  #mayPurge = false
+  #purgedOffset = 0
   // The state of the current batch, for the record visitors.
   #isDiscarded = false
   #isMarker = false
@@ -96,7 +105,7 @@ class Cleaning {
     const { log, firstDirtyOffset, upperOffset } = this.#target
     await this.#buildMap()
     const endOffset = this.#map.latestOffset + 1
-    if (endOffset <= firstDirtyOffset) {
+    if (endOffset <= firstDirtyOffset && firstDirtyOffset < upperOffset) {
       throw new StorageFault(
         log.directory,
         `has a batch with more keys than the ${this.#map.maxCount} that fit the map`,
@@ -112,6 +121,7 @@ class Cleaning {
       bytesWritten: this.#bytesWritten,
       recordsRead: this.#recordsRead,
       recordsKept: this.#recordsKept,
+      isHeldBack: this.#isHeldBack,
     }
   }
 
@@ -122,6 +132,8 @@ class Cleaning {
     const { segments } = log
     const first = segmentIndexFor(segments, firstDirtyOffset)
     const upper = segmentIndexFor(segments, upperOffset)
+    // A round that only catches up on purging may have no dirty segment.
+    this.#map.latestOffset = Math.min(firstDirtyOffset, upperOffset) - 1
     const transactions = new CleanedTransactions()
     transactions.add(abortedTransactions(segments, segments[first]!.baseOffset, upperOffset))
     const keep = ({ bytes, keyStart, keyEnd, offset }: WalkedRecord): boolean =>
@@ -177,6 +189,8 @@ class Cleaning {
     const first = group[0]!
     const cleaned = newSegment(this.#environment, log.directory, first.baseOffset, CLEANED_SUFFIX)
     this.#transactions.onKept = (transaction) => cleaned.indexes.transactions.append(transaction)
+    this.#mayPurge = log.mayPurge
+    this.#purgedOffset = 0
     try {
       this.#lastRecords = log.producers.state.lastRecords()
       for (const segment of group) {
@@ -186,7 +200,7 @@ class Cleaning {
         await this.#cleanInto(segment, cleaned)
       }
       cleaned.untimedMs = group.at(-1)!.untimedMs
-      await swapIn(this.#environment, log, cleaned, group)
+      await swapIn(this.#environment, log, cleaned, group, this.#purgedOffset)
     } catch (error) {
       // Once the segment is part of the log, its files stay as they are until the next start.
       if (!log.segments.includes(cleaned)) removeCleaned(this.#environment, cleaned)
@@ -252,9 +266,11 @@ class Cleaning {
     const isModern = cursor.magic === 2
     this.#isMarker = isModern && batch.isControl(view, position)
     const isSpent = isModern && orFault(source, () => this.#isSpent())
-    const isPastHorizon = isModern && this.#isPastHorizon(view, position)
-    this.#isDiscarded = isSpent && (!this.#isMarker || isPastHorizon)
-    this.#areTombstonesDue = isModern ? isPastHorizon : source.maxTimestamp <= this.#now - this.#deleteRetentionMs
+    const isOld = isModern
+      ? this.#isPastHorizon(view, position)
+      : source.maxTimestamp <= this.#now - this.#deleteRetentionMs
+    this.#areTombstonesDue = isOld && this.#mayPurge
+    this.#isDiscarded = isSpent && (!this.#isMarker || this.#purges())
     const keepsEmpty = isModern && this.#keepsEmpty(view, position)
     if (this.#isDiscarded && !keepsEmpty) return 'nothing'
     const { log } = this.#target
@@ -277,7 +293,7 @@ class Cleaning {
 
   get #newDeleteHorizon(): number | null {
     const horizon = this.#now + this.#deleteRetentionMs
-    return horizon < MAX_HORIZON ? horizon : null
+    return this.#mayPurge && horizon < MAX_HORIZON ? horizon : null
   }
 
   get #deleteRetentionMs(): number {
@@ -318,7 +334,14 @@ class Cleaning {
     // A record without a key has no place in a compacted log.
     if (keyStart < 0) return false
     if (offset < this.#map.get(bytes, keyStart, keyEnd)) return false
-    return hasValue || !this.#areTombstonesDue
+    return hasValue || !this.#purges()
+  }
+
+  /** Decides on a tombstone that is the last of its key, or a marker without records, in the current batch. */
+  #purges(): boolean {
+    if (this.#areTombstonesDue) this.#purgedOffset = this.#reader.cursor.lastOffset + 1
+    this.#isHeldBack ||= !this.#mayPurge
+    return this.#areTombstonesDue
   }
 }
 

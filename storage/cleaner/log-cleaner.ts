@@ -7,7 +7,8 @@
 //
 // Recovery points are checkpointed first: recovery treats a gap between segments above them as damage, and compaction
 // makes such gaps. A log that cannot be cleaned is not tried again until the broker restarts. After a full disk it is
-// retried after the other logs. Source: LogCleaner, LogCleanerManager.
+// retried after the other logs. A log whose tombstones were held back for a replica is cleaned again once that replica
+// has caught up, whatever its dirty ratio. Source: LogCleaner, LogCleanerManager.
 
 import { DiskError } from '../../host/disk.ts'
 import type { Timer } from '../../host/host.ts'
@@ -43,6 +44,7 @@ export class LogCleaner {
   readonly #uncleanable = new Set<Log>()
   /** Logs whose last round ran out of disk space. All others come first, since they may be on another disk. */
   readonly #postponed = new Set<Log>()
+  readonly #heldBack = new Set<Log>()
   #timer: Timer | null = null
   #isStopped = false
   #round: Promise<void> | null = null
@@ -63,6 +65,11 @@ export class LogCleaner {
 
   get uncleanable(): ReadonlySet<Log> {
     return this.#uncleanable
+  }
+
+  /** Logs that keep tombstones or transaction markers for a replica that is behind. */
+  get heldBack(): ReadonlySet<Log> {
+    return this.#heldBack
   }
 
   start(): void {
@@ -117,7 +124,8 @@ export class LogCleaner {
         if (target === null) continue
         this.dirtiestRatio = Math.max(this.dirtiestRatio, target.ratio)
         const rank = target.ratio - (this.#postponed.has(log) ? 1 : 0)
-        if (!isDirtyEnough(target) || rank <= bestRank) continue
+        const isReleased = this.#heldBack.has(log) && log.mayPurge
+        if (!(isDirtyEnough(target) || isReleased) || rank <= bestRank) continue
         best = { target, directory }
         bestRank = rank
       }
@@ -157,7 +165,8 @@ export class LogCleaner {
       if (log.segments[0]!.baseOffset > target.firstDirtyOffset) throw new CleaningAborted()
       const result = await cleanLog(this.#environment, target, this.#settings(), pace)
       if (log.cutCount !== cutCount) throw new CleaningAborted()
-      log.cleanedOffset = result.endOffset
+      log.cleanedOffset = Math.max(result.endOffset, target.firstDirtyOffset)
+      this.#noteHeldBack(log, result.isHeldBack)
       this.#postponed.delete(log)
       directory.checkpointCleanedOffsets()
       this.#report(target, result, host.clock.monotonic() - startMs)
@@ -165,6 +174,15 @@ export class LogCleaner {
     } catch (error) {
       this.#failed(log, error)
       return false
+    }
+  }
+
+  #noteHeldBack(log: Log, isHeldBack: boolean): void {
+    if (!isHeldBack) this.#heldBack.delete(log)
+    else if (!this.#heldBack.has(log)) {
+      this.#heldBack.add(log)
+      const message = 'tombstones are kept until all replicas of the partition are in sync'
+      this.#environment.host.logger.warn(message, { log: log.directory })
     }
   }
 
@@ -208,6 +226,7 @@ export class LogCleaner {
     for (const logs of [this.#uncleanable, this.#postponed]) {
       for (const log of logs) if (log.isEnding) logs.delete(log)
     }
+    for (const log of this.#heldBack) if (log.isEnding || !isCompacted(log)) this.#heldBack.delete(log)
   }
 }
 

@@ -23,12 +23,16 @@ import { CleaningAborted } from './pace.ts'
 /** The retry interval while a reader keeps the new segment's file open. */
 const RENAME_AGAIN_MS = 5
 
-/** Throws DiskError or CleaningAborted only while the log is still unchanged. */
+/**
+ * `purgedOffset` is the end of the last batch from which a tombstone or a marker was removed, or 0. Throws DiskError or
+ * CleaningAborted only while the log is still unchanged.
+ */
 export async function swapIn(
   environment: StorageEnvironment,
   log: Log,
   cleaned: Segment,
   old: readonly Segment[],
+  purgedOffset: number,
 ): Promise<void> {
   const { disk } = environment.host
   const { directory } = cleaned
@@ -37,7 +41,9 @@ export async function swapIn(
   if (!isCurrent(log, old)) throw new CleaningAborted()
   rename(disk, cleaned, CLEANED_SUFFIX, SWAP_SUFFIX)
   await syncDirectory(disk, directory)
-  if (!log.replaceSegments(cleaned, old)) throw new CleaningAborted()
+  // A replica may have begun to copy the log while the segment was written.
+  if ((purgedOffset > 0 && !log.mayPurge) || !log.replaceSegments(cleaned, old)) throw new CleaningAborted()
+  log.purgedOffset = Math.max(log.purgedOffset, purgedOffset)
   await Promise.all(old.map((segment) => markStray(environment, log, segment)))
   if (log.isEnding || cleaned.isReleased) return
   await syncDirectory(disk, directory)

@@ -67,6 +67,11 @@ export class CheckpointWriter {
     return this.#writeOf(this.#state.checkpoints.highWatermarks)
   }
 
+  /** As `lowerRecoveryPoint`. */
+  lowerCleanedOffset(): IoWait {
+    return this.#writeOf(this.#state.checkpoints.cleanedOffsets)
+  }
+
   /** A partition that returns after a crash would take the lines of its deleted log for proof of lost records. */
   dropDeletedEndOffsets(): void {
     const { recoveryPoints, highWatermarks } = this.#state.checkpoints

@@ -39,6 +39,7 @@ export class LogOpener {
       onRecordsDeleted: () => checkpointWriter.scheduleLogStartOffsets(),
       lowerRecoveryPoint: (topic, partition, offset) => checkpointWriter.lowerRecoveryPoint(topic, partition, offset),
       lowerHighWatermark: () => checkpointWriter.lowerHighWatermark(),
+      lowerCleanedOffset: () => checkpointWriter.lowerCleanedOffset(),
       onDiskFailed: (error) => state.goOffline(error),
     }
   }
@@ -84,6 +85,11 @@ export class LogOpener {
     const replicated = config.flushOnAcksAll && config.minInsyncReplicas > 1 ? (checkpointed.highWatermark ?? 0) : 0
     this.#noteLoss(name, log, Math.max(checkpointed.recoveryPoint ?? 0, checkpointed.lostEndOffset ?? 0, replicated))
     this.#isRecoveryPointAhead ||= log.logEndOffset < (checkpointed.recoveryPoint ?? 0)
+    if ((log.cleanedOffset ?? 0) > log.logEndOffset) {
+      // The log has lost its end, and the records that replace it may not be compacted.
+      log.cleanedOffset = log.logStartOffset
+      this.#checkpointWriter.write(checkpoints.cleanedOffsets)
+    }
     if (log.durableEndOffset < log.logEndOffset) this.#recovering.push(log)
     return log
   }

@@ -48,6 +48,8 @@ export interface DirectoryListener {
   lowerRecoveryPoint(topic: string, partition: number, offset: number): IoWait | null
   /** The write that checkpoints the high watermark of a log whose truncation is about to lower it. */
   lowerHighWatermark(): IoWait
+  /** The write that checkpoints the cleaned offset of a log whose truncation has lowered it. */
+  lowerCleanedOffset(): IoWait
   /** A write or fsync failed, and not for lack of space: the other logs on that disk are in doubt too. */
   onDiskFailed(error: DiskError): void
 }
@@ -62,6 +64,8 @@ export interface LogListener {
   onFailed(error: Error): void
   /** A read has found damaged batches. */
   onDamaged?(): void
+  /** Whether compaction may remove tombstones and transaction markers now. It may if the log has no replicas. */
+  mayPurge?(): boolean
 }
 
 export const IDLE_LISTENER: LogListener = { onWritten() {}, onDurable() {}, onFailed() {} }

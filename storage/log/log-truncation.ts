@@ -27,7 +27,7 @@ export function* restartingAt(log: LogState, offset: number, beforeCut: () => vo
 }
 
 function* truncating(log: LogState, fromOffset: number, removal: Coroutine): Coroutine {
-  const { local } = log
+  const { local, cleanedOffset } = log
   local.sync.truncatingFrom = fromOffset
   try {
     // A checkpoint beyond the log's end would make the next start report lost records.
@@ -40,6 +40,8 @@ function* truncating(log: LogState, fromOffset: number, removal: Coroutine): Cor
   }
   // The log ends below `fromOffset` if that was inside a batch or a damaged stretch.
   yield* lowerRecoveryPoint(log)
+  // After a restart the cleaner would take the new records for compacted, and remove a tombstone but not its record.
+  if (log.cleanedOffset !== cleanedOffset && log.directoryListener) yield log.directoryListener.lowerCleanedOffset()
   yield* log.epochs.flush(local.logEndOffset)
 }
 

@@ -45,6 +45,11 @@ export class Log {
   readonly recoveryReport: RecoveryReport | null
   /** The log is being copied to another directory. Compaction would remove tombstones and markers the copy needs. */
   isCopied = false
+  /**
+   * No tombstone or transaction marker at or above this offset was removed from the log, or was missing when the log
+   * was copied. The offset is not stored, so it begins at the log's end.
+   */
+  purgedOffset: number
   readonly #state: LogState
   readonly #local: LocalLog
   #preparedClose: PreparedClose | null = null
@@ -76,6 +81,7 @@ export class Log {
     this.directory = state.local.directory
     this.producers = state.producers
     this.recoveryReport = state.recoveryReport
+    this.purgedOffset = state.local.logEndOffset
   }
 
   get config(): LogConfig {
@@ -381,6 +387,11 @@ export class Log {
   /** The cleaner may change the log's files. */
   get isCleanable(): boolean {
     return !this.isEnding && !this.isCopied && this.#state.truncation === null
+  }
+
+  /** The cleaner may remove tombstones and transaction markers, because no replica still needs them. */
+  get mayPurge(): boolean {
+    return this.#state.listener.mayPurge?.() ?? true
   }
 
   /** Swaps the segments in memory only. Returns false if `old` are no longer segments of this log. */

@@ -22,6 +22,8 @@ export interface CoordinatorPartition {
    * Calls back, now or later, when the high watermark is at `endOffset` or past it, or with the error that prevents it.
    */
   whenCommitted(endOffset: number, done: (errorCode: number) => void): void
+  /** Keeps compaction from removing tombstones and markers until the returned function is called. */
+  holdPurging?(): () => void
   /** Whole batches from the one that holds `offset`, up to the log's end; none at the end. At once or later. */
   read(offset: number, maxSize: number, done: (errorCode: number, chunks: readonly Uint8Array[]) => void): void
 }

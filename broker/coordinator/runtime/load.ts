@@ -52,7 +52,18 @@ export interface LoadOptions<R> {
 }
 
 export function load<R>(options: LoadOptions<R>): void {
-  const { host, partition, done } = options
+  const { host, partition } = options
+  // A record that has been replayed must not lose its tombstone or its marker before the load reaches that.
+  const release = partition.holdPurging?.()
+  const done = (result: LoadResult | LoadFailed): void => {
+    release?.()
+    options.done(result)
+  }
+  const endsIfCancelled = (): boolean => {
+    const isCancelled = options.isCancelled()
+    if (isCancelled) release?.()
+    return isCancelled
+  }
   let endOffset = partition.logEndOffset
   const cursor = new BatchCursor()
   let nextOffset = partition.logStartOffset
@@ -60,13 +71,13 @@ export function load<R>(options: LoadOptions<R>): void {
   let emptyReads = 0
 
   const step = (): void => {
-    if (options.isCancelled()) return
+    if (endsIfCancelled()) return
     if (nextOffset >= endOffset) {
       done({ endOffset, recordCount })
       return
     }
     partition.read(nextOffset, READ_SIZE, (errorCode, chunks) => {
-      if (options.isCancelled()) return
+      if (endsIfCancelled()) return
       const before = nextOffset
       try {
         if (errorCode !== ErrorCode.NONE) {

@@ -34,6 +34,10 @@ export class ReplicaPartition implements CoordinatorPartition {
     this.#partition.whenCommitted(endOffset, { onOffset: done })
   }
 
+  holdPurging(): () => void {
+    return this.#partition.holdPurging()
+  }
+
   read(offset: number, maxSize: number, done: (errorCode: number, chunks: readonly Uint8Array[]) => void): void {
     const { log } = this.#partition
     log.read(offset, maxSize, log.logEndOffset, true, done)

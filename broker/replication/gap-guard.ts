@@ -1,0 +1,71 @@
+// Decides whether a follower may append batches that its leader has compacted. A gap may be a tombstone or a
+// transaction marker that was removed, and the follower may hold the records that it applied to:
+//
+//   leader     ·  ·  ·  ·  ·  │  ·  ·  b=2  ·  c=1         a=1 and the tombstone of a are both gone
+//   follower   ·  a=1  ·  ·  ·│ ◀── its end                if it went on from here, it would keep a=1 for ever
+//
+// A leader removes neither while one of its followers is behind (Leader.mayPurge), so a follower may cross gaps until
+// it has caught up if it began with an empty log, or if the leader confirms that nothing was removed beyond the
+// follower's end. Otherwise it copies the log anew. Kafka and older releases confirm nothing. No rule uses a clock.
+//
+// A follower in the ISR or the ELR has all committed records, and only those are compacted, so it never meets a gap.
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { endOfGaps, NO_GAP } from '../../protocol/records/gaps.ts'
+import type { Replica } from './role.ts'
+
+/** `wait`: the leader is being asked, and the batches have to be fetched again. */
+export type GapVerdict = 'append' | 'wait' | 'copy anew'
+
+export class GapGuard {
+  readonly #replica: Replica
+  readonly #leaderId: number
+  readonly #leaderEpoch: number
+  /** null: the follower has met no gap since it last caught up or was truncated. */
+  #decision: { verdict: GapVerdict } | null = null
+
+  constructor(replica: Replica, leaderId: number, leaderEpoch: number) {
+    this.#replica = replica
+    this.#leaderId = leaderId
+    this.#leaderEpoch = leaderEpoch
+  }
+
+  /**
+   * To be called with each response before it is appended. A log is therefore discarded only directly after the leader
+   * has served a fetch, and never because the leader has failed. Throws DiskError.
+   */
+  judge(batches: Uint8Array): GapVerdict {
+    const { log } = this.#replica
+    if (this.#isEmpty) this.#decision = { verdict: 'append' }
+    const gapsEnd = endOfGaps(batches, log.logEndOffset)
+    if (gapsEnd === NO_GAP) return 'append'
+    this.#decision ??= this.#ask()
+    // This replica may lead later, and cannot tell what the gaps held.
+    if (this.#decision.verdict === 'append') log.purgedOffset = Math.max(log.purgedOffset, gapsEnd)
+    return this.#decision.verdict
+  }
+
+  /** The follower has caught up or is truncated, so the leader may remove tombstones, or may have removed some. */
+  reset(): void {
+    this.#decision = null
+  }
+
+  /** A transaction stays open when retention deletes its records, and still needs its marker. */
+  get #isEmpty(): boolean {
+    const { log } = this.#replica
+    if (log.logStartOffset < log.logEndOffset) return false
+    return log.producers.state.firstUnstableOffset() === Number.POSITIVE_INFINITY
+  }
+
+  #ask(): { verdict: GapVerdict } {
+    const { log, broker, topicId, index } = this.#replica
+    const { logEndOffset } = log
+    const decision: { verdict: GapVerdict } = { verdict: 'wait' }
+    const request = { topicId, index, leaderEpoch: this.#leaderEpoch }
+    void broker.purgedOffsetAt(this.#leaderId, request).then((response) => {
+      const isIntact = response?.errorCode === ErrorCode.NONE && response.purgedOffset <= logEndOffset
+      decision.verdict = isIntact ? 'append' : 'copy anew'
+    })
+    return decision
+  }
+}
