@@ -47,6 +47,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   'broker/metadata': ['host', 'protocol'],
   'broker/peers': ['host', 'protocol', 'broker/metadata'],
   'broker/config': ['host', 'protocol', 'storage', 'broker/metadata'],
+  'broker/clock': [...base, 'storage', 'broker/peers'],
   'broker/quotas': base,
   'broker/telemetry': base,
   'broker/security/scram-keys.ts': ['host'],
@@ -107,6 +108,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   'broker/dispatch.ts': [...requestPath, 'broker/served-call.ts'],
   'broker/local-client': [...served, ...requestPath, 'broker/dispatch.ts', 'client'],
   broker: [
+    'broker/clock',
     'broker/local-client',
     ...served,
     ...requestPath,
