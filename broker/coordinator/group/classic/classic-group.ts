@@ -28,6 +28,7 @@ import type { GroupMachine } from '../model/group-machine.ts'
 import { type GroupRecord, groupTombstone } from '../model/group-records.ts'
 import type { CommittedOffset } from '../model/offset-store.ts'
 import { ClassicMember, type JoinReply, type MemberProtocol } from './classic-member.ts'
+import { LateTopics } from './late-topics.ts'
 
 export type ClassicGroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable'
 
@@ -63,6 +64,7 @@ export class ClassicGroup implements Group {
   newMemberAdded = false
   /** null: not known, for the members do not speak the consumer protocol. */
   subscribedTopics: ReadonlySet<string> | null = null
+  readonly lateTopics = new LateTopics()
   awaitingJoinCount = 0
   readonly #protocolCounts = new Map<string, number>()
 
@@ -216,8 +218,11 @@ export class ClassicGroup implements Group {
     return this.subscribedTopics?.has(topic) ?? this.usesConsumerProtocol
   }
 
-  /** Its members watch topics themselves. */
-  onTopicsChanged(): void {}
+  /** A topic that changes while the leader assigns may have been deleted, and be created again by the leader. */
+  onTopicsChanged(names: ReadonlySet<string>): void {
+    if (this.state === 'CompletingRebalance') this.lateTopics.update(this.subscribedTopics, (name) => names.has(name))
+    else this.lateTopics.onTopicsChanged()
+  }
 
   /** NONE, UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID: the instance has come back under another member id meanwhile. */
   memberError(memberId: string, groupInstanceId: string | null): number {

@@ -4,7 +4,7 @@ import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
 import type { ClassicGroup } from './classic-group.ts'
-import { extendSession } from './rebalance.ts'
+import { extendSession, rebalanceForLateTopics } from './rebalance.ts'
 
 /** Returns the response's error code. */
 export function heartbeatClassic(machine: GroupMachine, group: ClassicGroup, request: RequestOf<'Heartbeat'>): number {
@@ -13,5 +13,6 @@ export function heartbeatClassic(machine: GroupMachine, group: ClassicGroup, req
   if (request.generationId !== group.generationId) return ErrorCode.ILLEGAL_GENERATION
   if (group.state === 'Empty') return ErrorCode.UNKNOWN_MEMBER_ID
   extendSession(machine, group, request.memberId)
+  rebalanceForLateTopics(machine, group)
   return group.state === 'PreparingRebalance' ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE
 }

@@ -71,6 +71,8 @@ export function forgetClassicTimers(machine: GroupMachine, group: ClassicGroup):
 /** After a load: every member gets a whole session to show up in. */
 export function resumeClassicGroup(machine: GroupMachine, group: ClassicGroup): GroupOutcome {
   for (const memberId of group.members.keys()) extendSession(machine, group, memberId)
+  // The log does not say which topics existed when the leader assigned.
+  group.lateTopics.update(group.subscribedTopics, () => true)
   // The limit may have become smaller; a rebalance keeps those who come first.
   if (group.members.size > machine.config.groupMaxSize) return prepareRebalance(machine, group, 'over its maximum size')
   const isWithoutLeader = group.members.size > 0 && group.leaderId === null
@@ -93,6 +95,15 @@ export function rebalanceOrCompleteJoin(machine: GroupMachine, group: ClassicGro
 export function completeJoinIfAllJoined(machine: GroupMachine, group: ClassicGroup): GroupOutcome {
   if (group.state !== 'PreparingRebalance' || !group.hasAllMembersJoined) return NOTHING
   return group.previousState === 'Empty' ? NOTHING : completeJoin(machine, group)
+}
+
+/** Called for a heartbeat, whose response then asks the member to rejoin. */
+export function rebalanceForLateTopics(machine: GroupMachine, group: ClassicGroup): void {
+  const topic = group.state === 'Stable' ? group.lateTopics.takeUnassigned(machine.topics, group.members) : undefined
+  if (topic === undefined) return
+  const { records } = prepareRebalance(machine, group, `no partition of the subscribed topic ${topic} is assigned`)
+  // No member of a stable group has joined, so the rebalance cannot end at once.
+  if (records.length > 0) throw new Error(`assertion: a heartbeat in ${group.groupId} wrote records`)
 }
 
 export function prepareRebalance(machine: GroupMachine, group: ClassicGroup, reason: string): GroupOutcome {
@@ -144,6 +155,7 @@ function completeJoin(machine: GroupMachine, group: ClassicGroup): GroupOutcome 
     return NOTHING
   }
   group.startGeneration(machine.now())
+  group.lateTopics.update(group.subscribedTopics, (name) => machine.topics.partitionCount(name) === 0)
   if (group.members.size === 0) {
     machine.host.logger.info('group: empty', { group: group.groupId, generation: group.generationId })
     return { records: [groupRecord(group)] }
