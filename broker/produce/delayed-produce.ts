@@ -38,7 +38,9 @@ export class ProducedPartition implements OffsetWaiter {
   onOffset(errorCode: number): void {
     if (!this.isPending) return
     this.isPending = false
-    this.errorCode = errorCode
+    // A duplicate whose offset the log has forgotten is committed now. Clients take this error code for success.
+    const isOldDuplicate = errorCode === ErrorCode.NONE && this.baseOffset < 0
+    this.errorCode = isOldDuplicate ? ErrorCode.DUPLICATE_SEQUENCE_NUMBER : errorCode
     this.#request.countDown()
   }
 }

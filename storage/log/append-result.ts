@@ -17,7 +17,10 @@ export interface AppendResult {
   lastOffset: number
   /** -1 unless the topic uses LogAppendTime. */
   logAppendTimeMs: number
-  /** The batch was in the log already; the offsets are those of its first copy. */
+  /**
+   * The batch was in the log already; the offsets are those of its first copy. If the log has forgotten them,
+   * `baseOffset` is -1 and `lastOffset` is at or above that copy's.
+   */
   duplicate: boolean
 }
 

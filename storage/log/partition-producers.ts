@@ -96,7 +96,9 @@ export class PartitionProducers {
   check(bytes: Uint8Array, view: DataView, origin: AppendOrigin): AppendResult | null {
     const { state } = this
     let response = producerResponse(state, bytes, view, origin)
-    if (response?.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && state.isPartial(view, 0)) {
+    const isOutOfOrder = response?.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
+    const lacksOffsets = response?.duplicate === true && response.baseOffset < 0
+    if ((isOutOfOrder || lacksOffsets) && state.isPartial(view, 0)) {
       // The state comes from a snapshot, which keeps only the last batch. The log has the others.
       this.#local.write()
       this.written()
@@ -184,7 +186,7 @@ export class PartitionProducers {
 
   /** Captures the state at a roll, where recovery will start. The returned function writes it, without an fsync. */
   snapshotLater(): () => void {
-    const bytes = encodeSnapshot(this.state.entries(), this.state.size)
+    const bytes = encodeSnapshot(this.state.entries())
     const { logEndOffset } = this.#local
     return () => this.#snapshots.writeEncoded(bytes, logEndOffset)
   }

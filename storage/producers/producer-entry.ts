@@ -9,6 +9,8 @@ export type ProducerKey = number | bigint
 export const STRIDE = 4
 const NONE = -1
 const MAX_SEQUENCE = 0x7fffffff
+/** Sequences wrap, so only this half of them counts as behind the last one. A batch in the other half follows a gap. */
+export const MAX_STORED_COUNT = 2 ** 30
 
 export function producerKey(view: DataView, position: number): ProducerKey {
   const id = getInt64(view, position + PRODUCER_ID)
@@ -33,6 +35,11 @@ export interface ProducerEntry {
   lastMarkerOffset: number
   /** Oldest first, four numbers a batch: lastSequence, lastOffset, offsetDelta, timestamp. */
   readonly batches: number[]
+  /**
+   * How many consecutive sequences, up to the last one, the log is known to have stored in this epoch. The sequences
+   * before those may never have arrived: an unknown producer may begin with any.
+   */
+  storedCount: number
   /** The entry comes from a snapshot, which keeps only the last batch: the log may hold the other four. */
   isPartial: boolean
   /** The batch before the oldest of `batches`, restored if all of those are rolled back; null if unknown. */
@@ -51,6 +58,7 @@ export function createEntry(key: ProducerKey, sinceOffset = NONE): ProducerEntry
     currentTransactionFirstOffset: NONE,
     lastMarkerOffset: NONE,
     batches: [],
+    storedCount: 0,
     isPartial: false,
     batchBefore: null,
   }
@@ -85,8 +93,28 @@ export function setEpoch(entry: ProducerEntry, epoch: number): void {
   if (entry.epoch === epoch) return
   entry.epoch = epoch
   entry.batches.length = 0
+  entry.storedCount = 0
   entry.isPartial = false
   entry.batchBefore = null
+}
+
+/** Counts the sequences of a batch that is about to become the last of `entry.batches`. */
+export function countStored(entry: ProducerEntry, first: number, delta: number): void {
+  const before = follows(lastSequence(entry), first) ? entry.storedCount : 0
+  entry.storedCount = first < 0 ? 0 : Math.min(before + delta + 1, MAX_STORED_COUNT)
+}
+
+/**
+ * Whether all sequences of a batch were stored before the retained batches. A batch that overlaps the retained ones
+ * without matching any is no retry: its producer has given old sequences to other records.
+ */
+export function isStoredEarlier(entry: ProducerEntry, first: number, delta: number): boolean {
+  if (first < 0) return false
+  const { batches } = entry
+  let retainedCount = 0
+  for (let index = 0; index < batches.length; index += STRIDE) retainedCount += batches[index + 2]! + 1
+  const distance = (lastSequence(entry) - first) & MAX_SEQUENCE
+  return distance < entry.storedCount && distance - delta >= retainedCount
 }
 
 export function follows(last: number, next: number): boolean {

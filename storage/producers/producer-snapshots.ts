@@ -45,7 +45,7 @@ export class ProducerSnapshots {
   }
 
   write(producers: ProducerState, offset: number): void {
-    this.writeEncoded(encodeSnapshot(producers.entries(), producers.size), offset)
+    this.writeEncoded(encodeSnapshot(producers.entries()), offset)
   }
 
   /** Does not fsync: the fsync of the segment that ends at `offset` covers the file. */

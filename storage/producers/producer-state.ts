@@ -1,9 +1,10 @@
 // What a partition remembers of each idempotent or transactional producer. Its epoch and last five batches let a
-// duplicate get the offsets of the original, and a batch out of order be rejected (KIP-98, KIP-360). The start of its
+// duplicate get the offsets of the original, and a batch out of order be rejected (KIP-98, KIP-360). Unlike Kafka, it
+// also counts the sequences stored before those batches, so that an older retry is a duplicate too. The start of its
 // open transaction determines the last stable offset. All of it is a fold over the log: followers and recovery reach
 // the same state by `apply` alone. Source: ProducerStateManager, ProducerAppendInfo, ProducerStateEntry.
 //
-//   producer → epoch, coordinator epoch, transaction's first offset,
+//   producer → epoch, coordinator epoch, transaction's first offset, count of stored sequences,
 //              batches [ lastSequence, lastOffset, offsetDelta, timestamp ] × ≤ 5
 //   open transactions: first offset → producer;  decided ones with a marker above the high watermark: "unreplicated"
 //   last stable offset = min(high watermark, first offset of either kind)
@@ -20,9 +21,11 @@ import { StorageFault } from '../storage-fault.ts'
 import {
   checkExpired,
   copyOf,
+  countStored,
   createEntry,
   firstOf,
   follows,
+  isStoredEarlier,
   lastSequence,
   type ProducerEntry,
   type ProducerKey,
@@ -64,7 +67,10 @@ export interface LastRecord {
   readonly epoch: number
 }
 
-/** The result of checking a client's batch. For a duplicate it holds the offsets of the original. */
+/**
+ * The result of checking a client's batch. For a duplicate it holds the offsets of the original. If those are
+ * forgotten, `baseOffset` is -1 and `lastOffset` is at or above the original's.
+ */
 export interface ProducerVerdict {
   errorCode: number
   errorMessage: string | null
@@ -153,7 +159,10 @@ export class ProducerState {
     for (const entry of earlier.#entries.values()) {
       const { batches } = entry
       const kept = batches.length
-      while (batches.length > 0 && batches[batches.length - STRIDE + 1]! >= endOffset) batches.length -= STRIDE
+      while (batches.length > 0 && batches[batches.length - STRIDE + 1]! >= endOffset) {
+        entry.storedCount = Math.max(0, entry.storedCount - batches[batches.length - STRIDE + 2]! - 1)
+        batches.length -= STRIDE
+      }
       if (batches.length === kept) continue
       if (entry.sinceOffset >= endOffset) {
         earlier.#entries.delete(entry.key)
@@ -225,6 +234,7 @@ export class ProducerState {
         return refuse(verdict, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, entry, text)
       }
     } else if (entry.epoch !== NONE && !follows(lastSequence(entry), firstSequence)) {
+      if (isStoredEarlier(entry, firstSequence, batch.batchLastOffsetDelta(view, position))) return oldDuplicate(entry)
       const text = `sequence ${firstSequence} does not follow ${lastSequence(entry)}`
       return refuse(verdict, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, entry, text)
     }
@@ -265,6 +275,7 @@ export class ProducerState {
     const delta = batch.batchLastOffsetDelta(view, position)
     const timestamp = batch.batchMaxTimestamp(view, position)
     setEpoch(entry, batch.batchProducerEpoch(view, position))
+    countStored(entry, batch.batchBaseSequence(view, position), delta)
     if (entry.batches.length === BATCHES_KEPT * STRIDE) entry.batchBefore = entry.batches.splice(0, STRIDE)
     if (entry.isPartial && entry.batches.length === (BATCHES_KEPT - 1) * STRIDE) entry.isPartial = false
     entry.batches.push(batch.batchLastSequence(view, position), baseOffset + delta, delta, timestamp)
@@ -289,8 +300,9 @@ export class ProducerState {
       if (!entry.isPartial) continue
       entry.isPartial = false
       const found = recent.#entries.get(entry.key)
-      if (found === undefined || found.epoch !== entry.epoch || found.batches.length <= entry.batches.length) continue
-      entry.batches.splice(0, entry.batches.length, ...found.batches)
+      if (found === undefined || found.epoch !== entry.epoch || lastSequence(found) !== lastSequence(entry)) continue
+      entry.storedCount = Math.max(entry.storedCount, found.storedCount)
+      if (found.batches.length > entry.batches.length) entry.batches.splice(0, entry.batches.length, ...found.batches)
     }
   }
 
@@ -423,6 +435,15 @@ function findDuplicate(entry: ProducerEntry, first: number, last: number, verdic
     return true
   }
   return false
+}
+
+/** The original lies somewhere before the oldest retained batch. */
+function oldDuplicate({ batches }: ProducerEntry): ProducerVerdict {
+  verdict.isDuplicate = true
+  verdict.baseOffset = NONE
+  verdict.lastOffset = batches[1]! - batches[2]! - 1
+  verdict.timestamp = NONE
+  return verdict
 }
 
 function refuse(verdict: ProducerVerdict, errorCode: number, entry: ProducerEntry, text: string): ProducerVerdict {

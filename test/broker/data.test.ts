@@ -164,7 +164,7 @@ t.test('trap 9: an idempotent producer is held to its sequence', async (t) => {
   for (let sequence = 0; sequence < 6; sequence++) t.same(await send(sequence), [ErrorCode.NONE, sequence])
   t.same(await send(5), [ErrorCode.NONE, 5], 'a duplicate gets the offset of the first copy')
   t.same(await send(1), [ErrorCode.NONE, 1], 'so does one of the last five')
-  t.same(await send(0), [ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, -1], 'older ones are forgotten')
+  t.same(await send(0), [ErrorCode.DUPLICATE_SEQUENCE_NUMBER, -1], 'the offsets of older ones are forgotten')
   t.same(await send(8), [ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, -1])
   t.same(await send(3, 1), [ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, -1], 'a new epoch begins with 0')
   t.same(await send(0, 1), [ErrorCode.NONE, 6])

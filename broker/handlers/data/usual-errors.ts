@@ -27,4 +27,5 @@ export const USUAL_PRODUCE_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.MESSAGE_TOO_LARGE,
   ErrorCode.RECORD_LIST_TOO_LARGE,
   ErrorCode.CORRUPT_MESSAGE,
+  ErrorCode.DUPLICATE_SEQUENCE_NUMBER,
 ])

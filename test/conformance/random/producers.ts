@@ -26,6 +26,8 @@ export async function producers(s: Session, seed: number): Promise<void> {
   const identities: Identity[] = []
   /** By producer, epoch and partition: the sequence that comes next. */
   const sequences = new Map<string, number>()
+  /** By the same key: the first sequence of each stored batch. */
+  const stored = new Map<string, number[]>()
 
   /** Decisions are carried out after they are answered. */
   const settle = async (transactionalId: string | null) => {
@@ -94,11 +96,15 @@ export async function producers(s: Session, seed: number): Promise<void> {
     const baseSequence = random.chance(0.75) ? next : Math.max(0, next + random.between(-8, 3))
     const records = batch(count, { transactional, producerId, producerEpoch, baseSequence })
     const kind = transactional ? '' : ', plain'
-    const label = `produce ${count} from ${baseSequence} in ${index}, epoch ${producerEpoch}${kind}`
+    const starts = stored.get(key) ?? []
+    const isOld = starts.length > 5 && baseSequence >= starts[0]! && baseSequence + count <= starts.at(-5)!
+    const age = isOld ? ', older than the last five' : ''
+    const label = `produce ${count} from ${baseSequence} in ${index}, epoch ${producerEpoch}${kind}${age}`
     const body = topic.produceBody(records, { transactionalId: transactional ? transactionalId : null }, index)
     const response = await walk.ask(label, 'Produce', version, body)
     const isStored = response?.responses[0]?.partitionResponses[0]?.errorCode === ErrorCode.NONE
     if (isStored && baseSequence === next) sequences.set(key, next + count)
+    if (isStored && !starts.includes(baseSequence)) stored.set(key, [...starts, baseSequence])
   }
   const add = async () => {
     const version = walk.version('AddPartitionsToTxn')

@@ -184,7 +184,7 @@ async function idempotence(s: Session): Promise<void> {
   await send('another size at a known sequence', 2, 0, 3)
   for (const sequence of [4, 6, 8, 10, 12]) await send(`sequence ${sequence}`, sequence)
   await send('the fifth from the end again', 4)
-  await send('the sixth from the end again', 2)
+  await send('one older than the last five', 2)
   await send('a new epoch at another sequence', 5, 1)
   await send('a new epoch', 0, 1)
   await send('the old epoch', 14, 0)

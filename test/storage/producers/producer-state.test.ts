@@ -67,13 +67,13 @@ class Producers {
   }
 }
 
-t.test('the last five batches are recognised when they come again, older ones are out of order', async (t) => {
+t.test('the last five batches are recognised when they come again, older ones without their offsets', async (t) => {
   const producers = new Producers()
   for (let index = 0; index < 7; index++) t.equal(producers.send({ sequence: index * 2, count: 2 }), 0)
   t.same(producers.duplicate({ sequence: 12, count: 2 }), [12, 13])
   t.same(producers.duplicate({ sequence: 4, count: 2 }), [4, 5])
-  t.equal(producers.duplicate({ sequence: 2, count: 2 }), null)
-  t.equal(producers.send({ sequence: 2, count: 2 }), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
+  t.same(producers.duplicate({ sequence: 2, count: 2 }), [-1, 3])
+  t.equal(producers.send({ sequence: 2, count: 3 }), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 'it overlaps the five')
   t.equal(producers.duplicate({ sequence: 12, count: 1 }), null, 'a batch of another size is another batch')
   t.equal(producers.send({ sequence: 15 }), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 'a gap')
   t.equal(producers.send({ sequence: 14 }), 0)
@@ -196,14 +196,14 @@ t.test('a snapshot keeps what counts, and a damaged one is known', async (t) => 
   for (let index = 0; index < 3; index++) producers.send({ id: 1n, sequence: index })
   producers.send({ id: 9223372036854775806n, epoch: 4, sequence: 0, count: 3, transactional: true })
   producers.end('commit', 7n, 2, 9)
-  const bytes = encodeSnapshot(producers.state.entries(), producers.state.size)
+  const bytes = encodeSnapshot(producers.state.entries())
   const entries = decodeSnapshot(bytes)
   if (typeof entries === 'string') throw new Error(entries)
   const state = new ProducerState()
   state.load(entries)
   t.same(state.activeProducers(), producers.state.activeProducers())
   t.equal(state.firstUnstableOffset(), 3)
-  t.same(encodeSnapshot(state.entries(), state.size), bytes)
+  t.same(encodeSnapshot(state.entries()), bytes)
   for (let position = 0; position < bytes.length; position++) {
     const damaged = bytes.slice()
     damaged[position]! ^= 1
@@ -213,6 +213,8 @@ t.test('a snapshot keeps what counts, and a damaged one is known', async (t) => 
 })
 
 // The producers of a whole log
+
+const OLD_DUPLICATE = { errorCode: ErrorCode.NONE, duplicate: true, baseOffset: -1 }
 
 function records(values: readonly string[], options: BatchOptions = {}): Uint8Array {
   const encoder = new TextEncoder()
@@ -245,11 +247,11 @@ t.test(
           `sequence ${sequence}, segments of ${segmentBytes}`,
         )
       }
-      t.match(log.append(sent(1n, 0), 0, 'client'), { errorCode: ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER }, 'a sixth')
+      t.match(log.append(sent(1n, 0), 0, 'client'), OLD_DUPLICATE, 'a sixth')
       t.match(log.append(sent(1n, 14), 0, 'client'), { errorCode: ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER }, 'a gap')
       t.match(log.append(sent(1n, 12), 0, 'client'), { errorCode: 0, baseOffset: 27, duplicate: false })
       t.match(log.append(sent(2n, 4), 0, 'client'), { errorCode: 0, duplicate: true, baseOffset: 10 })
-      t.match(log.append(sent(2n, 2), 0, 'client'), { errorCode: ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER })
+      t.match(log.append(sent(2n, 2), 0, 'client'), OLD_DUPLICATE)
     }
   },
 )
@@ -267,7 +269,7 @@ t.test('how far a log is searched for the batches of a producer is bounded', asy
   first.close()
   node.restart()
   const log = openLog(node, {}, { cleanShutdown: true, recoveryPoint: 33 })
-  t.match(log.append(sent(0), 0, 'client'), { errorCode: ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER })
+  t.match(log.append(sent(0), 0, 'client'), OLD_DUPLICATE)
   t.match(log.append(sent(1), 0, 'client'), { errorCode: 0, duplicate: true, baseOffset: 21 })
 })
 
