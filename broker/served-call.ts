@@ -17,7 +17,7 @@ import type { Writer } from '../protocol/writer.ts'
 import { NOT_THROTTLED, type RequestContext } from './handlers/handler.ts'
 import { ErrorCounts } from './metrics/error-counts.ts'
 import type { ApiMetrics } from './metrics/request-metrics.ts'
-import type { Peer, ResponseSlot } from './network/dispatcher.ts'
+import type { HeadWaiter, Peer, ResponseSlot } from './network/dispatcher.ts'
 import { LARGE_REQUEST_SIZE } from './network/large-requests.ts'
 import { type QuotaClient, quotaClient } from './quotas/client-quota.ts'
 import type { Authenticator } from './security/sasl/authenticator.ts'
@@ -237,6 +237,10 @@ export class ServedCall implements RequestContext {
   onHandlerReturned(): void {
     const { quotas, host, requestLogger } = this.#services
     this.#spentMs = quotas.isActive || requestLogger.isDebug ? host.clock.monotonic() - this.#startedAt : 0
+  }
+
+  whenHead(waiter: HeadWaiter): void {
+    this.#slot.whenHead(waiter)
   }
 
   mute(ms: number): void {

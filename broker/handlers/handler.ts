@@ -55,6 +55,8 @@ export interface Call<Name extends ApiName> extends RequestContext {
   requestThrottleMs(): number
   /** Client quotas do not apply to replication. */
   exemptFromQuotas(): void
+  /** Calls `waiter` once the connection's earlier requests have their responses, which may be now. */
+  whenHead(waiter: { onHead(): void }): void
   /** Stops reading from the connection. For requests without a response, or whose response has no throttle time. */
   mute(ms: number): void
   /** Nothing is sent: Produce with acks=0. */

@@ -10,7 +10,12 @@ const SIZE_LENGTH = 4
 export async function dispatchInProcess(dispatcher: Dispatcher, peer: Peer, frame: Uint8Array) {
   try {
     const reply = await new Promise<Reply>((resolve) => {
-      dispatcher.dispatch(frame, peer, { reply: resolve, mute: () => {}, setAuthenticated: () => {} })
+      dispatcher.dispatch(frame, peer, {
+        reply: resolve,
+        whenHead: (waiter) => waiter.onHead(),
+        mute: () => {},
+        setAuthenticated: () => {},
+      })
     })
     if (Array.isArray(reply)) return (await copyChunks(reply)).subarray(SIZE_LENGTH)
     dropChunks(reply?.response ?? [])

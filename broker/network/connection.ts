@@ -5,9 +5,9 @@
 // Responses leave in one write per read or per event-loop iteration.
 //
 // Backpressure: reading pauses while the peer does not receive its responses, while a quota mutes it, and while too
-// many requests are pending. While the request memory budget is exhausted, it also pauses for peers that produce or
-// hold a part of that budget. Requests of other peers are handled at once and hold nothing, so group heartbeats and
-// pings get responses however slow the disk is.
+// many requests or produced bytes are pending. While the request memory budget is exhausted, it also pauses for peers
+// that produce or hold a part of that budget. Requests of other peers are handled at once and hold nothing, so group
+// heartbeats and pings get responses however slow the disk is.
 //
 // Frames and responses are reference counted (host/memory/slab.ts) and released exactly once: a frame after its
 // dispatch, a response by the socket, and both here if the connection closes first.
@@ -127,11 +127,12 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
   }
 
   /**
-   * Bytes of requests that are blocked behind a long poll or by a mute. A partial frame that only waits for memory
-   * does not count.
+   * Bytes of requests that are blocked behind a long poll or by a mute. A partial frame that only waits for memory,
+   * or for earlier records to be committed, does not count.
    */
   get blockedSize(): number {
-    return this.#queue.waitingSize + (this.#paused && !this.#awaitingRoom ? this.#assembler.partialSize : 0)
+    const isPartialBlocked = this.#paused && !this.#awaitingRoom && (this.#isBlocked || !this.#queue.isOverlapFull)
+    return this.#queue.waitingSize + (isPartialBlocked ? this.#assembler.partialSize : 0)
   }
 
   /** A frame is partly received, and the rest is delayed by the peer rather than by backpressure. */

@@ -16,10 +16,17 @@ export interface CloseReply {
   readonly response?: Chunk[]
 }
 
+export interface HeadWaiter {
+  /** All earlier requests of the connection have their responses, or the connection has closed. */
+  onHead(): void
+}
+
 /** Receives the response to one request. */
 export interface ResponseSlot {
   /** Called exactly once, now or later. */
   reply(response: Reply): void
+  /** Calls `waiter` once, now or later. Only a request that overlaps others has to wait. */
+  whenHead(waiter: HeadWaiter): void
   /** The connection starts no other request for this long. Responses are still sent. */
   mute(ms: number): void
   /** On a SASL listener: lifts the bounds on a connection that has not logged in, or imposes them again. */

@@ -13,6 +13,11 @@ import type { Slot } from './slot.ts'
 
 /** A connection with this many requests that await a response is not read from. */
 const MAX_PENDING_REQUESTS = 256
+/**
+ * Nor is a connection whose Produce requests that await a response have this many bytes, because other producers of the
+ * partition wait behind those. Java's five requests of 1 MiB fit.
+ */
+export const MAX_OVERLAP_SIZE = 8 * 1024 * 1024
 
 export class RequestQueue {
   #first: Slot | null = null
@@ -22,13 +27,19 @@ export class RequestQueue {
   #waiting: Slot | null = null
   #count = 0
   #waitingSize = 0
+  /** Bytes in the frames of the requests that may overlap, dispatched or not. */
+  #overlapSize = 0
 
   get isEmpty(): boolean {
     return this.#first === null
   }
 
   get isFull(): boolean {
-    return this.#count >= MAX_PENDING_REQUESTS
+    return this.#count >= MAX_PENDING_REQUESTS || this.isOverlapFull
+  }
+
+  get isOverlapFull(): boolean {
+    return this.#overlapSize >= MAX_OVERLAP_SIZE
   }
 
   /** True while a dispatched request has no response yet, or its response is not sent. */
@@ -48,10 +59,13 @@ export class RequestQueue {
 
   /** The caller follows this with `markStarted` or `markWaiting`. */
   add(slot: Slot): void {
-    if (this.#last === null) this.#first = slot
-    else this.#last.next = slot
+    if (this.#last === null) {
+      this.#first = slot
+      slot.markHead()
+    } else this.#last.next = slot
     this.#last = slot
     this.#count++
+    if (slot.overlaps) this.#overlapSize += slot.frameSize
   }
 
   /** Whether the requests in flight let this one start. */
@@ -80,8 +94,10 @@ export class RequestQueue {
     if (slot === null || !slot.hasResponded) return null
     this.#first = slot.next
     if (slot.next === null) this.#last = null
+    else slot.next.markHead()
     if (slot === this.#lastStarted) this.#lastStarted = null
     this.#count--
+    if (slot.overlaps) this.#overlapSize -= slot.frameSize
     return slot
   }
 
@@ -91,13 +107,17 @@ export class RequestQueue {
       if (slot.isWaiting) {
         release(slot.takeFrame())
         budget.release(slot.frameSize)
-      } else slot.dropResponse()
+      } else {
+        slot.dropResponse()
+        slot.markHead()
+      }
     }
     this.#first = null
     this.#last = null
     this.#lastStarted = null
     this.#waiting = null
     this.#waitingSize = 0
+    this.#overlapSize = 0
     this.#count = 0
   }
 }

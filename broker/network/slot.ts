@@ -3,7 +3,7 @@
 
 import { dropChunks } from '../../host/file-part.ts'
 import { queueMicrotask } from '../../host/scheduling/microtask.ts'
-import type { Peer, Reply, ResponseSlot } from './dispatcher.ts'
+import type { HeadWaiter, Peer, Reply, ResponseSlot } from './dispatcher.ts'
 
 /** The connection (connection.ts). */
 export interface SlotOwner {
@@ -25,6 +25,8 @@ export class Slot implements ResponseSlot {
   #frame: Uint8Array | null
   #isReplied = false
   #response: Reply = null
+  #isHead = false
+  #headWaiter: HeadWaiter | null = null
 
   constructor(connection: SlotOwner, frame: Uint8Array, overlaps: boolean) {
     this.#connection = connection
@@ -55,6 +57,19 @@ export class Slot implements ResponseSlot {
     this.#isReplied = true
     this.#response = response
     this.#connection.onResponse(this)
+  }
+
+  whenHead(waiter: HeadWaiter): void {
+    if (this.#isHead) waiter.onHead()
+    else this.#headWaiter = waiter
+  }
+
+  /** Called by RequestQueue. */
+  markHead(): void {
+    const waiter = this.#headWaiter
+    this.#isHead = true
+    this.#headWaiter = null
+    waiter?.onHead()
   }
 
   mute(ms: number): void {

@@ -56,7 +56,8 @@ interface Send {
   readonly records: readonly RecordInput[]
   readonly size: number
   /** On the monotonic clock. */
-  readonly deadline: number
+  readonly startMs: number
+  readonly timeoutMs: number
   readonly resolve: (result: SendResult) => void
 }
 
@@ -69,6 +70,8 @@ interface PartitionQueue {
   /** null: the next batch takes a new id. */
   producerId: bigint | null
   sequence: number
+  /** When the last batch was committed, on the monotonic clock. */
+  committedMs: number
 }
 
 export class BrokerProducer {
@@ -87,7 +90,8 @@ export class BrokerProducer {
 
   /**
    * Appends all records or none, after those of earlier calls for the partition. A change of leader is retried until
-   * `timeoutMs` has passed, and the last attempt may take as long again. A storage error is returned at once.
+   * `timeoutMs` has passed, and the last attempt may take as long again. The wait behind earlier sends that
+   * succeed does not count. A storage error is returned at once.
    */
   send(topic: string, index: number, records: readonly RecordInput[], timeoutMs = DEFAULT_TIMEOUT_MS) {
     const { host, metadata } = this.#options
@@ -101,7 +105,7 @@ export class BrokerProducer {
       }
       this.#pendingSize += size
       const queue = this.#queueOf(topic, found.id, index)
-      queue.sends.push({ records, size, deadline: host.clock.monotonic() + timeoutMs, resolve })
+      queue.sends.push({ records, size, startMs: host.clock.monotonic(), timeoutMs, resolve })
       if (queue.isDraining) return
       queue.isDraining = true
       host.timers.endOfTurn(() => void this.#drain(queue))
@@ -115,7 +119,16 @@ export class BrokerProducer {
   #queueOf(topic: string, topicId: string, index: number): PartitionQueue {
     const queues = this.#queues.get(topicId) ?? []
     this.#queues.set(topicId, queues)
-    queues[index] ??= { topic, topicId, index, sends: [], isDraining: false, producerId: null, sequence: 0 }
+    queues[index] ??= {
+      topic,
+      topicId,
+      index,
+      sends: [],
+      isDraining: false,
+      producerId: null,
+      sequence: 0,
+      committedMs: 0,
+    }
     return queues[index]
   }
 
@@ -150,7 +163,8 @@ export class BrokerProducer {
     // On this hot path a loop is faster than flatMap.
     const records: RecordInput[] = []
     for (const send of sends) for (const record of send.records) records.push(record)
-    const deadline = sends.reduce((latest, send) => Math.max(latest, send.deadline), 0)
+    const deadlineOf = ({ startMs, timeoutMs }: Send): number => Math.max(startMs, queue.committedMs) + timeoutMs
+    const deadline = sends.reduce((latest, send) => Math.max(latest, deadlineOf(send)), 0)
     let result: Appended = failure(ErrorCode.REQUEST_TIMED_OUT, null)
     let mayBeAppended = false
     for (let retryMs = FIRST_RETRY_MS; !this.#isClosed; retryMs = Math.min(MAX_RETRY_MS, retryMs * 2)) {
@@ -180,7 +194,10 @@ export class BrokerProducer {
     const timestamp = this.#options.host.clock.now()
     const batch = buildBatch({ records, timestamp, producerId, producerEpoch: 0, baseSequence })
     const result = await appendAtLeader(this.#options, queue, batch, timeoutMs)
-    if (result.errorCode === ErrorCode.NONE) queue.sequence += records.length
+    if (result.errorCode === ErrorCode.NONE) {
+      queue.sequence += records.length
+      queue.committedMs = this.#options.host.clock.monotonic()
+    }
     // With one batch in flight, a gap means that the log has lost earlier batches and does not hold this one.
     const isGap = result.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
     if (isGap || queue.sequence > MAX_SEQUENCE) queue.producerId = null

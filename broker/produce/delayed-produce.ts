@@ -1,6 +1,9 @@
 // A produce request whose appends wait to be committed (Kafka: DelayedProduce). It responds once, when every append is
 // committed or has failed, or at the client's timeout. An append that times out stays in the log, unacknowledged.
 //
+// The timeout starts when the connection's earlier requests have their responses. Kafka reads a request only then, so
+// clients expect the whole timeout for each request, however many they have sent ahead.
+//
 //   DelayedProduce ◀── ProducedPartition ──▶ Partition, by the offset that it waits for
 //     #pendingCount      its response
 //
@@ -57,6 +60,7 @@ export abstract class DelayedProduce extends Deadline {
   readonly #deadlines: Deadlines
   /** The pending partitions, plus one until `respondWhenDone` is called. */
   #pendingCount = 1
+  #timeoutMs = MIN_TIMEOUT_MS
 
   constructor(deadlines: Deadlines) {
     super()
@@ -65,6 +69,16 @@ export abstract class DelayedProduce extends Deadline {
 
   /** Called once, after `respondWhenDone`, when every partition has its final error code. */
   protected abstract onDone(): void
+
+  /** Calls `onHead`, now or later. A request that came by no connection has none ahead of it. */
+  protected awaitHead(): void {
+    this.onHead()
+  }
+
+  /** Starts the timeout. */
+  onHead(): void {
+    if (this.#pendingCount > 0) this.#deadlines.add(this, this.#timeoutMs)
+  }
 
   /** Waits until the records below `endOffset` are visible (acks=all) or written (acks=1). */
   awaitAppend(partition: Partition, endOffset: number, requiredAcks: number, produced: ProducedPartition): void {
@@ -94,7 +108,8 @@ export abstract class DelayedProduce extends Deadline {
   }
 
   respondWhenDone(timeoutMs: number): void {
-    if (this.#pendingCount > 1) this.#deadlines.add(this, Math.max(timeoutMs, MIN_TIMEOUT_MS))
+    this.#timeoutMs = Math.max(timeoutMs, MIN_TIMEOUT_MS)
+    if (this.#pendingCount > 1) this.awaitHead()
     this.countDown()
   }
 

@@ -40,6 +40,10 @@ class ProduceCall extends Produce {
     return this.#call.clientId === ADMIN_CLIENT_ID
   }
 
+  protected override awaitHead(): void {
+    this.#call.whenHead(this)
+  }
+
   protected override onBug(): void {
     this.#call.close()
   }

@@ -4,6 +4,7 @@ import type { Dispatcher, Reply, ResponseSlot } from '../../../broker/network/di
 import { FrameAssembler } from '../../../broker/network/frame-assembler.ts'
 import { LargeRequests } from '../../../broker/network/large-requests.ts'
 import { MemoryBudget } from '../../../broker/network/memory-budget.ts'
+import { MAX_OVERLAP_SIZE } from '../../../broker/network/request-queue.ts'
 import { FlushQueue } from '../../../broker/network/slot.ts'
 import { type Chunk, dropChunks, isPart, MAX_PIECE_SIZE } from '../../../host/file-part.ts'
 import { release, releaseAll, SlabPool } from '../../../host/memory/slab.ts'
@@ -70,11 +71,15 @@ class HeldDispatcher implements Dispatcher {
   /** Size of its answer, of each request from now on; -1: they are held. */
   responsesAtOnce = -1
   readonly held: { frame: Uint8Array; reply: (response: Reply) => void }[] = []
+  /** Indexes into `held` of the requests that have none ahead of them, or whose connection has closed. */
+  readonly heads: number[] = []
   mayOverlap(frame: Uint8Array): boolean {
     return frame[0] === 0
   }
   dispatch(frame: Uint8Array, _peer: unknown, slot: ResponseSlot): void {
     this.held.push({ frame: frame.slice(), reply: (response) => slot.reply(response) })
+    const index = this.held.length - 1
+    slot.whenHead({ onHead: () => this.heads.push(index) })
     if (this.responsesAtOnce >= 0) slot.reply([new Uint8Array(this.responsesAtOnce)])
   }
   forget(): void {}
@@ -472,4 +477,29 @@ t.test('of parts of files what is in memory counts, and whoever takes as much is
   connection.takenSize = charge
   client.checkProgress()
   t.equal(client.unsentAgeMs(time.now), 0)
+})
+
+t.test('reading pauses while overlapping requests of too many bytes await their responses', async (t) => {
+  const size = MAX_OVERLAP_SIZE / 8
+  const { connection, dispatcher, receive, settle } = open(new MemoryBudget(2 ** 30), undefined, size)
+  const request = concat(prefixOf(size), new Uint8Array(size))
+  for (let count = 0; count < 7; count++) receive(request)
+  t.notOk(connection.paused)
+  receive(request)
+  t.ok(connection.paused)
+  t.equal(dispatcher.held.length, 8)
+  dispatcher.held[0]!.reply(null)
+  await settle()
+  t.notOk(connection.paused)
+})
+
+t.test('a request learns when it has none ahead of it, and when its connection closes', async (t) => {
+  const { connection, dispatcher, receive, settle } = open()
+  receive(concat(frame(0), frame(0), frame(0), frame(0)))
+  t.same(dispatcher.heads, [0])
+  dispatcher.held[0]!.reply(null)
+  await settle()
+  t.same(dispatcher.heads, [0, 1])
+  connection.destroy()
+  t.same(dispatcher.heads, [0, 1, 2, 3])
 })
