@@ -5,10 +5,17 @@
 //   orders 0 1200          topic, partition, offset   (recovery point, log start offset, high watermark)
 //   orders 1 900
 //
+// Kafka's format has no checksum, and one changed digit in a log start offset would delete records on every replica.
+// So an offset checkpoint ends with a line for a partition that does not exist, whose name holds a version and the
+// CRC-32 of the lines above. Kafka and earlier releases ignore that line, and drop it when they write the file.
+//
+//   __milena_crc_0_5f2c91e0 0 0
+//
 // A reader finds either the old file or the new one: write a temporary file, fsync, rename, fsync the directory.
 // Source: CheckpointFile, OffsetCheckpointFile, LeaderEpochCheckpointFile.
 
 import type { Disk } from '../host/disk.ts'
+import { crc32 } from '../protocol/records/crc32c.ts'
 import { StorageFault } from './storage-fault.ts'
 
 const VERSION = 0
@@ -17,6 +24,7 @@ export const TMP_SUFFIX = '.tmp'
 const MAX_FILE_SIZE = 64 * 1024 * 1024
 
 const OFFSET_LINE = /^\S+ \d+ -?\d+\r?$/
+const CHECKSUM_PREFIX = '__milena_crc_0_'
 
 const decoder = new TextDecoder()
 const encoder = new TextEncoder()
@@ -81,12 +89,27 @@ export function checkpointText(lines: readonly string[]): string {
   return lines.length === 0 ? `${VERSION}\n0\n` : `${VERSION}\n${lines.length}\n${lines.join('\n')}\n`
 }
 
+export function checksumOf(text: string): string {
+  return crc32(encoder.encode(text)).toString(16).padStart(8, '0')
+}
+
+function checksumLine(lines: readonly string[]): string {
+  return `${CHECKSUM_PREFIX}${checksumOf(lines.join('\n'))} 0 0`
+}
+
+export function offsetCheckpointText(lines: readonly string[]): string {
+  return checkpointText(lines.length === 0 ? lines : [...lines, checksumLine(lines)])
+}
+
 /** Offsets by topic, then partition. */
 export type OffsetCheckpoint = Map<string, Map<number, number>>
 
 export function readOffsetCheckpoint(disk: Disk, path: string): OffsetCheckpoint {
   const offsets: OffsetCheckpoint = new Map()
-  for (const line of readCheckpoint(disk, path) ?? []) {
+  const lines = readCheckpoint(disk, path) ?? []
+  const checksum = lines.at(-1)?.startsWith(CHECKSUM_PREFIX) ? lines.pop() : undefined
+  if (checksum !== undefined && checksum !== checksumLine(lines)) throw new StorageFault(path, 'has a wrong checksum')
+  for (const line of lines) {
     const fields = line.split(' ')
     const partition = Number(fields[1])
     const offset = Number(fields[2])

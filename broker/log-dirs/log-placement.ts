@@ -98,8 +98,10 @@ export class LogPlacement {
       try {
         if (directory.directoryId === this.#assignedDirectory(topic, index))
           directory.promoteFutureLog(topic.name, index)
-        const log = yield* directory.openingLog(topic.name, topic.id, index, config)
-        this.incomplete.onOpened(directory, log, topic.partitions[index]!)
+        const state = topic.partitions[index]!
+        const known = state.replicas.length > 1 ? { replicatedEpoch: state.leaderEpoch } : {}
+        const log = yield* directory.openingLog(topic.name, topic.id, index, config, known)
+        this.incomplete.onOpened(directory, log, state)
         this.#unopened.delete(key)
         return log
       } catch (error) {

@@ -13,7 +13,13 @@
 
 import { DiskError, type DiskFile } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
-import { checkpointText, type OffsetCheckpoint, readFile, readOffsetCheckpoint, replaceFile } from '../checkpoint.ts'
+import {
+  type OffsetCheckpoint,
+  offsetCheckpointText,
+  readFile,
+  readOffsetCheckpoint,
+  replaceFile,
+} from '../checkpoint.ts'
 import { join, partitionDirectoryName } from '../file-names.ts'
 import type { Log } from '../log/log.ts'
 import { StorageFault } from '../storage-fault.ts'
@@ -183,7 +189,7 @@ export class DirectoryCheckpoint {
       if (topic === METADATA_TOPIC) continue
       for (const [partition, offset] of partitions) lines.push(`${topic} ${partition} ${offset}`)
     }
-    return checkpointText(lines)
+    return offsetCheckpointText(lines)
   }
 
   #written(version: number): void {

@@ -26,6 +26,8 @@ export class LogCheckpoints {
   readonly cleanedOffsets: DirectoryCheckpoint
   readonly all: readonly DirectoryCheckpoint[]
   readonly lost: LostRecords
+  /** False if the recovery points were missing or damaged at startup: a log that has lost its end then passes. */
+  readonly areEndsKnown: boolean
 
   constructor(host: Host, directory: string, wasCleanShutdown: boolean) {
     const checkpoint = (name: string, offsetOf: (log: Log) => number | null): DirectoryCheckpoint =>
@@ -37,6 +39,7 @@ export class LogCheckpoints {
     this.cleanedOffsets = checkpoint(CLEANER_OFFSET_CHECKPOINT, (log) => log.cleanedOffset)
     this.all = [this.logStartOffsets, this.recoveryPoints, this.highWatermarks, this.cleanedOffsets]
     this.lost = new LostRecords(host, directory)
+    this.areEndsKnown = this.recoveryPoints.entries().next().done !== true
     if (wasCleanShutdown) this.#checkLogStartOffsets(host, directory)
   }
 
@@ -83,9 +86,11 @@ export class LogCheckpoints {
     }
   }
 
-  retain(hasDirectory: (name: string) => boolean): void {
+  /** Drops the lines of logs that have no directory. Those that were not deleted by this broker are lost. */
+  retain(hasDirectory: (name: string) => boolean, wasDeleted: (name: string) => boolean): void {
     for (const [topic, partition] of [...this.recoveryPoints.entries(), ...this.highWatermarks.entries()]) {
-      if (!hasDirectory(partitionDirectoryName(topic, partition))) this.#noteLost(topic, partition)
+      const name = partitionDirectoryName(topic, partition)
+      if (!hasDirectory(name) && !wasDeleted(name)) this.#noteLost(topic, partition)
     }
     this.lost.write()
     for (const each of this.all) each.retain(hasDirectory)

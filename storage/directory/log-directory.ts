@@ -160,6 +160,11 @@ export class LogDirectory {
     return this.#state.checkpoints.lost.endOffsetOf(partitionDirectoryName(topic, partition)) > 0
   }
 
+  /** Whether the log could have lost records without `hasLostRecords` showing it, even after a clean shutdown. */
+  isUnaccounted(topic: string, partition: number): boolean {
+    return !this.#state.checkpoints.areEndsKnown || this.#opener.setAside.has(partitionDirectoryName(topic, partition))
+  }
+
   forgetLostRecords(topic: string, partition: number): void {
     const state = this.#state
     state.checkpoints.lost.delete(partitionDirectoryName(topic, partition))

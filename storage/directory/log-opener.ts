@@ -14,7 +14,10 @@ import type { PartitionDirectories } from './partition-directories.ts'
 
 /** What the caller knows about a log. It overrides the checkpoints. */
 export type KnownLog = Partial<
-  Pick<LogOptions, 'recoveryPoint' | 'logStartOffset' | 'highWatermark' | 'cleanedOffset' | 'cleanShutdown'>
+  Pick<
+    LogOptions,
+    'recoveryPoint' | 'logStartOffset' | 'highWatermark' | 'cleanedOffset' | 'cleanShutdown' | 'replicatedEpoch'
+  >
 >
 
 const RECOVERED_CHECK_MS = 2
@@ -30,6 +33,8 @@ export class LogOpener {
   readonly #leftovers = new Map<string, string>()
   /** A log has lost its end: the next recovery must not assume that new appends there were fsynced. */
   #isRecoveryPointAhead = false
+  /** The names of logs whose directory was set aside when they were opened. */
+  readonly setAside = new Set<string>()
 
   constructor(state: DirectoryState, directories: PartitionDirectories, checkpointWriter: CheckpointWriter) {
     this.#state = state
@@ -117,6 +122,7 @@ export class LogOpener {
     if (isForeign(disk, directory) || !isOfTopic(disk, directory, topicId, wasSynced)) {
       logger.warn('a partition that is not of this topic is set aside', { directory, topicId })
       this.#directories.markStray(topic, partition)
+      this.setAside.add(partitionDirectoryName(topic, partition))
     } else if (wasCleanShutdown) {
       logger.warn('partition.metadata is missing or damaged, and is rewritten', { directory, topicId })
     }

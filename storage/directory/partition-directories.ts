@@ -27,17 +27,21 @@ export class PartitionDirectories {
 
   /** Registers the partitions and future logs on disk, and resumes the removal of deleted partitions. */
   scan(futures: FutureLogs): void {
-    const { environment, path, partitions, checkpoints } = this.#state
+    const { environment, path, partitions, checkpoints, wasCleanShutdown } = this.#state
+    const deleted = new Set<string>()
     for (const entry of environment.host.disk.list(path)) {
       // As in Kafka, the metadata log is not one of the directory's logs.
       if (!entry.isDirectory || entry.name === METADATA_LOG) continue
       const parsed = parsePartitionDirectory(entry.name)
       if (parsed === null) continue
+      if (parsed.kind === 'delete') deleted.add(partitionDirectoryName(parsed.topic, parsed.partition))
       if (parsed.kind === 'partition') partitions.set(entry.name, null)
       else if (parsed.kind === 'delete') this.#removeLater(join(path, entry.name), 0)
       else if (parsed.kind === 'future') futures.found(parsed.topic, parsed.partition, entry.name)
     }
-    checkpoints.retain((name) => partitions.has(name))
+    // A crash may come between the deletion of a log and that of its checkpoint lines.
+    const wasDeleted = (name: string): boolean => !wasCleanShutdown && deleted.has(name)
+    checkpoints.retain((name) => partitions.has(name), wasDeleted)
   }
 
   unopened(): PartitionDirectoryName[] {

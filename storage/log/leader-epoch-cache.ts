@@ -7,11 +7,14 @@
 // Stored in leader-epoch-checkpoint, one `epoch startOffset` per line. The file is written with the fsync of a rolled
 // segment and at a clean shutdown. After an unclean one, recovery adds the epochs of the batches that it scans. Source:
 // LeaderEpochFileCache.
+//
+// Kafka's format has no checksum, so a replicated log keeps one in a second file. That file is not fsynced, and other
+// brokers do not update it: a mismatch only makes the next start read the epochs from the batches (epoch-check.ts).
 
 import type { Disk } from '../../host/disk.ts'
 import type { Host, Logger } from '../../host/host.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
-import { checkpointText, readCheckpoint, TMP_SUFFIX, writeFile } from '../checkpoint.ts'
+import { checkpointText, checksumOf, readCheckpoint, readTextFile, TMP_SUFFIX, writeFile } from '../checkpoint.ts'
 import { syncOfDirectory, syncOfPath } from '../durability/sync-files.ts'
 import { join, LEADER_EPOCH_CHECKPOINT } from '../file-names.ts'
 import { StorageFault } from '../storage-fault.ts'
@@ -20,6 +23,8 @@ const UNDEFINED_EPOCH = -1
 const UNDEFINED_OFFSET = -1
 const NO_ENTRIES = checkpointText([])
 const NEXT_SUFFIX = '.next'
+const CHECKSUM_FILE = `${LEADER_EPOCH_CHECKPOINT}.crc`
+const CHECKSUM_VERSION = 0
 
 export interface EpochEntry {
   readonly epoch: number
@@ -45,8 +50,11 @@ export class LeaderEpochCache {
   /** The last known contents of the file. */
   #writtenText = NO_ENTRIES
   #next: NextCheckpoint | null = null
+  readonly #keepsChecksum: boolean
+  #isIntact = true
 
-  constructor(host: Pick<Host, 'disk' | 'logger'>, directory: string) {
+  constructor(host: Pick<Host, 'disk' | 'logger'>, directory: string, keepsChecksum = false) {
+    this.#keepsChecksum = keepsChecksum
     this.#disk = host.disk
     this.#logger = host.logger
     this.#directory = directory
@@ -54,6 +62,12 @@ export class LeaderEpochCache {
 
   get entries(): readonly EpochEntry[] {
     return this.#load()
+  }
+
+  /** False if the file was malformed when it was read, or did not match its checksum. */
+  get isIntact(): boolean {
+    this.#load()
+    return this.#isIntact
   }
 
   get latestEpoch(): number {
@@ -132,7 +146,7 @@ export class LeaderEpochCache {
     const text = this.#changedText(logEndOffset)
     if (text === null) return
     const path = join(this.#directory, LEADER_EPOCH_CHECKPOINT + TMP_SUFFIX)
-    writeFile(this.#disk, path, text)
+    this.#writeWithChecksum(path, text)
     yield syncOfPath(this.#disk, path)
     this.commit()
     yield syncOfDirectory(this.#disk, this.#directory)
@@ -148,7 +162,7 @@ export class LeaderEpochCache {
     if (text === null) return null
     const target = join(this.#directory, LEADER_EPOCH_CHECKPOINT)
     const path = target + NEXT_SUFFIX
-    writeFile(this.#disk, path, text)
+    this.#writeWithChecksum(path, text)
     const next = {
       path,
       commit: () => {
@@ -171,7 +185,7 @@ export class LeaderEpochCache {
     const text = this.#changedText(logEndOffset)
     if (text === null) return null
     const path = join(this.#directory, LEADER_EPOCH_CHECKPOINT + TMP_SUFFIX)
-    writeFile(this.#disk, path, text)
+    this.#writeWithChecksum(path, text)
     this.#writtenText = text
     return path
   }
@@ -179,6 +193,16 @@ export class LeaderEpochCache {
   commit(): void {
     const path = join(this.#directory, LEADER_EPOCH_CHECKPOINT)
     this.#disk.rename(path + TMP_SUFFIX, path)
+  }
+
+  /** Throws DiskError. */
+  writeChecksum(text = this.#writtenText): void {
+    if (this.#keepsChecksum) writeFile(this.#disk, join(this.#directory, CHECKSUM_FILE), checksumText(text))
+  }
+
+  #writeWithChecksum(path: string, text: string): void {
+    writeFile(this.#disk, path, text)
+    this.writeChecksum(text)
   }
 
   /**
@@ -199,6 +223,7 @@ export class LeaderEpochCache {
   #load(): EpochEntry[] {
     if (this.#entries !== null) return this.#entries
     const path = join(this.#directory, LEADER_EPOCH_CHECKPOINT)
+    const checksum = this.#keepsChecksum ? readTextFile(this.#disk, join(this.#directory, CHECKSUM_FILE)) : null
     try {
       this.#entries = readEntries(this.#disk, path)
     } catch (error) {
@@ -206,8 +231,10 @@ export class LeaderEpochCache {
       // Without the epochs, followers truncate a little more than necessary. That is better than not serving the log.
       this.#logger.warn('a damaged leader epoch checkpoint is ignored', { path, reason: error.reason })
       this.#entries = []
+      this.#isIntact = false
     }
     this.#writtenText = textOf(this.#entries)
+    if (checksum !== null && checksum !== checksumText(this.#writtenText)) this.#isIntact = false
     addTo(this.#entries, this.#nextEpoch, this.#nextStartOffset)
     return this.#entries
   }
@@ -236,6 +263,10 @@ function textOf(entries: readonly EpochEntry[]): string {
   return entries.length === 0
     ? NO_ENTRIES
     : checkpointText(entries.map(({ epoch, startOffset }) => `${epoch} ${startOffset}`))
+}
+
+function checksumText(text: string): string {
+  return `${CHECKSUM_VERSION} ${checksumOf(text)}\n`
 }
 
 /** The text without the version and the count. */

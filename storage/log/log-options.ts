@@ -24,6 +24,8 @@ export interface LogOptions {
   readonly lostEndOffset?: number
   /** partition.metadata has been read, and holds `topicId`. */
   readonly isTopicIdSound?: boolean
+  /** The partition's leader epoch, if it has other replicas. What is in doubt may then be cut, and copied again. */
+  readonly replicatedEpoch?: number
   readonly logStartOffset?: number
   readonly highWatermark?: number
   /** The log is compacted up to this offset; null if it never was. */

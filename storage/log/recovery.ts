@@ -47,6 +47,7 @@ import { Segment } from '../segment/segment.ts'
 import { reportDamage } from '../segment/segment-damage.ts'
 import { newSegment, removeSegments } from '../segment/segment-files.ts'
 import type { SegmentScanner } from '../segment/segment-scanner.ts'
+import { checkEpochs } from './epoch-check.ts'
 import { LeaderEpochCache } from './leader-epoch-cache.ts'
 import type { LogConfig } from './log-config.ts'
 import type { LogOptions } from './log-options.ts'
@@ -68,6 +69,8 @@ export interface RecoveryReport {
   readonly replayed: number
   /** Why the log was truncated; null if it was not. */
   readonly reason: string | null
+  /** The last segment was not as a clean stop had left it. */
+  readonly hasChangedSinceStop?: true
 }
 
 interface LoadOptions {
@@ -92,6 +95,9 @@ interface LoadOptions {
   readonly removeOnceRecovered?: (path: string) => void
   /** The log's entries in the journal. */
   readonly journaled: readonly JournalEntry[]
+  readonly replicatedEpoch?: number
+  /** Set when a batch is read whose leader epoch is not the one in `epochs`. */
+  readonly found: { hasEpochMismatch: boolean }
 }
 
 export interface LoadedLog extends LoadedSegments {
@@ -122,8 +128,8 @@ interface LoadedSegments {
 type Loaded = Omit<LoadedSegments, 'hasDirectory' | 'hasTopicId'>
 
 export function* loadLog(given: LogOptions): Coroutine<LoadedLog> {
-  const { environment, directory } = given
-  const epochs = new LeaderEpochCache(environment.host, directory)
+  const { environment, directory, replicatedEpoch } = given
+  const epochs = new LeaderEpochCache(environment.host, directory, replicatedEpoch !== undefined)
   const snapshots = new ProducerSnapshots(environment, directory)
   const { recoveryPoint = 0, logStartOffset = 0, cleanShutdown = false, journal, topicId, partition } = given
   const isInJournal = journal !== undefined && topicId !== undefined && !cleanShutdown
@@ -140,13 +146,41 @@ export function* loadLog(given: LogOptions): Coroutine<LoadedLog> {
     knownEndOffset,
     syncedOffset,
   }
-  const loaded = yield* load({ ...given, ...known, epochs, snapshots })
+  const options = { ...given, ...known, epochs, snapshots, found: { hasEpochMismatch: false } }
+  const loaded = yield* load(options)
+  const reason = yield* cutAtDamagedEpoch(loaded, options)
+  if (reason !== null) {
+    const again = yield* loadLog(given)
+    return { ...again, report: again.report && { ...again.report, reason } }
+  }
   const { logEndOffset } = loaded
   if (logEndOffset < knownEndOffset) {
     const fields = { log: directory, firstOffset: logEndOffset, lastOffset: knownEndOffset - 1 }
     environment.host.logger.error('records are missing from the end of a log: their offsets will be used again', fields)
   }
   return { ...loaded, epochs, snapshots }
+}
+
+/** Returns why the files were cut, or null. After a cut the log has to be loaded again. */
+function* cutAtDamagedEpoch(loaded: LoadedSegments, options: LoadOptions): Coroutine<string | null> {
+  const { environment, directory, replicatedEpoch: leaderEpoch } = options
+  if (leaderEpoch === undefined) return null
+  const { segments, report } = loaded
+  const recentOffset = report?.fromOffset ?? segments.at(-1)!.baseOffset
+  let isInUse = false
+  try {
+    const hasMetMismatch = options.found.hasEpochMismatch
+    const damaged = yield* checkEpochs({ ...options, ...loaded, leaderEpoch, recentOffset, hasMetMismatch })
+    isInUse = damaged === null
+    if (damaged === null) return null
+    yield* removeSegments(environment, segments.slice(segments.indexOf(damaged.segment) + 1))
+    yield* damaged.segment.cutFile(damaged.position)
+    const reason = `the batch at offset ${damaged.startOffset} has the damaged leader epoch ${damaged.epoch}`
+    environment.host.logger.warn('log recovered', { log: directory, reason })
+    return reason
+  } finally {
+    if (!isInUse) for (const segment of segments) segment.abandon()
+  }
 }
 
 function* load(options: LoadOptions): Coroutine<LoadedSegments> {
@@ -207,7 +241,8 @@ function* load(options: LoadOptions): Coroutine<LoadedSegments> {
   if (tail.reason !== null) {
     const fields = { path: active.path(LOG_SUFFIX), reason: tail.reason }
     environment.host.logger.warn('a log has changed since its clean stop, and is recovered', fields)
-    return yield* recoverFrom(active.baseOffset)
+    const recovered = yield* recoverFrom(active.baseOffset)
+    return { ...recovered, report: recovered.report && { ...recovered.report, hasChangedSinceStop: true } }
   }
   return { ...(yield* finish(segments, options, tail.offset, null, null, [])), hasDirectory: true, hasTopicId }
 }
@@ -218,7 +253,10 @@ function* checkActive(active: Segment, options: LoadOptions): Coroutine<CheckedS
   try {
     // A file that cannot be written fails here, and not at the first append.
     active.file(true)
-    tail = yield* checkTail(active, activeEndOffset(options))
+    tail = yield* checkTail(active, activeEndOffset(options), (batch) => {
+      if (batch.magic === 2) compareEpoch(batch, options)
+      return true
+    })
   } finally {
     if (tail === null) active.abandon()
   }
@@ -227,11 +265,23 @@ function* checkActive(active: Segment, options: LoadOptions): Coroutine<CheckedS
   return { offset: tail.offset, reason: `it ends at offset ${tail.offset}, and had reached ${endOffset}` }
 }
 
-/** ScanRange.endOffset of the last segment, where only the follower of a compacted log has gaps. */
-function activeEndOffset({ config, cleanedOffset, cleanShutdown, knownEndOffset }: LoadOptions): number {
+/**
+ * ScanRange.endOffset of the last segment, where only the follower of a compacted log has gaps. A gap before the last
+ * batch may as well be a damaged base offset, so a replica that can copy that batch again keeps it only if a checkpoint
+ * covers it.
+ */
+function activeEndOffset(options: LoadOptions): number {
+  const { config, cleanedOffset, cleanShutdown, knownEndOffset, replicatedEpoch } = options
   if (cleanShutdown && knownEndOffset > 0) return knownEndOffset
   const isCompacted = config.cleanupPolicy.includes('compact') || (cleanedOffset ?? null) !== null
-  return isCompacted ? Number.POSITIVE_INFINITY : 0
+  if (!isCompacted) return 0
+  return replicatedEpoch === undefined || cleanShutdown ? Number.POSITIVE_INFINITY : knownEndOffset
+}
+
+function compareEpoch(batch: Pick<RecoveredBatch, 'view' | 'at' | 'baseOffset'>, options: LoadOptions): void {
+  const { epochs, found, replicatedEpoch, logStartOffset } = options
+  if (replicatedEpoch === undefined || batch.baseOffset < logStartOffset) return
+  found.hasEpochMismatch ||= batchLeaderEpoch(batch.view, batch.at) !== epochs.epochForOffset(batch.baseOffset)
 }
 
 /** An index without its .log file is what remains of a deletion, or else the sign of a lost segment. */
@@ -508,7 +558,8 @@ function noteRecovered(batch: RecoveredBatch, segment: Segment, options: LoadOpt
   segment.note(batch.position, batch.size, lastOffset, batch.maxTimestamp, config.indexIntervalBytes)
   if (batch.magic !== 2) return
   const epoch = batchLeaderEpoch(batch.view, batch.at)
-  if (epoch > epochs.latestEpoch) epochs.assign(epoch, batch.baseOffset)
+  if (epoch > epochs.latestEpoch && epoch <= (options.replicatedEpoch ?? epoch)) epochs.assign(epoch, batch.baseOffset)
+  compareEpoch(batch, options)
   const aborted = producers.apply(batch.bytes, batch.view, batch.at)
   if (aborted !== null) segment.indexes.transactions.append(aborted)
 }

@@ -1,0 +1,147 @@
+// Checks the leader epochs of a replicated log when it is opened. Replicas find their common part by these epochs, so a
+// wrong one can make a follower keep diverged records, or keep it from copying any. They are stored twice: in
+// leader-epoch-checkpoint, and in a field of each batch that the batch's checksum does not cover.
+//
+// If the two disagree, the checkpoint is rebuilt from the batches. Epochs never fall, so a damaged field stands out:
+//
+//   3 3 67 3 3     the neighbours agree: the field is rewritten
+//   3 3 67 5 5     it was 3, 4 or 5: the checkpoint decides if it covers the batch; otherwise the log is cut there
+
+import type { Coroutine } from '../../host/scheduling/coroutines.ts'
+import { batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
+import { LEADER_EPOCH } from '../../protocol/records/layout.ts'
+import type { StorageEnvironment } from '../environment.ts'
+import { LOG_SUFFIX } from '../file-names.ts'
+import type { Segment } from '../segment/segment.ts'
+import { SegmentScanner } from '../segment/segment-scanner.ts'
+import type { LeaderEpochCache } from './leader-epoch-cache.ts'
+
+const NO_EPOCH = -1
+
+/** Consecutive batches of one epoch. */
+export interface EpochRun {
+  readonly epoch: number
+  readonly startOffset: number
+  readonly segment: Segment
+  readonly position: number
+  batchCount: number
+}
+
+export interface CheckedLog {
+  readonly environment: StorageEnvironment
+  readonly directory: string
+  readonly segments: readonly Segment[]
+  readonly epochs: LeaderEpochCache
+  readonly logStartOffset: number
+  readonly logEndOffset: number
+  /** The log was fsynced up to here before this start, so it must not be cut below. */
+  readonly durableEndOffset: number
+  /** The partition's epoch in the metadata. */
+  readonly leaderEpoch: number
+  /** The segments from this offset on have been written since the last checkpoint. */
+  readonly recentOffset: number
+  /** The start has read a batch whose epoch is not the one in `epochs`. */
+  readonly hasMetMismatch: boolean
+}
+
+/** Returns the batch at which the log has to be cut, or null. Throws DiskError. */
+export function* checkEpochs(log: CheckedLog): Coroutine<EpochRun | null> {
+  const { environment, directory, epochs, logStartOffset, logEndOffset } = log
+  if (logEndOffset === logStartOffset) return null
+  if (!log.hasMetMismatch && epochs.isIntact && (yield* coversStart(log))) return null
+  const runs = yield* readRuns(log)
+  const sound: EpochRun[] = []
+  let cut: EpochRun | null = null
+  for (const [index, run] of runs.entries()) {
+    const [before, after] = [sound.at(-1)?.epoch ?? NO_EPOCH, runs[index + 1]?.epoch]
+    if (run.batchCount > 1 || !standsOut(run.epoch, before, after, log.leaderEpoch)) sound.push(run)
+    else if (before !== after && run.startOffset >= log.durableEndOffset) {
+      cut = run
+      break
+    } else {
+      const stated = epochs.epochForOffset(run.startOffset)
+      const epoch = stated >= Math.max(before, 0) && stated <= (after ?? log.leaderEpoch) ? stated : Math.max(before, 0)
+      yield* rewrite(log, run, epoch)
+      sound.push({ ...run, epoch })
+    }
+  }
+  const before = JSON.stringify(epochs.entries)
+  epochs.clear()
+  for (const { epoch, startOffset } of sound) epochs.assign(epoch, startOffset)
+  epochs.truncateFromStart(logStartOffset)
+  if (JSON.stringify(epochs.entries) !== before) {
+    environment.host.logger.warn('the leader epochs of a log are rebuilt from its batches', { log: directory })
+  }
+  yield* epochs.flush(logEndOffset)
+  epochs.writeChecksum()
+  return cut
+}
+
+/** Several batches in a row that are out of order are no damage: the metadata has been restored from a backup. */
+function standsOut(epoch: number, before: number, after: number | undefined, leaderEpoch: number): boolean {
+  if (after === undefined) return epoch < before || (epoch > leaderEpoch && before <= leaderEpoch)
+  return before <= after && (epoch < before || epoch > after)
+}
+
+/** A follower of a compacted log may have no batch at its log start offset, and the old message formats no epoch. */
+function* coversStart({ epochs, segments, logStartOffset }: CheckedLog): Coroutine<boolean> {
+  const startOffset = epochs.entries[0]?.startOffset ?? Number.POSITIVE_INFINITY
+  if (startOffset <= logStartOffset) return true
+  const first = yield* firstRun(segments[0]!)
+  return first === null || first.epoch === NO_EPOCH || first.startOffset >= startOffset
+}
+
+/** An old segment is read only if the next one begins in another epoch. */
+function* readRuns({ segments, recentOffset }: CheckedLog): Coroutine<EpochRun[]> {
+  const runs: EpochRun[] = []
+  let first = yield* firstRun(segments[0]!)
+  for (const [index, segment] of segments.entries()) {
+    const next = segments[index + 1]
+    const following = next === undefined ? null : yield* firstRun(next)
+    if (first === null || first.epoch !== following?.epoch || segment.baseOffset >= recentOffset) {
+      yield* addRuns(runs, segment, Number.POSITIVE_INFINITY)
+    } else if (runs.at(-1)?.epoch === first.epoch) runs.at(-1)!.batchCount++
+    else runs.push(first)
+    first = following
+  }
+  return runs
+}
+
+function* firstRun(segment: Segment): Coroutine<EpochRun | null> {
+  const runs: EpochRun[] = []
+  yield* addRuns(runs, segment, 1)
+  return runs[0] ?? null
+}
+
+/** Damaged batches that recovery has left in place are passed over. */
+function* addRuns(runs: EpochRun[], segment: Segment, maxBatches: number): Coroutine {
+  const starts = [0, ...segment.damage.map(({ endPosition }) => endPosition)]
+  const ends = [...segment.damage.map(({ position }) => position), segment.size]
+  let left = maxBatches
+  segment.pin()
+  try {
+    for (const [index, start] of starts.entries()) {
+      const scanner = new SegmentScanner(segment.file(), start, ends[index]!)
+      for (; left > 0 && (scanner.nextInMemory() || (yield* scanner.nextFromFile())); left--) {
+        if (scanner.magic !== 2) continue
+        const epoch = batchLeaderEpoch(scanner.view, scanner.at)
+        const last = runs.at(-1)
+        if (last?.epoch === epoch) last.batchCount++
+        else runs.push({ epoch, startOffset: scanner.baseOffset, segment, position: scanner.position, batchCount: 1 })
+      }
+      scanner.close()
+    }
+  } finally {
+    segment.unpin()
+  }
+}
+
+function* rewrite({ environment }: CheckedLog, run: EpochRun, epoch: number): Coroutine {
+  const { segment, position, startOffset: offset } = run
+  const field = new Uint8Array(4)
+  viewOf(field).setInt32(0, epoch)
+  segment.file(true).writeSync([field], position + LEADER_EPOCH)
+  yield* segment.syncFile()
+  const fields = { path: segment.path(LOG_SUFFIX), offset, found: run.epoch, epoch }
+  environment.host.logger.warn('the damaged leader epoch of a batch is rewritten', fields)
+}
