@@ -450,9 +450,11 @@ function createCatalog(base: Base, storage: Storage, { channel: controller, meta
 async function register(storage: Storage, control: Control, { replicas }: Data) {
   const { lifecycle } = control
   replicas.onDirectoryOffline = () => lifecycle.report()
+  const registeredEpoch = Number(control.metadata.image.brokers.get(control.sender().brokerId)?.epoch)
+  replicas.recovery.wasCleanRestart = storage.directories.every((one) => one.previousBrokerEpoch === registeredEpoch)
   await control.register()
   // Read at the stop, because the broker may have registered again by then.
-  storage.life.brokerEpoch = () => Number(lifecycle.brokerEpoch)
+  storage.life.brokerEpoch = () => (replicas.isInDoubt ? -1 : Number(lifecycle.brokerEpoch))
 }
 
 /**

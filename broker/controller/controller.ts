@@ -16,6 +16,7 @@ import { MetadataImage } from '../metadata/image.ts'
 import { type MetadataRecord, newRecord } from '../metadata/records.ts'
 import { MetadataReplay } from '../metadata/replay.ts'
 import { UNLIMITED } from '../quotas/mutation-quota.ts'
+import { AbsentReplicas, absenceCheckIntervalMs } from './absent-replicas.ts'
 import { createAcls, deleteAcls } from './acls.ts'
 import { alterPartition } from './alter-partition.ts'
 import { bootstrapRecords, MIN_ISR } from './bootstrap.ts'
@@ -119,6 +120,7 @@ export interface ControllerOptions {
 export class Controller {
   readonly quorum: Quorum
   readonly observers = new Observers()
+  readonly #absentReplicas = new AbsentReplicas()
   readonly #host: Host
   readonly #clusterId: string
   readonly #config: BrokerConfig
@@ -127,7 +129,7 @@ export class Controller {
   readonly #probes: Probes
   readonly #snapshotter: Snapshotter
   /** When each kind of scheduled work last ran, on the monotonic clock. */
-  readonly #ranAtMs: { preferred: number; missing: number; relief: number; tokens: number }
+  readonly #ranAtMs: { preferred: number; missing: number; absent: number; relief: number; tokens: number }
   #replay: MetadataReplay
   /** The last committed image, followed by the image after each uncommitted append. */
   #images: MetadataImage[] = []
@@ -157,7 +159,7 @@ export class Controller {
       onRefused: (brokerId, epoch) => this.#fence(brokerId, epoch, 'broker is fenced: it refuses connections'),
     })
     const nowMs = options.host.clock.monotonic()
-    this.#ranAtMs = { preferred: nowMs, missing: nowMs, relief: nowMs, tokens: nowMs }
+    this.#ranAtMs = { preferred: nowMs, missing: nowMs, absent: nowMs, relief: nowMs, tokens: nowMs }
     this.#replay = new MetadataReplay(MetadataImage.empty)
     this.quorum.listener = {
       onCommit: () => this.#committed(),
@@ -379,6 +381,9 @@ export class Controller {
       const config = this.#config
       this.#runIfDue('missing', config.get('unclean.leader.election.interval.ms'), electMissingLeaders)
       this.#runIfDue('relief', RELIEF_INTERVAL_MS, relieveUnhealthy)
+      this.#runIfDue('absent', absenceCheckIntervalMs(config), (state) =>
+        this.#absentReplicas.elect(state, this.#host.clock.monotonic()),
+      )
       if (config.get('auto.leader.rebalance.enable')) {
         const intervalMs = config.get('leader.imbalance.check.interval.seconds') * 1000
         this.#runIfDue('preferred', intervalMs, electPreferredLeaders)
@@ -431,7 +436,7 @@ export class Controller {
 
   /** `decide` responds whether work is left for the next tick. */
   #runIfDue(
-    kind: 'preferred' | 'missing' | 'relief' | 'tokens',
+    kind: 'preferred' | 'missing' | 'absent' | 'relief' | 'tokens',
     intervalMs: number,
     decide: (state: ControllerState) => Decision<boolean>,
   ): void {

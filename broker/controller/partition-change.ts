@@ -5,10 +5,12 @@
 //   1. the ISR
 //   2. the ELR, if the ISR is empty: replicas that left while the high watermark stood still below min ISR
 //   3. the last known leader, if both are empty: it has crashed, but had fsynced what it acknowledged
-//   4. any replica, in an unclean election, which may lose committed records
+//   4. after a wait, any replica that was eligible until it crashed (absent-replicas.ts)
+//   5. any replica, in an unclean election, which may lose committed records
 //
 // `lastKnownElr` lists the last known leader first, if there is no leader, and then the replicas that would be in the
-// ELR but for a crash. If the last known leader returns with an empty disk, the next of them takes its place.
+// ELR but for a crash. If the last known leader returns with an empty disk, the next of them takes its place. A replica
+// that has crashed compares its log with the others before it leads (replication/leader-recovery.ts).
 
 import { hasFault } from '../metadata/broker-health.ts'
 import { DIRECTORIES_METADATA_VERSION } from '../metadata/features.ts'
@@ -43,6 +45,8 @@ export interface Change {
   /** A replica that leaves the ISR, with the part of its log that it may have lost. */
   readonly leaving?: { readonly brokerId: number; readonly lost: Loss }
   readonly election?: 'preferred' | 'unclean'
+  /** Crashed replicas that may be elected, because the wait for the better ones is over. */
+  readonly standIns?: readonly number[]
 }
 
 export type Loss = 'nothing' | 'unsynced' | 'everything'
@@ -132,7 +136,7 @@ function withLeader(image: MetadataImage, partition: PartitionImage, change: Cha
   // A leader in controlled shutdown that has no successor serves until it is fenced.
   const broker = brokerOf(current)
   if (isr.includes(current) && broker?.fenced === false && isInOnlineDirectory(broker, partition)) return partition
-  const complete = elr.length === 0 ? lastKnownElr.slice(0, 1) : elr
+  const complete = [...(elr.length === 0 ? lastKnownElr.slice(0, 1) : elr), ...(change.standIns ?? [])]
   const clean = isr.length === 0 ? live.find((id) => complete.includes(id)) : undefined
   if (clean !== undefined) {
     return { ...partition, leader: clean, isr: [clean], eligibleLeaderReplicas: elr.filter((id) => id !== clean) }

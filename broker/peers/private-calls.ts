@@ -61,6 +61,9 @@ interface Served {
 
 type Reply = Pick<MilenaCallResponse, 'errorCode' | 'maxCallVersion' | 'body'>
 
+/** The broker runs a release that lacks the call, or has no version of it in common with this one. */
+export const UNKNOWN_CALL = 'unknown call'
+
 const NO_BODY = new Uint8Array(0)
 const DEFAULT_TIMEOUT_MS = 30_000
 
@@ -100,8 +103,19 @@ export class PrivateCalls {
     brokerId: number,
     call: PrivateCall<Request, Response>,
     body: Body<Request>,
-    timeoutMs = DEFAULT_TIMEOUT_MS,
+    timeoutMs?: number,
   ): Promise<Body<Response> | null> {
+    const response = await this.attempt(brokerId, call, body, timeoutMs)
+    return response === UNKNOWN_CALL ? null : response
+  }
+
+  /** As `toBroker`, for a caller that must not wait for a broker which will never serve the call. */
+  async attempt<Request extends Fields, Response extends Fields>(
+    brokerId: number,
+    call: PrivateCall<Request, Response>,
+    body: Body<Request>,
+    timeoutMs = DEFAULT_TIMEOUT_MS,
+  ): Promise<Body<Response> | null | typeof UNKNOWN_CALL> {
     const { router, metadata } = this.#options
     // The table of handlers has lost the link between a call and its types, hence the casts.
     if (brokerId === router.nodeId) return ((await this.#served.get(call.name)?.handle(body as never)) ?? null) as never
@@ -118,8 +132,8 @@ export class PrivateCalls {
         unavailable: () => null,
       })
       if (reply?.errorCode === ErrorCode.NONE) return decodeOrNull(call.response, reply.body, callVersion)
-      const isOlder = reply?.errorCode === ErrorCode.UNSUPPORTED_VERSION && reply.maxCallVersion < callVersion
-      if (!isOlder || !call.request.supports(reply.maxCallVersion)) return null
+      if (reply?.errorCode !== ErrorCode.UNSUPPORTED_VERSION) return null
+      if (reply.maxCallVersion >= callVersion || !call.request.supports(reply.maxCallVersion)) return UNKNOWN_CALL
       callVersion = reply.maxCallVersion
     }
   }

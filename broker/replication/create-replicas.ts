@@ -9,6 +9,7 @@ import type { MetadataImage } from '../metadata/image.ts'
 import type { PrivateCalls } from '../peers/private-calls.ts'
 import type { Router } from '../peers/router.ts'
 import { IsrChanges } from './isr-changes.ts'
+import { LeaderRecovery } from './leader-recovery.ts'
 import { GetPurgedOffset, type PurgedOffsetAt, purgedOffsetOf } from './purged-offset.ts'
 import { ReplicaFetchers } from './replica-fetchers.ts'
 import { ReplicaManager } from './replica-manager.ts'
@@ -46,7 +47,14 @@ export function createReplicaManager(options: ReplicasOptions): ReplicaManager {
   const isrChanges = new IsrChanges({ host, sender, send: (request) => channel.send('AlterPartition', request) })
   const repairs = new ReplicaRepairs({ nodeId, host, metadata, router, incomplete: placement.incomplete })
   const purgedOffsetAt: PurgedOffsetAt = (brokerId, request) => calls.toBroker(brokerId, GetPurgedOffset, request)
-  const replicas = new ReplicaManager({
+  const recovery = new LeaderRecovery({
+    ...options,
+    nodeId,
+    isControllerKafka: () => channel.isKafka === true,
+    find: (topicId, index) => replicas.partitionById(topicId, index),
+  })
+  const replicas: ReplicaManager = new ReplicaManager({
+    recovery,
     purgedOffsetAt,
     nodeId,
     host,

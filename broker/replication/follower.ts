@@ -119,6 +119,12 @@ export class Follower implements LogListener {
     return result
   }
 
+  /** For batches that do not pass `judgeGaps`: their gaps, which end at this offset, may have held tombstones. */
+  notePurged(offset: number): void {
+    const { log } = this.#replica
+    log.purgedOffset = Math.max(log.purgedOffset, offset)
+  }
+
   /** The offsets of a response without error or divergence. */
   followOffsets(highWatermark: number, logStartOffset: number): void {
     this.#checkCurrent()

@@ -29,7 +29,9 @@ type Epochs = 'endOffsetForEpoch' | 'epochForOffset'
 type Facts = 'directory' | 'config' | 'size' | 'segments' | 'isOffline' | 'producers' | 'cipher' | 'damage'
 
 /** A log without the means to append, truncate or move an offset. */
-export type ReadableLog = Readonly<Pick<Log, Offsets | 'purgedOffset' | Reads | Copies | Epochs | Facts>>
+export type ReadableLog = Readonly<
+  Pick<Log, Offsets | 'purgedOffset' | 'recoveryReport' | Reads | Copies | Epochs | Facts>
+>
 
 /** The state that a Partition shares with its role, and with nobody else. */
 class LocalReplica implements Replica {
@@ -91,6 +93,8 @@ export class Partition implements LogListener {
   #leaderEpoch = -1
   #leader: Leader | null = null
   #follower: Follower | null = null
+  /** Copies records from another replica, while this one has been elected but does not lead yet. */
+  #copier: Follower | null = null
   #closeError: number = ErrorCode.NONE
   #isIsrFull = false
   #purgeHolds = 0
@@ -177,6 +181,19 @@ export class Partition implements LogListener {
     }
     if (isNewEpoch) this.#notifyAll()
     return isNewEpoch
+  }
+
+  /** For a replica without a role (leader-recovery.ts). The next role ends the copy too. */
+  beginCopy(sourceId: number): Follower {
+    if (this.#role !== null) throw new Error(`assertion: ${this.topic}-${this.index} copies while it has a role`)
+    this.#copier = new Follower(this.#replica, sourceId, this.#leaderEpoch)
+    return this.#copier
+  }
+
+  endCopy(): void {
+    const copier = this.#copier
+    this.#copier = null
+    copier?.end()
   }
 
   /** Whatever waits on the partition fails with `errorCode`. The log is its directory's to close or delete. */
@@ -293,7 +310,7 @@ export class Partition implements LogListener {
   }
 
   get #role(): Leader | Follower | null {
-    return this.#leader ?? this.#follower
+    return this.#leader ?? this.#follower ?? this.#copier
   }
 
   #dropRole(errorCode: number): void {
@@ -302,6 +319,7 @@ export class Partition implements LogListener {
     this.#follower = null
     leader?.resign(errorCode)
     follower?.end()
+    this.endCopy()
   }
 
   #notifyAll(): void {

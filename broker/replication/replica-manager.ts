@@ -15,6 +15,7 @@ import { ReplicationThrottle } from '../quotas/replication-throttle.ts'
 import { Deadlines } from './deadlines.ts'
 import type { IsrChanges } from './isr-changes.ts'
 import type { Leader } from './leader.ts'
+import type { LeaderRecovery } from './leader-recovery.ts'
 import { Partition } from './partition.ts'
 import type { PurgedOffsetAt } from './purged-offset.ts'
 import type { ReplicaFetchers } from './replica-fetchers.ts'
@@ -31,6 +32,7 @@ export interface ReplicaManagerOptions {
   readonly fetchers: ReplicaFetchers
   readonly isrChanges: IsrChanges
   readonly repairs: ReplicaRepairs
+  readonly recovery: LeaderRecovery
   readonly purgedOffsetAt: PurgedOffsetAt
 }
 
@@ -44,6 +46,7 @@ export class ReplicaManager {
   readonly placement: LogPlacement
   readonly fetchers: ReplicaFetchers
   readonly isrChanges: IsrChanges
+  readonly recovery: LeaderRecovery
   readonly leaderThrottle: ReplicationThrottle
   /** Called when a log directory has failed, which the controller has to learn. */
   onDirectoryOffline: (() => void) | null = null
@@ -74,6 +77,8 @@ export class ReplicaManager {
     this.placement = placement
     this.fetchers = fetchers
     this.isrChanges = isrChanges
+    this.recovery = options.recovery
+    this.recovery.onRecovered = (partition, state) => this.#takeRole(partition, state)
     this.leaderThrottle = new ReplicationThrottle('leader', host.clock, options.config)
     this.deadlines = new Deadlines(host)
     this.#context = {
@@ -96,6 +101,11 @@ export class ReplicaManager {
 
   get directories(): readonly LogDirectory[] {
     return this.placement.directories
+  }
+
+  /** Some replica that may be elected could lack records. A clean stop would make the next process trust it. */
+  get isInDoubt(): boolean {
+    return this.recovery.hasDoubts || !(this.#isStarted || this.recovery.wasCleanRestart)
   }
 
   partition(topic: string, index: number): Partition | undefined {
@@ -197,6 +207,7 @@ export class ReplicaManager {
     this.isrChanges.stop()
     this.fetchers.stop()
     this.#options.repairs.stop()
+    this.recovery.stop()
     this.placement.stop()
   }
 
@@ -239,12 +250,14 @@ export class ReplicaManager {
 
   *#open(topic: TopicImage, index: number): Coroutine<Partition | undefined> {
     const { config } = this.#options
+    const isFromEarlierRun = !this.#isStarted || this.placement.isUnavailable(topic.id, index)
     yield
     const log = yield* this.placement.openLog(topic, index, config.logConfigFor(topic.name))
     if (log === undefined) return undefined
     // The configuration may have changed while the log was opened.
     log.config = config.logConfigFor(topic.name)
     const partition = new Partition(topic.id, log, this.#context)
+    if (isFromEarlierRun) this.recovery.onOpened(partition, topic.partitions[index]!)
     register(this.#byName, topic.name, partition)
     register(this.#byId, topic.id, partition)
     return partition
@@ -252,7 +265,8 @@ export class ReplicaManager {
 
   #takeRole(partition: Partition, state: PartitionImage): void {
     const { leader: formerLeader, follower: formerFollower } = partition
-    const isNewEpoch = partition.apply(state)
+    const isAdmitted = this.recovery.admits(partition, state)
+    const isNewEpoch = partition.apply(isAdmitted ? state : { ...state, leader: -1 })
     const { leader, follower } = partition
     if (formerLeader !== null) this.#replicatingLeaders.delete(formerLeader)
     if (leader !== null && state.replicas.length > 1) this.#watchLag(leader)
@@ -260,7 +274,7 @@ export class ReplicaManager {
       if (formerFollower !== null) this.fetchers.remove(formerFollower)
       if (follower !== null) this.fetchers.add(follower)
     }
-    if (isNewEpoch) this.#notify(partition)
+    if (isAdmitted && (isNewEpoch || leader !== formerLeader)) this.#notify(partition)
   }
 
   #watchLag(leader: Leader): void {
@@ -336,6 +350,7 @@ export class ReplicaManager {
     this.goneTraffic.bytesOut += partition.bytesOut
     if (leader !== null) this.#replicatingLeaders.delete(leader)
     if (follower !== null) this.fetchers.remove(follower)
+    this.recovery.forget(partition)
     partition.close(errorCode)
     this.#notify(partition)
   }

@@ -10,6 +10,11 @@ export const milenaConfigs = {
   'milena.flush.on.acks.all': boolean(true, {
     doc: 'Whether acks=all waits until the records are synced to disk; false trusts the page cache, as Kafka does.',
   }),
+  'milena.replica.recovery.wait.ms': long(300_000, {
+    min: 0,
+    dynamic: 'cluster',
+    doc: 'How long a partition whose replicas have crashed waits for an absent one that may have more records.',
+  }),
   'milena.cluster.id': string(null, {
     check: (text) => (/^[\w.:=+/-]{1,255}$/.test(text) ? null : 'Must be 1 to 255 letters, digits or _ - . : = + /'),
     doc: 'Cluster id for new data directories; random if not set. Existing directories must have this id.',

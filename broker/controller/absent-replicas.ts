@@ -1,0 +1,41 @@
+// Ends the wait for replicas that do not return. After a power failure of all nodes, the replica that a partition waits
+// for may be on the one machine that does not start again. A replica that was eligible until it crashed has fsynced
+// every committed record, so it is elected once the partition has been without a leader for
+// milena.replica.recovery.wait.ms. It is not elected earlier, because nothing shows whether its disk has lost any.
+
+import { isMilena } from '../metadata/features.ts'
+import type { MetadataRecord } from '../metadata/records.ts'
+import type { Decision } from './decision.ts'
+import { type ClusterState, changePartition, NO_LEADER, partitionsOf } from './partition-change.ts'
+
+const MAX_CHECK_INTERVAL_MS = 5000
+const WAIT_MS = 'milena.replica.recovery.wait.ms'
+
+export function absenceCheckIntervalMs(config: ClusterState['config']): number {
+  return Math.min(MAX_CHECK_INTERVAL_MS, config.get(WAIT_MS))
+}
+
+export class AbsentReplicas {
+  /** When each waiting partition was first seen, by `topicId-index-leaderEpoch`, on the monotonic clock. */
+  #sinceMs = new Map<string, number>()
+
+  /** The response is false: no work is left for the next tick. */
+  elect(state: ClusterState, nowMs: number): Decision<boolean> {
+    const { image, config } = state
+    const waiting = new Map<string, number>()
+    const records: MetadataRecord[] = []
+    for (const ref of partitionsOf(image)) {
+      const { leader, leaderEpoch, lastKnownElr } = ref.partition
+      if (leader !== NO_LEADER || !config.logConfigFor(ref.topic.name).flushOnAcksAll) continue
+      // Kafka's brokers acknowledge records before they have fsynced them.
+      const standIns = lastKnownElr.filter((id) => isMilena(image.brokers.get(id) ?? { features: [] }))
+      if (standIns.length === 0) continue
+      const key = `${ref.topic.id}-${ref.index}-${leaderEpoch}`
+      const sinceMs = this.#sinceMs.get(key) ?? nowMs
+      waiting.set(key, sinceMs)
+      if (nowMs - sinceMs >= config.get(WAIT_MS)) records.push(...changePartition(state, ref, { standIns }))
+    }
+    this.#sinceMs = waiting
+    return { records, response: false, divisible: true, isRoutine: records.length === 0 }
+  }
+}

@@ -1,0 +1,294 @@
+// Keeps a restarted replica from leading while another replica has records that it lacks. A broker cannot know that by
+// itself: damage in the last records looks like a torn write, and a directory from a backup like one after a crash.
+//
+//   start ──▶ in doubt ── joins the ISR of another leader ──────────────────────────▶ trusted
+//                └─ elected ──▶ ask the others where their logs end ──▶ copy ──▶ lead ──▶
+//
+// Until it leads, the replica responds like one that has not learnt of its election yet. The controller takes no part,
+// so this works under Kafka's controllers too. log-comparison.ts has the rules.
+
+import { DiskError } from '../../host/disk.ts'
+import type { Host, Timer } from '../../host/host.ts'
+import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { LogDirectory } from '../../storage/directory/log-directory.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import { isMilena } from '../metadata/features.ts'
+import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
+import { type PrivateCalls, UNKNOWN_CALL } from '../peers/private-calls.ts'
+import { type Doubt, isEligible, logAhead, type OtherLog, waitLimitMs } from './log-comparison.ts'
+import { copyLog, DescribeLogEnds, endOf, serveLogCopies } from './log-copy.ts'
+import type { Partition } from './partition.ts'
+
+const POLL_MS = 50
+const ASK_TIMEOUT_MS = 2000
+const MAX_LOGS_PER_CALL = 2000
+/** Each copy holds a response of a megabyte. */
+const MAX_COPIES = 16
+const COPY_RETRY_MS = 500
+/** A wait is logged once it has lasted this long. */
+const QUIET_MS = 3000
+/** The leaderRecoveryState after an unclean election. */
+const RECOVERING = 1
+
+export interface LeaderRecoveryOptions {
+  readonly nodeId: number
+  readonly host: Host
+  readonly config: BrokerConfig
+  readonly metadata: { readonly image: MetadataImage }
+  readonly calls: PrivateCalls
+  readonly directories: readonly LogDirectory[]
+  readonly isControllerKafka: () => boolean
+  readonly find: (topicId: string, index: number) => Partition | undefined
+}
+
+interface Doubted {
+  readonly doubt: Doubt
+  /** As last applied. */
+  state: PartitionImage
+}
+
+interface Election {
+  readonly partition: Partition
+  readonly doubted: Doubted
+  readonly leaderEpoch: number
+  /** When the wait for the other replicas began; null before. */
+  sinceMs: number | null
+  readonly answers: Map<number, OtherLog>
+  /** Replicas that run an older release, or whose records cannot be read. */
+  readonly useless: Set<number>
+  isCopying: boolean
+  retryAtMs: number
+}
+
+export class LeaderRecovery {
+  /** Whether the directories are as the previous process of this broker left them at a clean stop. */
+  wasCleanRestart = false
+  /** Called when a replica may take its role as the leader. */
+  onRecovered: (partition: Partition, state: PartitionImage) => void = () => {}
+  readonly #options: LeaderRecoveryOptions
+  readonly #doubted = new Map<Partition, Doubted>()
+  readonly #elections = new Map<Partition, Election>()
+  /** The brokers to which a question is in flight. */
+  readonly #asked = new Set<number>()
+  readonly #warnings: LogRateLimiter
+  #copyCount = 0
+  #timer: Timer | null = null
+  #isStopped = false
+
+  constructor(options: LeaderRecoveryOptions) {
+    this.#options = options
+    this.#warnings = new LogRateLimiter(options.host.clock)
+    serveLogCopies(options.calls, options.find, (partition) => this.#doubted.get(partition)?.doubt === 'lost')
+  }
+
+  /** Some replica that may be elected is in doubt. */
+  get hasDoubts(): boolean {
+    return [...this.#doubted.values()].some(({ state }) => isEligible(state, this.#options.nodeId))
+  }
+
+  /** To be called for each replica that the broker had before this start. */
+  onOpened(partition: Partition, state: PartitionImage): void {
+    const doubt = state.replicas.length > 1 ? this.#doubtAbout(partition) : null
+    if (doubt !== null) this.#doubted.set(partition, { doubt, state })
+  }
+
+  #doubtAbout({ topic, index, log }: Partition): Doubt | null {
+    const directory = this.#options.directories.find((one) => one.log(topic, index) === log)
+    if (directory?.hasLostRecords(topic, index)) return 'lost'
+    const isCut = (log.recoveryReport?.reason ?? null) !== null
+    if (!this.wasCleanRestart) return isCut || log.logEndOffset === 0 ? 'cut' : 'crashed'
+    const hasChanged = isCut || log.recoveryReport?.hasChangedSinceStop || directory?.isUnaccounted(topic, index)
+    return hasChanged ? 'changed' : null
+  }
+
+  /** Whether the replica may take its role in `state`. If not, it is the leader, and `onRecovered` will follow. */
+  admits(partition: Partition, state: PartitionImage): boolean {
+    const doubted = this.#doubted.get(partition)
+    if (doubted === undefined) return true
+    const { nodeId } = this.#options
+    const { leader, leaderEpoch, replicas } = state
+    if (replicas.length === 1 || hasJoinedIsr(nodeId, doubted.state, state)) this.#doubted.delete(partition)
+    doubted.state = state
+    if (leader !== nodeId || !this.#doubted.has(partition)) {
+      this.#elections.delete(partition)
+      return true
+    }
+    if (this.#elections.get(partition)?.leaderEpoch !== leaderEpoch) {
+      const progress = { sinceMs: null, isCopying: false, retryAtMs: 0 }
+      const election = { partition, doubted, leaderEpoch, answers: new Map(), useless: new Set<number>(), ...progress }
+      this.#elections.set(partition, election)
+      this.#schedule(0)
+    }
+    return false
+  }
+
+  forget(partition: Partition): void {
+    this.#doubted.delete(partition)
+    this.#elections.delete(partition)
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#timer?.cancel()
+    for (const partition of this.#elections.keys()) partition.endCopy()
+    this.#elections.clear()
+  }
+
+  #schedule(delayMs: number): void {
+    if (this.#isStopped || (this.#timer !== null && delayMs > 0)) return
+    this.#timer?.cancel()
+    this.#timer = this.#options.host.timers.after(delayMs, () => {
+      this.#timer = null
+      for (const election of this.#elections.values()) this.#guarded(election, () => this.#decide(election))
+      if (this.#elections.size > 0) this.#schedule(POLL_MS)
+      this.#askAll()
+    })
+  }
+
+  /** Kafka's brokers cannot be asked. A broker that is not registered has been removed for good. */
+  #silentOf({ doubted, answers, useless }: Election) {
+    const { nodeId, metadata } = this.#options
+    return doubted.state.replicas.flatMap((brokerId) => {
+      const broker = metadata.image.brokers.get(brokerId)
+      const isAsked = brokerId !== nodeId && !answers.has(brokerId) && !useless.has(brokerId)
+      return isAsked && broker !== undefined && isMilena(broker) ? [{ brokerId, isFenced: broker.fenced }] : []
+    })
+  }
+
+  #askAll(): void {
+    const byBroker = new Map<number, Election[]>()
+    for (const election of this.#elections.values()) {
+      if (election.isCopying) continue
+      for (const { brokerId, isFenced } of this.#silentOf(election)) {
+        if (isFenced || this.#asked.has(brokerId)) continue
+        const elections = byBroker.get(brokerId) ?? []
+        byBroker.set(brokerId, elections)
+        elections.push(election)
+      }
+    }
+    for (const [brokerId, elections] of byBroker) void this.#ask(brokerId, elections)
+  }
+
+  async #ask(brokerId: number, elections: readonly Election[]): Promise<void> {
+    this.#asked.add(brokerId)
+    for (let first = 0; first < elections.length; first += MAX_LOGS_PER_CALL) {
+      if (!(await this.#askAbout(brokerId, elections.slice(first, first + MAX_LOGS_PER_CALL)))) break
+    }
+    this.#asked.delete(brokerId)
+  }
+
+  /** Resolves to false if the broker does not respond. */
+  async #askAbout(brokerId: number, elections: readonly Election[]): Promise<boolean> {
+    const questions = elections.flatMap((election) => {
+      const { topicId, index, log } = election.partition
+      return this.#guarded(election, () => ({ election, position: { topicId, index, ...endOf(log) } })) ?? []
+    })
+    const logs = questions.map(({ position }) => position)
+    const response = await this.#options.calls.attempt(brokerId, DescribeLogEnds, { logs }, ASK_TIMEOUT_MS)
+    if (response === null) return false
+    for (const [place, { election, position }] of questions.entries()) {
+      // An answer says how the other log relates to this one as it was.
+      if (election.isCopying || election.partition.log.writtenEndOffset !== position.endOffset) continue
+      const answer = response === UNKNOWN_CALL ? null : response.logs[place]
+      if (answer === null) election.useless.add(brokerId)
+      else if (answer?.errorCode === ErrorCode.NONE) election.answers.set(brokerId, { ...answer, brokerId })
+      this.#guarded(election, () => this.#decide(election))
+    }
+    return true
+  }
+
+  #decide(election: Election): void {
+    const { partition, doubted } = election
+    const nowMs = this.#options.host.clock.monotonic()
+    if (this.#elections.get(partition) !== election || election.isCopying || nowMs < election.retryAtMs) return
+    if (this.#mustWait(election, nowMs)) return
+    const source = logAhead(doubted.state, endOf(partition.log), doubted.doubt, [...election.answers.values()])
+    if (source === undefined) this.#finish(election)
+    else if (this.#copyCount < MAX_COPIES) void this.#copy(election, source)
+  }
+
+  #mustWait(election: Election, nowMs: number): boolean {
+    const { host, config } = this.#options
+    const { partition, doubted } = election
+    const isControllerKafka = this.#options.isControllerKafka()
+    // Kafka's controllers call the election of the last known leader unclean too.
+    const isUnclean = doubted.state.leaderRecoveryState === RECOVERING && !isControllerKafka
+    const silent = this.#silentOf(election)
+    const limitMs = waitLimitMs({
+      ...doubted,
+      own: endOf(partition.log),
+      answers: [...election.answers.values()],
+      silent,
+      isControllerKafka,
+      acceptsLoss: isUnclean || partition.log.config.uncleanLeaderElectionEnable,
+      maxWaitMs: config.get('milena.replica.recovery.wait.ms'),
+    })
+    election.sinceMs ??= nowMs
+    const waitedMs = nowMs - election.sinceMs
+    const isOver = waitedMs >= limitMs
+    if (limitMs > QUIET_MS && waitedMs >= QUIET_MS && (isOver || this.#warnings.take())) {
+      const fields = { partition: nameOf(partition), replicas: silent.map(({ brokerId }) => brokerId).join(',') }
+      if (isOver) host.logger.warn('a restarted replica leads without having compared its log with others', fields)
+      else host.logger.warn('a restarted replica does not lead before it has compared its log with others', fields)
+    }
+    return !isOver
+  }
+
+  async #copy(election: Election, source: OtherLog): Promise<void> {
+    const { host, calls } = this.#options
+    const { partition, answers } = election
+    const { brokerId: sourceId, endOffset } = source
+    const fields = { partition: nameOf(partition), sourceId, fromOffset: partition.log.logEndOffset, endOffset }
+    election.isCopying = true
+    this.#copyCount++
+    const failure = await copyLog(calls, partition.beginCopy(sourceId), endOffset).catch((error: unknown) => {
+      if (!(error instanceof DiskError)) throw error
+      return { reason: error.message, isFinal: false }
+    })
+    this.#copyCount--
+    election.isCopying = false
+    this.#schedule(0)
+    if (this.#elections.get(partition) !== election) return
+    partition.endCopy()
+    // The answers describe the other logs in relation to the former own one.
+    answers.clear()
+    if (failure === null) {
+      host.logger.info('an elected replica has copied the records that it lacked', fields)
+      return this.#finish(election)
+    }
+    const message = 'an elected replica cannot copy the records that it lacks'
+    if (failure.isFinal || this.#warnings.take()) host.logger.warn(message, { ...fields, error: failure.reason })
+    if (failure.isFinal) election.useless.add(sourceId)
+    election.sinceMs = null
+    election.retryAtMs = host.clock.monotonic() + COPY_RETRY_MS
+  }
+
+  #finish({ partition, doubted }: Election): void {
+    this.forget(partition)
+    this.onRecovered(partition, doubted.state)
+  }
+
+  /** Leader epochs are read from disk on first use. After a failure the next poll tries again. */
+  #guarded<Result>({ partition }: Election, run: () => Result): Result | undefined {
+    try {
+      return run()
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      const fields = { partition: nameOf(partition), error: error.message }
+      if (this.#warnings.take()) this.#options.host.logger.warn('a log cannot be compared with others', fields)
+      return undefined
+    }
+  }
+}
+
+/** Whether a leader has taken the replica into its ISR. One change of the metadata may also show its election. */
+function hasJoinedIsr(id: number, before: PartitionImage, state: PartitionImage): boolean {
+  const { leader, isr, leaderRecoveryState } = state
+  if (leader < 0 || !isr.includes(id)) return false
+  return leader !== id || isr.length > 1 || (!isEligible(before, id) && leaderRecoveryState !== RECOVERING)
+}
+
+function nameOf({ topic, index }: Partition): string {
+  return `${topic}-${index}`
+}

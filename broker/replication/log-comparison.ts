@@ -1,0 +1,99 @@
+// The rules by which a restarted replica that has been elected decides whether another replica has records that it
+// lacks, and how long it waits for replicas that do not respond. They are pure; leader-recovery.ts applies them.
+//
+// A replica is *eligible* if the metadata lists it in the ISR, the ELR or the last known ELR: it had every committed
+// record when it was listed. The log with the highest leader epoch is not always the right one, because a leader also
+// commits records of earlier epochs:
+//
+//   epoch 1   A appends a         A  [ … a ]       a is committed in epoch 3, and only B is not eligible
+//   epoch 2   B appends b         B  [ … b ]
+//   epoch 3   C copies a from A   C  [ … a ]
+
+import type { PartitionImage } from '../metadata/image.ts'
+
+/** Where a log ends. `lastEpoch` is the leader epoch of its last record, or -1 if it has none. */
+export interface LogEnd {
+  readonly lastEpoch: number
+  readonly endOffset: number
+}
+
+export interface OtherLog extends LogEnd {
+  readonly brokerId: number
+  readonly highWatermark: number
+  /** It has every record of the asking replica. */
+  readonly isSuperset: boolean
+  /** Its broker knows that it has lost records. */
+  readonly hasLoss: boolean
+}
+
+/**
+ * Why a log may lack records:
+ *
+ *   crashed    the broker did not stop cleanly, or its directory is from an earlier time
+ *   cut        as `crashed`, and the log is empty or recovery has removed its end
+ *   changed    the broker stopped cleanly, but the log or its checkpoint was damaged afterwards
+ *   lost       the checkpoints prove a loss
+ */
+export type Doubt = 'crashed' | 'cut' | 'changed' | 'lost'
+
+/** Lets brokers that were started together finish their start. */
+const GRACE_MS = 2000
+/** For a replica that is not known to have anything. A power failure often cuts a log without any loss. */
+const SHORT_WAIT_MS = 20_000
+
+export function isEligible({ isr, eligibleLeaderReplicas, lastKnownElr }: PartitionImage, id: number): boolean {
+  return isr.includes(id) || eligibleLeaderReplicas.includes(id) || lastKnownElr.includes(id)
+}
+
+/** The log to copy, if any. Copying it never removes a committed record from the own log. */
+export function logAhead(state: PartitionImage, own: LogEnd, doubt: Doubt, others: readonly OtherLog[]) {
+  const isGuess = doubt === 'lost' && !others.some((other) => isWitness(state, other))
+  const isAhead = (other: OtherLog): boolean => {
+    const isLater = compareEnds(other, own) > 0
+    if (isWitness(state, other) && isLater) return true
+    if (other.highWatermark > own.endOffset && (isLater || other.lastEpoch < 0)) return true
+    return other.endOffset > own.endOffset && (other.isSuperset || (isGuess && isLater))
+  }
+  const rank = (other: OtherLog) => Number(isWitness(state, other))
+  return others.filter(isAhead).sort((left, right) => rank(right) - rank(left) || compareEnds(right, left))[0]
+}
+
+export interface Inquiry {
+  readonly state: PartitionImage
+  readonly own: LogEnd
+  readonly doubt: Doubt
+  readonly answers: readonly OtherLog[]
+  /** The replicas that have not responded. */
+  readonly silent: readonly { readonly brokerId: number; readonly isFenced: boolean }[]
+  /** Kafka's controllers do not record which replicas were eligible until they crashed. */
+  readonly isControllerKafka: boolean
+  /** The topic allows unclean elections, or an operator has asked for this one. */
+  readonly acceptsLoss: boolean
+  /** milena.replica.recovery.wait.ms */
+  readonly maxWaitMs: number
+}
+
+/** How long after its election the replica goes on waiting for the silent replicas. */
+export function waitLimitMs(inquiry: Inquiry): number {
+  const { state, own, doubt, answers, silent, maxWaitMs } = inquiry
+  if (silent.length === 0) return 0
+  const graceMs = Math.min(GRACE_MS, maxWaitMs)
+  const forRunningMs = silent.some(({ isFenced }) => !isFenced) ? graceMs : 0
+  // It would take two damaged replicas to hide a committed record.
+  if (inquiry.acceptsLoss || answers.some((other) => isWitness(state, other))) return forRunningMs
+  if (doubt === 'lost') return Number.POSITIVE_INFINITY
+  // The controller elects a crashed replica only when it has given up waiting for the ELR.
+  const isAwaited = (id: number) => (doubt === 'changed' ? isEligible(state, id) : state.lastKnownElr.includes(id))
+  if (silent.some(({ brokerId }) => isAwaited(brokerId))) return maxWaitMs
+  const isConfirmed = answers.some((other) => other.isSuperset && other.endOffset >= own.endOffset)
+  if (inquiry.isControllerKafka || (doubt !== 'crashed' && !isConfirmed)) return Math.min(SHORT_WAIT_MS, maxWaitMs)
+  return isConfirmed ? forRunningMs : graceMs
+}
+
+function isWitness(state: PartitionImage, other: OtherLog): boolean {
+  return isEligible(state, other.brokerId) && !other.hasLoss
+}
+
+function compareEnds(left: LogEnd, right: LogEnd): number {
+  return left.lastEpoch - right.lastEpoch || left.endOffset - right.endOffset
+}
