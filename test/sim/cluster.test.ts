@@ -16,6 +16,7 @@ const EVIDENCE = {
   share: 'accepted',
   queue: 'confirmed',
   delayed: 'released',
+  compacted: 'compactions',
 }
 
 for (const [index, [name, count]] of Object.entries(EVIDENCE).entries()) {

@@ -8,6 +8,9 @@ import { SeededRandom } from '../../../host/simulated/random.ts'
 import { WORKLOAD_PROPERTIES } from '../../broker/share/share-workload.ts'
 import { FaultyCluster, withCluster } from '../faulty-cluster.ts'
 import { rotatingPlacement } from '../placement.ts'
+import { absence } from './absence.ts'
+import { startCompacted } from './compacted.ts'
+import { compactedOf } from './compacted-log.ts'
 import { startDelay } from './delay.ts'
 import { etcdFull, etcdOutage, etcdTimeouts, leaseLoss } from './etcd-faults.ts'
 import * as faults from './faults.ts'
@@ -35,10 +38,12 @@ export const WORKLOADS: Choices<StartWorkload> = {
   share: [3, startShareGroup],
   queue: [1, startQueue],
   delayed: [3, startDelay],
+  compacted: [4, startCompacted],
 }
 
 export const FAULTS: Choices<faults.Fault> = {
   outage: [6, faults.outage],
+  absence: [2, absence],
   blackout: [2, faults.blackout],
   pause: [2, faults.pause],
   partition: [5, faults.partition],
@@ -108,8 +113,9 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
     cluster.note(`${home}, workload ${name}, replication factor ${replicationFactor}`)
     const workload = await start({ cluster, placement, pace })
     const partitions = await cluster.partitions()
-    const audit = new ReplicaAudit(cluster, partitions, (topic) => workload.keptOffset?.(topic) ?? 0)
-    const target = { cluster, random, partitions, mayDestroyCopy: replicationFactor > 1 }
+    const compacted = await compactedOf(cluster, partitions)
+    const audit = new ReplicaAudit(cluster, partitions, compacted, (topic) => workload.keptOffset?.(topic) ?? 0)
+    const target = { cluster, random, pace, partitions, mayDestroyCopy: replicationFactor > 1 }
     try {
       const injected = await injectFaults(target, faultChoices, pace, audit, workload)
       await retry(cluster, async () => whyNotInSync(cluster))
@@ -119,7 +125,10 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
       const logs = await retry(cluster, async () => (await whyNotInSync(cluster)) ?? readAll(cluster, audit))
       const truncations = cluster.countLogged("log truncated to match the leader's")
       const bitFlips = cluster.countLogged(BIT_FLIPPED)
-      return { [home]: 1, ...injected, bitFlips, truncations, ...workload.verify(logs), events: simulation.eventCount }
+      const compactions = cluster.countLogged('log compacted')
+      const newCopies = cluster.countLogged('a replica may have missed tombstones, and copies the log anew')
+      const counts = { bitFlips, truncations, compactions, newCopies }
+      return { [home]: 1, ...injected, ...counts, ...workload.verify(logs), events: simulation.eventCount }
     } finally {
       // What a client has found says more than the timeout that it causes.
       workload.check()
@@ -144,8 +153,9 @@ function brokerProperties(random: SeededRandom): Record<string, string> {
     'replica.high.watermark.checkpoint.interval.ms': random.pick(['300', '700', '5000']),
     'log.flush.offset.checkpoint.interval.ms': random.pick(['900', '60000']),
     'log.message.timestamp.after.max.ms': String(3 * faults.MAX_CLOCK_SKEW_MS),
-    // Replicas are compared byte for byte, and each would compact at a time of its own.
-    'log.cleaner.backoff.ms': '3600000',
+    'log.cleaner.backoff.ms': random.pick(['500', '3000']),
+    'log.cleaner.delete.retention.ms': random.pick(['0', '1000']),
+    'log.cleaner.min.cleanable.ratio': random.pick(['0', '0.5']),
     'log.roll.ms': random.pick(['1000', '86400000', '86400000']),
     'num.replica.fetchers': random.pick(['1', '1', '2']),
     'milena.journal.size': random.pick(['0', '65536']),
@@ -180,7 +190,7 @@ async function injectFaults(
   for (let left = random.between(3, 7); left > 0; left--) {
     const [name, inject] = random.pick(kinds)
     counts[name] = (counts[name] ?? 0) + 1
-    const end = inject(target)
+    const end = await inject(target)
     if (end !== undefined) active.add(end)
     await wait()
     if (random.chance(0.3)) continue

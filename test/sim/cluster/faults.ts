@@ -5,17 +5,22 @@ import type { SeededRandom } from '../../../host/simulated/random.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import type { FaultyCluster, PartitionState } from '../faulty-cluster.ts'
 import { connectTo, type Requester } from '../routing-client.ts'
+import type { BurstPace } from './pace.ts'
 
 export interface Target {
   readonly cluster: FaultyCluster
   readonly random: SeededRandom
+  readonly pace: BurstPace
   readonly partitions: readonly PartitionState[]
   /** Every committed record has at least two copies until one is destroyed, so that is allowed once in a run. */
   mayDestroyCopy: boolean
 }
 
-/** Returns the function that ends the fault, unless it ends by itself. The campaign restarts nodes that are down. */
-export type Fault = (target: Target) => (() => void) | undefined
+/** The function that ends a fault, unless it ends by itself. The campaign restarts nodes that are down. */
+export type EndFault = (() => void) | undefined
+
+/** A fault that takes several steps runs the simulation between them. */
+export type Fault = (target: Target) => EndFault | Promise<EndFault>
 
 export const MAX_CLOCK_SKEW_MS = 3_600_000
 export const MAX_DELAY_MS = 3000
@@ -42,8 +47,7 @@ export const blackout: Fault = ({ cluster }) => {
   return () => cluster.etcd?.start()
 }
 
-export const pause: Fault = ({ cluster, random }) => {
-  const id = random.pick(cluster.nodeIds)
+export function pause({ cluster, random }: Target, id = random.pick(cluster.nodeIds)): EndFault {
   cluster.note(`pause node ${id}`)
   cluster.node(id).pause()
   return () => {
@@ -171,12 +175,23 @@ function administer(cluster: FaultyCluster, run: (client: Requester) => Promise<
 /** Gives partitions two or three replicas in a new order, or cancels their reassignments. */
 export const reassignment: Fault = ({ cluster, random, partitions }) => {
   const chosen = shuffled(partitions, random).slice(0, random.between(1, partitions.length))
+  return reassign(cluster, chosen, () =>
+    random.chance(0.15) ? null : shuffled(cluster.nodeIds, random).slice(0, random.between(2, 3)),
+  )
+}
+
+/** `replicasOf` is called for each partition; null cancels its reassignment. */
+export function reassign(
+  cluster: FaultyCluster,
+  chosen: readonly PartitionState[],
+  replicasOf: () => number[] | null,
+): undefined {
   const topics = Array.from(
     Map.groupBy(chosen, ({ topic }) => topic),
     ([name, ofTopic]) => ({
       name,
       partitions: ofTopic.map(({ partition: partitionIndex }) => {
-        const replicas = random.chance(0.15) ? null : shuffled(cluster.nodeIds, random).slice(0, random.between(2, 3))
+        const replicas = replicasOf()
         cluster.note(`reassign ${name}-${partitionIndex} to ${replicas}`)
         return { partitionIndex, replicas }
       }),

@@ -1,5 +1,6 @@
 // Reads each replica up to its own high watermark (KIP-392). A batch that any replica has ever served is committed: no
-// replica may serve another batch at its offset, and in the end all replicas hold it.
+// replica may serve another batch at its offset, and in the end all replicas hold it. In a compacted log that is true
+// of each record, unless a later one has replaced it (compacted-log.ts).
 
 import { strict as assert } from 'node:assert'
 import type { ResponseOf } from '../../../protocol/apis.ts'
@@ -8,8 +9,9 @@ import { batchLastOffset, viewOf } from '../../../protocol/records/batch.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
 import type { FaultyCluster, PartitionState } from '../faulty-cluster.ts'
 import { connectTo, type Requester } from '../routing-client.ts'
+import { committedBatches, contentsOf, differenceOf, ServedRecords } from './compacted-log.ts'
 
-/** The batches of each partition, by `topic-partition`. */
+/** The batches of each partition, by `topic-partition`. Of a compacted log, only the committed data batches. */
 export type CommittedLogs = ReadonlyMap<string, Uint8Array>
 
 type PartitionId = Pick<PartitionState, 'topic' | 'partition'>
@@ -31,13 +33,21 @@ export class ReplicaAudit {
   readonly #keptOffset: (topic: string) => number
   /** By partition and base offset. */
   readonly #served = new Map<string, Map<number, { bytes: Uint8Array; lastOffset: number; nodeId: number }>>()
+  /** By partition, for the compacted ones. */
+  readonly #servedRecords = new Map<string, ServedRecords>()
   /** By node id. */
   readonly #samples = new Map<number, Reading[]>()
 
-  constructor(cluster: FaultyCluster, partitions: readonly PartitionId[], keptOffset: (topic: string) => number) {
+  constructor(
+    cluster: FaultyCluster,
+    partitions: readonly PartitionId[],
+    compacted: readonly PartitionId[],
+    keptOffset: (topic: string) => number,
+  ) {
     this.#cluster = cluster
     this.#keptOffset = keptOffset
     for (const partition of partitions) this.#served.set(nameOf(partition), new Map())
+    for (const partition of compacted) this.#servedRecords.set(nameOf(partition), new ServedRecords())
     for (const id of cluster.nodeIds) this.#samples.set(id, partitions.filter(isReadable).map(newReading))
   }
 
@@ -77,12 +87,17 @@ export class ReplicaAudit {
     if (last.errorCode !== ErrorCode.NONE) return `fails with ${errorName(last.errorCode)}`
     if (last.lastStableOffset !== last.highWatermark) return `has an open transaction at ${last.lastStableOffset}`
     if (offset < last.highWatermark) return `is readable only up to ${offset} of ${last.highWatermark}`
+    const servedRecords = this.#servedRecords.get(nameOf(reading))
     const servedEnd = Math.max(
-      0,
+      servedRecords?.endOffset ?? 0,
       ...Array.from(this.#served.get(nameOf(reading))!.values(), (one) => one.lastOffset + 1),
     )
     if (offset < servedEnd) return `ends at ${offset}, although offsets up to ${servedEnd} were served`
-    return offset === other.offset ? null : `ends at ${offset}, and another replica at ${other.offset}`
+    if (offset !== other.offset) return `ends at ${offset}, and another replica at ${other.offset}`
+    if (servedRecords === undefined) return null
+    // A difference may also come from a compaction between two fetches, and is then gone in the next attempt.
+    const contents = contentsOf(reading.batches)
+    return servedRecords.outdatedIn(contents) ?? differenceOf(contents, contentsOf(other.batches))
   }
 
   async #read(nodeId: number, readings: readonly Reading[], isolationLevel: number): Promise<void> {
@@ -112,10 +127,18 @@ export class ReplicaAudit {
 
   #take(nodeId: number, reading: Reading, fetched: Fetched): void {
     reading.last = fetched
+    const name = nameOf(reading)
+    const servedRecords = this.#servedRecords.get(name)
+    if (servedRecords !== undefined) {
+      servedRecords.add(name, nodeId, fetched.records ?? new Uint8Array())
+      const { batches, nextOffset } = committedBatches(fetched)
+      reading.batches.push(...batches)
+      reading.offset = Math.max(reading.offset, nextOffset)
+      return
+    }
     for (const { producerId, firstOffset } of fetched.abortedTransactions ?? []) {
       reading.abortedTransactions.add(`${producerId}@${firstOffset}`)
     }
-    const name = nameOf(reading)
     const served = this.#served.get(name)!
     const records = fetched.records ?? new Uint8Array()
     const view = viewOf(records)
