@@ -62,6 +62,8 @@ function holdsLock({ host }: LeaderContext, share: SharePartition, lease: Lease)
   if (records.isHeldBy(memberId, offset, nowMs)) return true
   const lockDurationMs = lease.expiresAtMs - host.clock.now()
   if (lease.leaderEpoch >= share.leaderEpoch || lockDurationMs <= 0 || offset >= share.readableEnd) return false
+  // The log has lost the lease's record, and another one has its offset.
+  if (share.partition.log.epochForOffset(offset) > lease.leaderEpoch) return false
   return records.claim(offset, { memberId, nowMs, lockDurationMs }) > 0
 }
 

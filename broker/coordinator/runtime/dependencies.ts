@@ -14,6 +14,7 @@ export interface CoordinatorDependencies {
   readonly metadata: {
     readonly image: MetadataImage
     subscribe(listener: (image: MetadataImage, delta: MetadataDelta) => void): void
+    catchUp(timeoutMs: number): Promise<boolean>
   }
   readonly replicas: {
     partition(topic: string, index: number): Partition | undefined

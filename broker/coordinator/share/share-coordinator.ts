@@ -3,6 +3,7 @@
 // APIs 83 to 87. Source: ShareCoordinatorService.
 
 import type { Host } from '../../../host/host.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { ShareRecordInput } from '../../../protocol/messages/share-state/share-records.ts'
 import type { Codec } from '../../../protocol/records/layout.ts'
 import { SHARE_TOPIC } from '../../metadata/internal-topics.ts'
@@ -10,6 +11,8 @@ import { coordinatorApiError, coordinatorErrorOf } from '../runtime/coordinator-
 import type { CoordinatorPartition } from '../runtime/coordinator-partition.ts'
 import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts'
 import type { Reply } from '../runtime/reply.ts'
+import { NOTHING } from '../runtime/state-machine.ts'
+import type { PartitionEpochs } from './partition-epochs.ts'
 import {
   type ShareKey,
   ShareMachine,
@@ -17,11 +20,15 @@ import {
   type ShareStateConfig,
   shareRecordFormat,
 } from './share-machine.ts'
+import { UNKNOWN_EPOCH } from './share-state.ts'
 import {
+  changeEpoch,
   deleteState,
   deleteStates,
   failed,
+  type InitialState,
   initializeState,
+  outdatedEpoch,
   type PartitionCheck,
   type ReadResponse,
   readFailed,
@@ -40,6 +47,7 @@ export interface ShareCoordinatorOptions {
   readonly config: ShareStateConfig
   readonly partitionCount: () => number
   readonly hasPartition: PartitionCheck
+  readonly epochs: PartitionEpochs
   readonly writeTimeoutMs: () => number
   readonly compression: () => Codec
 }
@@ -104,8 +112,9 @@ export class ShareCoordinator {
     this.#runtime.close()
   }
 
-  initialize(key: ShareKey, asked: { readonly stateEpoch: number; readonly startOffset: number }) {
-    const { hasPartition } = this.#options
+  async initialize(key: ShareKey, { stateEpoch, startOffset }: InitialState): Promise<StateResponse> {
+    const { hasPartition, epochs } = this.#options
+    const asked = { stateEpoch, startOffset, offsetsEpoch: startOffset > 0 ? await epochs.current(key) : UNKNOWN_EPOCH }
     const event: Event<StateResponse> = (machine, reply) => initializeState(machine, key, asked, hasPartition, reply)
     return this.#run(key, event, stateError)
   }
@@ -113,7 +122,7 @@ export class ShareCoordinator {
   read(key: ShareKey, leaderEpoch: number): Promise<ReadResponse> {
     const { hasPartition } = this.#options
     const event: Event<ReadResponse> = (machine, reply) => readState(machine, key, leaderEpoch, hasPartition, reply)
-    return this.#run(key, event, (errorCode) => readFailed(stateError(errorCode)))
+    return this.#runInEpoch(key, leaderEpoch, event, (errorCode) => readFailed(stateError(errorCode)))
   }
 
   write(key: ShareKey, asked: StateWrite): Promise<StateResponse> {
@@ -125,13 +134,36 @@ export class ShareCoordinator {
   summarise(key: ShareKey): Promise<SummaryResponse> {
     const { hasPartition } = this.#options
     const event: Event<SummaryResponse> = (machine, reply) => summariseState(machine, key, hasPartition, reply)
-    return this.#run(key, event, (errorCode) => summaryFailed(stateError(errorCode)))
+    return this.#runInEpoch(key, this.#options.epochs.known(key), event, (errorCode) =>
+      summaryFailed(stateError(errorCode)),
+    )
   }
 
   delete(key: ShareKey, lastEpoch: number): Promise<StateResponse> {
     const { hasPartition } = this.#options
     const event: Event<StateResponse> = (machine, reply) => deleteState(machine, key, lastEpoch, hasPartition, reply)
     return this.#run(key, event, stateError)
+  }
+
+  /** Runs the event once the state's offsets refer to the log of `leaderEpoch`. Callers retry the error. */
+  async #runInEpoch<T extends StateResponse>(
+    key: ShareKey,
+    leaderEpoch: number,
+    event: Event<T>,
+    onError: (errorCode: number) => T,
+  ): Promise<T> {
+    let fromEpoch = null as number | null
+    const ifCurrent: Event<T> = (machine, reply) => {
+      fromEpoch = outdatedEpoch(machine, key, leaderEpoch)
+      if (fromEpoch === null) return event(machine, reply)
+      reply.sendError(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+      return NOTHING
+    }
+    const response = await this.#run(key, ifCurrent, onError)
+    const change = fromEpoch === null ? null : await this.#options.epochs.change(key, fromEpoch, leaderEpoch)
+    if (change === null) return response
+    const changed = await this.#run(key, (machine, reply) => changeEpoch(machine, key, change, reply), stateError)
+    return changed.errorCode === ErrorCode.NONE ? await this.#run(key, ifCurrent, onError) : onError(changed.errorCode)
   }
 
   #run<T extends StateResponse>(key: ShareKey, event: Event<T>, onError: (errorCode: number) => T): Promise<T> {

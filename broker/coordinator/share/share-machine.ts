@@ -7,7 +7,7 @@ import { type ShareRecordInput, shareRecords } from '../../../protocol/messages/
 import { Reader } from '../../../protocol/reader.ts'
 import type { ShardTimers } from '../runtime/shard.ts'
 import type { Outcome, RecordFormat, StateMachine } from '../runtime/state-machine.ts'
-import { combine, type ShareState, type StateBatch } from './share-state.ts'
+import { combine, hasOffsets, type ShareState, type StateBatch, UNKNOWN_EPOCH } from './share-state.ts'
 import { isSubscriber, owningGroup, SUBSCRIBER_IDLE_MS } from './subscribers.ts'
 
 export type ShareOutcome = Outcome<ShareRecordInput>
@@ -95,6 +95,7 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
         snapshotEpoch: value.snapshotEpoch,
         stateEpoch: Math.max(value.stateEpoch, before?.stateEpoch ?? 0),
         leaderEpoch: Math.max(value.leaderEpoch, before?.leaderEpoch ?? 0),
+        offsetsEpoch: value.offsetsEpoch ?? UNKNOWN_EPOCH,
         startOffset: Number(value.startOffset),
         deliveryCompleteCount: value.deliveryCompleteCount ?? -1,
         createTimestamp: Number(value.createTimestamp),
@@ -113,6 +114,7 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
     const startOffset = Number(value.startOffset)
     if (startOffset !== -1) state.startOffset = startOffset
     if (value.leaderEpoch !== -1) state.leaderEpoch = Math.max(state.leaderEpoch, value.leaderEpoch)
+    state.offsetsEpoch = state.leaderEpoch
     state.deliveryCompleteCount = value.deliveryCompleteCount ?? -1
     state.batches = combine(state.batches, value.stateBatches.map(toBatch), state.startOffset)
     state.updateCount++
@@ -183,6 +185,7 @@ export function snapshotRecord(key: ShareKey, state: ShareState): ShareRecordInp
       createTimestamp: BigInt(state.createTimestamp),
       writeTimestamp: BigInt(state.writeTimestamp),
       stateBatches: state.batches.map(fromBatch),
+      offsetsEpoch: hasOffsets(state) ? state.offsetsEpoch : UNKNOWN_EPOCH,
       deliveryCompleteCount: state.deliveryCompleteCount,
     },
   }

@@ -7,6 +7,7 @@ import type { CoordinatorDependencies } from '../runtime/dependencies.ts'
 import type { CoordinatorTopic } from '../runtime/find-coordinator.ts'
 import { InternalTopic } from '../runtime/internal-topic.ts'
 import { ReplicaPartition } from '../runtime/replica-partition.ts'
+import { PartitionEpochs } from './partition-epochs.ts'
 import { isCoordinatorKey, ShareCoordinator } from './share-coordinator.ts'
 import { ShareStateClient } from './share-state-client.ts'
 
@@ -47,6 +48,7 @@ export function createShareStateServices(dependencies: CoordinatorDependencies):
     },
     partitionCount: () => metadata.image.topics.byName(SHARE_TOPIC)?.partitions.length ?? 0,
     hasPartition: (topicId, partition) => metadata.image.topics.byId(topicId)?.partitions[partition] !== undefined,
+    epochs: new PartitionEpochs(dependencies),
     writeTimeoutMs: () => config.get('share.coordinator.write.timeout.ms'),
     compression: () => CODECS[config.get('share.coordinator.state.topic.compression.codec')] ?? 'none',
   })

@@ -4,6 +4,7 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Reply } from '../runtime/reply.ts'
 import { NOTHING } from '../runtime/state-machine.ts'
+import type { EpochChange } from './partition-epochs.ts'
 import {
   deletionRecord,
   nextSnapshot,
@@ -13,7 +14,7 @@ import {
   snapshotRecord,
   updateRecord,
 } from './share-machine.ts'
-import { combine, type ShareState, type StateBatch } from './share-state.ts'
+import { combine, hasOffsets, type ShareState, type StateBatch, truncated, UNKNOWN_EPOCH } from './share-state.ts'
 import { isSubscriber, MAX_SUBSCRIBERS, owningGroup } from './subscribers.ts'
 
 export interface StateResponse {
@@ -40,6 +41,12 @@ export interface StateWrite {
   readonly startOffset: number
   readonly deliveryCompleteCount: number
   readonly batches: readonly StateBatch[]
+}
+
+export interface InitialState {
+  readonly stateEpoch: number
+  readonly startOffset: number
+  readonly offsetsEpoch?: number
 }
 
 /** Whether the topic still has the partition. */
@@ -85,7 +92,7 @@ export function summaryFailed(response: StateResponse): SummaryResponse {
 export function initializeState(
   machine: ShareMachine,
   key: ShareKey,
-  { stateEpoch, startOffset }: { readonly stateEpoch: number; readonly startOffset: number },
+  { stateEpoch, startOffset, offsetsEpoch = UNKNOWN_EPOCH }: InitialState,
   hasPartition: PartitionCheck,
   reply: Reply<StateResponse>,
 ): ShareOutcome {
@@ -101,11 +108,14 @@ export function initializeState(
             ? UNKNOWN_PARTITION
             : null
   if (fault !== null) return refuse(reply, fault)
+  // A request that was sent again can arrive after its repetition, and must not undo what was acknowledged since.
+  if (state?.stateEpoch === stateEpoch && startOffset <= state.startOffset) return refuse(reply, DONE)
   const now = machine.host.clock.now()
   const made: ShareState = {
     snapshotEpoch: 0,
     stateEpoch,
     leaderEpoch: 0,
+    offsetsEpoch,
     startOffset,
     deliveryCompleteCount: startOffset === UNINITIALISED ? UNINITIALISED : 0,
     createTimestamp: now,
@@ -115,6 +125,36 @@ export function initializeState(
     snapshotOffset: -1,
   }
   return write(reply, [snapshotRecord(key, made), ...machine.subscribersOf(key).map(deletionRecord)], DONE)
+}
+
+/** A new subscriber begins with a copy of its group's state. */
+function keyToRead(machine: ShareMachine, key: ShareKey): ShareKey {
+  return machine.get(key) === undefined ? { ...key, groupId: owningGroup(key.groupId) } : key
+}
+
+/** The epoch of the state's offsets, if they have yet to be compared with the log of `leaderEpoch`; otherwise null. */
+export function outdatedEpoch(machine: ShareMachine, key: ShareKey, leaderEpoch: number): number | null {
+  const state = machine.get(keyToRead(machine, key))
+  if (state === undefined || !hasOffsets(state) || state.offsetsEpoch === UNKNOWN_EPOCH) return null
+  return state.offsetsEpoch < leaderEpoch && state.leaderEpoch <= leaderEpoch ? state.offsetsEpoch : null
+}
+
+/** One record discards the offsets that the log has lost and fences the earlier leader, which could add more of them. */
+export function changeEpoch(
+  machine: ShareMachine,
+  askedKey: ShareKey,
+  { fromEpoch, toEpoch, endOffset }: EpochChange,
+  reply: Reply<StateResponse>,
+): ShareOutcome {
+  const key = keyToRead(machine, askedKey)
+  const state = machine.get(key)
+  if (state === undefined || outdatedEpoch(machine, key, toEpoch) !== fromEpoch) return refuse(reply, DONE)
+  const next = { ...state, leaderEpoch: toEpoch, offsetsEpoch: toEpoch }
+  const kept = truncated(next, endOffset)
+  if (kept === null) return write(reply, [changeRecord(machine, key, state, next, [])], DONE)
+  const fields = { group: key.groupId, topicId: key.topicId, partition: key.partition, endOffset }
+  machine.host.logger.warn("share: a group's position is set back, because the log has lost records", fields)
+  return write(reply, [snapshotRecord(key, nextSnapshot(kept, machine.host.clock.now()))], DONE)
 }
 
 /** Notes the leader's epoch when it is a new one. */
@@ -135,7 +175,7 @@ export function readState(
         ? NEGATIVE_LEADER_EPOCH
         : state === undefined
           ? UNINITIALISED_READ
-          : state.leaderEpoch > leaderEpoch
+          : Math.max(state.leaderEpoch, state.offsetsEpoch) > leaderEpoch
             ? FENCED_LEADER
             : !hasPartition(key.topicId, key.partition)
               ? UNKNOWN_PARTITION
@@ -146,7 +186,7 @@ export function readState(
   if (isNewSubscriber) {
     if (machine.subscribersOf(groupKey).length >= MAX_SUBSCRIBERS)
       return refuse(reply, readFailed(TOO_MANY_SUBSCRIBERS))
-    const copy = nextSnapshot({ ...state, leaderEpoch }, machine.host.clock.now())
+    const copy = nextSnapshot({ ...state, leaderEpoch, offsetsEpoch: leaderEpoch }, machine.host.clock.now())
     return write(reply, [snapshotRecord(key, copy)], response)
   }
   if (state.leaderEpoch === leaderEpoch) return refuse(reply, response)
@@ -235,7 +275,7 @@ function changeRecord(
   if (state.updateCount < machine.config.updatesPerSnapshot) {
     return updateRecord(key, next, combine([], batches, next.startOffset))
   }
-  const whole = { ...next, batches: combine(state.batches, batches, next.startOffset) }
+  const whole = { ...next, offsetsEpoch: next.leaderEpoch, batches: combine(state.batches, batches, next.startOffset) }
   return snapshotRecord(key, nextSnapshot(whole, machine.host.clock.now()))
 }
 

@@ -2,6 +2,10 @@
 // below `startOffset` are done with, what no batch covers was not acknowledged. Source: ShareGroupOffset,
 // PersisterStateBatchCombiner.
 
+export const UNKNOWN_EPOCH = -1
+/** The delivery states ACKNOWLEDGED and ARCHIVED. */
+const COMPLETED: ReadonlySet<number> = new Set([2, 4])
+
 /** Fields as in ShareSnapshotValue. */
 export interface StateBatch {
   readonly firstOffset: number
@@ -16,6 +20,8 @@ export interface ShareState {
   stateEpoch: number
   /** The epoch of the partition leader that last read the state. */
   leaderEpoch: number
+  /** The leader epoch whose log the offsets refer to. Unknown after a snapshot by Kafka or an earlier release. */
+  offsetsEpoch: number
   /** -1: where the group begins has not been decided. */
   startOffset: number
   /** The completed records above the start offset; -1 if unknown. */
@@ -29,6 +35,22 @@ export interface ShareState {
   updateCount: number
   /** The log offset of the last snapshot. This state needs no earlier record. */
   snapshotOffset: number
+}
+
+export function hasOffsets({ startOffset, batches }: ShareState): boolean {
+  return startOffset > 0 || batches.length > 0
+}
+
+/** The state without what it says of the offsets from `endOffset` on; null if it says nothing of them. */
+export function truncated(state: ShareState, endOffset: number): ShareState | null {
+  if (state.startOffset <= endOffset && (state.batches.at(-1)?.lastOffset ?? -1) < endOffset) return null
+  const batches = state.batches
+    .filter(({ firstOffset }) => firstOffset < endOffset)
+    .map((batch) => ({ ...batch, lastOffset: Math.min(batch.lastOffset, endOffset - 1) }))
+  const deliveryCompleteCount = batches
+    .filter(({ deliveryState }) => COMPLETED.has(deliveryState))
+    .reduce((count, { firstOffset, lastOffset }) => count + lastOffset - firstOffset + 1, 0)
+  return { ...state, startOffset: Math.min(state.startOffset, endOffset), batches, deliveryCompleteCount }
 }
 
 /**

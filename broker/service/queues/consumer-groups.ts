@@ -2,6 +2,7 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { BROKER } from '../../local-client/local-client.ts'
+import { fetchEpochEnd } from '../../replication/epoch-end.ts'
 import type { QueueGroup } from './access.ts'
 import { type QueueContext, topicImage } from './context.ts'
 import { isKafkaMode, topicOf } from './definition.ts'
@@ -21,7 +22,16 @@ export async function committedOffsets(context: QueueContext, { queue, group }: 
   if (errorCode === ErrorCode.GROUP_ID_NOT_FOUND) return null
   if (errorCode !== ErrorCode.NONE) throw kafkaFailure("The group's offsets cannot be read", errorCode)
   const offsets = topic.partitions.map(() => -1)
-  for (const one of fetched?.topics[0]?.partitions ?? []) offsets[one.partitionIndex] = Number(one.committedOffset)
+  const committed = fetched?.topics[0]?.partitions ?? []
+  const ends = await Promise.all(
+    committed.map((one) => fetchEpochEnd(context.services, topic, one.partitionIndex, one.committedLeaderEpoch)),
+  )
+  for (const [at, { partitionIndex, committedOffset }] of committed.entries()) {
+    const end = ends[at] ?? null
+    if (end === null) throw kafkaFailure("The group's offsets cannot be read", ErrorCode.LEADER_NOT_AVAILABLE)
+    // If the log has lost the records before a committed offset, the consumers go back to where it was cut (KIP-320).
+    offsets[partitionIndex] = Math.min(Number(committedOffset), end)
+  }
   if (offsets.some((offset) => offset >= 0)) return offsets
   // Consumers may have joined without committing yet. A request without topics changes nothing, and fails for them.
   const probe = await localClient.toGroupCoordinator(BROKER, groupId, 'AlterShareGroupOffsets', { groupId, topics: [] })

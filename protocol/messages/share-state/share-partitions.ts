@@ -23,6 +23,8 @@ export const ShareSnapshotValue = record('ShareSnapshotValue', 0, versions(0, 0,
     deliveryCount: int16(),
   }),
   deliveryCompleteCount: int32({ tag: 0, default: -1 }),
+  /** Milena's own: the leader epoch whose log the offsets refer to. Kafka skips a tag that it does not know. */
+  offsetsEpoch: int32({ tag: 10_000, default: -1 }),
 })
 export type ShareSnapshotValue = Infer<typeof ShareSnapshotValue>
 

@@ -1,0 +1,40 @@
+// Where a leader epoch ends in a partition's log, wherever that is led (KIP-320). A position that was stored in that
+// epoch and lies beyond its end refers to records that a power loss or an unclean election has removed.
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { TopicImage } from '../metadata/image.ts'
+import type { Router } from '../peers/router.ts'
+import type { ReplicaManager } from './replica-manager.ts'
+
+const CONSUMER = -1
+const TIMEOUT_MS = 2000
+
+/** Infinity if the epoch has not ended, or the log does not know it. null if the leader in `topic` does not respond. */
+export async function fetchEpochEnd(
+  { router, replicas }: { readonly router: Router; readonly replicas: Pick<ReplicaManager, 'partition'> },
+  { name, partitions }: TopicImage,
+  index: number,
+  leaderEpoch: number,
+): Promise<number | null> {
+  const { leader, leaderEpoch: currentLeaderEpoch } = partitions[index]!
+  if (leaderEpoch < 0 || leaderEpoch >= currentLeaderEpoch) return Number.POSITIVE_INFINITY
+  const endOffset = await router.toBroker<'OffsetForLeaderEpoch', number | null>(leader, {
+    api: 'OffsetForLeaderEpoch',
+    timeoutMs: TIMEOUT_MS,
+    local: () => {
+      const partition = replicas.partition(name, index)
+      if (partition?.accessError(currentLeaderEpoch) !== ErrorCode.NONE) return null
+      return partition.log.endOffsetForEpoch(leaderEpoch).endOffset
+    },
+    request: () => ({
+      replicaId: CONSUMER,
+      topics: [{ topic: name, partitions: [{ partition: index, currentLeaderEpoch, leaderEpoch }] }],
+    }),
+    result: ({ topics }) => {
+      const result = topics[0]?.partitions[0]
+      return result?.errorCode === ErrorCode.NONE ? Number(result.endOffset) : null
+    },
+    unavailable: () => null,
+  })
+  return endOffset !== null && endOffset < 0 ? Number.POSITIVE_INFINITY : endOffset
+}
