@@ -25,6 +25,7 @@ import { ANY_REVISION, CatalogUnavailable, type Change, type Entry, type Kind } 
 import { CatalogFollower } from './follower.ts'
 import { encodeWrite, MAX_WRITE_SIZE } from './format.ts'
 import { CatalogLeader } from './leader.ts'
+import { Term } from './term.ts'
 import type { EntryName } from './view.ts'
 
 const DEFAULT_TIMEOUT_MS = 10_000
@@ -49,6 +50,7 @@ export class Catalog {
   readonly #leader: CatalogLeader
   readonly #subscribers = new Set<(names: readonly EntryName[]) => void>()
   readonly #statusListeners: (() => void)[] = []
+  readonly #attempts = { count: 0 }
   #status = { isLoaded: false, isLeader: false }
 
   constructor(options: CatalogOptions) {
@@ -95,10 +97,16 @@ export class Catalog {
 
   /**
    * For reconcilers, which should run on one node. Two nodes may both believe it for a moment, and a new leader's view
-   * may lag: call `sync` first, and make writes conditional.
+   * may lag: take a `term` and call `sync` first, and make writes conditional.
    */
   get isLeader(): boolean {
     return this.isLoaded && this.#leader.partition !== null
+  }
+
+  /** For the requests that the leader sends outside the catalog. null unless this node leads. */
+  term(): Term | null {
+    const { partition } = this.#leader
+    return partition && new Term(partition.leaderEpoch, this.#attempts)
   }
 
   // A kind's name ties its entries to their type. In the view that link is lost, hence the casts.

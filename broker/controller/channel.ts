@@ -11,12 +11,14 @@ import type {
   SnapshotPart,
 } from '../metadata/controller-channel.ts'
 import { fetchedOf, fetchSnapshotRequest, snapshotPartOf } from '../metadata/fetch-messages.ts'
+import { SenderFence, Superseded } from '../metadata/sender-fence.ts'
 import type { Controller } from './controller.ts'
 import { fetchMetadataLog, fetchSnapshot, MAX_FETCH_BYTES, MAX_FETCH_WAIT_MS } from './log-fetch.ts'
 
 export class LocalChannel implements ControllerChannel {
   readonly #host: Host
   readonly #controller: Controller
+  readonly #senders = new SenderFence()
 
   constructor(host: Host, controller: Controller) {
     this.#host = host
@@ -40,7 +42,11 @@ export class LocalChannel implements ControllerChannel {
     request: RequestOf<Name>,
     options: ControllerSendOptions = {},
   ): Promise<ResponseInputOf<Name>> {
-    return this.#controller.send(name, request, options.mutations, options.client?.principal)
+    const { client, mutations } = options
+    if (client !== undefined && !this.#senders.admits(this.#controller.image, client.principal, client.clientId)) {
+      return Promise.reject(new Superseded())
+    }
+    return this.#controller.send(name, request, mutations, client?.principal)
   }
 
   async fetch(position: LogPosition, _highWatermark: number, wait: boolean): Promise<FetchedMetadata> {

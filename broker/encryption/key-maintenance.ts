@@ -4,9 +4,12 @@
 
 import type { Host, Timer } from '../../host/host.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
+import { apis } from '../../protocol/apis.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Catalog } from '../catalog/catalog.ts'
 import { type Entry, remove } from '../catalog/entries.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
+import { BROKER_PRINCIPAL } from '../metadata/acl.ts'
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import { type MetadataImage, RESOURCE } from '../metadata/image.ts'
 import { DATA_KEYS, type KeyStore, SECRETS, type StoredKeys } from './key-store.ts'
@@ -131,11 +134,23 @@ export class KeyMaintenance {
   }
 
   async #enable(topic: string, topicId: string): Promise<void> {
-    const { host, controller } = this.#options
+    const { host, controller, catalog } = this.#options
+    // The request names the topic, and must not encrypt a later one with that name.
+    const clientId = catalog.term()?.clientId(topicId)
+    if (clientId === undefined) return
+    const apiVersion = apis.IncrementalAlterConfigs.maxVersion
+    const client = { apiVersion, clientId, clientHost: '127.0.0.1', principal: BROKER_PRINCIPAL }
     const configs = [{ name: 'milena.encryption.enable', configOperation: SET, value: 'true' }]
     const resources = [{ resourceType: RESOURCE.topic, resourceName: topic, configs }]
-    const { responses } = await controller.send('IncrementalAlterConfigs', { resources, validateOnly: false })
-    const isSet = responses[0]?.errorCode === 0
+    const { responses } = await controller.send(
+      'IncrementalAlterConfigs',
+      { resources, validateOnly: false },
+      { client },
+    )
+    const errorCode = responses[0]?.errorCode
+    // The next pass tries again.
+    if (errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER || errorCode === ErrorCode.REQUEST_TIMED_OUT) return
+    const isSet = errorCode === ErrorCode.NONE
     if (!isSet) this.#unsettable.add(topicId)
     const outcome = isSet ? 'milena.encryption.enable is set to true' : 'its config does not show that'
     host.logger.warn(`encryption: a topic with data keys stays encrypted; ${outcome}`, { topic })

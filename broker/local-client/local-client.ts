@@ -21,7 +21,9 @@ import { Dispatch } from '../dispatch.ts'
 import { servedVersions } from '../handlers/handler.ts'
 import { handlers } from '../handlers/table.ts'
 import { BROKER_PRINCIPAL } from '../metadata/acl.ts'
+import { decodeEnvelopedHeader } from '../metadata/envelope.ts'
 import { GROUP_TOPIC } from '../metadata/internal-topics.ts'
+import { SenderFence } from '../metadata/sender-fence.ts'
 import { type Body, privateCall } from '../peers/private-calls.ts'
 import type { Services } from '../services.ts'
 import { CallerClient } from './caller-client.ts'
@@ -46,6 +48,7 @@ const NAMES_ENDPOINTS: ReadonlySet<ApiName> = new Set(['Metadata', 'DescribeClus
 
 export class LocalClient {
   readonly #services: Services
+  readonly #senders = new SenderFence()
   #dispatch: Dispatch<Services> | null = null
   /** Negative, so that they differ from those of the listeners' connections. */
   #lastConnectionId = -1
@@ -138,6 +141,8 @@ export class LocalClient {
   }
 
   async #handle({ principal, frame, ...address }: Body<typeof forwarded>) {
+    const clientId = principal === BROKER_PRINCIPAL ? decodeEnvelopedHeader(frame).header.clientId : null
+    if (!this.#senders.admits(this.#services.metadata.image, principal, clientId)) return { frame: null }
     this.#dispatch ??= new Dispatch(this.#services, handlers)
     // A connection without SASL takes its principal from the certificate.
     const peer = {

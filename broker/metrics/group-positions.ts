@@ -18,6 +18,8 @@ export interface Position {
 
 /** The end offsets of the partitions in which groups coordinated here have a position. */
 export function groupEndOffsets(sources: GroupSources): Promise<EndOffsetOf> {
+  // A scrape does not wait for these writes. The next one shows their result.
+  void sources.shareCoordinator.refresh()
   const partitions = function* (): Generator<TopicPartition> {
     // With one broker every partition is local, and there is nothing to ask for.
     if (sources.metadata.image.brokers.size < 2) return

@@ -21,6 +21,9 @@ const within = ([since, until]: Range, [from, to]: Range): Range => [Math.max(si
 
 const said = ([since, until]: Range): string => `${since}-${until === END ? '' : until}`
 
+/** Milena's own tagged fields, which Kafka skips. */
+const OWN_FIELDS = ['ShareSnapshotValue.offsetsEpoch int32 0- null never tag 10000 default -1']
+
 /** One line for each field, depth first; ours and Kafka's in the same words. */
 function describeOurs(fields: Fields, parent: Range, path: string, lines: string[]): void {
   for (const [name, field] of Object.entries(fields)) {
@@ -65,6 +68,7 @@ t.test('messages', async (t) => {
     const all: Range = [schema.minVersion, END]
     describeOurs(message.fields, all, schema.name, ours)
     describeKafkas(schema.fields, all, schema.name, kafkas)
+    kafkas.push(...OWN_FIELDS.filter((line) => line.startsWith(`${schema.name}.`)))
     t.same(ours, kafkas, schema.name)
   }
 })

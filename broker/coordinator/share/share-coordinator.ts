@@ -10,6 +10,7 @@ import { SHARE_TOPIC } from '../../metadata/internal-topics.ts'
 import { coordinatorApiError, coordinatorErrorOf } from '../runtime/coordinator-errors.ts'
 import type { CoordinatorPartition } from '../runtime/coordinator-partition.ts'
 import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts'
+import { mapInWindows } from '../runtime/in-windows.ts'
 import type { Reply } from '../runtime/reply.ts'
 import { NOTHING } from '../runtime/state-machine.ts'
 import type { PartitionEpochs } from './partition-epochs.ts'
@@ -57,6 +58,7 @@ type Event<T> = (machine: ShareMachine, reply: Reply<T>) => ShareOutcome
 export class ShareCoordinator {
   readonly #options: ShareCoordinatorOptions
   readonly #runtime: CoordinatorRuntime<ShareMachine, ShareRecordInput>
+  #isRefreshing = false
   isClosed = false
   onClose: (() => void) | null = null
 
@@ -104,6 +106,20 @@ export class ShareCoordinator {
   /** Looks at every state that is loaded, without changing it. */
   forEachMachine(look: (machine: ShareMachine) => void): void {
     this.#runtime.forEachMachine(look)
+  }
+
+  /** Compares the states that nobody has read since a change of leader with their logs, for `forEachMachine`. */
+  async refresh(): Promise<void> {
+    if (this.#isRefreshing) return
+    const keys: ShareKey[] = []
+    this.forEachMachine((machine) => {
+      for (const { key } of machine.states.values()) {
+        if (outdatedEpoch(machine, key, this.#options.epochs.known(key)) !== null) keys.push(key)
+      }
+    })
+    this.#isRefreshing = true
+    await mapInWindows(keys, (key) => this.summarise(key))
+    this.#isRefreshing = false
   }
 
   close(): void {

@@ -1,18 +1,28 @@
 // AlterShareGroupOffsets (91), v0. KIP-932: resets the start offsets of an empty group. Its state is reinitialized with
 // a higher epoch, which fences writes in flight.
+//
+// Unlike in Kafka, a request whose offsets are all START_IF_UNSET replaces no state, however late it arrives.
 
 import { apiError } from '../../../protocol/api-error.ts'
 import type { RequestOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
 import { initializeState } from '../../coordinator/group/share/requests.ts'
-import { type Alteration, beginAlteration, stateInitialized } from '../../coordinator/group/share/state-plans.ts'
+import {
+  type Alteration,
+  beginAlteration,
+  START_IF_UNSET,
+  stateInitialized,
+} from '../../coordinator/group/share/state-plans.ts'
 import { coordinatorApiError } from '../../coordinator/runtime/coordinator-errors.ts'
 import type { TopicsImage } from '../../metadata/image.ts'
 import { handler } from '../handler.ts'
 import { hasShareGroups, NO_SHARE_GROUPS } from './enabled.ts'
 
 const UNKNOWN = 'This server does not host this topic-partition.'
+
+/** Below the epoch of every other initialization, so the share coordinator keeps whatever state it has. */
+const START_EPOCH = 0
 
 const NO_NAME = apiError(ErrorCode.INVALID_GROUP_ID, 'The group id must not be empty.')
 
@@ -34,15 +44,23 @@ export const alterShareGroupOffsets = handler('AlterShareGroupOffsets', async (s
     (errorCode) => ({ refusal: coordinatorApiError(errorCode), stateEpoch: -1 }),
   )
   if (refusal !== null) return { ...refusal, responses: [] }
-  const topics = known.map((topic) => ({ ...topic, stateEpoch }))
-  const codeOf = await initializeState(shareState, groupId, topics, (topicId, partition) => {
-    return offsets.get(topicId)?.get(partition) ?? -1
+  const isStart = request.topics.every(({ partitions }) =>
+    partitions.every((one) => one.startOffset === START_IF_UNSET),
+  )
+  const topics = known.map((topic) => ({ ...topic, stateEpoch: isStart ? START_EPOCH : stateEpoch }))
+  const resultOf = await initializeState(shareState, groupId, topics, (topicId, partition) => {
+    return isStart ? 0 : (offsets.get(topicId)?.get(partition) ?? -1)
   })
+  const codeOf = (topicId: string, partition: number): number => {
+    const errorCode = resultOf(topicId, partition)
+    return isStart && errorCode === ErrorCode.FENCED_STATE_EPOCH ? ErrorCode.NONE : errorCode
+  }
   const done = topics.map((topic) => ({
     ...topic,
     partitions: topic.partitions.filter((partition) => codeOf(topic.topicId, partition) === ErrorCode.NONE),
   }))
-  await Promise.all(done.map(({ topicId, partitions }) => leases.onStateReplaced({ groupId, topicId }, partitions)))
+  const replaced = isStart ? [] : done
+  await Promise.all(replaced.map(({ topicId, partitions }) => leases.onStateReplaced({ groupId, topicId }, partitions)))
   // Unless the group records its state, the offsets count as unset, and whoever sets them later discards all progress.
   const recordingError = await groups.run<number>(
     groupId,

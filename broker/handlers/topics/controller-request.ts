@@ -12,6 +12,7 @@ import {
   NotCommitted,
   TooManyRecords,
 } from '../../metadata/controller-channel.ts'
+import { Superseded } from '../../metadata/sender-fence.ts'
 import type { ControlServices } from '../../services.ts'
 import type { Handler, RequestContext } from '../handler.ts'
 
@@ -36,6 +37,7 @@ export async function askController<Name extends ControllerApi>(
     return response
   } catch (error) {
     if (error instanceof TooManyRecords) return onNoResponse(apiError(ErrorCode.UNKNOWN_SERVER_ERROR, error.message))
+    if (error instanceof Superseded) return onNoResponse(apiError(ErrorCode.NOT_LEADER_OR_FOLLOWER, error.message))
     if (error instanceof EnvelopeRefused) return onNoResponse(refusalOf(error))
     if (!(error instanceof NotCommitted)) throw error
     services.host.logger.warn('the controller did not respond', { api: name, error: error.message })

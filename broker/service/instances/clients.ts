@@ -2,6 +2,8 @@
 
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { WireClient } from '../../../client/wire-client.ts'
+import type { Entry } from '../../catalog/entries.ts'
+import { fencedClientId } from '../../metadata/sender-fence.ts'
 import type { Services } from '../../services.ts'
 import { readSecret } from '../identity/stored-secrets.ts'
 import type { Authority } from './authority.ts'
@@ -32,18 +34,28 @@ export class InstanceClients {
 
   /** A shared client on the internal listener, which no ACL restricts. Rejects with a 400 if no broker runs. */
   async service(instance: Instance): Promise<KafkaClient> {
-    const served = this.#served(instance)
-    const bootstrap = served.map(({ report, internalPort }) => ({ host: report.internalHost, port: internalPort }))
-    const password = await readSecret(this.#services, instance.serviceSecret, serviceSecretContext(instance.id))
-    const tls = served[0]!.report.isInternalTls ? { trusted: [await this.#authority.certificate()] } : undefined
+    const { bootstrap, security } = await this.#internalListener(instance)
     const addresses = JSON.stringify(bootstrap)
     const known = this.#clients.get(instance.id)
     if (known?.addresses === addresses) return known.client
     known?.client.close()
-    const security = { tls, sasl: { mechanism: 'PLAIN', user: SERVICE_USER, password } } as const
     const client = new WireClient(this.#services.host, { bootstrap, security, clientId: CLIENT_ID })
     this.#clients.set(instance.id, { addresses, client })
     return client
+  }
+
+  /** As `service`, but the instance refuses its changes after those for a later revision. The caller closes it. */
+  async fenced({ value, revision }: Entry<Instance>): Promise<KafkaClient> {
+    const clientId = fencedClientId({ scope: 'instance', epoch: revision, attempt: 0 })
+    return new WireClient(this.#services.host, { ...(await this.#internalListener(value)), clientId })
+  }
+
+  async #internalListener(instance: Instance) {
+    const served = this.#served(instance)
+    const bootstrap = served.map(({ report, internalPort }) => ({ host: report.internalHost, port: internalPort }))
+    const password = await readSecret(this.#services, instance.serviceSecret, serviceSecretContext(instance.id))
+    const tls = served[0]!.report.isInternalTls ? { trusted: [await this.#authority.certificate()] } : undefined
+    return { bootstrap, security: { tls, sasl: { mechanism: 'PLAIN', user: SERVICE_USER, password } } as const }
   }
 
   /** A new client on the listener for clients, with a user's rights and the instance's limits. The caller closes it. */

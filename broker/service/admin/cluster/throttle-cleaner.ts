@@ -5,6 +5,7 @@
 import type { Timer } from '../../../../host/host.ts'
 import { LogRateLimiter } from '../../../../host/logging/log-rate-limiter.ts'
 import { catalogKind, remove } from '../../../catalog/entries.ts'
+import type { Term } from '../../../catalog/term.ts'
 import { BROKER } from '../../../local-client/local-client.ts'
 import type { ServiceParts } from '../../parts.ts'
 import { isReassigning } from './layout.ts'
@@ -31,9 +32,11 @@ export function startThrottleCleaner(parts: Pick<ServiceParts, 'services' | 'loc
   function schedule(): void {
     if (timer !== null || isStopped || !catalog.isLeader || catalog.get(THROTTLES, THROTTLE_KEY) === undefined) return
     timer = host.timers.after(CHECK_INTERVAL_MS, async () => {
+      const term = catalog.term()
       try {
-        await clean()
+        if (term !== null) await clean(term)
       } catch (error) {
+        term?.abandon()
         if (!isStopped && errors.take())
           host.logger.warn('replication throttles cannot be removed; retrying', { error })
       }
@@ -42,7 +45,7 @@ export function startThrottleCleaner(parts: Pick<ServiceParts, 'services' | 'loc
     })
   }
 
-  async function clean(): Promise<void> {
+  async function clean(term: Term): Promise<void> {
     if (isReassigning(metadata.image)) return
     await catalog.sync()
     const entry = catalog.get(THROTTLES, THROTTLE_KEY)
@@ -51,7 +54,7 @@ export function startThrottleCleaner(parts: Pick<ServiceParts, 'services' | 'loc
       import('../../../../client/admin/reassignments.ts'),
       import('../../../../client/admin/throttles.ts'),
     ])
-    const client = parts.localClient.as(BROKER)
+    const client = parts.localClient.as({ ...BROKER, clientId: term.clientId() })
     // The controller may know of moves that have not reached this node's metadata.
     if ((await listReassignments(client)).length > 0) return
     await removeThrottles(client)

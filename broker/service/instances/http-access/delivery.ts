@@ -8,6 +8,7 @@ import type { TopicDescription } from '../../../../client/admin/topics.ts'
 import { checked, hasCode } from '../../../../client/errors.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { START_IF_UNSET } from '../../../coordinator/group/share/state-plans.ts'
 import { AcknowledgeRecords, type Lease, type LeasedRecord, OUTCOME, ReceiveRecords } from '../../../leases/calls.ts'
 import { unavailable } from '../../http/failure.ts'
 import type { InstanceContext } from '../context.ts'
@@ -51,7 +52,7 @@ async function acquire(client: KafkaClient, { topic, groupId }: Source, maxRecor
 
 export class Delivery {
   readonly #context: InstanceContext
-  /** The starts in progress, by instance, topic id and group. A second start would void the first one's locks. */
+  /** The starts in progress, by instance, topic id and group. Calls that arrive together share one. */
   readonly #starts = new Map<string, Promise<void>>()
 
   constructor(context: InstanceContext) {
@@ -123,7 +124,7 @@ async function startGroup(client: KafkaClient, { topic, groupId }: Source): Prom
     await setGroupOffsets(
       client,
       group,
-      missing.map((partition) => ({ ...partition, offset: 0n })),
+      missing.map((partition) => ({ ...partition, offset: START_IF_UNSET })),
     )
   } catch (error) {
     if (!hasCode(error, ErrorCode.NON_EMPTY_GROUP)) throw error

@@ -47,7 +47,7 @@ export class Progress {
     }
     const instance = entry.value
     if (isEnding(instance)) return await this.#finishRemoval(entry)
-    return await (instance.state === 'creating' ? this.#finishCreation(instance) : this.#finishChange(instance))
+    return await (instance.state === 'creating' ? this.#finishCreation(instance) : this.#finishChange(entry))
   }
 
   #timeLeftMs({ state, taskId }: Instance, timeoutMs: number): number {
@@ -66,13 +66,15 @@ export class Progress {
     return null
   }
 
-  async #finishChange(instance: Instance): Promise<number | null> {
+  async #finishChange(entry: Entry<Instance>): Promise<number | null> {
+    const instance = entry.value
     const brokers = this.#store.brokersOf(instance)
     const leftMs = this.#timeLeftMs(instance, TIMEOUT_MS * brokers.length)
     if (leftMs > 0 && !brokers.every((broker) => hasSettled(instance, broker))) return leftMs
     if (instance.state !== 'restarting') {
       const limits = limitProperties(this.#node.services.config, instance)
-      await alterConfigs(await this.#clients.service(instance), { type: 'broker', name: '' }, limits)
+      const client = await this.#clients.fenced(entry)
+      await alterConfigs(client, { type: 'broker', name: '' }, limits).finally(() => client.close())
     }
     await this.#setRunning(instance, brokers.every(({ state }) => state === 'running') ? 'SUCCESS' : 'FAILED')
     return null

@@ -1,8 +1,11 @@
 // Idempotent admin operations in the broker's own name. Each compares with this node's metadata first, sends a request
-// only if something differs, and throws AdminFailure if that fails.
+// only if something differs, and throws AdminFailure if that fails. Requests carry a fencing token, so that one which
+// arrives late is refused.
 
 import { ErrorCode, errorName } from '../../../../protocol/error-codes.ts'
-import { ZERO_UUID } from '../../../../protocol/wire.ts'
+import type { Caller } from '../../../audit/audit.ts'
+import type { Term } from '../../../catalog/term.ts'
+import { START_IF_UNSET } from '../../../coordinator/group/share/state-plans.ts'
 import { BROKER, type LocalClient } from '../../../local-client/local-client.ts'
 import { type AclBinding, PERMISSION } from '../../../metadata/acl.ts'
 import { RESOURCE } from '../../../metadata/image.ts'
@@ -25,21 +28,22 @@ interface Result {
   readonly errorMessage?: string | null
 }
 
-/** `results` is undefined if there was no response. */
-function expect(what: string, results: readonly Result[] | undefined, ...tolerated: number[]): void {
-  if (results === undefined) throw new AdminFailure(`${what}: no response`)
-  const failed = results.find(({ errorCode }) => errorCode !== ErrorCode.NONE && !tolerated.includes(errorCode))
-  if (failed !== undefined)
-    throw new AdminFailure(`${what}: ${errorName(failed.errorCode)} ${failed.errorMessage ?? ''}`)
-}
-
 export class Admin {
   readonly #services: Services
   readonly #client: LocalClient
+  readonly #term: Term
 
-  constructor(services: Services, client: LocalClient) {
+  constructor(services: Services, client: LocalClient, term: Term) {
     this.#services = services
     this.#client = client
+    this.#term = term
+  }
+
+  /** Shows the controller the current token by a read, after which it refuses the requests that were abandoned. */
+  async fenceAbandoned(): Promise<void> {
+    const request = { topics: [], timeoutMs: TIMEOUT_MS }
+    const response = await this.#client.send(this.#caller(), 'ListPartitionReassignments', request)
+    this.#expect('reaching the controller', response === null ? undefined : [response])
   }
 
   /** Resolves when this node's metadata has all that the controller has committed. */
@@ -49,21 +53,23 @@ export class Admin {
 
   async ensureTopic({ name, partitionCount, configs }: WantedTopic): Promise<void> {
     const { topics, brokers } = this.#services.metadata.image
-    if (topics.byName(name) !== undefined) return await this.#setConfigs(RESOURCE.topic, name, configs)
+    const topicId = topics.byName(name)?.id
+    if (topicId !== undefined) return await this.#setConfigs(RESOURCE.topic, name, configs, topicId)
     const replicationFactor = Math.min(WANTED_REPLICAS, brokers.size)
     const all = { 'min.insync.replicas': replicationFactor < WANTED_REPLICAS ? '1' : '2', ...configs }
     const entries = Object.entries(all).map(([name, value]) => ({ name, value }))
     const topic = { name, numPartitions: partitionCount, replicationFactor, assignments: [], configs: entries }
     const request = { topics: [topic], timeoutMs: TIMEOUT_MS, validateOnly: false }
-    const response = await this.#client.send(BROKER, 'CreateTopics', request)
-    expect(`creating the topic ${name}`, response?.topics, ErrorCode.TOPIC_ALREADY_EXISTS)
+    const response = await this.#client.send(this.#caller(), 'CreateTopics', request)
+    this.#expect(`creating the topic ${name}`, response?.topics, ErrorCode.TOPIC_ALREADY_EXISTS)
   }
 
   async deleteTopic(name: string): Promise<void> {
-    if (this.#services.metadata.image.topics.byName(name) === undefined) return
-    const request = { topics: [{ name, topicId: ZERO_UUID }], timeoutMs: TIMEOUT_MS }
-    const response = await this.#client.send(BROKER, 'DeleteTopics', request)
-    expect(`deleting the topic ${name}`, response?.responses, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    const topicId = this.#services.metadata.image.topics.byName(name)?.id
+    if (topicId === undefined) return
+    const request = { topics: [{ name: null, topicId }], timeoutMs: TIMEOUT_MS }
+    const response = await this.#client.send(this.#caller(), 'DeleteTopics', request)
+    this.#expect(`deleting the topic ${name}`, response?.responses, ErrorCode.UNKNOWN_TOPIC_ID)
   }
 
   setGroupConfigs(groupId: string, configs: Configs): Promise<void> {
@@ -71,15 +77,23 @@ export class Admin {
   }
 
   /** A null value deletes the config. */
-  async #setConfigs(resourceType: number, resourceName: string, wanted: Readonly<Record<string, string | null>>) {
+  async #setConfigs(
+    resourceType: number,
+    resourceName: string,
+    wanted: Readonly<Record<string, string | null>>,
+    topicId?: string,
+  ) {
     const present = this.#services.metadata.image.configs.of(resourceType, resourceName)
     const configs = Object.entries(wanted)
       .filter(([name, value]) => (present.get(name) ?? null) !== value)
       .map(([name, value]) => ({ name, value, configOperation: CONFIG_OPERATION[value === null ? 'delete' : 'set'] }))
     if (configs.length === 0) return
     const resources = [{ resourceType, resourceName, configs }]
-    const response = await this.#client.send(BROKER, 'IncrementalAlterConfigs', { resources, validateOnly: false })
-    expect(`configuring ${resourceName}`, response?.responses)
+    const response = await this.#client.send(this.#caller(topicId), 'IncrementalAlterConfigs', {
+      resources,
+      validateOnly: false,
+    })
+    this.#expect(`configuring ${resourceName}`, response?.responses)
   }
 
   /** Starts the group at the beginning of each partition in which it has no position. False: it is no share group. */
@@ -88,28 +102,30 @@ export class Admin {
     const topic = this.#services.metadata.image.topics.byName(topicName)
     if (topic === undefined) throw new AdminFailure(`${what}: the topic ${topicName} is not in the metadata yet`)
     const asked = { groups: [{ groupId, topics: [{ topicName, partitions: [...topic.partitions.keys()] }] }] }
-    const described = await this.#client.toGroupCoordinator(BROKER, groupId, 'DescribeShareGroupOffsets', asked)
+    const described = await this.#client.toGroupCoordinator(this.#caller(), groupId, 'DescribeShareGroupOffsets', asked)
     const positions = described?.groups[0]?.topics[0]?.partitions ?? []
-    expect(what, described?.groups)
-    expect(what, positions)
+    this.#expect(what, described?.groups)
+    this.#expect(what, positions)
     const partitions = positions
       .filter(({ startOffset }) => startOffset < 0n)
-      .map(({ partitionIndex }) => ({ partitionIndex, startOffset: 0n }))
+      .map(({ partitionIndex }) => ({ partitionIndex, startOffset: START_IF_UNSET }))
     if (partitions.length === 0) return true
     const request = { groupId, topics: [{ topicName, partitions }] }
-    const response = await this.#client.toGroupCoordinator(BROKER, groupId, 'AlterShareGroupOffsets', request)
+    const response = await this.#client.toGroupCoordinator(this.#caller(), groupId, 'AlterShareGroupOffsets', request)
     if (response?.errorCode === ErrorCode.GROUP_ID_NOT_FOUND) return false
     const results = response === null ? undefined : [response, ...response.responses.flatMap((one) => one.partitions)]
     // The heartbeats of a group with members initialize its state.
-    expect(what, results, ErrorCode.NON_EMPTY_GROUP)
+    this.#expect(what, results, ErrorCode.NON_EMPTY_GROUP)
     return true
   }
 
   /** Deletes the group and its configs. False: it still has members. */
   async deleteGroup(groupId: string): Promise<boolean> {
-    const response = await this.#client.toGroupCoordinator(BROKER, groupId, 'DeleteGroups', { groupsNames: [groupId] })
+    const response = await this.#client.toGroupCoordinator(this.#caller(), groupId, 'DeleteGroups', {
+      groupsNames: [groupId],
+    })
     if (response?.results[0]?.errorCode === ErrorCode.NON_EMPTY_GROUP) return false
-    expect(`deleting the group ${groupId}`, response?.results, ErrorCode.GROUP_ID_NOT_FOUND)
+    this.#expect(`deleting the group ${groupId}`, response?.results, ErrorCode.GROUP_ID_NOT_FOUND)
     const names = [...this.#services.metadata.image.configs.of(RESOURCE.group, groupId).keys()]
     await this.#setConfigs(RESOURCE.group, groupId, Object.fromEntries(names.map((name) => [name, null])))
     return true
@@ -128,7 +144,7 @@ export class Admin {
     await this.#deleteAcls(surplus.filter(({ permissionType }) => permissionType === PERMISSION.allow))
     for (const missing of chunksOf(without(bindings, present))) {
       const creations = missing.map((acl) => ({ ...acl, resourcePatternType: acl.patternType }))
-      expect('creating ACLs', (await this.#client.send(BROKER, 'CreateAcls', { creations }))?.results)
+      this.#expect('creating ACLs', (await this.#client.send(this.#caller(), 'CreateAcls', { creations }))?.results)
     }
     await this.#deleteAcls(surplus.filter(({ permissionType }) => permissionType === PERMISSION.deny))
   }
@@ -144,8 +160,21 @@ export class Admin {
         operation: acl.operation,
         permissionType: acl.permissionType,
       }))
-      expect('deleting ACLs', (await this.#client.send(BROKER, 'DeleteAcls', { filters }))?.filterResults)
+      this.#expect('deleting ACLs', (await this.#client.send(this.#caller(), 'DeleteAcls', { filters }))?.filterResults)
     }
+  }
+
+  #caller(topicId?: string): Caller {
+    return { ...BROKER, clientId: this.#term.clientId(topicId) }
+  }
+
+  /** `results` is undefined if there was no response. */
+  #expect(what: string, results: readonly Result[] | undefined, ...tolerated: number[]): void {
+    if (results?.some(({ errorCode }) => errorCode === ErrorCode.REQUEST_TIMED_OUT) ?? true) this.#term.abandon()
+    if (results === undefined) throw new AdminFailure(`${what}: no response`)
+    const failed = results.find(({ errorCode }) => errorCode !== ErrorCode.NONE && !tolerated.includes(errorCode))
+    if (failed !== undefined)
+      throw new AdminFailure(`${what}: ${errorName(failed.errorCode)} ${failed.errorMessage ?? ''}`)
   }
 }
 

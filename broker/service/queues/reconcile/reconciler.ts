@@ -21,7 +21,8 @@ const METADATA_DELAY_MS = 5000
 const MAX_CONCURRENT = 8
 
 export class Reconciler {
-  readonly #context: ApplyContext
+  readonly #context: Omit<ApplyContext, 'admin'>
+  readonly #client: LocalClient
   readonly #errors: LogRateLimiter
   /** Queue ids. Those whose definitions have changed come before those that are only checked. */
   readonly #changed = new Set<string>()
@@ -30,11 +31,14 @@ export class Reconciler {
   readonly #retries = new Map<string, { readonly delayMs: number; readonly timer: Timer }>()
   /** By their delays. */
   readonly #checkTimers = new Map<number, Timer>()
+  /** The controller refuses this node's requests of earlier attempts. */
+  #fencedAttempt = 0
   #isStopped = false
 
   constructor(services: Services, client: LocalClient) {
     const { catalog, metadata, host, authorizer } = services
-    this.#context = { services, admin: new Admin(services, client), started: new Map() }
+    this.#context = { services, started: new Map() }
+    this.#client = client
     this.#errors = new LogRateLimiter(host.clock)
     catalog.subscribe(QUEUES, (id) => this.#enqueue(id))
     catalog.onStatusChange(() => this.#onLeaderChange())
@@ -130,21 +134,30 @@ export class Reconciler {
   }
 
   async #apply(id: string): Promise<boolean> {
-    const { catalog, metadata, host } = this.#context.services
+    const { services } = this.#context
+    const { catalog, metadata, host } = services
     // A check that finds nothing to do never waits, and thousands of them would block the event loop.
     await new Promise<void>((resolve) => host.timers.endOfTurn(resolve))
+    const term = catalog.term()
+    if (term === null) return true
+    const admin = new Admin(services, this.#client, term)
+    // If the definition has changed back since a request was abandoned, this pass may send no other that fences it.
+    const { attempt } = term
+    if (attempt > this.#fencedAttempt) await admin.fenceAbandoned()
+    this.#fencedAttempt = Math.max(this.#fencedAttempt, attempt)
     await catalog.sync()
-    await this.#context.admin.catchUp()
+    await admin.catchUp()
     const entry = catalog.get(QUEUES, id)
     if (entry === undefined || !this.#isActive) return true
     const topicId = () => metadata.image.topics.byName(topicOf(entry.value))?.id
     const formerTopicId = topicId()
-    const isDone = await applyQueue(this.#context, entry)
+    const isDone = await applyQueue({ ...this.#context, admin }, entry)
     if (entry.value.isDeleted || catalog.get(QUEUES, id) !== undefined) return isDone
-    await this.#context.admin.catchUp()
+    await admin.catchUp()
     // A deletion removes the topic before the entry. If the topic is still there, the catalog has lost the entry.
     if (formerTopicId !== undefined && topicId() === formerTopicId) return true
-    // Another leader has deleted the queue meanwhile, and this one may have created some of its resources again.
-    return await applyQueue(this.#context, { ...entry, value: { ...entry.value, isDeleted: true } })
+    // Another leader has deleted the queue meanwhile. A controller that knows no fencing tokens may have let this one
+    // create some of its resources again.
+    return await applyQueue({ ...this.#context, admin }, { ...entry, value: { ...entry.value, isDeleted: true } })
   }
 }
