@@ -139,7 +139,7 @@ export function outdatedEpoch(machine: ShareMachine, key: ShareKey, leaderEpoch:
   return state.offsetsEpoch < leaderEpoch && state.leaderEpoch <= leaderEpoch ? state.offsetsEpoch : null
 }
 
-/** One record discards the offsets that the log has lost and fences the earlier leader, which could add more of them. */
+/** One record discards the offsets that the log has lost and fences the earlier leader, which could add more. */
 export function changeEpoch(
   machine: ShareMachine,
   askedKey: ShareKey,

@@ -59,8 +59,9 @@ export const alterShareGroupOffsets = handler('AlterShareGroupOffsets', async (s
     ...topic,
     partitions: topic.partitions.filter((partition) => codeOf(topic.topicId, partition) === ErrorCode.NONE),
   }))
-  const replaced = isStart ? [] : done
-  await Promise.all(replaced.map(({ topicId, partitions }) => leases.onStateReplaced({ groupId, topicId }, partitions)))
+  await Promise.all(
+    done.map(({ topicId, partitions }) => leases.onStateReplaced({ groupId, topicId }, isStart ? [] : partitions)),
+  )
   // Unless the group records its state, the offsets count as unset, and whoever sets them later discards all progress.
   const recordingError = await groups.run<number>(
     groupId,

@@ -56,7 +56,7 @@ export function knownState(machine: GroupMachine, groupId: string, reply: Reply<
 }
 
 /**
- * Milena's own start offset in AlterShareGroupOffsets: offset 0, but only in partitions of which the group has no state.
+ * Milena's own start offset in AlterShareGroupOffsets: offset 0, but only where the group has no state.
  * Earlier releases take any negative offset to mean that share.auto.offset.reset decides.
  */
 export const START_IF_UNSET = -1000n
