@@ -13,6 +13,9 @@ import type { Audit } from './audit/audit.ts'
 import { NO_AUDIT } from './audit/audit.ts'
 import type { AuditLog } from './audit/audit-log.ts'
 import { Catalog } from './catalog/catalog.ts'
+import { ClockWatch } from './clock/clock-watch.ts'
+import { ClusterClock } from './clock/cluster-clock.ts'
+import { readSavedTime } from './clock/saved-time.ts'
 import { BrokerConfig } from './config/broker-config.ts'
 import { cleanerSettings } from './config/cleaner-settings.ts'
 import { isBrokerOnly } from './config/controllers.ts'
@@ -56,6 +59,7 @@ import { ValidationQueue } from './produce/validation-queue.ts'
 import { Quotas } from './quotas/quotas.ts'
 import { createReplicaManager } from './replication/create-replicas.ts'
 import { watchIsolation } from './replication/isolation.ts'
+import { appliesRetention } from './replication/retention-role.ts'
 import { Authorizer } from './security/acl/authorizer.ts'
 import { Logins } from './security/logins.ts'
 import { openTls } from './security/tls/open-tls.ts'
@@ -98,17 +102,18 @@ export interface BrokerFacts {
 
 /** Resolves when the broker serves. If it throws, the caller runs `shutdownHooks`, as at a stop. */
 export async function assemble(
-  host: Host,
+  machine: Host,
   properties: Properties,
   shutdownHooks: ShutdownHook[],
   signal?: AbortSignal,
 ): Promise<BrokerFacts> {
-  const base = await withSasl(await withTls(createBase(host, properties, shutdownHooks, signal)))
+  const base = await withSasl(await withTls(createBase(machine, properties, shutdownHooks, signal)))
   const { http, httpListeners } = await openHttp(base)
   const plan = base.listeners
-  await checkHosts(host.network, plan)
+  await checkHosts(machine.network, plan)
   const home = await chooseHome(base)
   const storage = openStorage(base, home, await home.clusterIdForNewDirectories())
+  resumeClock(base, storage)
   const audit = await openAudit(base, storage)
   const ports = await takePorts(base, plan)
   const control = await openControlPlane(base, home, storage, ports)
@@ -121,6 +126,7 @@ export async function assemble(
   if (isControllerOnly(base)) return asController(base, storage, ports, control)
   await register(storage, control, data)
   const cataloged = createCatalog(base, storage, control, data)
+  const clockWatch = watchClock(base, storage, control, cataloged)
   await startReplicas(storage, control, data)
   const cleaner = startCleaner(base, storage)
   const services = createServices(base, controlServices, control, data, cataloged)
@@ -128,6 +134,7 @@ export async function assemble(
   const localClient = new LocalClient(services)
   serveNodeReports(services)
   serve(base, ports, control, services)
+  await clockWatch.check()
   await control.unfence()
   // Fetched ahead, so that new idempotent producers can start while etcd is down.
   if (usesEtcd(properties)) void services.producerIds.replenish()
@@ -168,11 +175,14 @@ type Cataloged = ReturnType<typeof createCatalog>
 
 /** What every step is given. */
 function createBase(
-  host: Host,
+  machine: Host,
   properties: Properties,
   shutdownHooks: ShutdownHook[],
   signal: AbortSignal | undefined,
 ) {
+  // No part reads the machine's clock directly.
+  const clock = new ClusterClock(machine.clock)
+  const host: Host = { ...machine, clock }
   const config = new BrokerConfig(properties)
   // Before anything is written: a mistake in the listeners leaves the disk as it is.
   const listeners = readListeners(config, isBrokerOnly(properties))
@@ -182,6 +192,7 @@ function createBase(
   shutdownHooks.push(() => starvation.stop())
   return {
     host,
+    clock,
     properties,
     config,
     nodeId: config.nodeId,
@@ -261,6 +272,12 @@ function openStorage(
   )
   shutdownHooks.push(() => metadata?.lock?.release())
   return { environment, directories: online, offlinePaths, first, metadata, clusterId: first.clusterId, life }
+}
+
+/** Before the controller or a log acts on the time. */
+function resumeClock({ host, clock }: Base, { first }: Storage): void {
+  const savedMs = readSavedTime(host, first.path)
+  if (savedMs !== null) clock.resume(savedMs)
 }
 
 /** Before any listener opens. Records wait in a local file until the replicas run. */
@@ -411,6 +428,8 @@ function createReplicas(
     offlinePaths,
   })
   shutdownHooks.push(() => replicas.stop())
+  const retaining = { clock: host.clock, config, replicas, space: storage.environment.space }
+  storage.environment.appliesRetention = (log) => appliesRetention(retaining, log)
   const createTopics: CreateTopics = (request) => channel.send('CreateTopics', request)
   const coordinators = createCoordinators(
     (part) => ({ host: hostOf(part), config, metadata, replicas, router, createTopics }),
@@ -444,6 +463,14 @@ function createCatalog(base: Base, storage: Storage, { channel: controller, meta
   shutdownHooks.push(() => encryption.stop())
   storage.environment.ciphers = encryption
   return { privateCalls: calls, catalog, encryption }
+}
+
+/** Needs the registration. The assembly awaits its `check` before the broker is unfenced, and so before it leads. */
+function watchClock(base: Base, { first }: Storage, { metadata }: Control, { privateCalls: calls }: Cataloged) {
+  const { host, clock, nodeId, shutdownHooks } = base
+  const watch = new ClockWatch({ host, clock, nodeId, metadata, calls, directory: first.path })
+  shutdownHooks.push(() => watch.stop())
+  return watch
 }
 
 /** Registers with the controller. At a stop, the controlled shutdown runs while the replicas still work. */
@@ -511,7 +538,7 @@ function createServices(
   const { encryption } = cataloged
   const delay = new Delay({ host, config, metadata, replicas, calls, producerIds, encryption, createTopics })
   shutdownHooks.push(() => delay.close())
-  const storageLimit = new StorageLimit({ host: hostOf('storage'), config, metadata, replicas })
+  const storageLimit = new StorageLimit({ host: hostOf('storage'), config, metadata, replicas, calls })
   shutdownHooks.push(() => storageLimit.stop())
   return {
     ...controlServices,

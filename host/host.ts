@@ -63,6 +63,8 @@ export interface Clock {
   now(): number
   /** Milliseconds since an arbitrary start, with fractions; never steps backwards. */
   monotonic(): number
+  /** Present on a clock that can be in doubt about the time. To be read through earliest-time.ts. */
+  earliest?(): number
 }
 
 export interface Timer {

@@ -52,6 +52,12 @@ const defaultStorageOptions: StorageOptions = {
 /** An fsync holds up to five open files. This gives all fsyncs together a third of the descriptor limit. */
 const DESCRIPTORS_PER_SYNC = 16
 
+export interface LogPlace {
+  readonly topic: string
+  readonly partition: number
+  readonly directory: string
+}
+
 export interface StorageEnvironment {
   readonly host: Host
   readonly options: StorageOptions
@@ -69,6 +75,8 @@ export interface StorageEnvironment {
   readonly removals: FileRemovals
   /** Set before any log with encrypted batches is used; null where nothing is encrypted. */
   ciphers: LogCiphers | null
+  /** Whether retention.ms and retention.bytes may move this log's start at present. The broker knows who leads it. */
+  appliesRetention: (log: LogPlace) => boolean
   /** The directories of logs that are open, or that could not be closed cleanly. */
   readonly unclosed: Set<string>
 }
@@ -96,6 +104,7 @@ export function createStorageEnvironment(
     space: new DiskSpace(host),
     removals: new FileRemovals(host),
     ciphers: null,
+    appliesRetention: () => true,
     unclosed: new Set(),
   }
 }

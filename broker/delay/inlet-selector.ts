@@ -1,6 +1,7 @@
 // Selects the records of an inlet that are due. New records are read into the index, except those that the cursor's
 // pair has passed already: the cursor counts them as released once they are seen, so they join the step at once.
 
+import { earliestTime } from '../../host/earliest-time.ts'
 import type { Host } from '../../host/host.ts'
 import type { RecordInput } from '../../protocol/records/builder.ts'
 import { readDueTime, withoutDelayHeaders } from '../../protocol/records/delay-headers.ts'
@@ -44,7 +45,7 @@ export class InletSelector implements Selector {
     }
     await this.#readNew(step)
     if (!this.#isRebuilt) return
-    const now = this.#host.clock.now()
+    const now = earliestTime(this.#host.clock)
     let last: Pick<Cursor, 'due' | 'offset'> = this.cursor
     const next = index.takeWhile((entry) => {
       if (entry.due > now || !step.add(entry.offset, entry.size)) return false
@@ -79,7 +80,7 @@ export class InletSelector implements Selector {
     const { index, cursor } = this
     const end = stableEnd(this.#partition)
     if (this.#indexedEnd >= end) return
-    const now = this.#host.clock.now()
+    const now = earliestTime(this.#host.clock)
     let blockedUntil = 0
     this.#indexedEnd = await scan(this.#partition, this.#indexedEnd, end, ({ offset, timestamp }, headers, size) => {
       const stated = readDueTime(headers, timestamp)

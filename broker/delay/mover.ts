@@ -7,6 +7,7 @@
 // A batch is appended only after its intent is committed, and the next intent is written only after the batch is. So a
 // fenced mover can append nothing that its successor does not append too, and the target drops the second copy.
 
+import { earliestTime } from '../../host/earliest-time.ts'
 import type { Timer } from '../../host/host.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import { randomUuid } from '../../host/random/random-uuid.ts'
@@ -142,7 +143,7 @@ export class Mover implements PartitionWatcher {
         hasMoved = false
       }
       const untilCheckpoint = hasMoved ? checkpointAt - host.clock.monotonic() : Infinity
-      await this.#sleep(step.offsets.length > 0 ? 0 : Math.min(step.nextAt - host.clock.now(), untilCheckpoint))
+      await this.#sleep(step.offsets.length > 0 ? 0 : Math.min(step.nextAt - earliestTime(host.clock), untilCheckpoint))
     }
   }
 

@@ -1,15 +1,18 @@
 // milena.limit.storage.bytes: the limit for all logs of a broker together. At the limit producers are refused. With the
-// policy `delete` the oldest segments go first, on leaders and followers alike, as with retention.
+// policy `delete` the oldest segments go first. A follower asks its leader to delete them, and then follows as usual,
+// so that all replicas start at the same offset.
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host, Timer } from '../../host/host.ts'
 import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
 import { every } from '../../host/scheduling/every.ts'
+import { int32, int64, uuid, versions } from '../../protocol/schema.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { delayTargetOf } from '../metadata/derived-topics.ts'
 import { isInternalTopic } from '../metadata/internal-topics.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
+import { type PrivateCalls, privateCall } from '../peers/private-calls.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 
 /** Parts of the limit. */
@@ -18,12 +21,22 @@ const DELETE_TO = 0.85
 /** The measurement finds what followers have copied and what was deleted. Producers' bytes count as they arrive. */
 const MEASURE_INTERVAL_MS = 1000
 const MIN_MEASURE_INTERVAL_MS = 50
+const CALL_TIMEOUT_MS = 5000
+
+/** From a follower at its limit to the leader in this epoch. The next measurement repeats a call that had no effect. */
+const DeleteOldest = privateCall(
+  'DeleteOldest',
+  versions(0, 0, { flexible: 0 }),
+  { topicId: uuid(), index: int32(), leaderEpoch: int32(), endOffset: int64() },
+  {},
+)
 
 export interface StorageLimitOptions {
   readonly host: Host
   readonly config: BrokerConfig
   readonly metadata: Pick<MetadataLoader, 'image' | 'subscribe'>
-  readonly replicas: Pick<ReplicaManager, 'directories'>
+  readonly replicas: Pick<ReplicaManager, 'directories' | 'partition' | 'partitionById'>
+  readonly calls: PrivateCalls
 }
 
 /** The part of a log that deleting one more segment removes. */
@@ -42,11 +55,21 @@ export class StorageLimit {
   #measuredSize = 0
   #addedSize = 0
   #measuredAtMs = 0
+  /** The logs whose leaders have been asked to delete, and have not responded yet. */
+  readonly #asked = new Set<Log>()
 
   constructor(options: StorageLimitOptions) {
     this.#options = options
     this.#configure()
     options.metadata.subscribe(() => this.#configure())
+    options.calls.serve(DeleteOldest, ({ topicId, index, leaderEpoch, endOffset }) => {
+      const partition = options.replicas.partitionById(topicId, index)
+      if (partition?.isLeader && partition.leaderEpoch === leaderEpoch) {
+        const offset = Math.min(Number(endOffset), partition.highWatermark)
+        if (offset > partition.log.logStartOffset) partition.deleteRecordsBefore(offset)
+      }
+      return {}
+    })
   }
 
   /** Charges a producer's batch. Returns why it is refused, or null. */
@@ -107,17 +130,31 @@ export class StorageLimit {
     const isDeletable = ({ topic, config }: Log) =>
       config.cleanupPolicy.includes('delete') && !isInternalTopic(topic) && delayTargetOf(configs, topic) === null
     const pieces = logs.filter(isDeletable).flatMap(piecesOf)
+    const endOffsets = new Map<Log, number>()
     let size = 0
     for (const { log, endOffset, size: pieceSize } of pieces.sort((a, b) => a.timeMs - b.timeMs)) {
       if (size >= wantedSize) break
-      if (endOffset > log.highWatermark) continue
+      const partition = this.#options.replicas.partition(log.topic, log.partition)
+      if (endOffset > log.highWatermark || !(partition?.leader ?? partition?.follower)) continue
       // The active segment would otherwise stay, with the records that are appended next.
       if (endOffset > log.segments.at(-1)!.baseOffset) log.roll()
-      log.deleteRecordsBefore(endOffset)
+      if (partition.isLeader) partition.deleteRecordsBefore(endOffset)
+      else endOffsets.set(log, endOffset)
       size += pieceSize
     }
+    for (const [log, endOffset] of endOffsets) void this.#askLeader(log, endOffset)
     if (size > 0) this.#warn('the oldest records are deleted, because the storage limit is near', { size })
     return size
+  }
+
+  async #askLeader(log: Log, endOffset: number): Promise<void> {
+    const { replicas, calls } = this.#options
+    if (this.#asked.has(log)) return
+    const { topicId, index, leaderId, leaderEpoch } = replicas.partition(log.topic, log.partition)!.follower!
+    const request = { topicId, index, leaderEpoch, endOffset: BigInt(endOffset) }
+    this.#asked.add(log)
+    await calls.toBroker(leaderId, DeleteOldest, request, CALL_TIMEOUT_MS)
+    this.#asked.delete(log)
   }
 
   #warn(message: string, fields: Record<string, unknown>): void {

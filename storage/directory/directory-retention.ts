@@ -6,6 +6,7 @@
 // All fsyncs run in the thread pool. Source: LogManager.cleanupLogs.
 
 import { DiskError } from '../../host/disk.ts'
+import { earliestTime } from '../../host/earliest-time.ts'
 import type { Host } from '../../host/host.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import { type Coroutine, cancellable, TimeBudget } from '../../host/scheduling/coroutines.ts'
@@ -89,10 +90,11 @@ export class DirectoryRetention {
     const starts = new Map<Log, number>()
     for (const log of logs) {
       if (!this.#isServed(log)) continue
-      const now = this.#host.clock.now()
+      const now = earliestTime(this.#host.clock)
       log.producers.removeExpired(now)
       this.#report(log, await this.#run(budget, log, this.#expiring(log, now)))
       if (hasDeletableSegment(log)) starts.set(log, log.logStartOffset)
+      else this.#limits.delete(log)
     }
     return starts
   }
@@ -134,6 +136,7 @@ export class DirectoryRetention {
   #reason(log: Log): string {
     const limit = this.#limits.get(log)
     if (limit === undefined) return 'DeleteRecords'
+    if (limit === 'leader') return "the leader's log start offset"
     return `${limit}=${limit === 'retention.ms' ? log.config.retentionMs : log.config.retentionBytes}`
   }
 

@@ -13,21 +13,23 @@ import { type Expiry, expiredSegments, loadTimes, type RetentionLimit } from './
 
 /**
  * Moves the log start offset past the expired segments, and returns the limit that moved it, if one did. An active
- * segment that has expired, or that DeleteRecords has emptied, is rolled so that it can be deleted. Throws DiskError.
+ * segment that has expired, or that lies wholly below the log start offset, is rolled so that it can be deleted.
+ * Throws DiskError.
  */
 export function* expire(log: LogState, now: number): Coroutine<RetentionLimit | null> {
   const { local, range } = log
+  const place = { topic: log.topic, partition: local.partition, directory: local.directory }
+  // Asked again after every wait, in which the replica may have lost its leadership.
+  const applies = (): boolean => log.config.cleanupPolicy.includes('delete') && log.environment.appliesRetention(place)
   const expiry = (): Expiry | null =>
-    log.config.cleanupPolicy.includes('delete')
-      ? expiredSegments(local.segments, log.config, now, range.highWatermark, local.logEndOffset)
-      : null
+    applies() ? expiredSegments(local.segments, log.config, now, range.highWatermark, local.logEndOffset) : null
   const isAllGone = (expired: Expiry | null): boolean =>
     expired?.count === local.segments.length || (range.logStartOffset === local.logEndOffset && !local.isActiveEmpty)
-  if (log.config.cleanupPolicy.includes('delete')) yield* loadTimes(local, now)
+  if (applies()) yield* loadTimes(local, now)
   if (local.sync.needsDirectorySync && isAllGone(expiry())) yield* local.sync.syncDirectoryEntries()
   const expired = expiry()
   if (isAllGone(expired)) rollIfPossible(log)
-  if (expired === null) return null
+  if (expired === null) return log.environment.appliesRetention(place) ? null : 'leader'
   const { baseOffset } = local.segments[Math.min(expired.count, local.segments.length - 1)]!
   if (baseOffset <= range.logStartOffset) return null
   range.advanceLogStart(baseOffset)

@@ -23,8 +23,8 @@ export function* loadTimes(log: RepairedLog, now: number): Coroutine {
   }
 }
 
-/** The topic setting by which segments have expired. */
-export type RetentionLimit = 'retention.ms' | 'retention.bytes'
+/** The topic setting by which segments have expired; on a replica that does not lead, its leader's log start offset. */
+export type RetentionLimit = 'retention.ms' | 'retention.bytes' | 'leader'
 
 export interface Expiry {
   /** How many of the oldest segments have expired. If all have, the caller rolls first. */

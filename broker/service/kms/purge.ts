@@ -1,5 +1,6 @@
 // Removes the keys whose deletion is due, and those of deleted projects. The catalog's leader does it once an hour.
 
+import { earliestTime } from '../../../host/earliest-time.ts'
 import { CatalogUnavailable, remove } from '../../catalog/entries.ts'
 import type { Services } from '../../services.ts'
 import { PROJECTS } from '../identity/directory.ts'
@@ -26,7 +27,7 @@ async function purge({ catalog, host }: Services, keys: Keys): Promise<void> {
   await catalog.sync()
   for (const { key: name, value, revision } of catalog.list(KEYS)) {
     const projectId = name.slice(0, name.indexOf('/'))
-    const isDue = value.deleteAtMs !== null && value.deleteAtMs <= host.clock.now()
+    const isDue = value.deleteAtMs !== null && value.deleteAtMs <= earliestTime(host.clock)
     if (!isDue && catalog.get(PROJECTS, projectId) !== undefined) continue
     if (keys.userOf(projectId, value.id) !== undefined) continue
     if (await catalog.write([remove(KEYS, name, revision)])) host.logger.info('a key is deleted', { key: value.id })

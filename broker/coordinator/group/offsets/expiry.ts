@@ -4,6 +4,7 @@
 // An explicit expiry (commits of v2 to v4) holds instead.
 // A share group stays until it is deleted: where it has come to is not kept in offsets of this kind.
 
+import { earliestTime } from '../../../../host/earliest-time.ts'
 import type { Group } from '../model/group.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import { type GroupRecord, offsetTombstone } from '../model/group-records.ts'
@@ -64,7 +65,7 @@ function expireOffsets(machine: GroupMachine, group: Group, records: GroupRecord
 }
 
 function isExpired(machine: GroupMachine, offset: CommittedOffset, since: number): boolean {
-  const now = machine.now()
+  const now = earliestTime(machine.host.clock)
   if (offset.expireTimestamp !== -1n) return BigInt(now) >= offset.expireTimestamp
   return now - since >= machine.config.offsetsRetentionMs
 }
