@@ -12,6 +12,7 @@
 // Removing tombstones and markers is called purging. Unlike in Kafka, nothing is purged and no horizon is set while a
 // replica is behind (Log.mayPurge), so that the replica gets them, and its consumers have the full time to read them.
 
+import { earliestTime } from '../../host/earliest-time.ts'
 import * as batch from '../../protocol/records/batch.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
 import { type Filtered, filterBatch, type WalkedRecord, walkBatch } from '../../protocol/records/filter.ts'
@@ -75,7 +76,9 @@ class Cleaning {
   readonly #pace: Pace
   readonly #reader: SegmentReader
   readonly #map: OffsetMap
+  /** Horizons are set from the first of these times, and compared with the second. */
   readonly #now: number
+  readonly #earliest: number
   readonly #transactions = new CleanedTransactions()
   #lastRecords: ReadonlyMap<ProducerKey, LastRecord> = new Map()
   #bytesRead = 0
@@ -97,6 +100,7 @@ class Cleaning {
     this.#target = target
     this.#pace = pace
     this.#now = host.clock.now()
+    this.#earliest = earliestTime(host.clock)
     this.#reader = new SegmentReader(pace, Math.max(1024, bounds.bufferSize / 2))
     this.#map = new OffsetMap(bounds.mapSize, bounds.loadFactor, host.random)
   }
@@ -268,7 +272,7 @@ class Cleaning {
     const isSpent = isModern && orFault(source, () => this.#isSpent())
     const isOld = isModern
       ? this.#isPastHorizon(view, position)
-      : source.maxTimestamp <= this.#now - this.#deleteRetentionMs
+      : source.maxTimestamp <= this.#earliest - this.#deleteRetentionMs
     this.#areTombstonesDue = isOld && this.#mayPurge
     this.#isDiscarded = isSpent && (!this.#isMarker || this.#purges())
     const keepsEmpty = isModern && this.#keepsEmpty(view, position)
@@ -308,7 +312,7 @@ class Cleaning {
   }
 
   #isPastHorizon(view: DataView, position: number): boolean {
-    return batch.hasDeleteHorizon(view, position) && batch.batchBaseTimestamp(view, position) <= this.#now
+    return batch.hasDeleteHorizon(view, position) && batch.batchBaseTimestamp(view, position) <= this.#earliest
   }
 
   #keepsEmpty(view: DataView, position: number): boolean {

@@ -11,6 +11,7 @@
 // has caught up, whatever its dirty ratio. Source: LogCleaner, LogCleanerManager.
 
 import { DiskError } from '../../host/disk.ts'
+import { earliestTime } from '../../host/earliest-time.ts'
 import type { Timer } from '../../host/host.ts'
 import { CodecUnavailable } from '../../protocol/records/errors.ts'
 import type { StorageEnvironment } from '../environment.ts'
@@ -137,7 +138,7 @@ export class LogCleaner {
   #cleanable(log: Log): LogToClean | null {
     if (!isCompacted(log) || !log.isCleanable || this.#uncleanable.has(log)) return null
     try {
-      return cleanable(log, this.#environment.host.clock.now())
+      return cleanable(log, earliestTime(this.#environment.host.clock))
     } catch (error) {
       this.#failed(log, error)
       return null
