@@ -16,6 +16,7 @@ const EVIDENCE = {
   share: 'accepted',
   queue: 'confirmed',
   delayed: 'released',
+  retries: 'records',
   compacted: 'compactions',
 }
 

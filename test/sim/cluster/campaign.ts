@@ -19,6 +19,7 @@ import { BurstPace } from './pace.ts'
 import { startQueue } from './queue.ts'
 import { startRecords, startTrimmedRecords } from './records.ts'
 import { type CommittedLogs, ReplicaAudit } from './replica-audit.ts'
+import { startRetries } from './retries.ts'
 import { BIT_FLIPPED, rot } from './rot.ts'
 import { startShareGroup } from './share.ts'
 import { startTransactions } from './transactions.ts'
@@ -33,6 +34,7 @@ export const HOMES: Choices<number> = { oneController: [3, 0], oneEtcd: [1, 1], 
 export const WORKLOADS: Choices<StartWorkload> = {
   records: [9, startRecords],
   trimmed: [2, startTrimmedRecords],
+  retries: [1, startRetries],
   offsets: [3, startOffsets],
   transactions: [3, startTransactions],
   share: [3, startShareGroup],

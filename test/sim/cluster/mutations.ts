@@ -19,6 +19,27 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     workloads: ['records'],
     faults: ['blackout'],
   },
+  'an old retry is a duplicate': {
+    file: 'storage/producers/producer-entry.ts',
+    original: 'return distance < entry.storedCount &&',
+    broken: 'return false &&',
+    workloads: ['retries'],
+    faults: ['outage'],
+  },
+  'a batch before the first that a partition has seen is no duplicate': {
+    file: 'storage/producers/producer-entry.ts',
+    original: 'distance < entry.storedCount',
+    broken: 'distance < MAX_STORED_COUNT',
+    workloads: ['retries'],
+    faults: ['outage'],
+  },
+  'an old retry is confirmed only when the original is committed': {
+    file: 'storage/producers/producer-state.ts',
+    original: 'verdict.lastOffset = batches[1]! - batches[2]! - 1',
+    broken: 'verdict.lastOffset = NONE',
+    workloads: ['retries'],
+    faults: ['partition', 'blackout'],
+  },
   "a mover's repeated batch is dropped": {
     file: 'broker/delay/append-moved.ts',
     original: 'lastSequence(producer) >= batchBaseSequence(view, 0)',
