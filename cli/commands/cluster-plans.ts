@@ -1,18 +1,12 @@
 // milena cluster rebalance, drain and replicate: each makes a plan, shows it, and has cluster-run.ts carry it out.
 
 import type { Command } from 'commander'
+import { addedReplicas, type Layout, type Move, type PlanPartition } from '../../broker/metadata/planner/layout.ts'
+import { describeAutomaticMoves } from '../../client/admin/automatic-moves.ts'
 import { describeCluster } from '../../client/admin/cluster.ts'
 import { replicaSizes } from '../../client/admin/log-dirs.ts'
-import {
-  addedReplicas,
-  type Layout,
-  type Move,
-  type PlanPartition,
-  planDrain,
-  planRebalance,
-  planReplicationFactor,
-} from '../../client/admin/plans.ts'
-import { electPreferredLeaders, listReassignments } from '../../client/admin/reassignments.ts'
+import { planDrain, planRebalance, planReplicationFactor } from '../../client/admin/plans.ts'
+import { electPreferredLeaders, listUserReassignments } from '../../client/admin/reassignments.ts'
 import { describeTopics, isOffline, listTopics } from '../../client/admin/topics.ts'
 import { ClientError } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
@@ -127,7 +121,7 @@ function replicate({ factor, topic, lower }: ReplicateOptions, output: Output): 
       return planReplicationFactor({ brokers, partitions: partitions.filter((one) => !isKept(one)) }, factor)
     },
     whenNothingToDo: `Every partition has ${mayLower ? '' : 'at least '}${countOf(factor, 'replica')}.`,
-    nextStep: 'Leaders and min.insync.replicas are as they were: see milena cluster rebalance and milena configs.',
+    nextStep: 'Leaders are as they were: milena cluster rebalance spreads them.',
   }
 }
 
@@ -140,7 +134,7 @@ function requireBroker({ brokers }: Layout, id: number): void {
 async function execute(context: Context, options: PlanOptions, goal: Goal): Promise<void> {
   const { output, isDryRun } = context
   const client = await context.kafka()
-  const ongoing = await listReassignments(client)
+  const ongoing = await listUserReassignments(client)
   if (ongoing.length > 0) {
     const hint = 'Follow them with milena cluster reassignments --watch, or stop them with milena cluster cancel.'
     throw new CommandFailure(
@@ -186,6 +180,19 @@ async function partitionsInScope(client: KafkaClient, { topic }: PlanOptions) {
   return topics.flatMap(({ partitions }) => partitions)
 }
 
+/**
+ * The partitions as they will be after the controller's own moves, and those moves. Metadata lists the old and the new
+ * replicas of a moving partition together, so the moves are read both before and after it.
+ */
+async function settledPartitions(client: KafkaClient, options: PlanOptions) {
+  const names = (await partitionsInScope(client, options)).map(({ topic }) => topic)
+  const before = await describeAutomaticMoves(client, names)
+  const listed = await partitionsInScope(client, options)
+  const automatic = new Map([...before, ...(await describeAutomaticMoves(client, names))])
+  const partitions = listed.map((one) => ({ ...one, replicas: automatic.get(partitionKey(one))?.to ?? one.replicas }))
+  return { partitions, automatic }
+}
+
 async function electLeaders(context: Context, options: PlanOptions): Promise<void> {
   const client = await context.kafka()
   const displaced = (await partitionsInScope(client, options)).filter(
@@ -199,7 +206,7 @@ async function electLeaders(context: Context, options: PlanOptions): Promise<voi
 
 async function plan(client: KafkaClient, options: PlanOptions, goal: Goal): Promise<SizedMove[]> {
   const { brokers: registered } = await describeCluster(client)
-  const partitions = await partitionsInScope(client, options)
+  const { partitions, automatic } = await settledPartitions(client, options)
   const holders = new Set(partitions.flatMap(({ replicas }) => replicas))
   const excluded = options.exclude ?? []
   const isUp = (id: number) => registered.some((broker) => broker.id === id && !broker.isFenced)
@@ -210,7 +217,13 @@ async function plan(client: KafkaClient, options: PlanOptions, goal: Goal): Prom
   const layout = { brokers, partitions }
   for (const id of excluded) requireBroker(layout, id)
   const downIds = [...holders].filter((id) => !isUp(id) && !excluded.includes(id))
-  const moves = plannedMoves(() => goal.plan(layout, downIds))
+  const planned = plannedMoves(() => goal.plan(layout, downIds))
+  // The command takes over the controller's moves in progress, so that its goal is reached when it ends.
+  const adopted = new Map<string, Move>(automatic)
+  for (const move of planned) {
+    adopted.set(partitionKey(move), { ...move, from: automatic.get(partitionKey(move))?.from ?? move.from })
+  }
+  const moves = Array.from(adopted.values(), ({ topic, partition, from, to }) => ({ topic, partition, from, to }))
   const offline = new Set(partitions.filter(isOffline).map(partitionKey))
   const stuck = moves.find((move) => offline.has(partitionKey(move)))
   if (stuck !== undefined) {

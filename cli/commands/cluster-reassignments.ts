@@ -1,6 +1,7 @@
 // milena cluster reassignments and milena cluster cancel: the moves in progress, whoever started them.
 
 import type { Command } from 'commander'
+import { describeAutomaticMoves } from '../../client/admin/automatic-moves.ts'
 import { cancelReassignments, listReassignments, reassignmentProgress } from '../../client/admin/reassignments.ts'
 import { setThrottles } from '../../client/admin/throttles.ts'
 import { describeTopics } from '../../client/admin/topics.ts'
@@ -38,8 +39,17 @@ export function registerReassignments(cluster: Command, context: Context): void 
 async function show(context: Context, { watch, throttle }: { watch?: boolean; throttle?: number }): Promise<void> {
   const { output } = context
   const client = await context.kafka()
-  const running = await reassignmentProgress(client)
-  if (throttle !== undefined) await setThrottles(client, running, throttle)
+  const progress = await reassignmentProgress(client)
+  const automatic = await describeAutomaticMoves(
+    client,
+    progress.map(({ topic }) => topic),
+  )
+  const running = progress.map((one) => ({ ...one, automatic: automatic.get(partitionKey(one))?.reason ?? null }))
+  const manual = running.filter((one) => one.automatic === null)
+  if (throttle !== undefined) {
+    await setThrottles(client, manual, throttle)
+    if (manual.length < running.length) output.warn('automatic moves follow milena.auto.balance.bytes.per.second')
+  }
   output.result(snakeCase(running), () =>
     output.table(
       running,
@@ -51,17 +61,18 @@ async function show(context: Context, { watch, throttle }: { watch?: boolean; th
         ['REMOVING', (one) => one.removing],
         ['COPIED', (one) => sizeText(one.copiedBytes), 'right'],
         ['TOTAL', (one) => (one.totalBytes === null ? null : sizeText(one.totalBytes)), 'right'],
+        ['AUTOMATIC', (one) => one.automatic],
       ],
       NONE,
     ),
   )
-  if (running.length === 0) {
-    return await cleanUpThrottles(context).catch((error: unknown) => {
+  if (manual.length === 0) {
+    await cleanUpThrottles(context).catch((error: unknown) => {
       if (!hasCode(error, ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.TOPIC_AUTHORIZATION_FAILED)) throw error
       output.warn('throttles of finished moves remain, and you are not authorized to remove them')
     })
   }
-  if (!watch) return
+  if (!watch || running.length === 0) return
   const moves = running.map((one) => ({ ...one, bytes: one.totalBytes }))
   if (!(await follow(context, moves, context.interruption()))) {
     output.note('The moves go on; milena cluster cancel stops them.')

@@ -1,13 +1,13 @@
 // Runs reassignments to their end: shows progress, elects the preferred leaders, and removes the throttles.
 //
-// The controller carries the moves out, so they survive this process. Throttles stay while any move runs, and whichever
-// `milena cluster` command next finds none running removes them.
+// The controller carries the moves out, so they survive this process. Throttles stay while any user's move runs, and
+// whichever `milena cluster` command next finds none running removes them.
 
-import type { Move } from '../../client/admin/plans.ts'
+import type { Move } from '../../broker/metadata/planner/layout.ts'
 import {
   cancelReassignments,
   electPreferredLeaders,
-  listReassignments,
+  listUserReassignments,
   type ReassignmentProgress,
   reassignmentProgress,
   removeFinishedThrottles,
@@ -118,7 +118,8 @@ export async function finish(context: Context, moves: readonly Move[]): Promise<
   if (failures.length > 0) {
     output.warn(`${countOf(failures.length, 'preferred leader')} could not take over yet; see milena cluster elect`)
   }
-  if ((await listReassignments(client)).length > 0) output.note('Other reassignments are running, so throttles stay.')
+  if ((await listUserReassignments(client)).length > 0)
+    output.note('Other reassignments are running, so throttles stay.')
   if (strayCount === 0) return true
   output.note(`milena: ${countOf(strayCount, 'move')} did not complete: cancelled or replaced by another command`)
   context.exitCode ||= ExitCode.FAILED

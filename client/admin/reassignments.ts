@@ -1,14 +1,16 @@
 // Starts, lists and cancels reassignments, and hands leaderships to the preferred replicas. Plans come from plans.ts.
 
+import type { Move } from '../../broker/metadata/planner/layout.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type ClientError, type Coded, checked, responseError } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { subjectOf } from '../leaders.ts'
-import { byTopic, comparePartitions, type TopicPartition } from '../partitions.ts'
+import { byTopic, comparePartitions, partitionKey, type TopicPartition } from '../partitions.ts'
+import { Backoff } from '../retries.ts'
+import { describeAutomaticMoves } from './automatic-moves.ts'
 import { batchesOf } from './batches.ts'
 import { replicaSizes } from './log-dirs.ts'
 import { flatten } from './offsets.ts'
-import type { Move } from './plans.ts'
 import { removeThrottles, setThrottles } from './throttles.ts'
 import { CONTROLLER_TIMEOUT_MS } from './topics.ts'
 
@@ -28,6 +30,7 @@ export interface PartitionFailure extends TopicPartition {
 }
 
 const PREFERRED_ELECTION = 0
+const NOTES_PROPAGATION_MS = 200
 
 /** Sorted. The order of `from` is not known, because the controller reports only the union of both lists. */
 export async function listReassignments(client: KafkaClient): Promise<Reassignment[]> {
@@ -41,6 +44,23 @@ export async function listReassignments(client: KafkaClient): Promise<Reassignme
     adding: addingReplicas,
     removing: removingReplicas,
   }))
+}
+
+/** Without those that the controller has started by itself. */
+export async function listUserReassignments(client: KafkaClient): Promise<Reassignment[]> {
+  const backoff = new Backoff(client.host, NOTES_PROPAGATION_MS)
+  let suspects = await listReassignments(client)
+  // The controller lists a move before the broker has its note, and a move can end before its note is read.
+  while (suspects.length > 0) {
+    const automatic = await describeAutomaticMoves(
+      client,
+      suspects.map(({ topic }) => topic),
+    )
+    const running = new Set((await listReassignments(client)).map(partitionKey))
+    suspects = suspects.filter((one) => !automatic.has(partitionKey(one)) && running.has(partitionKey(one)))
+    if (suspects.length > 0 && !(await backoff.wait())) break
+  }
+  return suspects
 }
 
 export async function reassignmentProgress(client: KafkaClient): Promise<ReassignmentProgress[]> {
@@ -72,9 +92,9 @@ export async function cancelReassignments(client: KafkaClient, partitions: reado
   return failuresOf(await alter(client, cancellations), ErrorCode.NO_REASSIGNMENT_IN_PROGRESS)
 }
 
-/** Does nothing while a reassignment is in progress. Resolves to whether it removed any throttle. */
+/** Does nothing while a user's reassignment is in progress. Resolves to whether it removed any throttle. */
 export async function removeFinishedThrottles(client: KafkaClient): Promise<boolean> {
-  return (await listReassignments(client)).length === 0 && (await removeThrottles(client))
+  return (await listUserReassignments(client)).length === 0 && (await removeThrottles(client))
 }
 
 export async function electPreferredLeaders(client: KafkaClient, partitions: readonly TopicPartition[]) {

@@ -1,74 +1,148 @@
 // Limits the bandwidth of reassignments (KIP-73), with the same configs as kafka-reassign-partitions.
 //
 // A throttle has two parts: lists of replicas on the topics, and rates on the brokers. The lists are set first and
-// removed last, so whatever an interrupted run leaves behind is found by its lists. The list `*` is an operator's
-// permanent throttle: it is never changed, and while a topic has it the rates stay too.
+// removed last, so whatever an interrupted run leaves behind is found by its lists. Other tools share these configs,
+// and Kafka stores no others for us, so a list says which part is ours, in entries for brokers that do not exist:
+//
+//   0:1,0:2,  1000:2147483645,  52428800:2147483647,  7:3
+//   │         │                 │                     └─ the entries of others, which stay
+//   │         │                 └─ the end of our part, with the rate that we have set
+//   │         └─ the rate that broker 1 had before, and gets back
+//   └─ our replicas
+//
+// The list `*` is an operator's permanent throttle, and is never changed.
 
-import { isReservedTopic } from '../../broker/metadata/internal-topics.ts'
+import { addedReplicas, type Move } from '../../broker/metadata/planner/layout.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { byTopic } from '../partitions.ts'
 import { liveBrokerIds } from './cluster.ts'
-import { alterConfigs, alterTopicConfigs, type ConfigChanges, describeTopicConfigs } from './configs.ts'
-import { addedReplicas, type Move } from './plans.ts'
+import { alterConfigs, alterTopicConfigs, describeConfigs, describeTopicConfigs } from './configs.ts'
 import { listTopics } from './topics.ts'
 
-const LEADER_LIST = 'leader.replication.throttled.replicas'
-const FOLLOWER_LIST = 'follower.replication.throttled.replicas'
-const ALL_REPLICAS = '*'
+const SIDES = ['leader', 'follower'] as const
+type Side = (typeof SIDES)[number]
 
-/** Each broker then sends and fetches at most `bytesPerSecond` for the moves. Reserved topics cannot be throttled. */
-export async function setThrottles(client: KafkaClient, moves: readonly Move[], bytesPerSecond: number): Promise<void> {
-  const copying = byTopic(moves.filter((move) => addedReplicas(move).length > 0 && !isReservedTopic(move.topic)))
-  if (copying.length === 0) return
-  const names = copying.map(([topic]) => topic)
-  const existing = await throttleLists(client, names)
-  const changes = copying.map(([topic, own]): [string, ConfigChanges] => {
-    const extended = (key: string, brokersOf: (move: Move) => readonly number[]) => {
-      const old = existing.get(topic)?.get(key)?.split(',') ?? []
-      const added = own.flatMap((move) => brokersOf(move).map((brokerId) => `${move.partition}:${brokerId}`))
-      return old.includes(ALL_REPLICAS) ? {} : { [key]: [...new Set([...old, ...added])].join(',') }
-    }
-    return [topic, { ...extended(LEADER_LIST, ({ from }) => from), ...extended(FOLLOWER_LIST, addedReplicas) }]
-  })
-  await alterLists(client, changes)
-  await setRates(client, String(bytesPerSecond))
+const listName = (side: Side): string => `${side}.replication.throttled.replicas`
+const rateName = (side: Side): string => `${side}.replication.throttled.rate`
+
+const ALL_REPLICAS = '*'
+const END_ID = 2 ** 31 - 1
+const formerRateId = (brokerId: number): number => END_ID - 1 - brokerId
+/** Kafka's default. */
+const NO_RATE = '9223372036854775807'
+
+interface List {
+  readonly topic: string
+  readonly side: Side
+  readonly own: readonly string[]
+  readonly others: readonly string[]
 }
 
-/** Call it only while no reassignment is in progress. Resolves to whether there were any throttles. */
-export async function removeThrottles(client: KafkaClient): Promise<boolean> {
-  const names = (await listTopics(client, { includeInternal: true })).map(({ name }) => name)
-  const lists = [...(await throttleLists(client, names))]
-  const changes = lists.map(([topic, own]): [string, ConfigChanges] => {
-    const temporary = [...own].filter(([, list]) => list !== ALL_REPLICAS)
-    return [topic, Object.fromEntries(temporary.map(([key]) => [key, null]))]
+/** Each broker then sends and fetches at most `bytesPerSecond` for the moves. */
+export async function setThrottles(client: KafkaClient, moves: readonly Move[], bytesPerSecond: number): Promise<void> {
+  const copying = new Map(byTopic(moves.filter((move) => addedReplicas(move).length > 0)))
+  if (copying.size === 0) return
+  const lists = await readLists(client)
+  const brokersOf = (own: readonly Move[]) => new Set(own.flatMap(({ from, to }) => [...from, ...to]))
+  const involved = brokersOf([...copying.values()].flat())
+  const brokerIds = (await liveBrokerIds(client)).filter((id) => involved.has(id))
+  const rates = await readRates(client, brokerIds)
+  const recorded = recordedRates(lists)
+  const extended = lists.flatMap((list) => {
+    const { topic, side, own, others } = list
+    const ofTopic = copying.get(topic)
+    if (ofTopic === undefined || others.includes(ALL_REPLICAS)) return []
+    const replicas = ofTopic
+      .flatMap((move) => (side === 'leader' ? move.from : addedReplicas(move)).map((id) => `${move.partition}:${id}`))
+      .filter((entry) => !others.includes(entry))
+    const formerRates = [...brokersOf(ofTopic)].flatMap((id) => {
+      const former = recorded[side].get(formerRateId(id))?.[0] ?? rates.get(id)?.[side]
+      return former === undefined ? [] : `${former ?? NO_RATE}:${formerRateId(id)}`
+    })
+    const end = `${bytesPerSecond}:${END_ID}`
+    return { ...list, own: [...new Set([...own, ...replicas, ...formerRates].filter((entry) => entry !== end)), end] }
   })
-  if (changes.every(isEmpty)) return false
-  if (!lists.some(([, own]) => [...own.values()].includes(ALL_REPLICAS))) await setRates(client, null)
-  await alterLists(client, changes)
+  await writeLists(client, extended)
+  const changes = Object.fromEntries(SIDES.map((side) => [rateName(side), String(bytesPerSecond)]))
+  await Promise.all(brokerIds.map((id) => alterConfigs(client, { type: 'broker', name: String(id) }, changes)))
+}
+
+/**
+ * Removes what setThrottles has set, in this process or another, and restores the rates that it has replaced. A rate
+ * that someone has changed since then stays. Resolves to whether there were any such throttles.
+ */
+export async function removeThrottles(client: KafkaClient): Promise<boolean> {
+  const lists = (await readLists(client)).filter(({ own }) => own.length > 0)
+  if (lists.length === 0) return false
+  const recorded = recordedRates(lists)
+  const ownRates = SIDES.flatMap((side) => recorded[side].get(END_ID) ?? [])
+  const rates = await readRates(client, await liveBrokerIds(client))
+  const restorations = [...rates].map(async ([id, current]) => {
+    const changes = SIDES.flatMap((side) => {
+      const [former] = recorded[side].get(formerRateId(id)) ?? []
+      const rate = current[side]
+      const isOurs = former !== undefined && (rate === null || ownRates.includes(rate))
+      return isOurs ? [[rateName(side), former === NO_RATE ? null : former] as const] : []
+    })
+    if (changes.length > 0)
+      await alterConfigs(client, { type: 'broker', name: String(id) }, Object.fromEntries(changes))
+  })
+  await Promise.all(restorations)
+  await writeLists(
+    client,
+    lists.map((list) => ({ ...list, own: [] })),
+  )
   return true
 }
 
-const isEmpty = ([, changes]: [string, ConfigChanges]): boolean => Object.keys(changes).length === 0
-
-/** By topic and config name. */
-async function throttleLists(client: KafkaClient, topics: readonly string[]) {
-  const configs = await describeTopicConfigs(client, topics, { keys: [LEADER_LIST, FOLLOWER_LIST] })
-  const lists = [...configs].map(([topic, entries]) => {
-    const set = entries.flatMap(({ name, value }) => (value && value !== 'none' ? [[name, value] as const] : []))
-    return [topic, new Map(set)] as const
-  })
-  return new Map(lists)
+/** Both lists of every topic. */
+async function readLists(client: KafkaClient): Promise<List[]> {
+  const names = (await listTopics(client, { includeInternal: true })).map(({ name }) => name)
+  const configs = await describeTopicConfigs(client, names, { keys: SIDES.map(listName) })
+  return [...configs].flatMap(([topic, values]) =>
+    SIDES.map((side) => {
+      const text = values.find(({ name }) => name === listName(side))?.value ?? ''
+      const entries = text === '' || text === 'none' ? [] : text.split(',').map((entry) => entry.trim())
+      const ownCount = entries.findLastIndex((entry) => entry.endsWith(`:${END_ID}`)) + 1
+      return { topic, side, own: entries.slice(0, ownCount), others: entries.slice(ownCount) }
+    }),
+  )
 }
 
-async function alterLists(client: KafkaClient, changes: readonly [string, ConfigChanges][]): Promise<void> {
-  const errors = await alterTopicConfigs(client, new Map(changes.filter((change) => !isEmpty(change))))
+async function writeLists(client: KafkaClient, lists: readonly List[]): Promise<void> {
+  const changes = Array.from(
+    Map.groupBy(lists, ({ topic }) => topic),
+    ([topic, ofTopic]) => {
+      const texts = ofTopic.map(({ side, own, others }) => [listName(side), [...own, ...others].join() || null])
+      return [topic, Object.fromEntries(texts)] as const
+    },
+  )
+  const errors = await alterTopicConfigs(client, new Map(changes))
   const error = errors.find(({ errorCode }) => errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   if (error !== undefined) throw error
 }
 
-async function setRates(client: KafkaClient, rate: string | null): Promise<void> {
-  const changes = { 'leader.replication.throttled.rate': rate, 'follower.replication.throttled.rate': rate }
-  const brokerIds = await liveBrokerIds(client)
-  await Promise.all(brokerIds.map((id) => alterConfigs(client, { type: 'broker', name: String(id) }, changes)))
+/** For each side, the first numbers of our entries by their second. */
+function recordedRates(lists: readonly List[]): Record<Side, Map<number, string[]>> {
+  const recorded = { leader: new Map<number, string[]>(), follower: new Map<number, string[]>() }
+  for (const { side, own } of lists) {
+    for (const entry of own) {
+      const [rate = '', id] = entry.split(':')
+      const known = recorded[side].get(Number(id)) ?? []
+      known.push(rate)
+      recorded[side].set(Number(id), known)
+    }
+  }
+  return recorded
+}
+
+/** By broker id. A rate is null if the broker has none of its own, or hides it. */
+async function readRates(client: KafkaClient, brokerIds: readonly number[]) {
+  const described = brokerIds.map(async (id) => {
+    const entries = await describeConfigs(client, { type: 'broker', name: String(id) }, { keys: SIDES.map(rateName) })
+    const rateOf = (side: Side) => entries.find((one) => one.name === rateName(side) && one.isOverride)?.value ?? null
+    return [id, { leader: rateOf('leader'), follower: rateOf('follower') }] as const
+  })
+  return new Map(await Promise.all(described))
 }

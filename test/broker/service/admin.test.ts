@@ -146,7 +146,8 @@ t.test('a throttled drain can be cancelled, and its throttle is removed also aft
   }
   const throttleCount = () => {
     const { configs } = nodes.services(1).metadata.image
-    return configs.of(RESOURCE.topic, 'big').size + configs.of(RESOURCE.broker, '1').size
+    const names = [...configs.of(RESOURCE.topic, 'big').keys(), ...configs.of(RESOURCE.broker, '1').keys()]
+    return names.filter((name) => name.includes('.throttled.')).length
   }
   const expectRemoval = async () => {
     for (let round = 0; round < 100 && (round === 0 || throttleCount() > 0); round++) {

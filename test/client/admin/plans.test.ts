@@ -1,12 +1,6 @@
 import t from 'tap'
-import {
-  addedReplicas,
-  type Layout,
-  type Move,
-  planDrain,
-  planRebalance,
-  planReplicationFactor,
-} from '../../../client/admin/plans.ts'
+import { addedReplicas, type Layout, type Move } from '../../../broker/metadata/planner/layout.ts'
+import { planDrain, planRebalance, planReplicationFactor } from '../../../client/admin/plans.ts'
 import { partitionKey } from '../../../client/partitions.ts'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 

@@ -2,7 +2,6 @@
 // throttles go, when the node that started it sees the end; if that node has stopped, when the tasks are next read.
 
 import { createHash } from 'node:crypto'
-import type { Move } from '../../../../../client/admin/plans.ts'
 import {
   electPreferredLeaders,
   listReassignments,
@@ -15,6 +14,7 @@ import type { KafkaClient } from '../../../../../client/kafka-client.ts'
 import { partitionKey } from '../../../../../client/partitions.ts'
 import { sleep } from '../../../../../client/retries.ts'
 import { CatalogUnavailable } from '../../../../catalog/entries.ts'
+import type { Move } from '../../../../metadata/planner/layout.ts'
 import { ApiFailure } from '../../../http/failure.ts'
 import type { Named } from '../../../http/route.ts'
 import type { InstanceContext } from '../../context.ts'

@@ -3,17 +3,11 @@
 import { type Static, Type } from 'typebox'
 import { describeCluster } from '../../../../../client/admin/cluster.ts'
 import { replicaSizes } from '../../../../../client/admin/log-dirs.ts'
-import {
-  addedReplicas,
-  type Layout,
-  type Move,
-  planDrain,
-  planRebalance,
-  planReplicationFactor,
-} from '../../../../../client/admin/plans.ts'
-import { listReassignments } from '../../../../../client/admin/reassignments.ts'
+import { planDrain, planRebalance, planReplicationFactor } from '../../../../../client/admin/plans.ts'
+import { listUserReassignments } from '../../../../../client/admin/reassignments.ts'
 import type { TopicDescription } from '../../../../../client/admin/topics.ts'
 import type { KafkaClient } from '../../../../../client/kafka-client.ts'
+import { addedReplicas, type Layout, type Move } from '../../../../metadata/planner/layout.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import { type InstanceContext, openInstance } from '../../context.ts'
@@ -134,7 +128,7 @@ async function planMoves(
 ) {
   checkDistinct(namesOf(plans), 'topic')
   await settleReassignments(context, instance)
-  if ((await listReassignments(client)).length > 0) throw stillRunning()
+  if ((await listUserReassignments(client)).length > 0) throw stillRunning()
   const [topics, { brokers }] = await Promise.all([requireTopics(client, namesOf(plans)), describeCluster(client)])
   const moves = plans.flatMap((plan, index) => {
     const topic = topics[index]!

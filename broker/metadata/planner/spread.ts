@@ -1,4 +1,4 @@
-// Counts what each broker holds, in all and of each topic, and evens the counts out. plans.ts uses it for replicas and
+// Counts what each broker holds, in all and of each topic, and evens the counts out. draft.ts uses it for replicas and
 // for leaderships.
 
 interface OfTopic {

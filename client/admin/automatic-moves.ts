@@ -1,0 +1,24 @@
+// The reassignments that Milena's controller has started by itself. They give way to a user's, and block no command.
+
+import { type MoveReason, NOTES, parseNotes } from '../../broker/metadata/controller-notes.ts'
+import type { Move } from '../../broker/metadata/planner/layout.ts'
+import type { KafkaClient } from '../kafka-client.ts'
+import { partitionKey } from '../partitions.ts'
+import { describeTopicConfigs } from './configs.ts'
+
+export interface AutomaticMove extends Move {
+  readonly reason: MoveReason
+}
+
+/** By partitionKey. A move is listed for a moment after it has ended. Kafka and earlier releases report none. */
+export async function describeAutomaticMoves(client: KafkaClient, topics: readonly string[]) {
+  const found = new Map<string, AutomaticMove>()
+  for (const [topic, entries] of await describeTopicConfigs(client, [...new Set(topics)], { keys: [NOTES] })) {
+    const { moves = {} } = parseNotes(entries.find(({ name }) => name === NOTES)?.value)
+    for (const [index, noted] of Object.entries(moves)) {
+      const move = { ...noted, topic, partition: Number(index) }
+      found.set(partitionKey(move), move)
+    }
+  }
+  return found
+}
