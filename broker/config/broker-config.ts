@@ -6,6 +6,7 @@
 // Source: KafkaConfig, DynamicBrokerConfig.
 
 import type { LogConfig } from '../../storage/log/log-config.ts'
+import { type AutomaticMoves, automaticMoves } from '../metadata/controller-notes.ts'
 import { hasInlet, inletName } from '../metadata/derived-topics.ts'
 import { ConfigsImage, RESOURCE } from '../metadata/image.ts'
 import { AUDIT_TOPIC, CATALOG_TOPIC, MOVES_TOPIC } from '../metadata/internal-topics.ts'
@@ -35,6 +36,7 @@ export type LogConfigListener = (topics: readonly string[] | null) => void
 export class BrokerConfig {
   readonly nodeId: number
   readonly #staticValues: Map<string, string>
+  readonly #givenNames: ReadonlySet<string>
   #configs = new ConfigsImage()
   readonly #values = new Map<string, unknown>()
   readonly #logConfigs = new Map<string, LogConfig>()
@@ -61,12 +63,18 @@ export class BrokerConfig {
     const hasService = splitList(values.get('milena.service.listeners') ?? '').length > 0
     if (hasService && !values.has('milena.audit.enable')) values.set('milena.audit.enable', 'true')
     this.#staticValues = values
+    this.#givenNames = new Set(Object.keys(properties))
     this.nodeId = Number(nodeId)
   }
 
   /** The properties given at the start, over the built-in ones. */
   get staticValues(): ReadonlyMap<string, string> {
     return this.#staticValues
+  }
+
+  /** Whether the property was given at the start, rather than built in. */
+  isGiven(name: BrokerConfigName): boolean {
+    return this.#givenNames.has(name)
   }
 
   /** Makes DescribeConfigs show the ports that were chosen where advertised.listeners says port 0. */
@@ -128,6 +136,11 @@ export class BrokerConfig {
   rate(name: ReplicationRateName): number {
     const value = Number(this.dynamicValues().get(name) ?? this.dynamicDefaults().get(name) ?? Number.NaN)
     return Number.isSafeInteger(value) && value >= 0 ? value : Number.POSITIVE_INFINITY
+  }
+
+  /** The controller's own moves, by topic. */
+  get automaticMoves(): ReadonlyMap<string, AutomaticMoves> {
+    return automaticMoves(this.#configs)
   }
 
   /** Whether the log directory takes no new replicas. */

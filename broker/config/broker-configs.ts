@@ -1,6 +1,7 @@
 // All server properties: Kafka 4.4's and Milena's own. Which of them act is said by their rows (`doc`).
 
 import type { ConfigRow, ConfigTable, ValueOf } from './config-row.ts'
+import { balanceConfigs } from './tables/balance.ts'
 import { clusterConfigs } from './tables/cluster.ts'
 import { coordinatorConfigs } from './tables/coordinators.ts'
 import { etcdConfigs } from './tables/etcd.ts'
@@ -26,6 +27,7 @@ export const brokerConfigs = {
   ...saslConfigs,
   ...remoteStorageConfigs,
   ...milenaConfigs,
+  ...balanceConfigs,
   ...serviceConfigs,
   ...instanceConfigs,
   ...etcdConfigs,

@@ -5,6 +5,7 @@
 // one under its own: log.retention.ms inherits from log.retention.hours, and still shows no synonym while only that one
 // is set.
 
+import { NOTES } from '../metadata/controller-notes.ts'
 import type { BrokerConfig } from './broker-config.ts'
 import { type BrokerConfigName, brokerConfigRow, brokerConfigs, serverSynonymsOf } from './broker-configs.ts'
 import { clientMetricsConfigs } from './client-metrics-configs.ts'
@@ -15,6 +16,7 @@ import {
   canonicalText,
   configFault,
   formatNumber,
+  string,
 } from './config-row.ts'
 import { groupConfigs } from './group-configs.ts'
 import { baseOfListener, dynamicConfigRow } from './listener-configs.ts'
@@ -115,6 +117,15 @@ export function describeTopicValues(config: BrokerConfig, own: ReadonlyMap<strin
   return inheriting(config, topicConfigs, own, CONFIG_SOURCE.topic)
 }
 
+/** The controller's notes among a topic's values. Tools that copy or compare a topic's configs must not see them. */
+export function describeNotes(own: ReadonlyMap<string, string>): DescribedConfig[] {
+  const value = own.get(NOTES)
+  const row = string(null, { doc: "The controller's own moves of the topic, and the choices that it must not undo." })
+  return value === undefined
+    ? []
+    : [described(NOTES, row, value, [{ name: NOTES, value, source: CONFIG_SOURCE.topic }], true)]
+}
+
 /** What a topic without values of its own has, including Milena's configs, which DescribeConfigs leaves out. */
 export function describeTopicDefaults(config: BrokerConfig): DescribedConfig[] {
   return Object.entries<ConfigRow>(topicConfigs).map(([name, row]) => {
@@ -163,6 +174,7 @@ export function describeBroker(config: BrokerConfig): DescribedConfig[] {
   const names = new Set(Object.keys(brokerConfigs))
   for (const name of config.dynamicDefaults().keys()) names.add(name)
   for (const name of config.dynamicValues().keys()) names.add(name)
+  names.delete(NOTES)
   const entries: DescribedConfig[] = []
   const hasTenants = config.get('milena.operator.listener') !== null
   for (const name of names) {
@@ -180,7 +192,8 @@ export function describeBroker(config: BrokerConfig): DescribedConfig[] {
 
 /** All brokers: only what was set for them while running, as it was spelt. */
 export function describeBrokerDefault(config: BrokerConfig): DescribedConfig[] {
-  return [...config.dynamicDefaults()].map(([name, text]) => {
+  const values = [...config.dynamicDefaults()].filter(([name]) => name !== NOTES)
+  return values.map(([name, text]) => {
     const row = dynamicConfigRow(name)
     const shown = isSensitive(row) ? null : text
     const synonyms = [{ name, value: shown, source: CONFIG_SOURCE.dynamicDefaultBroker }]

@@ -3,6 +3,7 @@
 
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { NOTES } from '../metadata/controller-notes.ts'
 import {
   DELAY_ENABLE,
   DELAY_TARGET_ID,
@@ -51,7 +52,7 @@ const isViewConfig = (name: string): boolean => name.startsWith('milena.view.')
 
 /** A config that no request changes once the topic exists. */
 export function isFixedConfig(name: string): boolean {
-  return name === DELAY_TARGET_ID || isViewConfig(name)
+  return name === DELAY_TARGET_ID || name === NOTES || isViewConfig(name)
 }
 
 export interface Parent {

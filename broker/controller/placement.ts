@@ -61,7 +61,8 @@ function addFollowers(replicas: BrokerImage[], candidates: BrokerImage[], replic
   }
 }
 
-function takesReplicas(broker: BrokerImage): boolean {
+/** False if all of the broker's log directories are cordoned. */
+export function takesReplicas(broker: BrokerImage): boolean {
   const { logDirs, cordonedLogDirs } = broker
   return logDirs.length === 0 || logDirs.some((directory) => !(cordonedLogDirs ?? []).includes(directory))
 }

@@ -63,10 +63,12 @@ export class FetchService {
     const throttle = this.#options.replicas.leaderThrottle
     for (const target of throttle.delayMs > 0 ? targets : []) {
       const leader = target.partition?.leader
-      if (leader && throttle.covers(leader)) target.isThrottled = !leader.isr.isAwaited(replicaId)
+      if (leader && throttle.holdsBack(leader, replicaId)) target.isThrottled = !leader.isr.isAwaited(replicaId)
     }
     return () => {
-      for (const { partition, recordsSize } of targets) if (partition !== null) throttle.record(partition, recordsSize)
+      for (const { partition, recordsSize } of targets) {
+        if (partition !== null) throttle.record(partition, recordsSize, replicaId)
+      }
       done()
     }
   }

@@ -1,6 +1,7 @@
 // All metrics of a broker. The prefixes of its own families are reserved in broker/telemetry/series-names.ts.
 
 import type { EndOffsetOf } from '../replication/end-offsets.ts'
+import { balanceFamilies } from './balance-families.ts'
 import { delayFamilies } from './delay-families.ts'
 import { type Family, family, single } from './exposition.ts'
 import { groupFamilies } from './group-families.ts'
@@ -29,6 +30,7 @@ export function brokerFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf)
     ...loginFamilies(sources),
     ...logFamilies(sources),
     ...replicationFamilies(sources),
+    ...balanceFamilies(sources),
     ...groupFamilies(sources, endOffsetOf),
     ...delayFamilies(sources.delay, () => sources.host.clock.monotonic()),
   ]

@@ -1,6 +1,9 @@
-// The limit on the replication traffic of one broker, as leader or as follower (KIP-73). All traffic of the replicas
-// that their topics list counts against the rate, but only replicas that are catching up are held back, so a throttle
-// never shrinks an ISR. Source: ReplicationQuotaManager.
+// The limits on the replication traffic of one broker, as leader or as follower. Only replicas that are catching up are
+// held back, so a throttle never shrinks an ISR.
+//
+// A user's throttle (KIP-73) counts all traffic of the replicas that their topics list. Source:
+// ReplicationQuotaManager. The controller's own moves have a separate limit, so that they never change a user's
+// configs. It counts only the traffic of their new replicas.
 
 import type { Clock } from '../../host/host.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
@@ -12,11 +15,20 @@ interface PartitionName {
   readonly index: number
 }
 
+interface Limit {
+  readonly rate: WindowedRate
+  /** Infinity while the limit does not apply. */
+  readonly bytesPerSecond: () => number
+  readonly covers: (partition: PartitionName, followerId: number) => boolean
+}
+
+const NO_LIMIT = Number.POSITIVE_INFINITY
+
 export class ReplicationThrottle {
   readonly #side: 'leader' | 'follower'
   readonly #clock: Clock
   readonly #config: BrokerConfig
-  readonly #rate: WindowedRate
+  readonly #limits: readonly Limit[]
   /** This broker's listed partitions, by the topic's configs, which are replaced at each change. */
   readonly #listed = new WeakMap<object, ReadonlySet<number> | 'all'>()
 
@@ -24,23 +36,59 @@ export class ReplicationThrottle {
     this.#side = side
     this.#clock = clock
     this.#config = config
-    this.#rate = new WindowedRate({
+    const windows = {
       count: config.get('replication.quota.window.num'),
       sizeMs: config.get('replication.quota.window.size.seconds') * 1000,
-    })
+    }
+    const rateName = `${side}.replication.throttled.rate` as const
+    this.#limits = [
+      {
+        rate: new WindowedRate(windows),
+        bytesPerSecond: () => config.rate(rateName),
+        covers: (partition) => this.#isListed(partition),
+      },
+      {
+        rate: new WindowedRate(windows),
+        bytesPerSecond: () =>
+          config.automaticMoves.size > 0 ? config.get('milena.auto.balance.bytes.per.second') : NO_LIMIT,
+        covers: ({ topic, index }, followerId) => {
+          const move = config.automaticMoves.get(topic)?.[index]
+          return move !== undefined && !move.from.includes(followerId)
+        },
+      },
+    ]
   }
 
-  /** Whether a rate is set. Without one, callers skip all other work. */
+  /** Whether any limit applies. Without one, callers skip all other work. */
   get isActive(): boolean {
-    return this.#limit !== Number.POSITIVE_INFINITY
+    return this.#limits.some((limit) => limit.bytesPerSecond() !== NO_LIMIT)
   }
 
-  /** How long the listed replicas have to wait; 0 while the traffic is within the rate. */
+  /** The longest time that any replica has to wait; 0 while the traffic is within all limits. */
   get delayMs(): number {
-    return this.isActive ? this.#rate.excessMs(this.#limit, this.#clock.monotonic()) : 0
+    let longestMs = 0
+    for (const limit of this.#limits) longestMs = Math.max(longestMs, this.#excessMs(limit))
+    return longestMs
   }
 
-  covers({ topic, index }: PartitionName): boolean {
+  /** Whether a limit that is exceeded covers the follower's replica. */
+  holdsBack(partition: PartitionName, followerId = this.#config.nodeId): boolean {
+    return this.#limits.some((limit) => limit.covers(partition, followerId) && this.#excessMs(limit) > 0)
+  }
+
+  record(partition: PartitionName, size: number, followerId = this.#config.nodeId): void {
+    if (size === 0) return
+    for (const { rate, bytesPerSecond, covers } of this.#limits) {
+      if (bytesPerSecond() !== NO_LIMIT && covers(partition, followerId)) rate.record(size, this.#clock.monotonic())
+    }
+  }
+
+  #excessMs({ rate, bytesPerSecond }: Limit): number {
+    const limit = bytesPerSecond()
+    return limit === NO_LIMIT ? 0 : rate.excessMs(limit, this.#clock.monotonic())
+  }
+
+  #isListed({ topic, index }: PartitionName): boolean {
     const configs = this.#config.topicConfigs(topic)
     let listed = this.#listed.get(configs)
     if (listed === undefined) {
@@ -48,14 +96,6 @@ export class ReplicationThrottle {
       this.#listed.set(configs, listed)
     }
     return listed === 'all' || listed.has(index)
-  }
-
-  record(partition: PartitionName, size: number): void {
-    if (size > 0 && this.covers(partition)) this.#rate.record(size, this.#clock.monotonic())
-  }
-
-  get #limit(): number {
-    return this.#config.rate(`${this.#side}.replication.throttled.rate`)
   }
 }
 

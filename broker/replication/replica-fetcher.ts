@@ -217,7 +217,7 @@ export class ReplicaFetcher {
     const throttleMs = Math.min(throttle.delayMs, MAX_THROTTLE_DELAY_MS)
     for (const [key, fetched] of this.#partitions) {
       // A follower in the ISR has all committed records, so its lag is 0.
-      if (throttleMs > 0 && fetched.follower.lag > 0 && throttle.covers(fetched.follower)) {
+      if (throttleMs > 0 && fetched.follower.lag > 0 && throttle.holdsBack(fetched.follower)) {
         fetched.position = null
         fetched.retryAtMs = Math.max(fetched.retryAtMs, now + throttleMs)
       }

@@ -2,6 +2,7 @@
 // with the option `etcdMembers`, the metadata is in a model of etcd and any node may be the controller.
 
 import { Broker } from '../../broker/broker.ts'
+import { loadBalancer } from '../../broker/controller/balance/upkeep.ts'
 import type { PropertyValue } from '../../broker/options.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
@@ -12,6 +13,8 @@ import { Client } from './harness.ts'
 type Properties = Readonly<Record<string, PropertyValue>>
 
 const CONTROLLER_ID = 1
+
+await loadBalancer()
 
 export class SimulatedCluster {
   readonly simulation: Simulation

@@ -1,8 +1,10 @@
 // Guards of the config APIs. Topics and groups have ACLs of their own; every other resource belongs to the cluster.
 
 import type { ApiError } from '../../../protocol/api-error.ts'
-import type { ResponseInputOf } from '../../../protocol/apis.ts'
+import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
+import { ALTER } from '../../controller/configs.ts'
 import { RESOURCE } from '../../metadata/image.ts'
+import { isReservedTopic } from '../../metadata/internal-topics.ts'
 import type { Access } from '../../security/acl/access.ts'
 import type { AlteredResource } from '../configs/resources.ts'
 import type { Unthrottled } from '../handler.ts'
@@ -10,6 +12,7 @@ import { checkDerivedTopics } from './derived-topics.ts'
 import { CLUSTER_DENIED, GROUP_DENIED, type Guard, TOPIC_DENIED } from './guard.ts'
 
 type Resource = Pick<AlteredResource, 'resourceType' | 'resourceName'>
+type Alteration = RequestOf<'IncrementalAlterConfigs'>['resources'][number]['configs'][number]
 type AlterResponse = Unthrottled<ResponseInputOf<'AlterConfigs'>>
 
 const OF_BROKERS: readonly number[] = [RESOURCE.broker, RESOURCE.brokerLogger]
@@ -33,12 +36,18 @@ export const alterConfigs: Guard<'AlterConfigs'> = async (access, request, next)
 
 export const incrementalAlterConfigs: Guard<'IncrementalAlterConfigs'> = async (access, request, next) => {
   const [resources, refused] = screen(request.resources, (resource) => {
-    const isThrottle =
-      resource.resourceType === RESOURCE.topic && resource.configs.every(({ name }) => THROTTLE_KEYS.has(name))
-    if (!isThrottle) return alterError(access, resource)
-    return access.checkTopicAcls('alterConfigs', resource.resourceName) ? null : TOPIC_DENIED
+    const { resourceType, resourceName, configs } = resource
+    const isThrottle = configs.every(({ name }) => THROTTLE_KEYS.has(name))
+    // Under Kafka's controllers nothing else raises it for a reserved topic that has gained replicas.
+    const isRaise = isReservedTopic(resourceName) && configs.every(isMinIsrOfTwo)
+    if (resourceType !== RESOURCE.topic || !(isThrottle || isRaise)) return alterError(access, resource)
+    return access.checkTopicAcls('alterConfigs', resourceName) ? null : TOPIC_DENIED
   })
   return withRefused(await next({ ...request, resources }), refused)
+}
+
+function isMinIsrOfTwo({ name, configOperation, value }: Alteration): boolean {
+  return name === 'min.insync.replicas' && configOperation === ALTER.set && value === '2'
 }
 
 function withRefused(response: AlterResponse, refused: AlterResponse['responses']): AlterResponse {

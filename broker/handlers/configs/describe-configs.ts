@@ -13,9 +13,11 @@ import {
   describeBrokerDefault,
   describeClientMetricsValues,
   describeGroupValues,
+  describeNotes,
   describeTopicValues,
 } from '../../config/describe.ts'
 import { topicNameError } from '../../controller/topic-names.ts'
+import { NOTES } from '../../metadata/controller-notes.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import type { ControlServices } from '../../services.ts'
 import { controlHandler } from '../handler.ts'
@@ -36,7 +38,9 @@ export const describeConfigs = controlHandler('DescribeConfigs', (services, requ
     if ('errorCode' in found) return { ...found, resourceType, resourceName, configs: [] }
     described += found.length
     const keys = (configurationKeys?.length ?? 0) === 0 ? null : new Set(configurationKeys)
-    const configs = found
+    const asksForNotes = resourceType === RESOURCE.topic && keys?.has(NOTES) === true
+    const notes = asksForNotes ? describeNotes(services.metadata.image.configs.of(resourceType, resourceName)) : []
+    const configs = [...found, ...notes]
       .filter(({ name }) => keys === null || keys.has(name))
       .map((config) => ({
         ...config,

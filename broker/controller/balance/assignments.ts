@@ -1,0 +1,26 @@
+// Questions about assignments and brokers that growing and balancing share.
+
+import { isHealthy } from '../../metadata/broker-health.ts'
+import { brokerNotes } from '../../metadata/controller-notes.ts'
+import { isMilena } from '../../metadata/features.ts'
+import type { MetadataImage, PartitionImage } from '../../metadata/image.ts'
+import { takesReplicas } from '../placement.ts'
+
+export const isReassigning = ({ addingReplicas, removingReplicas }: PartitionImage): boolean =>
+  addingReplicas.length > 0 || removingReplicas.length > 0
+
+/** The replicas that the partition has once its reassignment, if any, is complete. */
+export const finalReplicas = ({ replicas, removingReplicas }: PartitionImage): readonly number[] =>
+  removingReplicas.length === 0 ? replicas : replicas.filter((id) => !removingReplicas.includes(id))
+
+export const sameMembers = (left: readonly number[], right: readonly number[]): boolean =>
+  left.length === right.length && left.every((id) => right.includes(id))
+
+/** The brokers that the controller may give replicas to. A Kafka broker could not serve reserved topics or queues. */
+export function eligibleBrokers(image: MetadataImage): number[] {
+  const usable = [...image.brokers.values()].filter((broker) => isMilena(broker) && takesReplicas(broker))
+  return usable
+    .map(({ id }) => id)
+    .filter((id) => isHealthy(image, id) && brokerNotes(image.configs, id).isDrained !== true)
+    .sort((left, right) => left - right)
+}

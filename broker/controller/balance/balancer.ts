@@ -1,0 +1,138 @@
+// Decides when the controller plans which moves. Rebuilding the replicas of nodes that stay down comes first, then
+// growth, then balance; growth is the only one that does not need milena.auto.balance.enable. A plan is kept until it
+// is carried out or its nodes change, and only the moves in progress are stored, so a new controller simply plans
+// again.
+
+import type { Host } from '../../../host/host.ts'
+import { hasFault } from '../../metadata/broker-health.ts'
+import { automaticMoves, brokerNotes } from '../../metadata/controller-notes.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import type { Decision } from '../decision.ts'
+import type { ClusterState } from '../partition-change.ts'
+import { type MoveEvent, reviewMoves, startMoves } from './moves.ts'
+import { NodeWatch } from './node-watch.ts'
+import { type PlannedMove, planBalance, planGrowth, planRebuild } from './plans.ts'
+
+/** A node must be fit for this long before a repair uses it, so that nodes started together are seen together. */
+const REPAIR_SETTLE_MS = 5000
+/** Balancing waits until the nodes have been as they are for this long, and a failed target gets as long to return. */
+const SETTLE_MS = 30_000
+const MIN_PLAN_INTERVAL_MS = 1000
+/** Planning may take one part in this many of the controller's time. */
+const PLAN_TIME_SHARE = 20
+
+/** Moves that wait for their turn, and what they were planned from. */
+class Backlog {
+  moves = new Set<PlannedMove>()
+  #nodes = ''
+  #image: MetadataImage | null = null
+  #notBeforeMs = 0
+
+  /** `nodes` describes the nodes that a plan would use. While they stay the same, only a finished plan is replaced. */
+  refresh({ clock }: Host, image: MetadataImage, nodes: string, plan: () => PlannedMove[]): boolean {
+    if (nodes !== this.#nodes) this.clear()
+    const isSame = image.topics === this.#image?.topics && image.configs === this.#image.configs
+    const startMs = clock.monotonic()
+    if (this.moves.size > 0 || isSame || (this.#image !== null && startMs < this.#notBeforeMs)) return false
+    this.moves = new Set(plan())
+    this.#nodes = nodes
+    this.#image = image
+    const endMs = clock.monotonic()
+    this.#notBeforeMs = endMs + Math.max(MIN_PLAN_INTERVAL_MS, PLAN_TIME_SHARE * (endMs - startMs))
+    return this.moves.size > 0
+  }
+
+  clear(): void {
+    this.moves.clear()
+    this.#image = null
+  }
+}
+
+export class Balancer {
+  readonly #host: Host
+  readonly #nodes = new NodeWatch()
+  readonly #repairs = new Backlog()
+  readonly #balancing = new Backlog()
+  /** What was last logged of each lasting condition. */
+  readonly #announced = new Map<string, string>()
+  #pausedUntilMs = 0
+
+  constructor(host: Host) {
+    this.#host = host
+  }
+
+  /** Looks after the moves in progress, also those of an earlier controller, and also if balancing is now off. */
+  review(state: ClusterState): Decision<readonly MoveEvent[]> {
+    const nowMs = this.#host.clock.monotonic()
+    const delayMs = state.config.get('milena.auto.balance.delay.ms')
+    const nodes = this.#nodes
+    nodes.observe(state.image, nowMs)
+    const decision = reviewMoves(state, nodes.isMostlyDown ? [] : nodes.unfitFor(Math.min(delayMs, SETTLE_MS)))
+    for (const { outcome, failedIds = [] } of decision.response) {
+      if (outcome === 'cancelled by a user') this.#pausedUntilMs = nowMs + delayMs
+      for (const id of failedIds) if (hasFault(state.image.brokers.get(id))) nodes.shun(id, delayMs)
+    }
+    return decision
+  }
+
+  start(state: ClusterState): Decision<readonly MoveEvent[]> {
+    const { image, config } = state
+    const nodes = this.#nodes
+    nodes.observe(image, this.#host.clock.monotonic())
+    const isEnabled = config.get('milena.auto.balance.enable')
+    const delayMs = config.get('milena.auto.balance.delay.ms')
+    const gone = isEnabled ? nodes.downFor(delayMs) : []
+    if (isEnabled) this.#announceNodes(image, gone)
+    if (nodes.isMostlyDown || this.#host.clock.monotonic() < this.#pausedUntilMs) {
+      this.#repairs.clear()
+      this.#balancing.clear()
+      return { records: [], response: [] }
+    }
+    const targets = nodes.fitFor(Math.min(delayMs, REPAIR_SETTLE_MS))
+    this.#refresh(this.#repairs, image, `${targets} ${gone}`, () => {
+      const rebuilds = planRebuild(image, targets, gone)
+      return rebuilds.length > 0 ? rebuilds : planGrowth(state, targets)
+    })
+    // A node that is restarting, or has just joined, would change the result.
+    const isSettled =
+      nodes.downFor(0).length === gone.length &&
+      nodes.fitFor(0).length === nodes.fitFor(Math.min(delayMs, SETTLE_MS)).length
+    if (this.#repairs.moves.size > 0 || !isEnabled || !isSettled) {
+      this.#balancing.clear()
+      return startMoves(state, this.#repairs.moves)
+    }
+    this.#refresh(this.#balancing, image, String(targets), () =>
+      automaticMoves(image.configs).size > 0 ? [] : planBalance(image, targets),
+    )
+    return startMoves(state, this.#balancing.moves)
+  }
+
+  /** To be called once the decision is committed. */
+  log(events: readonly MoveEvent[]): void {
+    for (const { outcome, reason, topic, partition, from, to } of events) {
+      const fields = { reason, topic, partition, from: from.join(), to: to.join() }
+      this.#host.logger.info(`automatic move ${outcome}`, fields)
+    }
+  }
+
+  #refresh(backlog: Backlog, image: MetadataImage, nodes: string, plan: () => PlannedMove[]): void {
+    if (!backlog.refresh(this.#host, image, nodes, plan)) return
+    const [first] = backlog.moves
+    this.#host.logger.info('automatic moves planned', { reason: first!.reason, partitions: backlog.moves.size })
+  }
+
+  #announceNodes({ brokers, configs }: MetadataImage, gone: readonly number[]): void {
+    const all = [...brokers.values()]
+    const fenced = this.#nodes.isMostlyDown ? all.filter((one) => one.fenced).map(({ id }) => id) : []
+    const drained = all.map(({ id }) => id).filter((id) => brokerNotes(configs, id).isDrained === true)
+    this.#announce('warn', 'most nodes are down, so no replica is moved', fenced)
+    this.#announce('warn', 'nodes stay down, so their replicas are rebuilt wherever another node can take them', gone)
+    this.#announce('info', 'drained nodes get no replicas until a reassignment gives them one', drained)
+  }
+
+  #announce(level: 'info' | 'warn', message: string, ids: readonly number[]): void {
+    const brokerIds = ids.join()
+    if (brokerIds !== '' && brokerIds !== this.#announced.get(message)) this.#host.logger[level](message, { brokerIds })
+    this.#announced.set(message, brokerIds)
+  }
+}

@@ -1,0 +1,178 @@
+// Starts, withdraws and concludes the controller's own moves. Each is an ordinary reassignment, so the rules of
+// reassignments.ts protect its last complete copy. A note in the same batch says that the move is the controller's, and
+// makes the brokers throttle it.
+//
+//   planned ── start ──▶ running ── its new replicas are in sync ──▶ complete ── conclude ──▶ (no note)
+//                         │  ▲                                                      ▲
+//                         │  └── withdraw: a target has failed, or a node is back   │
+//                         └── a user cancels it ────────────────────────────────────┘
+
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { automaticMoves, brokerNotes, notesText, topicNotes } from '../../metadata/controller-notes.ts'
+import { hasInlet, inletName } from '../../metadata/derived-topics.ts'
+import { type MetadataImage, type PartitionImage, RESOURCE } from '../../metadata/image.ts'
+import { addedReplicas } from '../../metadata/planner/layout.ts'
+import type { MetadataRecord } from '../../metadata/records.ts'
+import type { Decision } from '../decision.ts'
+import { type ClusterState, changePartition, NO_LEADER, sameList } from '../partition-change.ts'
+import { alterReassignments } from '../reassignments.ts'
+import { finalReplicas, isReassigning, sameMembers } from './assignments.ts'
+import { NotesEdit } from './notes-edit.ts'
+import { isMovable, isVacated, type PlannedMove } from './plans.ts'
+
+/** Moves that one decision starts, whose records must fit into one batch. */
+const MAX_STARTED = 200
+/** Leaves room below the 32,767 bytes that a config record can hold. */
+const MAX_NOTES_SIZE = 24_000
+
+export interface MoveEvent extends PlannedMove {
+  readonly outcome: 'started' | 'complete' | 'withdrawn' | 'cancelled by a user'
+  /** Of a withdrawn move: the targets that have failed. */
+  readonly failedIds?: readonly number[]
+}
+
+/** The records of one decision. */
+class Changes {
+  readonly notes: NotesEdit
+  readonly records: MetadataRecord[] = []
+  readonly events: MoveEvent[] = []
+  readonly #state: ClusterState
+
+  constructor(state: ClusterState) {
+    this.#state = state
+    this.notes = new NotesEdit(state.image)
+  }
+
+  /** Returns false if the reassignment is refused. null cancels the one in progress. */
+  reassign({ topic, partition }: PlannedMove, replicas: readonly number[] | null): boolean {
+    const topics = [{ name: topic, partitions: [{ partitionIndex: partition, replicas: replicas && [...replicas] }] }]
+    const request = { timeoutMs: 0, allowReplicationFactorChange: true, topics }
+    const { records, response } = alterReassignments(this.#state, request)
+    this.records.push(...records)
+    return response.responses[0]?.partitions[0]?.errorCode === ErrorCode.NONE
+  }
+
+  get decision(): Decision<readonly MoveEvent[]> {
+    return { records: [...this.records, ...this.notes.records()], response: this.events }
+  }
+}
+
+function* ownMoves(image: MetadataImage): Generator<{ move: PlannedMove; partition: PartitionImage | undefined }> {
+  for (const [topic, moves] of automaticMoves(image.configs)) {
+    for (const [key, move] of Object.entries(moves)) {
+      yield { move: { ...move, topic, partition: Number(key) }, partition: image.topics.partition(topic, Number(key)) }
+    }
+  }
+}
+
+/** Concludes the moves that have ended, and elects their preferred leaders. Withdraws needless or failed ones. */
+export function reviewMoves(state: ClusterState, failedIds: readonly number[]): Decision<readonly MoveEvent[]> {
+  const { image } = state
+  const changes = new Changes(state)
+  for (const { move, partition } of ownMoves(image)) {
+    const isAsNoted = partition !== undefined && sameMembers(finalReplicas(partition), move.to)
+    if (isAsNoted && isReassigning(partition)) {
+      withdraw(changes, move, partition, image, failedIds)
+      continue
+    }
+    changes.notes.setMove(move.topic, move.partition, null)
+    if (!isAsNoted) changes.events.push({ ...move, outcome: 'cancelled by a user' })
+    if (!isAsNoted || sameList(move.from, move.to)) continue
+    changes.events.push({ ...move, outcome: 'complete' })
+    if (partition.leader === NO_LEADER || move.to[0] === move.from[0]) continue
+    const ref = { topic: image.topics.byName(move.topic)!, index: move.partition, partition }
+    changes.records.push(...changePartition(state, ref, { election: 'preferred' }))
+  }
+  return changes.decision
+}
+
+/** Only new replicas that are not in sync are given up. The partition keeps the replicas that they were to replace. */
+function withdraw(
+  changes: Changes,
+  move: PlannedMove,
+  { isr, addingReplicas }: PartitionImage,
+  image: MetadataImage,
+  failedIds: readonly number[],
+): void {
+  const behind = addingReplicas.filter((id) => !isr.includes(id))
+  const failed = behind.filter((id) => failedIds.includes(id) || brokerNotes(image.configs, id).isDrained === true)
+  const leaving = move.from.filter((id) => !move.to.includes(id))
+  const returned = move.reason === 'rebuild' ? leaving.filter((id) => isr.includes(id)) : []
+  const dropped = [...new Set([...failed, ...behind])].slice(0, Math.max(failed.length, returned.length))
+  if (dropped.length === 0) return
+  const spare = [...new Set([...returned, ...leaving])]
+  const kept = move.to.flatMap((id) => (dropped.includes(id) ? (spare.shift() ?? []) : id))
+  const isUndone = sameMembers(kept, move.from)
+  const to = isUndone ? move.from : kept
+  // A list with an unregistered broker is refused, and only a cancellation can return to it.
+  if (!changes.reassign(move, isUndone && !to.every((id) => image.brokers.has(id)) ? null : to)) return
+  const { reason, from } = move
+  changes.notes.setMove(move.topic, move.partition, { reason, from, to })
+  changes.events.push({ ...move, outcome: 'withdrawn', failedIds: failed })
+}
+
+/**
+ * Starts as many of the planned moves as the limit of each receiving node allows, and removes them from `planned`. It
+ * also removes those that the cluster has outdated.
+ */
+export function startMoves(state: ClusterState, planned: Set<PlannedMove>): Decision<readonly MoveEvent[]> {
+  const { image, config } = state
+  const changes = new Changes(state)
+  const limit = config.get('milena.auto.balance.max.moves')
+  const [first] = planned
+  const receiving = new Map<number, number>()
+  const count = (ids: readonly number[]) => {
+    for (const id of ids) receiving.set(id, (receiving.get(id) ?? 0) + 1)
+  }
+  for (const { move, partition } of ownMoves(image)) {
+    // A rebuild does not wait for less urgent moves, and no move waits for one that has no leader to copy from.
+    if (partition === undefined || partition.leader === NO_LEADER) continue
+    if (first?.reason !== 'rebuild' || move.reason === 'rebuild')
+      count(addedReplicas(move).filter((id) => !partition.isr.includes(id)))
+  }
+  const started = new Set<string>()
+  for (const move of planned) {
+    if (started.size >= MAX_STARTED) break
+    if (addedReplicas(move).some((id) => (receiving.get(id) ?? 0) >= limit)) continue
+    const together = withInlet(image, move)
+    const hasRoom = ({ topic }: PlannedMove) =>
+      (notesText(changes.notes.of(RESOURCE.topic, topic)) ?? '').length < MAX_NOTES_SIZE
+    if (!together.every(hasRoom)) break
+    planned.delete(move)
+    const isDue = (one: PlannedMove) => !started.has(`${one.topic}-${one.partition}`) && isCurrent(image, one)
+    if (!isDue(move) || (move.reason === 'balance' && !together.every(isDue))) continue
+    for (const one of together.filter(isDue)) {
+      if (!start(changes, image, one)) continue
+      started.add(`${one.topic}-${one.partition}`)
+      count(addedReplicas(one))
+    }
+  }
+  return changes.decision
+}
+
+function withInlet({ configs, topics }: MetadataImage, move: PlannedMove): PlannedMove[] {
+  const topic = inletName(move.topic)
+  const inlet = hasInlet(configs, move.topic) ? topics.partition(topic, move.partition) : undefined
+  const from = inlet === undefined ? [] : finalReplicas(inlet)
+  const keepsItsFactor = move.reason === 'growth' && topicNotes(configs, topic).hasChosenReplicas
+  return sameMembers(from, move.from) && !keepsItsFactor ? [move, { ...move, topic, from }] : [move]
+}
+
+function isCurrent(image: MetadataImage, move: PlannedMove): boolean {
+  const partition = image.topics.partition(move.topic, move.partition)
+  if (partition === undefined || !sameList(finalReplicas(partition), move.from)) return false
+  const undoesUser = move.reason === 'balance' && addedReplicas(move).some((id) => isVacated(image, move.topic, id))
+  return !undoesUser && isMovable(image, move, move.reason)
+}
+
+function start(changes: Changes, image: MetadataImage, move: PlannedMove): boolean {
+  if (!changes.reassign(move, move.to)) return false
+  const { topic, partition, reason, to } = move
+  const { replicas, addingReplicas } = image.topics.partition(topic, partition)!
+  const from = replicas.filter((id) => !addingReplicas.includes(id))
+  changes.notes.setMove(topic, partition, { reason, from, to })
+  // A node that loses the topic's replicas to a rebuild may get its share again when it returns.
+  if (reason === 'rebuild') for (const id of move.from) if (!to.includes(id)) changes.notes.setVacated(topic, id, false)
+  changes.events.push({ ...move, from, outcome: 'started' })
+  return true
+}

@@ -1,0 +1,71 @@
+// How long each node has been down, or fit for new replicas. The times are this controller's own, on its monotonic
+// clock, so a new controller waits the whole delay again and a wrong wall clock has no effect.
+
+import type { MetadataImage } from '../../metadata/image.ts'
+import { partitionsOf } from '../partition-change.ts'
+import { eligibleBrokers } from './assignments.ts'
+
+/** Since when each member of a set has been in it without a break. */
+class Membership {
+  readonly #sinceMs = new Map<number, number>()
+
+  update(ids: readonly number[], nowMs: number): void {
+    for (const id of this.#sinceMs.keys()) if (!ids.includes(id)) this.#sinceMs.delete(id)
+    for (const id of ids) if (!this.#sinceMs.has(id)) this.#sinceMs.set(id, nowMs)
+  }
+
+  since(latestMs: number): number[] {
+    return [...this.#sinceMs].flatMap(([id, sinceMs]) => (sinceMs <= latestMs ? id : [])).sort((a, b) => a - b)
+  }
+}
+
+export class NodeWatch {
+  /** More nodes with replicas are down than nodes are up. The fault may then lie with the controller's own network. */
+  isMostlyDown = false
+  readonly #down = new Membership()
+  readonly #fit = new Membership()
+  readonly #unfit = new Membership()
+  readonly #shunnedUntilMs = new Map<number, number>()
+  #topics: MetadataImage['topics'] | null = null
+  #holders: readonly number[] = []
+  #nowMs = 0
+
+  observe(image: MetadataImage, nowMs: number): void {
+    this.#nowMs = nowMs
+    if (image.topics !== this.#topics) {
+      const holders = new Set<number>()
+      for (const { partition } of partitionsOf(image)) for (const id of partition.replicas) holders.add(id)
+      this.#topics = image.topics
+      this.#holders = [...holders]
+    }
+    const down = this.#holders.filter((id) => image.brokers.get(id)?.fenced ?? true)
+    this.isMostlyDown = down.length > [...image.brokers.values()].filter(({ fenced }) => !fenced).length
+    // After a wide outage the nodes return one by one, and the last of them gets the whole delay too.
+    this.#down.update(this.isMostlyDown ? [] : down, nowMs)
+    for (const [id, untilMs] of this.#shunnedUntilMs) if (untilMs <= nowMs) this.#shunnedUntilMs.delete(id)
+    const fit = eligibleBrokers(image).filter((id) => !this.#shunnedUntilMs.has(id))
+    this.#fit.update(fit, nowMs)
+    this.#unfit.update(
+      this.#holders.filter((id) => !fit.includes(id)),
+      nowMs,
+    )
+  }
+
+  /** The node counts as unfit for this long. A full disk has space again once a failed copy is deleted. */
+  shun(brokerId: number, forMs: number): void {
+    if (!this.#shunnedUntilMs.has(brokerId)) this.#shunnedUntilMs.set(brokerId, this.#nowMs + forMs)
+  }
+
+  /** The nodes that hold replicas and have been fenced or unregistered for at least this long. */
+  downFor(ms: number): number[] {
+    return this.#down.since(this.#nowMs - ms)
+  }
+
+  fitFor(ms: number): number[] {
+    return this.#fit.since(this.#nowMs - ms)
+  }
+
+  unfitFor(ms: number): number[] {
+    return this.#unfit.since(this.#nowMs - ms)
+  }
+}

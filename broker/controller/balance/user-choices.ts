@@ -1,0 +1,136 @@
+// Deciders for the requests in which a user makes a choice that the controller must not undo later. Each adds notes to
+// the records of the plain decider. They do so while balancing is off too, because it can be switched on at any time.
+
+import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { ControllerApi } from '../../metadata/controller-channel.ts'
+import { notesIn, topicNotes } from '../../metadata/controller-notes.ts'
+import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
+import { isReservedTopic } from '../../metadata/internal-topics.ts'
+import { MIN_ISR } from '../bootstrap.ts'
+import { unregisterBroker } from '../brokers.ts'
+import { alterConfigs, incrementalAlterConfigs } from '../configs.ts'
+import type { ControllerState, Decision } from '../decision.ts'
+import { type ClusterState, partitionsOf } from '../partition-change.ts'
+import { alterReassignments } from '../reassignments.ts'
+import { createTopics } from '../topics.ts'
+import { finalReplicas } from './assignments.ts'
+import { wantedReplication } from './growth.ts'
+import { NotesEdit } from './notes-edit.ts'
+
+type Decider<Name extends ControllerApi> = (
+  state: ControllerState,
+  request: RequestOf<Name>,
+) => Decision<ResponseInputOf<Name>>
+
+function withNotes<Response>(decision: Decision<Response>, notes: NotesEdit): Decision<Response> {
+  return { ...decision, records: [...decision.records, ...notes.records()] }
+}
+
+export function reassignForUser(
+  state: ClusterState,
+  request: RequestOf<'AlterPartitionReassignments'>,
+): Decision<ResponseInputOf<'AlterPartitionReassignments'>> {
+  const { image } = state
+  const decision = alterReassignments(state, request)
+  const notes = new NotesEdit(image)
+  /** The new replicas, by `topic-partition`. */
+  const targets = new Map<string, readonly number[]>()
+  const losers = new Set<number>()
+  for (const [topicPlace, { name, partitions }] of request.topics.entries()) {
+    const vacated: number[] = []
+    for (const [place, { partitionIndex: index, replicas }] of partitions.entries()) {
+      const partition = image.topics.partition(name, index)
+      const errorCode = decision.response.responses[topicPlace]?.partitions[place]?.errorCode
+      if (partition === undefined || errorCode !== ErrorCode.NONE) continue
+      // The balancer learns from its remaining note that a user has cancelled its move.
+      if (replicas === null && topicNotes(image.configs, name).moves?.[index] !== undefined) continue
+      const from = partition.replicas.filter((id) => !partition.addingReplicas.includes(id))
+      const to = replicas ?? from
+      notes.setMove(name, index, null)
+      targets.set(`${name}-${index}`, to)
+      for (const id of to.filter((one) => !finalReplicas(partition).includes(one))) {
+        notes.setVacated(name, id, false)
+        notes.set(RESOURCE.broker, String(id), { isDrained: undefined })
+      }
+      if (replicas === null) continue
+      for (const id of partition.replicas) if (!to.includes(id)) losers.add(id)
+      vacated.push(...finalReplicas(partition).filter((id, rank) => (rank === 0 ? to[0] !== id : !to.includes(id))))
+      if (to.length < from.length && wantedReplication(state, name) !== null) {
+        notes.set(RESOURCE.topic, name, { hasChosenReplicas: true })
+      }
+    }
+    for (const id of vacated) notes.setVacated(name, id, true)
+  }
+  for (const id of emptied(image, losers, targets)) notes.set(RESOURCE.broker, String(id), { isDrained: true })
+  return withNotes(decision, notes)
+}
+
+/** Those of the brokers that keep no replica. One that the controller is just giving them does not count. */
+function emptied(image: MetadataImage, brokerIds: ReadonlySet<number>, targets: Map<string, readonly number[]>) {
+  const empty = new Set([...brokerIds].filter((id) => image.brokers.has(id)))
+  for (const { topic, index, partition } of partitionsOf(image)) {
+    if (empty.size === 0) break
+    const isAutomatic = topicNotes(image.configs, topic.name).moves?.[index] !== undefined
+    const kept = finalReplicas(partition).filter((id) => !(isAutomatic && partition.addingReplicas.includes(id)))
+    for (const id of targets.get(`${topic.name}-${index}`) ?? kept) empty.delete(id)
+  }
+  return empty
+}
+
+/** A node that takes the id later is a new node. */
+export const unregisterForUser: Decider<'UnregisterBroker'> = (state, request) => {
+  const decision = unregisterBroker(state, request)
+  if (decision.response.errorCode !== ErrorCode.NONE) return decision
+  const { brokerId } = request
+  const notes = new NotesEdit(state.image)
+  notes.set(RESOURCE.broker, String(brokerId), { isDrained: undefined })
+  for (const [{ type, name }, values] of state.image.configs) {
+    if (type === RESOURCE.topic && notesIn(values).vacated !== undefined) notes.setVacated(name, brokerId, false)
+  }
+  return withNotes(decision, notes)
+}
+
+/**
+ * A broker names the replicas only of a reserved topic, so whoever places another of the service's topics is a user.
+ */
+export const createTopicsForUser: Decider<'CreateTopics'> = (state, request) => {
+  const decision = createTopics(state, request)
+  const notes = new NotesEdit(state.image)
+  const created = new Set(decision.records.flatMap((one) => (one.type === 'TopicRecord' ? one.value.name : [])))
+  for (const { name, assignments, configs } of request.topics) {
+    if (assignments.length === 0 || !created.has(name) || isReservedTopic(name)) continue
+    if (wantedReplication(state, name) === null) continue
+    const hasChosenMinIsr = configs.some((config) => config.name === MIN_ISR) || undefined
+    notes.set(RESOURCE.topic, name, { hasChosenReplicas: true, hasChosenMinIsr })
+  }
+  return withNotes(decision, notes)
+}
+
+export const alterConfigsForUser: Decider<'AlterConfigs'> = (state, request) =>
+  withMinIsrChoices(state, request, alterConfigs(state, request))
+
+export const incrementalAlterConfigsForUser: Decider<'IncrementalAlterConfigs'> = (state, request) =>
+  withMinIsrChoices(state, request, incrementalAlterConfigs(state, request))
+
+/** Setting the value that is there already writes no config record, and is a choice too. */
+function withMinIsrChoices<Response extends ResponseInputOf<'AlterConfigs'>>(
+  state: ControllerState,
+  { resources, validateOnly }: RequestOf<'AlterConfigs'>,
+  decision: Decision<Response>,
+): Decision<Response> {
+  const notes = new NotesEdit(state.image)
+  for (const [place, { resourceType, resourceName, configs }] of resources.entries()) {
+    if (validateOnly || decision.response.responses[place]?.errorCode !== ErrorCode.NONE) continue
+    if (!configs.some(({ name, value }) => name === MIN_ISR && !(Number(value) > 1))) continue
+    if (isRaisable(state, resourceType, resourceName)) notes.set(resourceType, resourceName, { hasChosenMinIsr: true })
+  }
+  return withNotes(decision, notes)
+}
+
+function isRaisable(state: ClusterState, type: number, name: string): boolean {
+  if (type !== RESOURCE.topic) return type === RESOURCE.broker && name === ''
+  const wanted = wantedReplication(state, name)
+  // For an instance's topic with one replica, the API itself writes a 1 that stands for sync_replication.
+  return wanted !== null && !(wanted.isAllOrNothing && state.image.topics.partition(name, 0)?.replicas.length === 1)
+}
