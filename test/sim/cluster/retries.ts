@@ -1,4 +1,4 @@
-// An idempotent producer that loses the responses to its writes. It learns what is stored only by retrying over a second
+// An idempotent producer that loses the responses to its writes. It learns what is stored only by retries on a second
 // connection, with more later batches in the log than a partition retains. Its sequences begin above 0, and wrap.
 
 import { strict as assert } from 'node:assert'
