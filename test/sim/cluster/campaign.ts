@@ -9,6 +9,7 @@ import { WORKLOAD_PROPERTIES } from '../../broker/share/share-workload.ts'
 import { FaultyCluster, withCluster } from '../faulty-cluster.ts'
 import { rotatingPlacement } from '../placement.ts'
 import { absence } from './absence.ts'
+import { clockJump, EXPIRY_PROPERTIES } from './clock-faults.ts'
 import { startCompacted } from './compacted.ts'
 import { compactedOf } from './compacted-log.ts'
 import { startDelay } from './delay.ts'
@@ -51,7 +52,7 @@ export const FAULTS: Choices<faults.Fault> = {
   partition: [5, faults.partition],
   delay: [3, faults.delay],
   resets: [1, faults.resets],
-  clockJump: [1, faults.clockJump],
+  clockJump: [2, clockJump],
   fullDisk: [2, faults.fullDisk],
   slowDisk: [2, faults.slowDisk],
   wipe: [1, faults.wipe],
@@ -142,6 +143,7 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
 function brokerProperties(random: SeededRandom): Record<string, string> {
   return {
     ...WORKLOAD_PROPERTIES,
+    ...EXPIRY_PROPERTIES,
     'min.insync.replicas': '2',
     'offsets.topic.num.partitions': '1',
     'transaction.state.log.num.partitions': '1',
@@ -154,7 +156,6 @@ function brokerProperties(random: SeededRandom): Record<string, string> {
     'replica.fetch.max.bytes': random.pick(['1', '1048576', '1048576']),
     'replica.high.watermark.checkpoint.interval.ms': random.pick(['300', '700', '5000']),
     'log.flush.offset.checkpoint.interval.ms': random.pick(['900', '60000']),
-    'log.message.timestamp.after.max.ms': String(3 * faults.MAX_CLOCK_SKEW_MS),
     'log.cleaner.backoff.ms': random.pick(['500', '3000']),
     'log.cleaner.delete.retention.ms': random.pick(['0', '1000']),
     'log.cleaner.min.cleanable.ratio': random.pick(['0', '0.5']),
@@ -204,8 +205,6 @@ async function injectFaults(
   }
   cluster.note('all faults end')
   repair(1)
-  // No clock goes back, which would put off transaction timeouts by as much.
-  if ('clockJump' in counts) for (const id of cluster.nodeIds) cluster.node(id).clockSkewMs = faults.MAX_CLOCK_SKEW_MS
   await cluster.startAll()
   return counts
 }

@@ -12,6 +12,7 @@ import { fetchedRecords } from '../fetched.ts'
 import type { FetchedPartition } from '../partition-reader.ts'
 import { creatableTopic, rotatingPlacement } from '../placement.ts'
 import { LastingProducer } from '../producer.ts'
+import { hasHadWrongClock } from './clock-faults.ts'
 import { drainProducer } from './records.ts'
 import { clientSetting, type Stage, type Workload } from './workload.ts'
 
@@ -71,39 +72,29 @@ export async function startDelay(stage: Stage): Promise<Workload> {
   }
 }
 
-/** Notes the true time at which it first had each record, and the highest skew of any clock at that time. */
+/** Notes the true time at which it first had each record. */
 class TimingConsumer extends LastingConsumer {
-  readonly arrivals: { readonly time: number; readonly skewMs: number }[] = []
-  readonly #cluster: FaultyCluster
+  readonly arrivalTimes: number[] = []
 
   constructor(stage: Stage) {
     super({ ...clientSetting(stage, 'consumer'), topic: TOPIC, partition: 0 })
-    this.#cluster = stage.cluster
   }
 
   protected override take(fetched: FetchedPartition): void {
     super.take(fetched)
-    const skewMs = Math.max(...this.#cluster.nodeIds.map((id) => this.#cluster.node(id).clockSkewMs))
-    while (this.arrivals.length < this.seen.length) this.arrivals.push({ time: this.host.clock.now(), skewMs })
+    while (this.arrivalTimes.length < this.seen.length) this.arrivalTimes.push(this.host.clock.now())
   }
 }
 
-/** After a clock jump a record's timestamp proves nothing: another node than found it due may have built its batch. */
+/** Due times are compared with the true time. While all clocks show it, a record's timestamp is the closer measure. */
 function earlyRecords(
   cluster: FaultyCluster,
   released: readonly LogRecord[],
-  { arrivals }: TimingConsumer,
+  { arrivalTimes }: TimingConsumer,
   dueTimes: ReadonlyMap<string, number>,
 ): string[] {
-  const jumps = cluster
-    .log()
-    .flatMap((line) => /is off by (-?\d+) ms/.exec(line)?.[1] ?? [])
-    .map(Number)
-  const latestTime = ({ timestamp }: LogRecord, index: number): number => {
-    const { time, skewMs } = arrivals[index]!
-    return jumps.length === 0 ? timestamp : time + Math.max(0, skewMs, ...jumps)
-  }
-  return released.filter((record, index) => latestTime(record, index) < dueTimes.get(textOf(record))!).map(textOf)
+  const times = hasHadWrongClock(cluster) ? arrivalTimes : released.map(({ timestamp }) => timestamp)
+  return released.filter((record, index) => times[index]! < dueTimes.get(textOf(record))!).map(textOf)
 }
 
 async function create({ cluster, placement }: Stage, name: string, values: Record<string, string>): Promise<void> {

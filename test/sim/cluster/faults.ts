@@ -22,7 +22,6 @@ export type EndFault = (() => void) | undefined
 /** A fault that takes several steps runs the simulation between them. */
 export type Fault = (target: Target) => EndFault | Promise<EndFault>
 
-export const MAX_CLOCK_SKEW_MS = 3_600_000
 export const MAX_DELAY_MS = 3000
 
 const SEGMENT = /(?<!__cluster_metadata)-\d+\/\d+\.log$/
@@ -102,15 +101,6 @@ export const resets: Fault = ({ cluster, random }) => {
   return () => {
     network.resetChance = 0
   }
-}
-
-/** The clock stays wrong until all faults end. */
-export const clockJump: Fault = ({ cluster, random }) => {
-  const id = random.pick(cluster.nodeIds)
-  const skewMs = random.pick([-1, 1]) * random.pick([2000, 60_000, MAX_CLOCK_SKEW_MS])
-  cluster.note(`the clock of node ${id} is off by ${skewMs} ms`)
-  cluster.node(id).clockSkewMs = skewMs
-  return undefined
 }
 
 /** Either no file can grow, or some writes to segments fail. */
