@@ -415,6 +415,7 @@ function createReplicas(
   shutdownHooks.push(() => router.close())
   metadata.subscribe((_image, delta) => router.onBrokersChanged(delta.changedBrokers))
   const calls = new PrivateCalls({ router, metadata, listener })
+  control.usePeers(calls)
   const { directories, offlinePaths } = storage
   const replicas = createReplicaManager({
     host,

@@ -19,12 +19,12 @@ export function heartbeatIntervalMs(config: BrokerConfig, isShort: boolean): num
 }
 
 /**
- * The session of a broker on another node. `longestGapMs` is its longest recent gap between two heartbeats: a broker
- * that is short of CPU, or has a longer interval than the controller's node, gets more time, up to Kafka's default.
+ * The session of a broker on another node. It gets more time, up to Kafka's default, if its longest recent gap between
+ * two heartbeats asks for that, or by the factor `slowdown` while it or the controller is starved of CPU.
  */
-export function sessionTimeoutMs(config: BrokerConfig, longestGapMs: number): number {
+export function sessionTimeoutMs(config: BrokerConfig, longestGapMs: number, slowdown: number): number {
   const configured = config.get(SESSION_TIMEOUT)
   if (config.staticValues.has(SESSION_TIMEOUT)) return configured
   const forInterval = HEARTBEATS_PER_SESSION * heartbeatIntervalMs(config, true)
-  return Math.min(configured, Math.max(SHORT_SESSION_TIMEOUT_MS, forInterval, 2 * longestGapMs))
+  return Math.min(configured, Math.max(slowdown * SHORT_SESSION_TIMEOUT_MS, forInterval, 2 * longestGapMs))
 }

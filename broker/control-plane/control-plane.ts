@@ -14,6 +14,7 @@ import { type ControllerChannel, NotCommitted } from '../metadata/controller-cha
 import { MetadataLoader } from '../metadata/loader.ts'
 import { unsupportedFeature } from '../metadata/unsupported-features.ts'
 import { SECURITY_PROTOCOLS } from '../network/security-protocol.ts'
+import type { PrivateCalls } from '../peers/private-calls.ts'
 import type { MetadataHome, NodeContext, NodeEndpoints, NodeStorage, OpenHome } from './home.ts'
 import { localHome } from './local-home.ts'
 import { remoteHome } from './remote-home.ts'
@@ -96,6 +97,10 @@ export class ControlPlane {
   /** Undefined unless the metadata is in etcd. */
   get removeEtcdCluster(): ((name: string) => Promise<void>) | undefined {
     return this.#home.elected?.removeCluster
+  }
+
+  usePeers(calls: PrivateCalls): void {
+    this.#home.elected?.usePeers(calls)
   }
 
   async loadMetadata(): Promise<void> {

@@ -7,6 +7,7 @@ import { Controller } from '../controller/controller.ts'
 import { EtcdChannel } from '../etcd/channel.ts'
 import { EtcdClient } from '../etcd/client.ts'
 import { Election } from '../etcd/election.ts'
+import { EtcdSlowdown } from '../etcd/etcd-slowdown.ts'
 import { endOf, Keys } from '../etcd/layout.ts'
 import { CopyWriter } from '../etcd/metadata-copy.ts'
 import { LogStore } from '../etcd/store.ts'
@@ -20,20 +21,22 @@ import type { MetadataHome, NodeContext, NodeEndpoints, NodeStorage, OpenHome } 
 interface Connected {
   readonly client: EtcdClient
   readonly store: LogStore
+  readonly slowdown: EtcdSlowdown
 }
 
 export async function etcdHome(node: NodeContext): Promise<MetadataHome> {
   const { host, config, shutdownHooks } = node
   const endpoints = etcdEndpoints(config.get('milena.etcd.endpoints'))
   const tls = endpoints.some(({ isTls }) => isTls) ? await (await import('./etcd-tls.ts')).openEtcdTls(node) : undefined
-  const client = new EtcdClient(host, endpoints, { tls, login: loginOf(node) })
+  const slowdown = new EtcdSlowdown(host.clock, node.starvation)
+  const client = new EtcdClient(host, endpoints, { tls, login: loginOf(node) }, () => slowdown.factor)
   shutdownHooks.push(() => client.close())
   const store = new LogStore(client, config.get('milena.cluster.name'))
   const join = new EtcdJoin(node, store)
   return {
     isLocal: hasOwnMetadata(host.disk, config),
     clusterIdForNewDirectories: async () => (hasClusterId(host.disk, config) ? null : join.clusterId()),
-    open: async (storage, own) => open(node, { client, store }, storage, own, await join.admit(storage, own)),
+    open: async (storage, own) => open(node, { client, store, slowdown }, storage, own, await join.admit(storage, own)),
   }
 }
 
@@ -44,12 +47,12 @@ function loginOf({ config }: NodeContext) {
 
 function open(
   node: NodeContext,
-  { client, store }: Connected,
+  { client, store, slowdown }: Connected,
   { clusterId, first }: NodeStorage,
   { advertised, controllerListener }: NodeEndpoints,
   since: LogMark | null,
 ): OpenHome {
-  const { properties, config, nodeId, hostOf, shutdownHooks, listeners } = node
+  const { properties, config, nodeId, hostOf, shutdownHooks, listeners, starvation } = node
   const host = hostOf('controller')
   const endpoint = controllerListener ?? advertised.find(({ name }) => name === listeners.interBroker) ?? advertised[0]!
   const copy = new CopyWriter(hostOf('metadata'), first.path)
@@ -72,9 +75,10 @@ function open(
     nodeId,
     directoryId: first.directoryId,
     endpoint,
-    leaseMs: sessionTimeoutMs(config, 0),
+    leaseMs: (factor) => sessionTimeoutMs(config, 0, factor),
+    slowdown,
     createController: (quorum, tenure) =>
-      new Controller({ host, quorum, clusterId, config: new BrokerConfig(properties), tenure }),
+      new Controller({ host, quorum, clusterId, config: new BrokerConfig(properties), tenure, starvation }),
     applied: () => metadata!.mark,
     accepts(state, applied) {
       const loss = lossIn(state, store, clusterId, applied)
@@ -101,6 +105,11 @@ function open(
         loader.subscribe((image) => copy.update(image, loader.mark))
         loader.onHalt = (reason) => void Promise.all([close(reason), copy.flush()])
         election.poll()
+      },
+      usePeers(calls) {
+        const brokers = () => [...(metadata?.image.brokers.values() ?? [])]
+        const brokerIds = () => brokers().flatMap(({ id, fenced }) => (id === nodeId || fenced ? [] : id))
+        election.usePeers({ calls, brokerIds })
       },
       onReachable() {
         election.isReachable = true

@@ -15,6 +15,7 @@ import type { LogMark } from '../metadata/observer.ts'
 import type { ListenerSetup } from '../network/listener-setup.ts'
 import type { ListenerAddress } from '../network/listeners.ts'
 import type { PeerSecurity } from '../peers/peer-security.ts'
+import type { PrivateCalls } from '../peers/private-calls.ts'
 import type { Startup } from './startup.ts'
 
 export interface NodeContext {
@@ -72,6 +73,8 @@ export interface ElectedHome {
   readonly lossAdvice: (mark: LogMark) => string
   /** Begins to take part in elections. */
   start(metadata: MetadataLoader): void
+  /** Lets this node and the others tell each other of a new controller while one of them cannot use etcd. */
+  usePeers(calls: PrivateCalls): void
   /** To be called once the listener serves. */
   onReachable(): void
   /** Leaves the controller's role to the other nodes. The channel fails from here on. */

@@ -37,14 +37,20 @@ export function openLocalQuorum(
 }
 
 function open(node: NodeContext, storage: NodeStorage, endpoints: NodeEndpoints): OpenHome {
-  const { host, properties, hostOf, shutdownHooks } = node
+  const { host, properties, hostOf, shutdownHooks, starvation } = node
   const { clusterId } = storage
   const quorum = openLocalQuorum(node, storage, endpoints)
   const { path } = storage.metadata!
   shutdownHooks.push(() => quorum.close())
   // The controller has its own configuration, because its image is ahead of the broker's.
   const controllerConfig = new BrokerConfig(properties)
-  const controller = new Controller({ host: hostOf('controller'), quorum, clusterId, config: controllerConfig })
+  const controller = new Controller({
+    host: hostOf('controller'),
+    quorum,
+    clusterId,
+    config: controllerConfig,
+    starvation,
+  })
   shutdownHooks.push(() => controller.close())
   return {
     channel: new LocalChannel(host, controller),

@@ -8,9 +8,10 @@
 
 import type { Host, Timer } from '../../host/host.ts'
 import { randomUuid } from '../../host/random/random-uuid.ts'
+import type { Starvation } from '../../host/scheduling/starvation.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
-import { sessionTimeoutMs } from '../config/session-timing.ts'
+import { heartbeatIntervalMs, sessionTimeoutMs } from '../config/session-timing.ts'
 import { type ControllerApi, type Mutations, NotCommitted } from '../metadata/controller-channel.ts'
 import { MetadataImage } from '../metadata/image.ts'
 import { type MetadataRecord, newRecord } from '../metadata/records.ts'
@@ -48,8 +49,6 @@ import { relieveUnhealthy } from './unhealthy-brokers.ts'
 /** How often the controller looks for expired sessions and for scheduled elections that are due. */
 const TICK_MS = 100
 const SINGLE_NODE_TICK_MS = 500
-/** For the previous controller's broker to make contact, if it may have lost only its connection to etcd. */
-const PREDECESSOR_GRACE_MS = 600
 /** While a broker is unhealthy, each check for work to take from it looks at all partitions. */
 const RELIEF_INTERVAL_MS = 400
 const UNCLEAN_ELECTION = 'unclean.leader.election.enable'
@@ -99,8 +98,8 @@ interface Waiting {
 export interface Tenure {
   /** The node that was the controller just before, if this node saw it go. */
   readonly predecessorId: number | null
-  /** Before its lease ended, the predecessor had stopped serving this node too. */
-  readonly wasPredecessorSilent: boolean
+  /** The time that its broker has to make contact; 0 if it had stopped serving this node before its lease ended. */
+  readonly predecessorGraceMs: number
   /** False while this node's listener does not serve: the silence of other brokers then means nothing. */
   readonly isReachable: () => boolean
   /** Asks for another node to take over. True: the controller has been closed. */
@@ -113,6 +112,7 @@ export interface ControllerOptions {
   readonly host: Host
   readonly quorum: Quorum
   readonly clusterId: string
+  readonly starvation: Pick<Starvation, 'slowdown'>
   /** A separate instance from the broker's: its dynamic values include records that are not committed yet. */
   readonly config: BrokerConfig
 }
@@ -125,6 +125,7 @@ export class Controller {
   readonly #clusterId: string
   readonly #config: BrokerConfig
   readonly #tenure: Tenure | undefined
+  readonly #starvation: Pick<Starvation, 'slowdown'>
   readonly #sessions: Sessions
   readonly #probes: Probes
   readonly #snapshotter: Snapshotter
@@ -144,11 +145,19 @@ export class Controller {
     this.#clusterId = options.clusterId
     this.#config = options.config
     this.#tenure = options.tenure
+    this.#starvation = options.starvation
     // This node's broker cannot fall silent without the controller, and sends few heartbeats while it is alone.
-    this.#sessions = new Sessions(options.host.clock, (brokerId, longestGapMs) =>
-      brokerId === this.quorum.nodeId
-        ? this.#config.get('broker.session.timeout.ms')
-        : sessionTimeoutMs(this.#config, longestGapMs),
+    this.#sessions = new Sessions(
+      options.host.clock,
+      heartbeatIntervalMs(this.#config, true),
+      (brokerId, heartbeats) =>
+        brokerId === this.quorum.nodeId
+          ? this.#config.get('broker.session.timeout.ms')
+          : sessionTimeoutMs(
+              this.#config,
+              heartbeats.longestGapMs,
+              Math.max(heartbeats.slowdown, this.#starvation.slowdown),
+            ),
     )
     this.#probes = new Probes({
       host: options.host,
@@ -406,7 +415,7 @@ export class Controller {
     }
     // A controller that most brokers cannot reach is more likely cut off than they are.
     const activeCount = [...this.image.brokers.values()].filter(({ fenced }) => !fenced).length
-    const silentCount = this.#sessions.silentCount(sessionTimeoutMs(this.#config, 0) / 2)
+    const silentCount = this.#sessions.silentCount(sessionTimeoutMs(this.#config, 0, this.#starvation.slowdown) / 2)
     if (2 * silentCount > activeCount && tenure?.stepDown()) return
     for (const { brokerId, epoch } of expired)
       this.#fence(brokerId, epoch, 'broker is fenced: its session has timed out')
@@ -416,7 +425,7 @@ export class Controller {
     const tenure = this.#tenure
     const broker = this.image.brokers.get(tenure?.predecessorId ?? -1)
     if (broker === undefined || broker.fenced || broker.id === this.quorum.nodeId || !tenure?.isReachable()) return
-    this.#host.timers.after(tenure.wasPredecessorSilent ? 0 : PREDECESSOR_GRACE_MS, () => {
+    this.#host.timers.after(tenure.predecessorGraceMs, () => {
       if (this.#stopped !== null || this.#sessions.metadataOffset(broker.id) >= 0) return
       this.#fence(broker.id, broker.epoch, 'broker is fenced: it has lost its lease as the controller, and is silent')
     })

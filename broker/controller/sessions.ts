@@ -2,9 +2,9 @@
 // replayed the log. A new controller grants every unfenced broker a full session.
 
 import type { Clock } from '../../host/host.ts'
-import { HeartbeatGaps } from './heartbeat-gaps.ts'
+import { HeartbeatGaps, type Regularity } from './heartbeat-gaps.ts'
 
-type Timeout = (brokerId: number, longestGapMs: number) => number
+type Timeout = (brokerId: number, heartbeats: Regularity) => number
 
 interface Session {
   readonly epoch: bigint
@@ -21,11 +21,12 @@ const HAND_OVER_LIMIT_MS = 2500
 export class Sessions {
   readonly #clock: Clock
   readonly #timeoutMs: Timeout
-  readonly #gaps = new HeartbeatGaps()
+  readonly #gaps: HeartbeatGaps
   readonly #sessions = new Map<number, Session>()
   #lastCheck: number
 
-  constructor(clock: Clock, timeoutMs: Timeout) {
+  constructor(clock: Clock, heartbeatIntervalMs: number, timeoutMs: Timeout) {
+    this.#gaps = new HeartbeatGaps(heartbeatIntervalMs)
     this.#clock = clock
     this.#timeoutMs = timeoutMs
     this.#lastCheck = clock.monotonic()
@@ -96,6 +97,6 @@ export class Sessions {
   }
 
   #hasExpired(brokerId: number, { lastContact }: Session, now: number): boolean {
-    return now - lastContact >= this.#timeoutMs(brokerId, this.#gaps.longestMs(brokerId))
+    return now - lastContact >= this.#timeoutMs(brokerId, this.#gaps.of(brokerId, now))
   }
 }

@@ -4,14 +4,15 @@
 
 import type { EtcdEndpoint } from '../config/etcd.ts'
 import { EtcdError } from './etcd-error.ts'
-import { type CallLimits, type EtcdHost, Gateway } from './gateway.ts'
-import { type EtcdSecurity, isObject, type Json } from './member.ts'
+import { type CallLimits, Gateway } from './gateway.ts'
+import type { EtcdHost, EtcdSecurity } from './member.ts'
+import { isObject, type Json } from './response.ts'
 
 /** An election in etcd takes one to two seconds. */
-const SMALL_CALL: CallLimits = { resendMs: 500, timeoutMs: 5000 }
-const RANGE_CALL: CallLimits = { resendMs: 2000, timeoutMs: 30_000 }
+const SMALL_CALL: CallLimits = { resendMs: 500, timeoutMs: 5000, attemptsPerMember: 2 }
+const RANGE_CALL: CallLimits = { resendMs: 2000, timeoutMs: 30_000, attemptsPerMember: 1 }
 /** A lease that is not revoked expires. */
-const REVOKE_CALL: CallLimits = { resendMs: 250, timeoutMs: 1000 }
+const REVOKE_CALL: CallLimits = { resendMs: 250, timeoutMs: 1000, attemptsPerMember: 1 }
 /** The revision of a key that does not exist. */
 export const ABSENT = '0'
 
@@ -39,8 +40,11 @@ export interface TxnResult {
 /** Every method rejects with EtcdError. Reads are linearizable. */
 export class EtcdClient {
   readonly #gateway: Gateway
+  readonly #slowdown: () => number
 
-  constructor(host: EtcdHost, endpoints: readonly EtcdEndpoint[], security: EtcdSecurity = {}) {
+  /** `slowdown` stretches the time limits of each call. */
+  constructor(host: EtcdHost, endpoints: readonly EtcdEndpoint[], security: EtcdSecurity = {}, slowdown = () => 1) {
+    this.#slowdown = slowdown
     this.#gateway = new Gateway(host, endpoints, security)
   }
 
@@ -80,8 +84,9 @@ export class EtcdClient {
 
   /** False: the lease has expired. */
   async keepAlive(lease: string): Promise<boolean> {
-    const { result } = await this.#gateway.call('/v3/lease/keepalive', { ID: lease }, SMALL_CALL)
-    return isObject(result) && Number(result.TTL ?? 0) > 0
+    const { result } = await this.#gateway.call('/v3/lease/keepalive', { ID: lease }, this.#stretched(SMALL_CALL))
+    if (!isObject(result)) throw new EtcdError('unavailable', 'etcd has ended a keep-alive without a result')
+    return Number(result.TTL ?? 0) > 0
   }
 
   /** Deletes the lease and its keys, unless it has expired. */
@@ -99,9 +104,14 @@ export class EtcdClient {
 
   /** The `{}` of another server must not pass for an empty etcd. */
   async #call(path: string, request: Json, limits: CallLimits): Promise<Json> {
-    const response = await this.#gateway.call(path, request, limits)
+    const response = await this.#gateway.call(path, request, this.#stretched(limits))
     if (isObject(response.header)) return response
     throw new EtcdError('refused', `the response to ${path} is not etcd's: check milena.etcd.endpoints`)
+  }
+
+  #stretched(limits: CallLimits): CallLimits {
+    const factor = this.#slowdown()
+    return { ...limits, resendMs: limits.resendMs * factor, timeoutMs: Math.round(limits.timeoutMs * factor) }
   }
 }
 

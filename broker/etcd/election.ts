@@ -15,8 +15,10 @@ import type { LogPosition } from '../metadata/controller-channel.ts'
 import { OutageLog } from '../metadata/outage-log.ts'
 import type { EtcdChannel } from './channel.ts'
 import type { EtcdClient } from './client.ts'
+import { ControllerInquiry, type Peers } from './controller-inquiry.ts'
 import { EtcdError } from './etcd-error.ts'
 import { EtcdQuorum } from './etcd-quorum.ts'
+import type { EtcdSlowdown } from './etcd-slowdown.ts'
 import type { LeaderRecord } from './layout.ts'
 import { Lease, MIN_TTL_SECONDS } from './lease.ts'
 import { LeaseBackoff } from './lease-backoff.ts'
@@ -32,6 +34,8 @@ const STARTING_GRACE_MS = 2 * POLL_MS
  * counted in polls of etcd, so that a pause of this process is left out.
  */
 const SILENT_LEASE_FRACTION = 0.5
+/** A previous controller that was not silent has the rest of a lease to make contact, after this much is taken off. */
+const GRACE_DEDUCTION_MS = 1000
 /** After a take-over or a leadership that failed, so that another node gets its turn. */
 const ABSTAIN_MS = 1000
 /** Within this time after stepping down for silent brokers, a controller fences them instead. */
@@ -47,7 +51,8 @@ export interface ElectionOptions {
   /** Where other nodes reach this one as the controller. */
   readonly endpoint: Address & { readonly name: string }
   /** For how long a silent controller keeps its role. */
-  readonly leaseMs: number
+  readonly leaseMs: (slowdown: number) => number
+  readonly slowdown: EtcdSlowdown
   readonly createController: (quorum: EtcdQuorum, tenure: Tenure) => Controller
   /** How far this node has applied the log. */
   readonly applied: () => LogPosition
@@ -79,6 +84,7 @@ export class Election {
   readonly #options: ElectionOptions
   readonly #outage: OutageLog
   readonly #backoff = new LeaseBackoff()
+  readonly #inquiry: ControllerInquiry
   #leadership: Leadership | null = null
   /** The last holder of the key, if it is another process. */
   #holder: Holder | null = null
@@ -94,6 +100,7 @@ export class Election {
 
   constructor(options: ElectionOptions) {
     this.#options = options
+    this.#inquiry = new ControllerInquiry(options.host.timers, (leader) => this.#followReported(leader))
     this.#outage = new OutageLog(options.host, {
       failing: 'etcd cannot be used: partitions are served, but metadata cannot change',
       recovered: 'etcd can be used again',
@@ -107,6 +114,10 @@ export class Election {
   /** Why the last poll or take-over failed; null if it succeeded. */
   get problem(): string | null {
     return this.#outage.problem
+  }
+
+  usePeers(peers: Peers): void {
+    this.#inquiry.use(peers)
   }
 
   /** Polls at once, or right after the poll in flight, and regularly from then on. */
@@ -127,16 +138,20 @@ export class Election {
   async stop(): Promise<void> {
     this.#isStopped = true
     this.#timer?.cancel()
+    this.#inquiry.end()
     this.#watch(null)
     await this.#resign(this.#leadership, null)
   }
 
   /** Returns the delay until the next poll. */
   async #pollOnce(): Promise<number> {
-    const { store, applied, accepts } = this.#options
+    const { store, slowdown, applied, accepts } = this.#options
+    this.#resizeLease()
+    this.#inquiry.begin()
     try {
       const before = applied()
-      const state = await store.readState()
+      const state = await slowdown.timed(() => store.readState())
+      this.#inquiry.end()
       if (this.#isStopped) return 0
       if (accepts(state, before)) return await this.#act(state)
       await this.stop()
@@ -156,6 +171,7 @@ export class Election {
     }
     const other = leader === null || this.#isOwn(leader) ? null : leader
     if (other !== null) this.#watch(other)
+    if (other !== null && other.epoch > 0) this.#inquiry.latest = other
     if (this.#leadership !== null || (other !== null && this.#holder?.isDead === false)) {
       this.#vacantSinceMs = null
       if (other !== null) channel.follow(other.epoch > 0 ? other : null)
@@ -172,6 +188,30 @@ export class Election {
     if (nowMs < this.#abstainUntilMs || (yields && nowMs < this.#vacantSinceMs + STARTING_GRACE_MS)) return POLL_MS / 2
     await this.#takeOver(leaderRevision)
     return HANDOVER_POLL_MS
+  }
+
+  /** Another broker has named a newer controller. A take-over that is in progress is left to etcd to decide. */
+  #followReported(leader: LeaderRecord): void {
+    if (this.#isOwn(leader)) return
+    if (this.#leadership?.active) void this.#resign(this.#leadership, `node ${leader.nodeId} took over`)
+    this.#options.channel.follow(leader)
+  }
+
+  /** The lease that suits the load on this node and on etcd. */
+  get #usualLeaseMs(): number {
+    const { leaseMs, slowdown } = this.#options
+    return Math.max(leaseMs(slowdown.factor), MIN_TTL_SECONDS * 1000)
+  }
+
+  get #leaseMs(): number {
+    return Math.max(this.#backoff.leaseMs(this.#usualLeaseMs, this.#options.host.clock.monotonic()), 3 * this.#replayMs)
+  }
+
+  #resizeLease(): void {
+    if (!this.#leadership?.active) return
+    const { claim, lease, active } = this.#leadership
+    const leader = { ...claim, epoch: active.quorum.leaderEpoch }
+    void lease.resize(this.#leaseMs, (id) => this.#options.store.rebind(leader, id))
   }
 
   /** This process holds the directory's lock and the port, so the process that wrote the key has resigned or ended. */
@@ -201,12 +241,11 @@ export class Election {
   }
 
   async #takeOver(leaderRevision: string): Promise<void> {
-    const { host, client, store, nodeId, directoryId, endpoint } = this.#options
+    const { host, client, store, slowdown, nodeId, directoryId, endpoint } = this.#options
     const claim = { nodeId, directoryId, host: endpoint.host, port: endpoint.port, writer: randomUuid(host.random) }
     const onLost = (reason: string) => void this.#resign(leadership, reason)
     const sinceMs = host.clock.monotonic()
-    const leaseMs = Math.max(this.#backoff.leaseMs(this.#options.leaseMs, sinceMs), 3 * this.#replayMs)
-    const lease = await Lease.grant(host, client, leaseMs, onLost)
+    const lease = await Lease.grant(host, client, this.#leaseMs, onLost)
     const leadership: Leadership = { claim: { ...claim, epoch: 0 }, lease, sinceMs, active: null }
     this.#leadership = leadership
     try {
@@ -217,6 +256,7 @@ export class Election {
         claim: leadership.claim,
         lease: lease.id,
         listenerName: endpoint.name,
+        slowdown: () => slowdown.factor,
         onFailed: (error) => onLost(error.message),
       })
       if (quorum !== null && this.#leadership === leadership) this.#activate(leadership, quorum)
@@ -229,17 +269,19 @@ export class Election {
   }
 
   #activate(leadership: Leadership, quorum: EtcdQuorum): void {
-    const { host, channel, leaseMs, createController } = this.#options
+    const { host, channel, createController } = this.#options
     const startMs = host.clock.monotonic()
-    const silenceMs = SILENT_LEASE_FRACTION * Math.max(leaseMs, MIN_TTL_SECONDS * 1000)
+    const leaseMs = this.#usualLeaseMs
+    const wasSilent = (this.#holder?.silentPolls ?? 0) * POLL_MS >= SILENT_LEASE_FRACTION * leaseMs
     const controller = createController(quorum, {
       predecessorId: this.#holder?.leader.nodeId ?? null,
-      wasPredecessorSilent: (this.#holder?.silentPolls ?? 0) * POLL_MS >= silenceMs,
+      predecessorGraceMs: wasSilent ? 0 : leaseMs - GRACE_DEDUCTION_MS,
       isReachable: () => this.isReachable,
       stepDown: () => this.#stepDown(leadership),
     })
     this.#replayMs = host.clock.monotonic() - startMs
     leadership.active = { quorum, controller }
+    this.#inquiry.latest = { ...leadership.claim, epoch: quorum.leaderEpoch }
     this.#watch(null)
     this.#outage.succeeded()
     host.logger.info('this node is the controller', { epoch: quorum.leaderEpoch, endOffset: quorum.logEndOffset })

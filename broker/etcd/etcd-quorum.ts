@@ -30,6 +30,8 @@ export interface EtcdQuorumOptions {
   readonly lease: string
   /** The listener that the claim's address belongs to. */
   readonly listenerName: string
+  /** Stretches the limit on a write. */
+  readonly slowdown: () => number
   /** Called once if the log accepts no further writes, unless it was closed first. */
   readonly onFailed: (error: Error) => void
 }
@@ -217,13 +219,14 @@ export class EtcdQuorum implements Quorum {
   /** Repeats a transaction until its outcome is known. @throws {EtcdError} unless it has succeeded. */
   async #persist(transaction: () => Promise<boolean>): Promise<void> {
     const { clock, timers } = this.#options.host
-    const deadline = clock.monotonic() + WRITE_LIMIT_MS
+    const startMs = clock.monotonic()
+    const isLate = () => clock.monotonic() - startMs > WRITE_LIMIT_MS * this.#options.slowdown()
     while (!this.#isClosed) {
       try {
         if (await transaction()) return
         break
       } catch (error) {
-        if (!(error instanceof EtcdError) || error.reason !== 'unavailable' || clock.monotonic() > deadline) throw error
+        if (!(error instanceof EtcdError) || error.reason !== 'unavailable' || isLate()) throw error
       }
       await pause(timers, RETRY_MS)
     }

@@ -10,7 +10,7 @@
 import type { LogPosition } from '../metadata/controller-channel.ts'
 import type { KeyValue } from './client.ts'
 import { EtcdError } from './etcd-error.ts'
-import { parseObject } from './member.ts'
+import { parseObject } from './response.ts'
 
 /** To be raised with any change that an older release would misread. */
 export const LAYOUT_VERSION = 1

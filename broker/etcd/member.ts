@@ -1,25 +1,25 @@
-// Calls to the JSON gateway of one etcd member: its idle connections, its auth token, and the meaning of its errors.
-// Source: etcd's "Why gRPC gateway", and api/v3rpc/rpctypes/error.go for the codes.
+// Calls to the JSON gateway of one etcd member: its idle connections and its auth token. It logs in when etcd asks for
+// that, so authentication can be enabled and disabled under a running cluster. Source: etcd's "Why gRPC gateway".
 
-import { type Network, NetworkError } from '../../host/network.ts'
+import type { Host, Timer } from '../../host/host.ts'
+import { NetworkError } from '../../host/network.ts'
 import type { TlsClientOptions } from '../../host/tls.ts'
 import type { EtcdEndpoint } from '../config/etcd.ts'
 import { EtcdError } from './etcd-error.ts'
-import { HttpConnection, type HttpResult } from './http-connection.ts'
+import { HttpConnection } from './http-connection.ts'
+import { type Failure, type Json, type Outcome, outcomeOf } from './response.ts'
 
 /** The poll, the lease renewal and a write each keep one. */
 const MAX_IDLE_CONNECTIONS = 3
-const MAX_MESSAGE_LENGTH = 300
 const TOKEN = /^[\x21-\x7e]+$/
+/** In one call. A series of changes to users and roles can outdate a token before its first use. */
+const MAX_LOGINS = 3
+/** Checking a password takes etcd 100 ms of CPU time, and far longer on a starved machine. */
+const LOGIN_LIMIT_MS = 10_000
+/** A password that etcd has refused is not sent again for this long. */
+const REFUSED_LOGIN_MS = 2000
 
-/** gRPC status codes. */
-const INVALID_ARGUMENT = 3
-const NOT_FOUND = 5
-const PERMISSION_DENIED = 7
-const FAILED_PRECONDITION = 9
-const UNAUTHENTICATED = 16
-
-export type Json = Readonly<Record<string, unknown>>
+export type EtcdHost = Pick<Host, 'network' | 'timers'>
 
 export interface EtcdSecurity {
   /** For https endpoints. Read for each new connection, so that a renewed certificate is used. */
@@ -27,47 +27,104 @@ export interface EtcdSecurity {
   readonly login?: { readonly name: string; readonly password: string } | undefined
 }
 
-/** Lets the caller end a call: it closes `connection`, and sets `isAbandoned` for one that is still being opened. */
-export interface Attempt {
-  connection: HttpConnection | null
-  isAbandoned: boolean
+/** Lets the caller end a call. */
+export class Attempt {
+  connection: HttpConnection | null = null
+  /** A connection that is still being opened is closed afterwards. */
+  isAbandoned = false
+
+  abandon(): void {
+    this.isAbandoned = true
+    this.connection?.close()
+  }
+}
+
+/** A login that is in flight or was just refused. All calls share it, and it outlasts those that are abandoned. */
+interface Login {
+  readonly attempt: Attempt
+  readonly done: Promise<void>
+  timer: Timer
 }
 
 export class Member {
   readonly endpoint: EtcdEndpoint
-  readonly #network: Network
+  readonly #host: EtcdHost
   readonly #security: EtcdSecurity
   #idle: HttpConnection[] = []
   #token: string | null = null
+  #login: Login | null = null
 
-  constructor(network: Network, endpoint: EtcdEndpoint, security: EtcdSecurity) {
-    this.#network = network
+  constructor(host: EtcdHost, endpoint: EtcdEndpoint, security: EtcdSecurity) {
+    this.#host = host
     this.endpoint = endpoint
     this.#security = security
   }
 
   /** @throws {EtcdError} */
   async call(path: string, body: string, attempt: Attempt): Promise<Json> {
-    const { login } = this.#security
-    if (login === undefined) return this.#resultOf(await this.#post(path, body, null, attempt))
-    if (this.#token !== null) {
-      const result = await this.#post(path, body, this.#token, attempt)
-      // Tokens expire, and every change of users or roles outdates them.
-      if (!/invalid auth token|revision (of|in) auth store is old|user name is empty/.test(failureText(result))) {
-        return this.#resultOf(result)
+    for (let logins = 0; ; logins++) {
+      const token = this.#token
+      const outcome = await this.#post(path, body, token, attempt)
+      if ('result' in outcome) return outcome.result
+      if (outcome.reason !== 'needsLogin' || logins === MAX_LOGINS) throw this.#error(outcome)
+      if (this.#security.login === undefined) {
+        const message = 'a login is required: set milena.etcd.user and milena.etcd.password'
+        throw this.#error({ reason: 'refused', message })
       }
+      if (this.#token !== token) continue
+      this.#token = null
+      this.#login ??= this.#startLogin()
+      await this.#login.done
     }
-    const { token } = this.#resultOf(await this.#post('/v3/auth/authenticate', JSON.stringify(login), null, attempt))
-    if (typeof token !== 'string' || !TOKEN.test(token)) throw this.#error('refused', 'the login returned no token')
-    this.#token = token
-    return this.#resultOf(await this.#post(path, body, token, attempt))
   }
 
-  closeIdle(): void {
+  /**
+   * For after a timeout. The other idle connections may be dead too, and an etcd that was restored holds every request
+   * with an older token until its log has reached that token's index.
+   */
+  reset(): void {
     for (const connection of this.#idle.splice(0)) connection.close()
+    this.#token = null
   }
 
-  async #post(path: string, body: string, token: string | null, attempt: Attempt): Promise<HttpResult> {
+  close(): void {
+    this.reset()
+    this.#endLogin()
+  }
+
+  #startLogin(): Login {
+    const { timers } = this.#host
+    const attempt = new Attempt()
+    const done = this.#authenticate(attempt)
+    const login = { attempt, done, timer: timers.after(LOGIN_LIMIT_MS, () => this.#endLogin()) }
+    const endAfter = (error?: unknown) => {
+      if (this.#login !== login) return
+      if (!(error instanceof EtcdError) || error.reason !== 'refused') return this.#endLogin()
+      login.timer.cancel()
+      login.timer = timers.after(REFUSED_LOGIN_MS, () => this.#endLogin())
+    }
+    done.then(endAfter, endAfter)
+    return login
+  }
+
+  #endLogin(): void {
+    this.#login?.timer.cancel()
+    this.#login?.attempt.abandon()
+    this.#login = null
+  }
+
+  async #authenticate(attempt: Attempt): Promise<void> {
+    const outcome = await this.#post('/v3/auth/authenticate', JSON.stringify(this.#security.login), null, attempt)
+    if (!('result' in outcome)) {
+      if (outcome.reason === 'needsNoLogin') return
+      throw this.#error(outcome)
+    }
+    const { token } = outcome.result
+    if (typeof token === 'string' && TOKEN.test(token)) this.#token = token
+    else throw this.#error({ reason: 'refused', message: 'the login returned no token' })
+  }
+
+  async #post(path: string, body: string, token: string | null, attempt: Attempt): Promise<Outcome> {
     const headers = {
       Host: new URL(this.endpoint.url).host,
       'Content-Type': 'application/json',
@@ -84,9 +141,9 @@ export class Member {
       attempt.connection = null
       if (this.#idle.length < MAX_IDLE_CONNECTIONS && !attempt.isAbandoned) this.#idle.push(connection)
       else connection.close()
-      return result
+      return outcomeOf(result)
     } catch (error) {
-      throw error instanceof NetworkError ? this.#error('unavailable', error.message) : error
+      throw error instanceof NetworkError ? this.#error({ reason: 'unavailable', message: error.message }) : error
     }
   }
 
@@ -94,48 +151,11 @@ export class Member {
     const { host, port, isTls } = this.endpoint
     const tls = isTls ? this.#security.tls?.() : undefined
     if (isTls && tls === undefined) throw new Error('assertion: an https endpoint without TLS options')
-    return new HttpConnection(await this.#network.connect({ host, port }, tls))
+    return new HttpConnection(await this.#host.network.connect({ host, port }, tls))
   }
 
-  #resultOf({ status, body }: HttpResult): Json {
-    const json = parseObject(body)
-    if (json === null) {
-      const advice = status === 404 ? ": name etcd's client URL, and start etcd with --enable-grpc-gateway" : ''
-      throw this.#error('unavailable', `HTTP status ${status}, ${JSON.stringify(body.trim().slice(0, 100))}${advice}`)
-    }
-    if (status === 200 && json.error === undefined) return json
-    // A streaming call has status 200, and its error in an object.
-    const failure = isObject(json.error) ? json.error : json
-    const code = failure.code ?? failure.grpc_code
-    const message = String(failure.message ?? failure.error).slice(0, MAX_MESSAGE_LENGTH)
-    if (message.includes('database space exceeded')) {
-      throw this.#error('full', 'the database is full: run etcdctl compact, defrag and alarm disarm')
-    }
-    if (code === NOT_FOUND && message.includes('lease')) throw this.#error('missing', message)
-    if (message.includes('user name is empty')) {
-      throw this.#error('refused', 'a login is required: set milena.etcd.user and milena.etcd.password')
-    }
-    const isRefusal = [INVALID_ARGUMENT, PERMISSION_DENIED, FAILED_PRECONDITION, UNAUTHENTICATED].includes(Number(code))
-    throw this.#error(isRefusal ? 'refused' : 'unavailable', message)
-  }
-
-  #error(reason: EtcdError['reason'], message: string): EtcdError {
-    return new EtcdError(reason, `etcd at ${this.endpoint.url}: ${message}`)
-  }
-}
-
-const failureText = ({ status, body }: HttpResult): string => (status !== 200 || /^{"error"/.test(body) ? body : '')
-
-export const isObject = (value: unknown): value is Json =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)
-
-/** null if the text is not a JSON object. */
-export function parseObject(text: string): Json | null {
-  try {
-    const value: unknown = JSON.parse(text)
-    return isObject(value) ? value : null
-  } catch (error) {
-    if (error instanceof SyntaxError) return null
-    throw error
+  #error({ reason, message }: Failure): EtcdError {
+    const isPassing = reason === 'needsLogin' || reason === 'needsNoLogin'
+    return new EtcdError(isPassing ? 'unavailable' : reason, `etcd at ${this.endpoint.url}: ${message}`)
   }
 }

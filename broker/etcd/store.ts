@@ -145,6 +145,12 @@ export class LogStore {
     return this.#write(unchanged, operations, { put: keys.head, value: headText(next) })
   }
 
+  /** Binds the key of the controller to another lease, if it still has that key. */
+  async rebind(leader: LeaderRecord, lease: string): Promise<boolean> {
+    const [key, value] = [this.keys.leader, JSON.stringify(leader)]
+    return (await this.#client.txn([{ key, value }], [{ put: key, value, lease }])).succeeded
+  }
+
   /** Writes one part of an append at `head`. The last part, which has `next`, commits the append. */
   async appendPart(head: Head, part: number, value: Uint8Array, next: Head | null): Promise<boolean> {
     const put = { put: this.keys.logPart(head.endOffset, head.epoch, part), value }

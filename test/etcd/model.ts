@@ -7,14 +7,29 @@ import '../../broker/control-plane/etcd-home.ts'
 import type { Host } from '../../host/host.ts'
 import type { Connection } from '../../host/network.ts'
 import type { Simulation } from '../../host/simulated/simulation.ts'
+import { ModelAuth } from './model-auth.ts'
 import { ModelStore, Refusal } from './model-store.ts'
 
 const PORT = 2379
 /** etcd looks for expired leases at this interval. */
 const LEASE_CHECK_MS = 500
 
+interface Received {
+  readonly member: string
+  readonly path: string
+  readonly token: string | undefined
+  readonly body: string
+}
+
 export class EtcdModel {
   readonly store: ModelStore
+  readonly auth = new ModelAuth()
+  /** Members that refuse every request, with the code of etcd 3.6. They still count for the quorum. */
+  readonly learners = new Set<string>()
+  /** Members that refuse writes, as one does that has fallen behind in applying them. */
+  readonly overloaded = new Set<string>()
+  /** Requests that arrive now are never responded to, as while etcd's leader is frozen and not replaced yet. */
+  isHolding = false
   /** The names of the members' machines. */
   readonly members: readonly string[]
   /** A request takes effect after a delay in this range, and its response follows after another. */
@@ -44,7 +59,7 @@ export class EtcdModel {
     const hadQuorum = this.#hasQuorum
     for (const name of members.filter((one) => !this.#up.has(one))) {
       const host = this.#simulation.node(name).restart()
-      void host.network.listen({ host: name, port: PORT }, (connection) => this.#serve(host, connection))
+      void host.network.listen({ host: name, port: PORT }, (connection) => this.#serve(name, host, connection))
       this.#up.add(name)
     }
     if (!hadQuorum) this.store.renewLeases()
@@ -65,22 +80,24 @@ export class EtcdModel {
   }
 
   #checkLeases(): void {
-    if (this.#hasQuorum) this.store.expireLeases()
+    if (this.#hasQuorum && !this.isHolding) this.store.expireLeases()
     this.#simulation.schedule(LEASE_CHECK_MS, () => this.#checkLeases())
   }
 
-  #serve(host: Host, connection: Connection): void {
+  #serve(member: string, host: Host, connection: Connection): void {
     const parser = new HTTPParser(HTTPParser.REQUEST)
     let path = ''
+    let token: string | undefined
     let chunks: Buffer[] = []
     let isOpen = true
-    parser[HTTPParser.kOnHeadersComplete] = ({ url }) => {
+    parser[HTTPParser.kOnHeadersComplete] = ({ url, headers }) => {
       path = url
+      token = headers.find((_value, index) => headers[index - 1] === 'Authorization')
       chunks = []
     }
     parser[HTTPParser.kOnBody] = (chunk, start, length) => chunks.push(chunk.subarray(start, start + length))
     parser[HTTPParser.kOnMessageComplete] = () => {
-      this.#handle(host, path, Buffer.concat(chunks).toString(), (response) => {
+      this.#handle(host, { member, path, token, body: Buffer.concat(chunks).toString() }, (response) => {
         if (isOpen) connection.write([Buffer.from(response)])
       })
     }
@@ -93,25 +110,27 @@ export class EtcdModel {
     })
   }
 
-  #handle(host: Host, path: string, body: string, send: (response: string) => void): void {
+  #handle(host: Host, received: Received, send: (response: string) => void): void {
+    if (this.isHolding) return
     const { random } = host
     const delay = () => this.delayMs[0] + random.below(this.delayMs[1] - this.delayMs[0] + 1)
     if (this.unknownOutcomeChance > 0 && random.below(1000) < 1000 * this.unknownOutcomeChance) {
-      this.#simulation.schedule(random.below(2) * random.below(2000), () => this.#execute(path, body))
+      this.#simulation.schedule(random.below(2) * random.below(2000), () => this.#execute(received))
       host.timers.after(delay(), () => send(errorResponse(new Refusal(14, 503, 'request timed out'))))
       return
     }
     host.timers.after(delay(), () => {
-      const response = this.#execute(path, body)
+      const response = this.#execute(received)
       host.timers.after(delay(), () => send(response))
     })
   }
 
-  #execute(path: string, body: string): string {
+  #execute({ member, path, token, body }: Received): string {
     const { store } = this
     const request = JSON.parse(body)
     const unary = (fields: object) => sized({ header: store.header, ...fields })
     const routes: Readonly<Record<string, () => string>> = {
+      '/v3/auth/authenticate': () => unary({ token: this.auth.logIn(request) }),
       '/v3/kv/txn': () => unary(store.txn(request)),
       '/v3/kv/range': () => unary(store.range(request)),
       '/v3/lease/grant': () => unary(store.grant(Number(request.TTL))),
@@ -119,17 +138,22 @@ export class EtcdModel {
       '/v3/lease/keepalive': () => chunked(200, { result: { header: store.header, ...store.keepAlive(request.ID) } }),
     }
     try {
+      if (this.learners.has(member)) throw new Refusal(9, 400, 'rpc not supported for learner')
       if (!this.#hasQuorum) throw new Refusal(14, 503, 'no leader')
+      if (this.overloaded.has(member) && isWrite(path, body)) throw new Refusal(8, 429, 'too many requests')
+      if (path.startsWith('/v3/kv/')) this.auth.authorize(token)
       const response = routes[path]!()
       this.onRequest(body)
       return response
     } catch (error) {
-      if (error instanceof Refusal) return errorResponse(error)
-      throw error
+      if (!(error instanceof Refusal)) throw error
+      const { code, status, message } = error
+      return path === '/v3/lease/keepalive' ? chunked(status, { error: { code, message } }) : errorResponse(error)
     }
   }
 }
 
+const isWrite = (path: string, body: string) => /grant|revoke|authenticate/.test(path) || /_put|_delete/.test(body)
 const errorResponse = ({ status, code, message }: Refusal) => chunked(status, { error: message, message, code })
 
 function sized(json: object): string {

@@ -104,6 +104,19 @@ export const etcdSuite: Readonly<Record<string, (subject: Subject) => Promise<vo
     await assert.rejects(client.txn([], [{ put: '/d/late', value: '', lease: revoked }]), { reason: 'missing' })
   },
 
+  async "the controller's key outlives the lease that it was moved from, and only its holder moves it"({ client }) {
+    const store = await newCluster(client, 'moved')
+    await takeOver(client, store, 'one')
+    const leader = (await store.readState()).leader!
+    const [first, second] = [await client.grant(600), await client.grant(600)]
+    assert.deepEqual([await store.rebind(leader, first), await store.rebind(leader, second)], [true, true])
+    assert.equal(await store.rebind({ ...leader, writer: 'other' }, first), false)
+    await client.revoke(first)
+    assert.deepEqual((await store.readState()).leader, leader)
+    await client.revoke(second)
+    assert.equal((await store.readState()).leader, null)
+  },
+
   async 'a cluster is created once'({ client }) {
     const store = await newCluster(client, 'once')
     await store.create('other', 'late', { endOffset: 5, epoch: 1, bytes: new Uint8Array(3) }, null)

@@ -64,7 +64,13 @@ export class MetadataMachine {
       segmentBytes: config.get('metadata.log.segment.bytes'),
     })
     const controllerConfig = new BrokerConfig(this.properties)
-    const controller = new Controller({ host, quorum, clusterId: CLUSTER_ID, config: controllerConfig })
+    const controller = new Controller({
+      host,
+      quorum,
+      clusterId: CLUSTER_ID,
+      config: controllerConfig,
+      starvation: { slowdown: 1 },
+    })
     const channel = new LocalChannel(host, controller)
     const metadata = new MetadataLoader({ host, channel })
     metadata.subscribe((image, delta) => config.apply(image.configs, delta.changedConfigs))

@@ -27,7 +27,7 @@ export class ControllerModel {
   image = MetadataImage.empty
   readonly simulation = simulate(1)
   readonly #config = new BrokerConfig()
-  readonly #sessions = new Sessions(this.simulation.node('controller').host.clock, () => 9000)
+  readonly #sessions = new Sessions(this.simulation.node('controller').host.clock, 2000, () => 9000)
   #uuidCount = 0
 
   /** Brokers 1 to 4 are unfenced; 1, 2 and 3 hold the partition, with min.insync.replicas=2. */

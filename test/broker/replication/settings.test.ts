@@ -71,7 +71,7 @@ await t.test('a broker whose heartbeats are often late is fenced at most once', 
 
 await t.test('a controller that has stood still fences nobody for that time', async (t) => {
   let nowMs = 0
-  const sessions = new Sessions({ now: () => nowMs, monotonic: () => nowMs }, () => 2000)
+  const sessions = new Sessions({ now: () => nowMs, monotonic: () => nowMs }, 200, () => 2000)
   const expiredAfter = (delayMs: number) => {
     nowMs += delayMs
     return sessions.expired(100).map(({ brokerId }) => brokerId)
