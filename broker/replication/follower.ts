@@ -132,6 +132,13 @@ export class Follower implements LogListener {
     this.#leaderHighWatermark = highWatermark
     if (log.logEndOffset >= highWatermark) this.#gaps.reset()
     this.#raiseHighWatermark()
+    this.followLogStart(logStartOffset)
+  }
+
+  /** The only way in which a follower deletes old records. It also frees a disk that is too full for an append. */
+  followLogStart(logStartOffset: number): void {
+    this.#checkCurrent()
+    const { log } = this.#replica
     const start = Math.min(logStartOffset, log.highWatermark)
     if (start > log.logStartOffset) log.deleteRecordsBefore(start)
   }

@@ -266,6 +266,7 @@ export class ReplicaFetcher {
       if (!this.#mayAppend(fetched, records)) return
       const result = follower.append(records)
       if (result.errorCode !== ErrorCode.NONE) {
+        follower.followLogStart(Number(data.logStartOffset))
         this.#delay(fetched, result.errorMessage ?? errorName(result.errorCode))
         return
       }
