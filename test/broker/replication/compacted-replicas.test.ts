@@ -1,0 +1,225 @@
+// Replicas of a compacted topic end with the same contents, whatever one of them has missed.
+
+import t from 'tap'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { buildBatch } from '../../../protocol/records/builder.ts'
+import { readOffsetCheckpoint } from '../../../storage/checkpoint.ts'
+import { CLEANER_OFFSET_CHECKPOINT } from '../../../storage/file-names.ts'
+import { committedBatches, contentsOf } from '../../sim/cluster/compacted-log.ts'
+import { Replicated } from './replicated.ts'
+
+const COPIES_ANEW = 'a replica may have missed tombstones, and copies the log anew'
+const HELD_BACK = 'tombstones are kept until all replicas of the partition are in sync'
+const CONFIGS = {
+  'cleanup.policy': 'compact',
+  'delete.retention.ms': '100',
+  'min.cleanable.dirty.ratio': '0',
+  'segment.ms': '1',
+}
+const PROPERTIES = {
+  'log.cleaner.backoff.ms': '100',
+  'transaction.state.log.num.partitions': '1',
+  'transaction.state.log.replication.factor': '1',
+  'transaction.state.log.min.isr': '1',
+}
+
+const start = (configs = {}, properties = {}) =>
+  Replicated.with([1, 2, 3], { ...CONFIGS, ...configs }, { ...PROPERTIES, ...properties })
+
+function batchOf(cluster: Replicated, key: string, value: string | null, producer = {}) {
+  const records = [{ key: Buffer.from(key), value: value === null ? null : Buffer.from(value) }]
+  return buildBatch({ timestamp: cluster.clientHost.clock.now(), records, ...producer })
+}
+
+async function put(cluster: Replicated, key: string, value: string | null) {
+  const client = await cluster.connect((await cluster.state()).leaderId)
+  const { errorCode } = await client.produce('t', batchOf(cluster, key, value))
+  if (errorCode !== ErrorCode.NONE) throw new Error(`${key} is refused with ${errorCode}`)
+  await cluster.simulation.run(5)
+}
+
+/** Enough rounds of compaction to remove aborted records, then to set a delete horizon, and to pass it. */
+async function compact(cluster: Replicated) {
+  for (let round = 0; round < 5; round++) {
+    await put(cluster, 'filler', 'x')
+    await cluster.simulation.run(300)
+  }
+}
+
+/** What a read_committed consumer finds in one replica, and the keys of all its records. A marker counts as `marker`. */
+async function read(cluster: Replicated, id: number) {
+  const client = await cluster.connect(id)
+  const batches: Uint8Array[] = []
+  const keys = new Set<string>()
+  for (let offset = 0; ; ) {
+    const fetched = await client.fetch('t', offset, { rackId: 'any', isolationLevel: 1, maxWaitMs: 0 })
+    for (const { key } of fetched.read) keys.add(key![0] === 0 ? 'marker' : Buffer.from(key!).toString())
+    const committed = committedBatches(fetched)
+    batches.push(...committed.batches)
+    if (committed.nextOffset <= offset) {
+      const isStable = fetched.lastStableOffset === fetched.highWatermark
+      return { live: [...contentsOf(batches).keys()].sort(), stored: [...keys].sort(), isStable }
+    }
+    offset = committed.nextOffset
+  }
+}
+
+async function stop(cluster: Replicated, id: number) {
+  cluster.takeDown(id, 'stop')
+  await cluster.runUntil(() => cluster.stateOf(id) === 'down')
+}
+
+async function rejoin(cluster: Replicated) {
+  await cluster.startAll()
+  await cluster.until(({ isr }) => isr.length === 3)
+  await cluster.simulation.run(600)
+}
+
+/** Node 3 holds `user`, and is stopped before it is deleted. */
+async function missDeletion(configs = {}, properties = {}) {
+  const cluster = await start(configs, properties)
+  await put(cluster, 'kept', 'k')
+  await put(cluster, 'user', 'u')
+  await stop(cluster, 3)
+  await put(cluster, 'user', null)
+  return cluster
+}
+
+for (const policy of ['compact', 'compact,delete']) {
+  await t.test(`${policy}: a tombstone stays until the absent replica has it, and is then removed`, async (t) => {
+    const cluster = await missDeletion({ 'cleanup.policy': policy })
+    await compact(cluster)
+    for (const id of [1, 2]) t.strictSame((await read(cluster, id)).stored, ['filler', 'kept', 'user'])
+    t.equal(cluster.countLogged(HELD_BACK), 2, 'the leader and the follower say so, once')
+    await rejoin(cluster)
+    t.strictSame((await read(cluster, 3)).live, ['filler', 'kept'])
+    t.equal(cluster.countLogged(COPIES_ANEW), 0, 'the replica keeps its log')
+    await compact(cluster)
+    for (const id of [1, 2, 3]) t.strictSame((await read(cluster, id)).stored, ['filler', 'kept'])
+  })
+}
+
+await t.test('a tombstone that is held back gets its horizon as soon as the replica is back', async (t) => {
+  const cluster = await missDeletion()
+  await compact(cluster)
+  await rejoin(cluster)
+  await put(cluster, 'filler', 'x')
+  await cluster.simulation.run(150)
+  t.strictSame((await read(cluster, 1)).stored, ['filler', 'kept'], 'one further round removes it')
+})
+
+await t.test('a replica that gets its partition back with its old folder copies the log anew', async (t) => {
+  const cluster = await missDeletion()
+  await cluster.reassign([1, 2])
+  await compact(cluster)
+  t.strictSame((await read(cluster, 1)).stored, ['filler', 'kept'], 'the reassignment has freed the tombstone')
+  await cluster.configure({ 'cleanup.policy': 'delete' })
+  await cluster.reassign([1, 2, 3])
+  await rejoin(cluster)
+  t.strictSame((await read(cluster, 3)).live, ['filler', 'kept'], 'although the topic is no longer compacted')
+  t.equal(cluster.countLogged(COPIES_ANEW), 1)
+  cluster.takeDown(3, 'crash')
+  await rejoin(cluster)
+  t.strictSame((await read(cluster, 3)).live, ['filler', 'kept'], 'the copy survives a crash')
+})
+
+await t.test('a follower that has removed a tombstone knows so as a leader, also after a restart', async (t) => {
+  const cluster = await missDeletion()
+  await cluster.reassign([1, 2])
+  await compact(cluster)
+  await stop(cluster, 2)
+  await cluster.startAll([2])
+  await cluster.until(({ isr }) => isr.length === 2)
+  await cluster.reassign([2])
+  await cluster.until(({ leaderId }) => leaderId === 2)
+  await cluster.reassign([2, 1, 3])
+  await rejoin(cluster)
+  for (const id of [1, 2, 3]) t.strictSame((await read(cluster, id)).live, ['filler', 'kept'])
+})
+
+await t.test("a new copy lowers the cleaner's checkpoint", async (t) => {
+  const cluster = await start()
+  await compact(cluster)
+  await put(cluster, 'user', 'u')
+  await stop(cluster, 3)
+  await cluster.reassign([1, 2])
+  await compact(cluster)
+  await put(cluster, 'user', null)
+  await compact(cluster)
+  const cleanedOffset = () =>
+    readOffsetCheckpoint(cluster.node(3).restart().disk, `/data/${CLEANER_OFFSET_CHECKPOINT}`).get('t')?.get(0)
+  t.ok(cleanedOffset()! > 0)
+  await cluster.configure({ 'min.cleanable.dirty.ratio': '1' })
+  await cluster.reassign([1, 2, 3])
+  await rejoin(cluster)
+  cluster.takeDown(3, 'crash')
+  t.equal(cleanedOffset(), 0)
+})
+
+for (const committed of [true, false]) {
+  for (const isReassigned of [false, true]) {
+    const how = isReassigned ? 'that was reassigned away' : 'that was away'
+    await t.test(`a replica ${how} learns that a transaction has ${committed ? 'committed' : 'aborted'}`, async (t) => {
+      const cluster = await start()
+      const client = await cluster.connect(1)
+      const transactionalId = 'id'
+      await client.request('FindCoordinator', 4, { keyType: 1, coordinatorKeys: [transactionalId] })
+      await cluster.simulation.run(100)
+      const { leaderId } = (await cluster.partitions()).find(({ topic }) => topic === '__transaction_state')!
+      const coordinator = await cluster.connect(leaderId)
+      const away = leaderId === 3 ? 2 : 3
+      const init = await coordinator.request('InitProducerId', 4, { transactionalId, transactionTimeoutMs: 60_000 })
+      const producer = { producerId: init.producerId, producerEpoch: init.producerEpoch }
+      const records = batchOf(cluster, 'order', 'o', { ...producer, transactional: true, baseSequence: 0 })
+      const topicData = [{ name: 't', partitionData: [{ index: 0, records }] }]
+      await client.request('Produce', 12, { acks: -1, timeoutMs: 10_000, transactionalId, topicData })
+      await stop(cluster, away)
+      t.equal((await coordinator.request('EndTxn', 5, { transactionalId, ...producer, committed })).errorCode, 0)
+      if (committed) await put(cluster, 'order', 'replaced')
+      if (isReassigned) await cluster.reassign([1, 5 - away])
+      await compact(cluster)
+      t.equal((await read(cluster, 1)).stored.includes('marker'), !isReassigned)
+      if (isReassigned) await cluster.reassign([1, 2, 3])
+      await rejoin(cluster)
+      const live = committed ? ['filler', 'order'] : ['filler']
+      const found = await read(cluster, away)
+      t.strictSame([found.live, found.isStable], [live, true])
+    })
+  }
+}
+
+await t.test('a wiped replica that copies slowly misses no tombstone', async (t) => {
+  const cluster = await start({ 'min.cleanable.dirty.ratio': '1' }, { 'replica.fetch.max.bytes': '1' })
+  await put(cluster, 'user', 'u')
+  for (let count = 0; count < 20; count++) await put(cluster, 'filler', 'x')
+  await put(cluster, 'user', null)
+  cluster.wipe(3)
+  cluster.beginStart(3)
+  const { disk } = cluster.node(3).host
+  await cluster.runUntil(() => disk.exists('/data/t-0/00000000000000000002.log'))
+  cluster.node(3).pause()
+  await cluster.configure({ 'min.cleanable.dirty.ratio': '0' })
+  await compact(cluster)
+  cluster.node(3).resume()
+  await rejoin(cluster)
+  t.strictSame((await read(cluster, 3)).live, ['filler'])
+  t.equal(cluster.countLogged(COPIES_ANEW), 0, 'its copy is not begun again')
+})
+
+await t.test('after an unclean election, a replica gets back the records that it had compacted away', async (t) => {
+  const cluster = await Replicated.with([2, 3], { ...CONFIGS, 'unclean.leader.election.enable': 'true' }, PROPERTIES)
+  cluster.expectsErrors = true
+  await put(cluster, 'user', 'u')
+  await put(cluster, 'kept', 'k')
+  await stop(cluster, 3)
+  await put(cluster, 'user', 'lost')
+  await compact(cluster)
+  cluster.takeDown(2, 'crash')
+  await cluster.startAll([3])
+  await cluster.until(({ leaderId }) => leaderId === 3)
+  await put(cluster, 'later', 'l')
+  await cluster.startAll()
+  await cluster.until(({ isr }) => isr.length === 2)
+  await cluster.simulation.run(600)
+  for (const id of [2, 3]) t.strictSame((await read(cluster, id)).live, ['kept', 'later', 'user'])
+})
