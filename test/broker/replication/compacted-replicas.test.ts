@@ -46,7 +46,7 @@ async function compact(cluster: Replicated) {
   }
 }
 
-/** What a read_committed consumer finds in one replica, and the keys of all its records. A marker counts as `marker`. */
+/** The keys that a read_committed consumer finds in one replica, and all that are stored, with `marker` for any. */
 async function read(cluster: Replicated, id: number) {
   const client = await cluster.connect(id)
   const batches: Uint8Array[] = []
