@@ -6,11 +6,15 @@ import type { SeededRandom } from './random.ts'
 /** The bounds in milliseconds between which the duration of a call is drawn. */
 export type Latency = readonly [number, number]
 
+export type PoolCall = 'read' | 'write' | 'sync'
+
 export interface DiskOptions {
   /** The capacity in bytes; unlimited by default. */
   capacity?: number
   /** No file or directory can be created. */
   isOutOfInodes?: boolean
+  /** Fsyncs in the thread pool, or all calls there, do not complete while this is set. */
+  hangs?: 'sync' | 'all'
   readLatencyMs?: Latency
   writeLatencyMs?: Latency
   syncLatencyMs?: Latency

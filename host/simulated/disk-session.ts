@@ -2,9 +2,11 @@
 
 import type { DirectoryEntry, Disk, DiskCallback, DiskError, DiskFile, DiskLock, Space } from '../disk.ts'
 import { Directory, type Node } from './directory.ts'
-import { attempted, type DiskOperation, diskError, type Latency, type Medium, type Schedule } from './disk-options.ts'
+import { attempted, type DiskOperation, diskError, type Medium, type PoolCall, type Schedule } from './disk-options.ts'
 import { FileContent } from './file.ts'
 import { type FileSession, OpenFile } from './open-file.ts'
+
+const HUNG_RETRY_MS = 250
 
 /** `./data/a` and `/data/a` are the same: a simulated process works in the root. */
 function parts(path: string): string[] {
@@ -116,7 +118,7 @@ export class Session implements Disk, FileSession {
   }
 
   removeLater(path: string, done: DiskCallback): void {
-    this.later(this.#disk.options.writeLatencyMs, () => done(attempted(() => this.remove(path))))
+    this.later('write', () => done(attempted(() => this.remove(path))))
   }
 
   removeDirectory(path: string): void {
@@ -142,7 +144,7 @@ export class Session implements Disk, FileSession {
   syncDirectoryLater(path: string, done: DiskCallback): void {
     const node = find(this.#root, path)
     const complete = node instanceof Directory ? node.beginSync() : null
-    this.later(this.#disk.options.syncLatencyMs, () => {
+    this.later('sync', () => {
       const error = complete === null ? diskError('missing', path) : this.attempt('sync', path)
       if (error === null) complete?.()
       done(error)
@@ -174,9 +176,16 @@ export class Session implements Disk, FileSession {
     return attempted(() => this.check(operation, path))
   }
 
-  later(latency: Latency | undefined, run: () => void): void {
-    const [low, high] = latency ?? [0, 0]
-    this.#schedule(low + (high - low) * this.#disk.random.fraction(), run)
+  later(call: PoolCall, run: () => void): void {
+    const { options, random } = this.#disk
+    const [low, high] = options[`${call}LatencyMs`] ?? [0, 0]
+    this.#schedule(low + (high - low) * random.fraction(), () => this.#complete(call, run))
+  }
+
+  #complete(call: PoolCall, run: () => void): void {
+    const { hangs } = this.#disk.options
+    if (hangs === 'all' || hangs === call) this.#schedule(HUNG_RETRY_MS, () => this.#complete(call, run))
+    else run()
   }
 
   get disk(): Medium {

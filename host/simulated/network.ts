@@ -37,6 +37,7 @@ export class SimulatedFabric implements Wire {
   readonly #endpoints = new Set<Endpoint>()
   /** When each direction was cut, by `cutKey`. */
   readonly #cuts = new Map<string, number>()
+  readonly #blocks = new Set<{ readonly from: string; readonly to: Address }>()
   readonly #awaitingHealing = new Set<Endpoint>()
   readonly #nextPorts = new Map<string, number>()
 
@@ -82,6 +83,25 @@ export class SimulatedFabric implements Wire {
       this.#awaitingHealing.delete(endpoint)
       endpoint.onHealed()
     }
+  }
+
+  /** A firewall: `from` loses its connections to this address, and its attempts time out. Returns what ends that. */
+  block(from: string, to: Address): () => void {
+    const rule = { from, to }
+    this.#blocks.add(rule)
+    for (const endpoint of this.#between(from, to.host)) {
+      const isServer = endpoint.local.host === to.host
+      if ((isServer ? endpoint.local : endpoint.remote).port === to.port) endpoint.fail('ECONNRESET', 'blocked')
+    }
+    return () => void this.#blocks.delete(rule)
+  }
+
+  /** To this port, or to every port if none is given. */
+  canConnect(from: string, to: string, port?: number): boolean {
+    for (const rule of this.#blocks) {
+      if (rule.from === from && rule.to.host === to && rule.to.port === (port ?? rule.to.port)) return false
+    }
+    return !this.isCut(from, to) && !this.isCut(to, from)
   }
 
   /** Holds up one direction of open connections, each with this chance. Requests on other connections overtake them. */
@@ -165,7 +185,7 @@ export class SimulatedFabric implements Wire {
         this.time.schedule(this.drawLatency(), () => host.dispatch(() => resolve(client)))
       }
       const attempt = (retryMs: number, leftMs: number) => {
-        if (!this.isCut(nodeName, target) && !this.isCut(target, nodeName)) {
+        if (this.canConnect(nodeName, target, address.port)) {
           this.time.schedule(this.drawLatency(), arrive)
         } else if (retryMs < leftMs) this.time.schedule(retryMs, () => attempt(2 * retryMs, leftMs - retryMs))
         else this.time.schedule(leftMs, () => fail('ETIMEDOUT', 'no answer from'))

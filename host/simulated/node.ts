@@ -79,6 +79,10 @@ export class SimulatedNode {
     this.#host.isPaused = true
   }
 
+  get isPaused(): boolean {
+    return this.#host.isPaused
+  }
+
   resume(): void {
     this.#host.resume()
   }

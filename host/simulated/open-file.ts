@@ -1,7 +1,7 @@
 // An open file of a simulated process.
 
 import type { DiskCallback, DiskError, DiskFile } from '../disk.ts'
-import { attempted, type DiskOperation, diskError, type Latency, type Medium } from './disk-options.ts'
+import { attempted, type DiskOperation, diskError, type Medium, type PoolCall } from './disk-options.ts'
 import type { FileContent, SyncSnapshot } from './file.ts'
 
 /** The process that has the file open, and its disk (disk-session.ts). */
@@ -11,7 +11,7 @@ export interface FileSession {
   check(operation: DiskOperation | null, path: string): void
   /** As check, for calls with a callback. */
   attempt(operation: DiskOperation, path: string): DiskError | null
-  later(latency: Latency | undefined, run: () => void): void
+  later(call: PoolCall, run: () => void): void
   /** `interrupt` is called when the process ends before the write is done. */
   track(interrupt: () => void): () => void
 }
@@ -50,7 +50,7 @@ export class OpenFile implements DiskFile {
 
   read(target: Uint8Array, position: number, done: (error: DiskError | null, readSize: number) => void): void {
     this.#checkOpen()
-    this.#session.later(this.#session.disk.options.readLatencyMs, () => {
+    this.#session.later('read', () => {
       const error = this.#session.attempt('read', this.path)
       done(error, error === null ? this.#content.read(target, position) : 0)
     })
@@ -70,7 +70,7 @@ export class OpenFile implements DiskFile {
       const size = random.pick([0, bytes.length, random.below(bytes.length + 1)])
       if (size > 0) this.#write(bytes.subarray(0, size), position)
     })
-    this.#session.later(this.#session.disk.options.writeLatencyMs, () => {
+    this.#session.later('write', () => {
       untrack()
       done(this.#write(concatenate(chunks), position))
     })
@@ -79,7 +79,7 @@ export class OpenFile implements DiskFile {
   sync(done: DiskCallback): void {
     this.#checkOpen()
     const snapshot = this.#content.beginSync()
-    this.#session.later(this.#session.disk.options.syncLatencyMs, () => {
+    this.#session.later('sync', () => {
       done(this.#endSync(snapshot))
     })
   }
@@ -110,7 +110,7 @@ export class OpenFile implements DiskFile {
 
   truncateLater(size: number, done: DiskCallback): void {
     this.#checkOpen()
-    this.#session.later(this.#session.disk.options.writeLatencyMs, () => done(attempted(() => this.truncate(size))))
+    this.#session.later('write', () => done(attempted(() => this.truncate(size))))
   }
 
   close(): void {
