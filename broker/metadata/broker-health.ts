@@ -41,9 +41,10 @@ export function recordedBits(broker: BrokerImage | undefined): number | undefine
   return broker?.features.find(({ name }) => name === HEALTH_FEATURE)?.maxSupportedVersion
 }
 
-export function faultsOf(broker: BrokerImage | undefined): Fault[] {
-  const bits = recordedBits(broker) ?? 0
-  return FAULT_NAMES.filter((fault) => (bits & FAULTS[fault].bit) !== 0)
+/** What a fenced broker has last reported may be long out of date, and is left out. */
+export function faultTextsOf(broker: BrokerImage): string[] {
+  const bits = broker.fenced ? 0 : (recordedBits(broker) ?? 0)
+  return Object.values(FAULTS).flatMap(({ bit, text }) => ((bits & bit) === 0 ? [] : [text]))
 }
 
 export function hasFault(broker: BrokerImage | undefined): boolean {

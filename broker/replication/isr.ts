@@ -20,7 +20,7 @@ const REFUSAL_BACKOFF_MS = 100
 
 export type Assignment = Pick<PartitionImage, 'leaderEpoch' | 'partitionEpoch' | 'replicas' | 'isr'>
 
-/** The current epoch of a broker that may be in an ISR; null if it is fenced or shutting down (KIP-841). */
+/** The current epoch of a broker that may join the ISR; null if it is fenced, shutting down (KIP-841) or unhealthy. */
 export type EligibleEpoch = (brokerId: number) => bigint | null
 
 export interface IsrProposal {
@@ -176,8 +176,15 @@ export class Isr {
       const isLagging = follower.endOffset !== leaderEnd && nowMs - follower.caughtUpMs > maxLagMs
       if (isLagging && this.members.includes(follower.brokerId)) lagging = [...(lagging ?? []), follower.brokerId]
     }
-    if (lagging === null || !this.#mayPropose(nowMs)) return false
-    this.#propose(this.members.filter((brokerId) => !lagging.includes(brokerId)))
+    if (lagging === null) return false
+    const rest = this.members.filter((brokerId) => !lagging.includes(brokerId))
+    return this.shrink(rest, nowMs)
+  }
+
+  /** Returns true if it proposes `members`, which are some of the current ones, as the new ISR. */
+  shrink(members: readonly number[], nowMs: number): boolean {
+    if (members.length === this.members.length || !this.#mayPropose(nowMs)) return false
+    this.#propose(members)
     return true
   }
 

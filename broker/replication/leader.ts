@@ -16,7 +16,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type AppendResult, appendError } from '../../storage/log/append-result.ts'
 import type { AppendOrigin } from '../../storage/log/append-validator.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
-import { type Assignment, type FollowerFetch, Isr, type IsrProposal } from './isr.ts'
+import { type Assignment, type EligibleEpoch, type FollowerFetch, Isr, type IsrProposal } from './isr.ts'
 import { OffsetQueue } from './offset-queue.ts'
 import type { IsrProposer, Replica } from './role.ts'
 
@@ -153,7 +153,7 @@ export class Leader implements LogListener, IsrProposer {
     if (fetch.fetchOffset > log.writtenEndOffset) {
       throw new Error(`assertion: follower at ${fetch.fetchOffset}, above written ${log.writtenEndOffset}`)
     }
-    const isProposed = this.#isr.onFetch(fetch, log.writtenEndOffset, log.highWatermark, nowMs, broker.eligibleEpoch)
+    const isProposed = this.#isr.onFetch(fetch, log.writtenEndOffset, log.highWatermark, nowMs, this.#eligibleEpoch)
     if (isProposed) broker.submit(this)
     if (fetch.fetchOffset > log.highWatermark) this.#advance()
   }
@@ -164,6 +164,17 @@ export class Leader implements LogListener, IsrProposer {
     if (this.#isr.checkLag(log.writtenEndOffset, nowMs, maxLagMs)) broker.submit(this)
     // A follower that was about to join may no longer be waited for. Most of thousands of leaders are idle.
     if (log.highWatermark < log.writtenEndOffset) this.#advance()
+  }
+
+  /** Proposes to remove all other members, unless a proposal is pending. */
+  shrinkIsr(members: readonly number[]): void {
+    const { broker } = this.#replica
+    if (this.#isr.shrink(members, broker.clock.monotonic())) broker.submit(this)
+  }
+
+  readonly #eligibleEpoch: EligibleEpoch = (brokerId) => {
+    const { log, broker } = this.#replica
+    return broker.eligibleEpoch(brokerId, this.#isr.members, log.config.minInsyncReplicas)
   }
 
   get proposal(): IsrProposal | null {

@@ -25,12 +25,13 @@ export const NO_LEADER_EPOCH = -1
 type Offsets = 'logStartOffset' | 'lastStableOffset' | 'highWatermark' | 'writtenEndOffset' | 'logEndOffset'
 type Copies = 'readStored' | 'readStoredToSend'
 type Reads = 'read' | 'readToSend' | 'abortedTransactions' | 'offsetForTimestamp' | 'offsetOfMaxTimestamp'
+type DiskState = 'durableEndOffset' | 'isSyncing' | 'writeFailure'
 type Epochs = 'endOffsetForEpoch' | 'epochForOffset'
 type Facts = 'directory' | 'config' | 'size' | 'segments' | 'isOffline' | 'producers' | 'cipher' | 'damage'
 
 /** A log without the means to append, truncate or move an offset. */
 export type ReadableLog = Readonly<
-  Pick<Log, Offsets | 'purgedOffset' | 'recoveryReport' | Reads | Copies | Epochs | Facts>
+  Pick<Log, Offsets | 'purgedOffset' | 'recoveryReport' | Reads | Copies | Epochs | Facts | DiskState>
 >
 
 /** The state that a Partition shares with its role, and with nobody else. */

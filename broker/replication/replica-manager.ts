@@ -9,6 +9,7 @@ import { ZERO_UUID } from '../../protocol/wire.ts'
 import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { LogPlacement } from '../log-dirs/log-placement.ts'
+import { hasEnoughHealthy, hasFault } from '../metadata/broker-health.ts'
 import type { MetadataDelta } from '../metadata/delta.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/image.ts'
 import { ReplicationThrottle } from '../quotas/replication-throttle.ts'
@@ -84,9 +85,10 @@ export class ReplicaManager {
     this.#context = {
       nodeId,
       clock: host.clock,
-      eligibleEpoch: (brokerId) => {
+      eligibleEpoch: (brokerId, isr, minInsyncReplicas) => {
         const broker = metadata.image.brokers.get(brokerId)
-        return broker === undefined || broker.fenced || broker.inControlledShutdown ? null : broker.epoch
+        if (broker === undefined || broker.fenced || broker.inControlledShutdown) return null
+        return hasFault(broker) && hasEnoughHealthy(metadata.image, isr, minInsyncReplicas) ? null : broker.epoch
       },
       purgedOffsetAt: options.purgedOffsetAt,
       submit: (proposer) => isrChanges.submit(proposer),

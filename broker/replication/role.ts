@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../host/host.ts'
 import type { Log } from '../../storage/log/log.ts'
-import type { EligibleEpoch, IsrProposal } from './isr.ts'
+import type { IsrProposal } from './isr.ts'
 import type { PurgedOffsetAt } from './purged-offset.ts'
 
 /** One replica's log, as only its current role may use it. */
@@ -34,7 +34,8 @@ export interface IsrProposer {
 export interface ReplicaContext {
   readonly nodeId: number
   readonly clock: Clock
-  readonly eligibleEpoch: EligibleEpoch
+  /** The broker's current epoch, or null if it may not join this ISR. */
+  eligibleEpoch(brokerId: number, isr: readonly number[], minInsyncReplicas: number): bigint | null
   readonly purgedOffsetAt: PurgedOffsetAt
   /** Sends the proposal to the controller until it is decided. */
   submit(proposer: IsrProposer): void

@@ -25,7 +25,16 @@ export interface GatedLog {
   onOffline(error: Error): void
 }
 
+export interface WriteFailure {
+  readonly message: string
+  /** On the monotonic clock. */
+  readonly atMs: number
+  /** The log's writtenEndOffset at that time. */
+  readonly endOffset: number
+}
+
 export class AppendGate {
+  lastFailure: WriteFailure | null = null
   /** Why the log is offline: an fsync, a rollback or the log directory failed. */
   fault: Error | null = null
   isClosing = false
@@ -35,8 +44,6 @@ export class AppendGate {
   readonly #reserve: DiskReserve | null
   /** Appends are rejected until this monotonic time; 0 if no write has failed. */
   #refuseUntilMs = 0
-  /** Why the last failed write failed. */
-  #writeProblem = ''
   #logLimiter: LogRateLimiter | null = null
   /** Why the rollback after a failed write is still pending. */
   #rollbackFailure: Error | null = null
@@ -55,8 +62,8 @@ export class AppendGate {
     if (this.fault !== null) return refused(`the log is offline: ${this.fault.message}`)
     if (this.#reserve?.isSpent) return refused('the disk is full')
     if (this.isClosing) return refused('the log is closed')
-    if (isTooEarly || this.#rollbackFailure !== null) return refused(`the last write failed: ${this.#writeProblem}`)
-    return null
+    const isBlocked = isTooEarly || this.#rollbackFailure !== null
+    return isBlocked ? refused(`the last write failed: ${this.lastFailure?.message}`) : null
   }
 
   /** False while a rollback is pending. */
@@ -71,8 +78,8 @@ export class AppendGate {
   }
 
   /** Rolls the log back to writtenEndOffset. */
-  writeFailed(error: Error): void {
-    this.#writeProblem = error.message
+  writeFailed({ message }: Error, endOffset: number): void {
+    this.lastFailure = { message, atMs: this.#clock.monotonic(), endOffset }
     this.#rollBack()
   }
 

@@ -103,7 +103,7 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
   writeFailed(cause: unknown): void {
     const error = cause instanceof Error ? cause : new Error(String(cause))
     const { gate, local } = this
-    gate.writeFailed(error)
+    gate.writeFailed(error, local.writtenEndOffset)
     // Rolled segments may have been written before the failure.
     local.sync.queue()
     const offline = this.isOffline

@@ -17,6 +17,7 @@ import type { LogCipher } from '../log-cipher.ts'
 import type { Segment } from '../segment/segment.ts'
 import { abortedTransactions } from '../segment/segment-search.ts'
 import type { AbortedTransaction } from '../segment/transaction-index.ts'
+import type { WriteFailure } from './append-gate.ts'
 import type { AppendResult } from './append-result.ts'
 import type { AppendOrigin } from './append-validator.ts'
 import { readInClear, withKeys } from './clear-read.ts'
@@ -197,6 +198,12 @@ export class Log {
   syncIfDue(now: number): void {
     const isDue = now - this.#local.sync.lastSyncMs >= this.config.flushMs
     if (isDue && this.logEndOffset > this.durableEndOffset) this.requestSync()
+  }
+
+  /** The last write that failed, unless a later one has succeeded. */
+  get writeFailure(): WriteFailure | null {
+    const failure = this.#state.gate.lastFailure
+    return failure !== null && this.writtenEndOffset <= failure.endOffset ? failure : null
   }
 
   /** A requested fsync has not completed yet. */

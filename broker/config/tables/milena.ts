@@ -15,6 +15,11 @@ export const milenaConfigs = {
     dynamic: 'cluster',
     doc: 'How long a partition whose replicas have crashed waits for an absent one that may have more records.',
   }),
+  'milena.stall.timeout.ms': int(5000, {
+    min: 1000,
+    dynamic: 'cluster',
+    doc: 'After this time without progress of its disk or its followers, a leader hands over or drops the followers.',
+  }),
   'milena.cluster.id': string(null, {
     check: (text) => (/^[\w.:=+/-]{1,255}$/.test(text) ? null : 'Must be 1 to 255 letters, digits or _ - . : = + /'),
     doc: 'Cluster id for new data directories; random if not set. Existing directories must have this id.',

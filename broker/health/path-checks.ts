@@ -1,0 +1,76 @@
+// Finds out when followers that got no records from this broker can reach it again. Once it has handed over its
+// partitions nobody fetches from it, so it asks each of them to connect and to read a large response.
+
+import { bool, bytes, int32, versions } from '../../protocol/schema.ts'
+import { recordedBits } from '../metadata/broker-health.ts'
+import type { MetadataImage } from '../metadata/image.ts'
+import { PeerError } from '../peers/peer-error.ts'
+import { type PrivateCalls, privateCall } from '../peers/private-calls.ts'
+import type { Router } from '../peers/router.ts'
+
+const CheckPath = privateCall('CheckPath', versions(0, 0, { flexible: 0 }), { toId: int32() }, { isOpen: bool() })
+const ReadPadding = privateCall('ReadPadding', versions(0, 0, { flexible: 0 }), {}, { padding: bytes() })
+
+/** More than a jumbo frame, because a path with a wrong MTU still carries small packets. */
+const PADDING_SIZE = 16 * 1024
+const TIMEOUT_MS = 1000
+
+export interface PathChecksOptions {
+  readonly metadata: { readonly image: MetadataImage }
+  readonly router: Router
+  readonly calls: PrivateCalls
+}
+
+export class PathChecks {
+  /** The followers that have not passed a check since they stalled. */
+  readonly cutOff = new Set<number>()
+  readonly #options: PathChecksOptions
+  readonly #inFlight = new Set<number>()
+
+  constructor(options: PathChecksOptions) {
+    this.#options = options
+    const { calls } = options
+    calls.serve(ReadPadding, () => ({ padding: new Uint8Array(PADDING_SIZE) }))
+    calls.serve(CheckPath, async ({ toId }) => ({
+      isOpen: (await this.#connects(toId)) && (await calls.toBroker(toId, ReadPadding, {}, TIMEOUT_MS)) !== null,
+    }))
+  }
+
+  /** Starts a check for each follower that has none in flight. A follower that is down says nothing of this broker. */
+  checkAll(): void {
+    const { metadata } = this.#options
+    for (const id of this.cutOff) {
+      if (metadata.image.brokers.get(id)?.fenced !== false) this.cutOff.delete(id)
+      else if (!this.#inFlight.has(id)) void this.#check(id)
+    }
+  }
+
+  async #check(brokerId: number): Promise<void> {
+    const { metadata, router, calls } = this.#options
+    const { brokers } = metadata.image
+    // Nobody calls a fenced broker, and Kafka and earlier releases cannot be asked to. One direction has to do then.
+    const canCallBack = recordedBits(brokers.get(brokerId)) !== undefined && !brokers.get(router.nodeId)?.fenced
+    this.#inFlight.add(brokerId)
+    const isOpen = canCallBack
+      ? (await calls.toBroker(brokerId, CheckPath, { toId: router.nodeId }, 3 * TIMEOUT_MS))?.isOpen
+      : await this.#connects(brokerId)
+    this.#inFlight.delete(brokerId)
+    if (isOpen) this.cutOff.delete(brokerId)
+  }
+
+  /** Uses a new connection, because a firewall or a lack of file descriptors may spare the open ones. */
+  async #connects(brokerId: number): Promise<boolean> {
+    const { router } = this.#options
+    const client = router.newClient(brokerId, `broker-${router.nodeId}`)
+    if (client === undefined) return false
+    try {
+      await client.send('Metadata', { topics: [], allowAutoTopicCreation: false }, { timeoutMs: TIMEOUT_MS })
+      return true
+    } catch (error) {
+      if (error instanceof PeerError) return false
+      throw error
+    } finally {
+      client.close()
+    }
+  }
+}
