@@ -1,6 +1,7 @@
 // milena topics list and milena topics describe.
 
 import type { Command } from 'commander'
+import { liveBrokerIds } from '../../client/admin/cluster.ts'
 import { describeConfigs, topicResource } from '../../client/admin/configs.ts'
 import { replicaSizes } from '../../client/admin/log-dirs.ts'
 import { type OffsetRange, offsetRanges } from '../../client/admin/offsets.ts'
@@ -33,7 +34,7 @@ export function registerList(command: Command, context: Context): void {
     .description('List topics')
     .argument('[text]', 'Only those whose name contains this')
     .option('-a, --internal', 'Also the topics in which brokers keep their state')
-    .option('--unhealthy', 'Only those with offline or under-replicated partitions, internal ones included')
+    .option('--unhealthy', 'Only those with a replica that is offline or out of sync, internal ones included')
     .option('-s, --sizes', 'Add the number of records, and the size of one replica')
     .action((text: string | undefined, options: ListOptions) => list(context, text ?? '', options))
 }
@@ -68,19 +69,30 @@ const summaryOf = ({ name, id, isInternal, replicationFactor, partitions }: Topi
   replicationFactor,
   offlinePartitions: partitions.filter(isOffline).length,
   underReplicatedPartitions: partitions.filter(isUnderReplicated).length,
+  offlineReplicas: partitions.reduce((count, { offlineReplicas }) => count + offlineReplicas.length, 0),
 })
 
 type Summary = ReturnType<typeof summaryOf> & { records?: bigint | null; sizeBytes?: number | null }
 
-function healthOf({ offlinePartitions: offline, underReplicatedPartitions: behind }: Summary): string {
-  return offline > 0 ? `${offline} offline` : behind > 0 ? `${behind} under-replicated` : 'ok'
+function healthOf({ offlinePartitions, underReplicatedPartitions, offlineReplicas }: Summary): string {
+  if (offlinePartitions > 0) return `${offlinePartitions} offline`
+  if (underReplicatedPartitions > 0) return `${underReplicatedPartitions} under-replicated`
+  return offlineReplicas > 0 ? `${offlineReplicas} on unhealthy brokers` : 'ok'
+}
+
+/** A running broker's replicas are reported as offline if it cannot commit, or if their log directory has failed. */
+async function nameUnhealthyBrokers({ output }: Context, client: KafkaClient, topics: readonly TopicDescription[]) {
+  const ids = new Set(topics.flatMap(({ partitions }) => partitions.flatMap(({ offlineReplicas }) => offlineReplicas)))
+  for (const id of ids.size === 0 ? [] : await liveBrokerIds(client)) {
+    if (ids.has(id)) output.note(`Broker ${id} is running but unhealthy. Its /readyz and its log say why.`)
+  }
 }
 
 async function list(context: Context, text: string, options: ListOptions): Promise<void> {
   const { output } = context
   const client = await context.kafka()
   const all = await listTopics(client, { includeInternal: options.internal || options.unhealthy })
-  const isUnhealthy = ({ partitions }: TopicDescription) => partitions.some((p) => isOffline(p) || isUnderReplicated(p))
+  const isUnhealthy = (topic: TopicDescription) => healthOf(summaryOf(topic)) !== 'ok'
   const topics = all.filter((topic) => topic.name.includes(text) && (!options.unhealthy || isUnhealthy(topic)))
   const rows: Summary[] = options.sizes ? await withSizes(context, client, topics) : topics.map(summaryOf)
   const sizeColumns: Column<Summary>[] = [
@@ -97,6 +109,7 @@ async function list(context: Context, text: string, options: ListOptions): Promi
   const isFiltered = text !== '' || options.unhealthy
   const whenEmpty = isFiltered ? 'No topic matches.' : 'There are no topics. Create one with: milena topics create NAME'
   output.result(snakeCase(rows), () => output.table(rows, columns, whenEmpty))
+  await nameUnhealthyBrokers(context, client, topics)
 }
 
 async function withSizes(context: Context, client: KafkaClient, topics: readonly TopicDescription[]) {

@@ -3,14 +3,15 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { isInOnlineDirectory } from '../../controller/decision.ts'
+import { hasFault } from '../../metadata/broker-health.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/image.ts'
 import { isInternalTopic } from '../../metadata/internal-topics.ts'
 
-/** Replicas that are not served: their broker is fenced or gone, or their log directory is. */
+/** Replicas that are not served: their broker is fenced, unhealthy or gone, or their log directory has failed. */
 function offlineReplicas(image: MetadataImage, partition: PartitionImage): number[] {
   return partition.replicas.filter((id) => {
     const broker = image.brokers.get(id)
-    return broker === undefined || broker.fenced || !isInOnlineDirectory(broker, partition)
+    return broker === undefined || broker.fenced || hasFault(broker) || !isInOnlineDirectory(broker, partition)
   })
 }
 

@@ -36,7 +36,7 @@ export function BrokerPage({ params: { id } }: ViewProps) {
   const broker = cluster.data?.brokers.find((one) => String(one.id) === id)
   const badges = broker && (
     <>
-      <StateBadge state={broker.state} />
+      <StateBadge broker={broker} />
       {broker.id === cluster.data?.controller_id && <Badge tone="info">Controller</Badge>}
     </>
   )
@@ -67,6 +67,11 @@ function Details({ broker }: { broker: Broker }) {
   )
   return (
     <>
+      {broker.faults?.map((fault) => (
+        <Notice key={fault} tone="danger">
+          This broker cannot commit: {fault}.
+        </Notice>
+      ))}
       <Card>
         <Facts
           facts={[

@@ -121,7 +121,7 @@ function BrokerTable({ brokers, controller_id }: Cluster) {
       rowKey={({ id }) => id}
       columns={[
         { title: 'Broker', cell: name },
-        { title: 'State', cell: ({ state }) => <StateBadge state={state} /> },
+        { title: 'State', cell: (broker) => <StateBadge broker={broker} /> },
         { title: 'Zone', cell: ({ zone }) => zone ?? NONE },
         { title: 'Address', cell: ({ listeners: [first] }) => <span class="mono">{first && addressOf(first)}</span> },
         { title: 'Leaders', kind: 'number', cell: ({ leaders }) => formatNumber(leaders) },

@@ -21,6 +21,8 @@ export interface Broker {
   readonly id: number
   readonly zone: string | null
   readonly state: keyof typeof STATES
+  /** Absent if a node of an earlier release responds. */
+  readonly faults?: readonly string[]
   readonly listeners: readonly { readonly name: string; readonly host: string; readonly port: number }[]
   readonly leaders: number
   readonly replicas: number
@@ -65,11 +67,14 @@ export function toastResult(done: string, { succeeded, failed, errors }: Result)
 
 const STATES = { up: ['Up', 'success'], stopping: ['Stopping', 'warning'], down: ['Down', 'danger'] } as const
 
-export const StateBadge = ({ state }: Pick<Broker, 'state'>) => (
-  <Badge dot tone={STATES[state][1]}>
-    {STATES[state][0]}
-  </Badge>
-)
+export function StateBadge({ broker: { state, faults = [] } }: { broker: Broker }) {
+  const [label, tone] = faults.length > 0 ? (['Unhealthy', 'danger'] as const) : STATES[state]
+  return (
+    <Badge dot tone={tone}>
+      {label}
+    </Badge>
+  )
+}
 
 export const addressOf = ({ host, port }: { host: string; port: number }): string =>
   `${host.includes(':') ? `[${host}]` : host}:${port}`

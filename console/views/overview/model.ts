@@ -18,6 +18,7 @@ export interface Finding {
   readonly subject: Subject
   readonly value: number
   readonly path?: string
+  readonly faults?: readonly string[]
   readonly stalled_ms?: number
 }
 

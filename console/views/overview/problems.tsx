@@ -34,6 +34,12 @@ const WORDING: Readonly<Record<string, Wording>> = {
     title: 'Brokers are down',
     advice: 'They are stopped, or cannot reach the controller.',
   },
+  broker_unhealthy: {
+    tone: 'danger',
+    title: 'Brokers are unhealthy',
+    advice: 'They cannot commit, so healthy replicas lead in their place. Their logs have the details.',
+    detail: ({ faults = [] }) => faults.join('; '),
+  },
   log_dir_offline: {
     tone: 'danger',
     title: 'Disks have failed',

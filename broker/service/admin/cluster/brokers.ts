@@ -3,6 +3,7 @@
 import { Type } from 'typebox'
 import { describeConfigs } from '../../../../client/admin/configs.ts'
 import { describeLogDirs, type LogDir } from '../../../../client/admin/log-dirs.ts'
+import { faultTextsOf } from '../../../metadata/broker-health.ts'
 import type { BrokerImage, MetadataImage } from '../../../metadata/image.ts'
 import { jsonResponse } from '../../http/json-response.ts'
 import { type Route, route } from '../../http/route.ts'
@@ -16,6 +17,7 @@ const Broker = Type.Object({
   id: Type.Integer(),
   zone: nullable(Type.String({ description: 'broker.rack' })),
   state: Type.Enum(['up', 'stopping', 'down']),
+  faults: Type.Array(Type.String(), { description: 'Why a running broker cannot commit; empty if it is healthy' }),
   listeners: Type.Array(Type.Object({ name: Type.String(), host: Type.String(), port: Type.Integer() })),
   leaders: Type.Integer(),
   replicas: Type.Integer(),
@@ -70,6 +72,7 @@ export const brokerRoutes = (context: AdminContext): Route[] => [
         id: broker.id,
         zone: broker.rack,
         state: stateOf(broker),
+        faults: faultTextsOf(broker),
         listeners: broker.endPoints.map(({ name, host, port }) => ({ name, host, port })),
         ...byBroker(broker.id),
         disks: logDirs.filter(({ brokerId }) => brokerId === broker.id).map(diskOf),

@@ -1,5 +1,6 @@
 // What is wrong, from the metadata and the latest sample.
 
+import { faultTextsOf } from '../../../metadata/broker-health.ts'
 import type { MetadataImage } from '../../../metadata/image.ts'
 import { type GroupSample, isDeadLetterName, type Sample } from './sample.ts'
 import { type Finding, PROBLEM_KINDS, type Problem, type ProblemKind, type Subject } from './schemas.ts'
@@ -24,10 +25,13 @@ export function problemsOf(found: Iterable<Found>): Problem[] {
 }
 
 export function* brokerFindings(image: MetadataImage, { reports }: Sample): Generator<Found> {
-  for (const { id, fenced } of image.brokers.values()) {
+  for (const broker of image.brokers.values()) {
+    const { id, fenced } = broker
     const subject: Subject = { type: 'broker', id: String(id), name: `Broker ${id}` }
     const report = reports.get(id)
+    const faults = faultTextsOf(broker)
     if (fenced) yield ['broker_down', { subject, value: 0 }]
+    else if (faults.length > 0) yield ['broker_unhealthy', { subject, value: 0, faults }]
     else if (report === null) yield ['broker_silent', { subject, value: 0 }]
     for (const { path, isOffline, totalSize, freeSize } of report?.logDirs ?? []) {
       const used = totalSize > 0 ? 1 - freeSize / totalSize : 0

@@ -17,6 +17,7 @@ export const PROBLEM_KINDS = {
   offline_partitions: 'partitions without a leader',
   below_min_isr: 'partitions that refuse acks=all',
   broker_down: '0',
+  broker_unhealthy: '0',
   log_dir_offline: '0',
   disk_full: 'the used share of the volume, from 0 to 1',
   broker_silent: '0',
@@ -35,6 +36,7 @@ const Finding = Type.Object({
       .join('; '),
   }),
   path: Type.Optional(Type.String({ description: 'Of a log directory' })),
+  faults: Type.Optional(Type.Array(Type.String(), { description: 'Why a broker cannot commit' })),
   stalled_ms: Type.Optional(Type.Number({ description: 'At least this long without progress' })),
 })
 export type Finding = Static<typeof Finding>
