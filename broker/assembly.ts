@@ -36,6 +36,7 @@ import { FetchService } from './fetch/fetch-service.ts'
 import { FetchSessions } from './fetch/fetch-sessions.ts'
 import { servedApis } from './handlers/handler.ts'
 import { clientHandlers, controllerHandlers, privateHandlers } from './handlers/table.ts'
+import { Health } from './health/health.ts'
 import { OperatorHttp } from './http/operator-http.ts'
 import { Leases } from './leases/leases.ts'
 import { LocalClient } from './local-client/local-client.ts'
@@ -135,6 +136,7 @@ export async function assemble(
   serveNodeReports(services)
   serve(base, ports, control, services)
   await clockWatch.check()
+  const health = watchHealth(base, storage, control, services)
   await control.unfence()
   // Fetched ahead, so that new idempotent producers can start while etcd is down.
   if (usesEtcd(properties)) void services.producerIds.replenish()
@@ -151,6 +153,7 @@ export async function assemble(
     servers,
     environment: storage.environment,
     cleaner,
+    health,
     settingProblems,
   })
   return {
@@ -562,6 +565,15 @@ function createServices(
 function serve({ shutdownHooks }: Base, { clients }: Ports, { sharedListener }: Control, services: Services): void {
   clients.serve(new Dispatch(services, [...clientHandlers(sharedListener), ...privateHandlers]))
   shutdownHooks.push(() => clients.close())
+}
+
+/** Before the broker is unfenced, when it could be elected. */
+function watchHealth(base: Base, { environment }: Storage, { channel, lifecycle }: Control, services: Services) {
+  const { config, metadata, router, replicas, privateCalls: calls } = services
+  const [host, space] = [base.hostOf('lifecycle'), environment.space]
+  const health = new Health({ host, config, metadata, channel, lifecycle, router, calls, replicas, space })
+  base.shutdownHooks.push(() => health.stop())
+  return health
 }
 
 function sendClientsAwayWhenIsolated(base: Base, { clients }: Ports, { lifecycle }: Control, { replicas }: Data): void {

@@ -12,6 +12,7 @@ export function* reasonsNotReady(sources: MetricSources): Generator<string> {
   if (metadata.haltReason !== null) yield metadata.haltReason
   if (replicas.directories.every(({ isOffline }) => isOffline)) yield 'no log directory is online'
   for (const directory of environment.space.fullDirectories()) yield `the disk is full: ${directory}`
+  yield* sources.health.problems
   const offlineCount = environment.space.offlineLogs.size
   if (offlineCount > 0) yield `logs are offline until a restart, as an fsync found no space: ${offlineCount}`
   if (host.descriptors?.acceptsConnections === false) yield 'too many open files: new connections are refused'

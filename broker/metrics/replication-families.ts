@@ -1,11 +1,12 @@
 // The health of replication, under the names of Kafka's own metrics.
 
+import { FAULT_NAMES, hasFault } from '../metadata/broker-health.ts'
 import type { Leader } from '../replication/leader.ts'
 import type { Partition } from '../replication/partition.ts'
 import { type Family, family, single } from './exposition.ts'
 import type { MetricSources } from './sources.ts'
 
-export function replicationFamilies({ replicas }: MetricSources): Family[] {
+export function replicationFamilies({ replicas, health, metadata }: MetricSources): Family[] {
   const leaders = (name: string, help: string, isCounted: (leader: Leader, partition: Partition) => boolean) =>
     single(`kafka_server_replicamanager_${name}`, 'gauge', help, () => {
       let count = 0
@@ -16,6 +17,15 @@ export function replicationFamilies({ replicas }: MetricSources): Family[] {
     })
   const counter = (name: string, help: string, value: () => number) => single(name, 'counter', help, value)
   return [
+    family('milena_broker_unhealthy', 'gauge', '1 if this fault keeps this broker from committing, else 0.', () =>
+      FAULT_NAMES.map((fault) => ({ labels: { fault }, value: Number(health.faults.includes(fault)) })),
+    ),
+    single(
+      'milena_unhealthy_brokers',
+      'gauge',
+      'Number of unfenced brokers of the cluster that have reported that they cannot commit.',
+      () => [...metadata.image.brokers.values()].filter((broker) => !broker.fenced && hasFault(broker)).length,
+    ),
     leaders(
       'underreplicatedpartitions',
       'Number of partitions led by this broker that have replicas out of sync.',

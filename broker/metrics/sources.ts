@@ -33,6 +33,8 @@ export interface MetricSources {
   readonly metadata: MetadataLoader
   readonly router: Router
   readonly replicas: ReplicaManager
+  /** What keeps this broker from committing: the names of the faults, and a line for each. */
+  readonly health: { readonly faults: readonly string[]; readonly problems: readonly string[] }
   readonly groups: GroupCoordinator
   readonly shareCoordinator: ShareCoordinator
   readonly transactions: TransactionCoordinator
