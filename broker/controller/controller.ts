@@ -20,10 +20,17 @@ import { UNLIMITED } from '../quotas/mutation-quota.ts'
 import { AbsentReplicas, absenceCheckIntervalMs } from './absent-replicas.ts'
 import { createAcls, deleteAcls } from './acls.ts'
 import { alterPartition } from './alter-partition.ts'
+import { Upkeep } from './balance/upkeep.ts'
+import {
+  alterConfigsForUser,
+  createTopicsForUser,
+  incrementalAlterConfigsForUser,
+  reassignForUser,
+  unregisterForUser,
+} from './balance/user-choices.ts'
 import { bootstrapRecords, MIN_ISR } from './bootstrap.ts'
-import { brokerHeartbeat, fenceStale, registerBroker, unregisterBroker } from './brokers.ts'
+import { brokerHeartbeat, fenceStale, registerBroker } from './brokers.ts'
 import { alterClientQuotas } from './client-quotas.ts'
-import { alterConfigs, incrementalAlterConfigs } from './configs.ts'
 import type { ControllerState, Decision } from './decision.ts'
 import {
   createDelegationToken,
@@ -39,11 +46,11 @@ import { Probes } from './probes.ts'
 import { allocateProducerIds } from './producer-ids.ts'
 import type { Quorum } from './quorum.ts'
 import { addRaftVoter, describeQuorum, removeRaftVoter, unregisterController } from './quorum-requests.ts'
-import { alterReassignments, listReassignments } from './reassignments.ts'
+import { listReassignments } from './reassignments.ts'
 import { alterScramCredentials, bootstrapUserRecords } from './scram.ts'
 import { Sessions } from './sessions.ts'
 import { type LoadedSizes, Snapshotter } from './snapshotter.ts'
-import { createPartitions, createTopics, deleteTopics } from './topics.ts'
+import { createPartitions, deleteTopics } from './topics.ts'
 import { relieveUnhealthy } from './unhealthy-brokers.ts'
 
 /** How often the controller looks for expired sessions and for scheduled elections that are due. */
@@ -59,11 +66,11 @@ type Decide<Name extends ControllerApi> = (
 ) => Decision<ResponseInputOf<Name>>
 
 const deciders: { readonly [Name in ControllerApi]: Decide<Name> } = {
-  CreateTopics: createTopics,
+  CreateTopics: createTopicsForUser,
   DeleteTopics: deleteTopics,
   CreatePartitions: createPartitions,
-  AlterConfigs: alterConfigs,
-  IncrementalAlterConfigs: incrementalAlterConfigs,
+  AlterConfigs: alterConfigsForUser,
+  IncrementalAlterConfigs: incrementalAlterConfigsForUser,
   BrokerRegistration: registerBroker,
   BrokerHeartbeat: brokerHeartbeat,
   AllocateProducerIds: allocateProducerIds,
@@ -71,13 +78,13 @@ const deciders: { readonly [Name in ControllerApi]: Decide<Name> } = {
   AlterPartition: alterPartition,
   UpdateFeatures: updateFeatures,
   ElectLeaders: electLeaders,
-  AlterPartitionReassignments: alterReassignments,
+  AlterPartitionReassignments: reassignForUser,
   ListPartitionReassignments: listReassignments,
   DescribeQuorum: describeQuorum,
   AddRaftVoter: addRaftVoter,
   RemoveRaftVoter: removeRaftVoter,
   UnregisterController: unregisterController,
-  UnregisterBroker: unregisterBroker,
+  UnregisterBroker: unregisterForUser,
   AlterClientQuotas: alterClientQuotas,
   CreateAcls: createAcls,
   DeleteAcls: deleteAcls,
@@ -129,6 +136,7 @@ export class Controller {
   readonly #sessions: Sessions
   readonly #probes: Probes
   readonly #snapshotter: Snapshotter
+  readonly #upkeep: Upkeep
   /** When each kind of scheduled work last ran, on the monotonic clock. */
   readonly #ranAtMs: { preferred: number; missing: number; absent: number; relief: number; tokens: number }
   #replay: MetadataReplay
@@ -175,6 +183,7 @@ export class Controller {
       onFailed: (error, final) => this.#failed(error, final),
     }
     this.#snapshotter = new Snapshotter(options.host, this.quorum, this.#config, this.#load())
+    this.#upkeep = new Upkeep(options.host, (decide) => this.#run(decide))
     this.#probes.update(this.image.brokers)
     this.#scheduleTick()
     this.#suspectPredecessor()
@@ -398,6 +407,7 @@ export class Controller {
         this.#runIfDue('preferred', intervalMs, electPreferredLeaders)
       }
       this.#runIfDue('tokens', config.get('delegation.token.expiry.check.interval.ms'), removeExpiredTokens)
+      this.#upkeep.tick({ image: this.image, config })
       if (this.#stopped === null) this.#scheduleTick()
     })
   }
