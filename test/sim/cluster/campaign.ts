@@ -15,6 +15,7 @@ import { compactedOf } from './compacted-log.ts'
 import { startDelay } from './delay.ts'
 import { etcdFull, etcdOutage, etcdTimeouts, leaseLoss } from './etcd-faults.ts'
 import * as faults from './faults.ts'
+import { Liveness } from './liveness.ts'
 import { startOffsets } from './offsets.ts'
 import { BurstPace } from './pace.ts'
 import { startQueue } from './queue.ts'
@@ -23,6 +24,7 @@ import { type CommittedLogs, ReplicaAudit } from './replica-audit.ts'
 import { startRetries } from './retries.ts'
 import { BIT_FLIPPED, rot } from './rot.ts'
 import { startShareGroup } from './share.ts'
+import { firewall, hungDisk } from './sick-nodes.ts'
 import { startTransactions } from './transactions.ts'
 import type { StartWorkload, Workload } from './workload.ts'
 
@@ -50,10 +52,12 @@ export const FAULTS: Choices<faults.Fault> = {
   blackout: [2, faults.blackout],
   pause: [2, faults.pause],
   partition: [5, faults.partition],
+  firewall: [2, firewall],
   delay: [3, faults.delay],
   resets: [1, faults.resets],
   clockJump: [2, clockJump],
   fullDisk: [2, faults.fullDisk],
+  hungDisk: [2, hungDisk],
   slowDisk: [2, faults.slowDisk],
   wipe: [1, faults.wipe],
   rot: [2, rot],
@@ -115,12 +119,14 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
     const pace = new BurstPace(simulation)
     cluster.note(`${home}, workload ${name}, replication factor ${replicationFactor}`)
     const workload = await start({ cluster, placement, pace })
+    // Waiting for the checker's writes makes faults last, so the other seeds keep them short and overlapping.
+    const liveness = random.chance(0.4) ? await Liveness.start({ cluster, placement, pace }) : null
     const partitions = await cluster.partitions()
     const compacted = await compactedOf(cluster, partitions)
     const audit = new ReplicaAudit(cluster, partitions, compacted, (topic) => workload.keptOffset?.(topic) ?? 0)
     const target = { cluster, random, pace, partitions, mayDestroyCopy: replicationFactor > 1 }
     try {
-      const injected = await injectFaults(target, faultChoices, pace, audit, workload)
+      const injected = await injectFaults(target, faultChoices, pace, { audit, workload, liveness })
       await retry(cluster, async () => whyNotInSync(cluster))
       await workload.drain().catch((cause: Error) => {
         throw new Error(`finishing the ${name} workload after the last fault: ${cause.message}`, { cause })
@@ -130,7 +136,7 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
       const bitFlips = cluster.countLogged(BIT_FLIPPED)
       const compactions = cluster.countLogged('log compacted')
       const newCopies = cluster.countLogged('a replica may have missed tombstones, and copies the log anew')
-      const counts = { bitFlips, truncations, compactions, newCopies }
+      const counts = { liveWrites: liveness?.writeCount ?? 0, bitFlips, truncations, compactions, newCopies }
       return { [home]: 1, ...injected, ...counts, ...workload.verify(logs), events: simulation.eventCount }
     } finally {
       // What a client has found says more than the timeout that it causes.
@@ -172,8 +178,7 @@ async function injectFaults(
   target: faults.Target,
   choices: Choices<faults.Fault>,
   pace: BurstPace,
-  audit: ReplicaAudit,
-  workload: Workload,
+  { audit, workload, liveness }: { audit: ReplicaAudit; workload: Workload; liveness: Liveness | null },
 ): Promise<Record<string, number>> {
   const { cluster, random } = target
   const { simulation } = cluster
@@ -196,6 +201,7 @@ async function injectFaults(
     const end = await inject(target)
     if (end !== undefined) active.add(end)
     await wait()
+    if (random.chance(0.6)) await liveness?.check()
     if (random.chance(0.3)) continue
     audit.sample(random.pick(cluster.nodeIds))
     repair(0.7)

@@ -1,0 +1,136 @@
+// The liveness checker: while enough replicas of a partition are well and connected, a write succeeds within a bound.
+// It asks the simulation, and not the brokers, which machines are well.
+
+import { strict as assert } from 'node:assert'
+import { NetworkError } from '../../../host/network.ts'
+import type { ApiName, RequestInputOf } from '../../../protocol/apis.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { batchOf } from '../../broker/harness.ts'
+import { WireClient } from '../../wire-client.ts'
+import type { FaultyCluster } from '../faulty-cluster.ts'
+import { createTopics, type Stage } from './workload.ts'
+
+const WRITE_BOUND_MS = 15_000
+const TOPIC = 'liveness'
+const PARTITION_COUNT = 3
+const RETRY_MS = 500
+const MIN_ISR = 2
+
+interface Writable {
+  readonly index: number
+  readonly leaderId: number
+  readonly replicaNodes: readonly number[]
+  readonly isrNodes: readonly number[]
+  readonly wellIds: readonly number[]
+}
+
+export class Liveness {
+  /** The writes that had to succeed, and did. */
+  writeCount = 0
+  readonly #cluster: FaultyCluster
+
+  private constructor(cluster: FaultyCluster) {
+    this.#cluster = cluster
+  }
+
+  static async start(stage: Stage): Promise<Liveness> {
+    await createTopics(stage, { [TOPIC]: PARTITION_COUNT })
+    return new Liveness(stage.cluster)
+  }
+
+  /** Runs the simulation, with the present faults in force, until each partition that could commit has done so. */
+  async check(): Promise<void> {
+    const cluster = this.#cluster
+    const { simulation } = cluster
+    const endMs = simulation.nowMs + WRITE_BOUND_MS
+    const written = new Set<number>()
+    cluster.note('the liveness check begins')
+    for (;;) {
+      const due = (await cluster.runUntilSettled(this.#writable())).filter(({ index }) => !written.has(index))
+      if (due.length === 0) break
+      assert.ok(simulation.nowMs < endMs, `no write succeeds in ${WRITE_BOUND_MS} ms: ${JSON.stringify(due)}`)
+      for (const partition of due) cluster.watch(this.#write(partition, () => written.add(partition.index)))
+      const retryMs = simulation.nowMs + RETRY_MS
+      simulation.schedule(RETRY_MS, () => {})
+      await cluster.runUntil(() => due.every(({ index }) => written.has(index)) || simulation.nowMs >= retryMs)
+    }
+    this.writeCount += written.size
+  }
+
+  async #write({ index, leaderId }: Writable, onSuccess: () => void): Promise<void> {
+    if (leaderId < 0) return
+    const records = batchOf(['alive'], { timestamp: this.#cluster.clientHost.clock.now() })
+    const topicData = [{ name: TOPIC, partitionData: [{ index, records }] }]
+    const response = await this.#send(leaderId, 'Produce', 9, { acks: -1, timeoutMs: WRITE_BOUND_MS, topicData })
+    if (response?.responses[0]?.partitionResponses[0]?.errorCode === ErrorCode.NONE) onSuccess()
+  }
+
+  async #send<Name extends ApiName>(id: number, name: Name, version: number, request: RequestInputOf<Name>) {
+    const { network, timers } = this.#cluster.clientHost
+    try {
+      const client = new WireClient(await network.connect({ host: `node${id}`, port: 9092 }), 'liveness')
+      const timer = timers.after(WRITE_BOUND_MS, () => client.close())
+      const response = await client.send(name, version, request)
+      timer.cancel()
+      client.close()
+      return response
+    } catch (error) {
+      if (error instanceof NetworkError) return null
+      throw error
+    }
+  }
+
+  /**
+   * The partitions with enough well replicas that reach each other and the controller, of which one is known to have
+   * all committed records. Each is described as one of those replicas sees it.
+   */
+  async #writable(): Promise<Writable[]> {
+    const well = this.#cluster.nodeIds.filter((id) => this.#isWell(id) && this.#haveController([id]))
+    const request = { topics: [{ name: TOPIC }], responsePartitionLimit: PARTITION_COUNT, cursor: null }
+    const views = await Promise.all(well.map((id) => this.#send(id, 'DescribeTopicPartitions', 0, request)))
+    const found = new Map<number, Writable>()
+    for (const [place, view] of views.entries()) {
+      for (const partition of view?.topics[0]?.partitions ?? []) {
+        const { partitionIndex: index, leaderId, replicaNodes, isrNodes } = partition
+        const complete = [...isrNodes, ...(partition.eligibleLeaderReplicas ?? [])]
+        const replicas = replicaNodes.filter((id) => well.includes(id))
+        const groups = replicaNodes.length < MIN_ISR ? replicas.map((id) => [id]) : pairsOf(replicas)
+        const wellIds = groups.find(
+          (ids) =>
+            ids.includes(well[place]!) &&
+            ids.some((id) => complete.includes(id)) &&
+            this.#areConnected(`node${ids[0]}`, `node${ids.at(-1)}`) &&
+            this.#haveController(ids),
+        )
+        if (wellIds !== undefined) found.set(index, { index, leaderId, replicaNodes, isrNodes, wellIds })
+      }
+    }
+    return [...found.values()]
+  }
+
+  #isWell(id: number): boolean {
+    const { isPaused, disk } = this.#cluster.node(id)
+    const { capacity, hangs, syncLatencyMs = [0, 0] } = disk.options
+    const isDiskWell = capacity === undefined && hangs === undefined && disk.fault === null && syncLatencyMs[1] <= 300
+    return this.#cluster.stateOf(id) === 'running' && !isPaused && isDiskWell
+  }
+
+  #areConnected(one: string, other: string): boolean {
+    const { network } = this.#cluster.simulation
+    return network.resetChance === 0 && network.canConnect(one, other) && network.canConnect(other, one)
+  }
+
+  /** A controller on etcd that reaches none of the nodes has to give way. One that reaches some of them may stay. */
+  #haveController(ids: readonly number[]): boolean {
+    const { etcd, controllerId, simulation } = this.#cluster
+    const reaching = (machine: string) => ids.filter((id) => this.#areConnected(`node${id}`, machine)).length
+    if (etcd === null) return this.#isWell(controllerId!) && reaching(`node${controllerId}`) === ids.length
+    const isUp = (member: string) => simulation.node(member).host.isAlive && reaching(member) === ids.length
+    if (etcd.unknownOutcomeChance > 0 || etcd.store.isFull || !etcd.members.every(isUp)) return false
+    return controllerId === null || [0, ids.length].includes(reaching(`node${controllerId}`))
+  }
+}
+
+function pairsOf(ids: readonly number[]): number[][] {
+  return ids.flatMap((one, index) => ids.slice(index + 1).map((other) => [one, other]))
+}
