@@ -6,6 +6,9 @@ import type { Fault } from './faults.ts'
 const DAY_MS = 86_400_000
 /** All are above the brokers' tolerance, and the largest is above every retention time. */
 const ERRORS_MS = [3000, 60_000, 3_600_000, 4 * DAY_MS, 40 * DAY_MS, 40 * DAY_MS]
+/** Enough for the node to be elected, and to check what has expired. */
+const ALONE_MS = 4000
+const EVENTS_ALONE = 200
 
 /** Frequent checks of everything that expires. The default periods of days stay, so a right clock deletes nothing. */
 export const EXPIRY_PROPERTIES: Readonly<Record<string, string>> = {
@@ -20,8 +23,11 @@ const wrongClocks = new WeakMap<FaultyCluster, { readonly id: number; errorMs: n
 
 export const hasHadWrongClock = (cluster: FaultyCluster): boolean => wrongClocks.has(cluster)
 
-/** The clock jumps under the running process, or while the machine restarts. Half of the time nobody corrects it. */
-export const clockJump: Fault = ({ cluster, random }) => {
+/**
+ * The clock jumps under the running process, or while its node is down, or while all are down and its node is the first
+ * to return. Half of the time nobody corrects it.
+ */
+export const clockJump: Fault = async ({ cluster, random, pace }) => {
   const wrong = wrongClocks.get(cluster) ?? { id: random.pick(cluster.nodeIds), errorMs: 0 }
   wrongClocks.set(cluster, wrong)
   const setError = (errorMs: number): void => {
@@ -29,7 +35,14 @@ export const clockJump: Fault = ({ cluster, random }) => {
     cluster.node(wrong.id).clockSkewMs += errorMs - wrong.errorMs
     wrong.errorMs = errorMs
   }
-  if (random.chance(0.3)) cluster.takeDown(wrong.id, random.pick(['crash', 'kill', 'stop'] as const))
+  const course = random.pick(['running', 'running', 'restarted', 'first'])
+  if (course === 'restarted') cluster.takeDown(wrong.id, random.pick(['crash', 'kill', 'stop'] as const))
+  if (course === 'first') for (const id of cluster.nodeIds) cluster.takeDown(id, 'crash')
   setError(random.pick([-1, 1]) * random.pick(ERRORS_MS))
+  if (course === 'first') {
+    cluster.beginStart(wrong.id)
+    await cluster.simulation.run(ALONE_MS)
+    await pace.burst(EVENTS_ALONE)
+  }
   return random.chance(0.5) ? () => setError(0) : undefined
 }

@@ -158,14 +158,14 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     original: 'if (savedMs !== null) clock.resume(savedMs)',
     broken: '',
     workloads: ['records', 'offsets'],
-    faults: ['clockJump', 'blackout'],
+    faults: ['clockJump'],
   },
   'a node expires nothing by a clock that no other has confirmed': {
     file: 'host/earliest-time.ts',
     original: 'clock.earliest?.() ?? clock.now()',
     broken: 'clock.now()',
     workloads: ['records', 'offsets'],
-    faults: ['clockJump', 'blackout'],
+    faults: ['clockJump'],
   },
 }
 
