@@ -18,7 +18,8 @@ const JOIN_WINDOW_MS = 1000
 /** After a refusal the controller knows something that this broker's metadata does not show yet. */
 const REFUSAL_BACKOFF_MS = 100
 
-export type Assignment = Pick<PartitionImage, 'leaderEpoch' | 'partitionEpoch' | 'replicas' | 'isr'>
+export type Assignment = Pick<PartitionImage, 'leaderEpoch' | 'partitionEpoch' | 'replicas' | 'isr'> &
+  Partial<Pick<PartitionImage, 'addingReplicas' | 'eligibleLeaderReplicas' | 'lastKnownElr'>>
 
 /** The current epoch of a broker that may join the ISR; null if it is fenced, shutting down (KIP-841) or unhealthy. */
 export type EligibleEpoch = (brokerId: number) => bigint | null
@@ -97,9 +98,16 @@ export class Isr {
     return this.#pending?.proposal ?? null
   }
 
-  /** A topic with fewer replicas than min.insync.replicas is held to those it has. */
+  /**
+   * A topic with fewer replicas than min.insync.replicas is held to those it has. Those that a reassignment is adding
+   * do not count, or writes would stop for the whole copy. They count once the controller lists a replica outside the
+   * ISR as complete, because the high watermark must then stand still.
+   */
   isBelowMinimum(minInsyncReplicas: number): boolean {
-    return this.members.length < Math.min(minInsyncReplicas, this.replicas.length)
+    const { isr, replicas, addingReplicas, eligibleLeaderReplicas, lastKnownElr } = this.#assignment
+    if (isr.length >= minInsyncReplicas) return false
+    const isAnyListed = (eligibleLeaderReplicas?.length ?? 0) + (lastKnownElr?.length ?? 0) > 0
+    return isr.length < replicas.length - (isAnyListed ? 0 : (addingReplicas?.length ?? 0))
   }
 
   /** Metadata may be older than a response of the controller that was already applied. */
@@ -196,8 +204,7 @@ export class Isr {
   onAccepted(proposal: IsrProposal, isr: readonly number[], partitionEpoch: number): void {
     if (this.#pending?.proposal !== proposal || this.members.some((id) => !isr.includes(id))) return
     this.#pending = null
-    const { leaderEpoch, replicas } = this.#assignment
-    this.#assignment = { leaderEpoch, replicas, isr, partitionEpoch }
+    this.#assignment = { ...this.#assignment, isr, partitionEpoch }
   }
 
   onNoResponse(proposal: IsrProposal): void {

@@ -79,3 +79,12 @@ t.test('a new leader epoch forgets what followers had acknowledged', async (t) =
   isr.update(state([1, 2], 1, 1), 10, 0)
   t.equal(isr.replicatedOffset(10, 1), -1)
 })
+
+t.test('replicas that are being added count for min.insync.replicas only once one of them is eligible', async (t) => {
+  const growing = { ...state([1]), addingReplicas: [2, 3] }
+  const offsetWith = (lists: object) => new Isr(1, { ...growing, ...lists }, 0, 0).replicatedOffset(10, 2)
+  t.equal(offsetWith({}), 10)
+  t.equal(offsetWith({ addingReplicas: [3] }), -1)
+  t.equal(offsetWith({ eligibleLeaderReplicas: [2] }), -1)
+  t.equal(offsetWith({ lastKnownElr: [2] }), -1)
+})
