@@ -46,8 +46,10 @@ export async function setThrottles(client: KafkaClient, moves: readonly Move[], 
   const lists = await readLists(client)
   const brokersOf = (own: readonly Move[]) => new Set(own.flatMap(({ from, to }) => [...from, ...to]))
   const involved = brokersOf([...copying.values()].flat())
-  const brokerIds = (await liveBrokerIds(client)).filter((id) => involved.has(id))
-  const rates = await readRates(client, brokerIds)
+  const rates = await readRates(
+    client,
+    (await liveBrokerIds(client)).filter((id) => involved.has(id)),
+  )
   const recorded = recordedRates(lists)
   const extended = lists.flatMap((list) => {
     const { topic, side, own, others } = list
@@ -64,8 +66,12 @@ export async function setThrottles(client: KafkaClient, moves: readonly Move[], 
     return { ...list, own: [...new Set([...own, ...replicas, ...formerRates].filter((entry) => entry !== end)), end] }
   })
   await writeLists(client, extended)
-  const changes = Object.fromEntries(SIDES.map((side) => [rateName(side), String(bytesPerSecond)]))
-  await Promise.all(brokerIds.map((id) => alterConfigs(client, { type: 'broker', name: String(id) }, changes)))
+  const restorable = recordedRates([...lists, ...extended])
+  await writeRates(client, rates, (side, id, rate) => {
+    // If all lists are `*`, nothing can record the change, and only a missing rate is set.
+    const maySet = restorable[side].has(formerRateId(id)) || (extended.length === 0 && rate === null)
+    return maySet ? String(bytesPerSecond) : undefined
+  })
 }
 
 /**
@@ -78,17 +84,11 @@ export async function removeThrottles(client: KafkaClient): Promise<boolean> {
   const recorded = recordedRates(lists)
   const ownRates = SIDES.flatMap((side) => recorded[side].get(END_ID) ?? [])
   const rates = await readRates(client, await liveBrokerIds(client))
-  const restorations = [...rates].map(async ([id, current]) => {
-    const changes = SIDES.flatMap((side) => {
-      const [former] = recorded[side].get(formerRateId(id)) ?? []
-      const rate = current[side]
-      const isOurs = former !== undefined && (rate === null || ownRates.includes(rate))
-      return isOurs ? [[rateName(side), former === NO_RATE ? null : former] as const] : []
-    })
-    if (changes.length > 0)
-      await alterConfigs(client, { type: 'broker', name: String(id) }, Object.fromEntries(changes))
+  await writeRates(client, rates, (side, id, rate) => {
+    const [former] = recorded[side].get(formerRateId(id)) ?? []
+    if (rate !== null && !ownRates.includes(rate)) return undefined
+    return former === NO_RATE ? null : former
   })
-  await Promise.all(restorations)
   await writeLists(
     client,
     lists.map((list) => ({ ...list, own: [] })),
@@ -145,4 +145,21 @@ async function readRates(client: KafkaClient, brokerIds: readonly number[]) {
     return [id, { leader: rateOf('leader'), follower: rateOf('follower') }] as const
   })
   return new Map(await Promise.all(described))
+}
+
+/** `next` returns null to delete a rate, and undefined to leave it. */
+async function writeRates(
+  client: KafkaClient,
+  rates: ReadonlyMap<number, Record<Side, string | null>>,
+  next: (side: Side, brokerId: number, rate: string | null) => string | null | undefined,
+): Promise<void> {
+  const writes = Array.from(rates, async ([id, current]) => {
+    const changes = SIDES.flatMap((side) => {
+      const rate = next(side, id, current[side])
+      return rate === undefined ? [] : [[rateName(side), rate] as const]
+    })
+    if (changes.length === 0) return
+    await alterConfigs(client, { type: 'broker', name: String(id) }, Object.fromEntries(changes))
+  })
+  await Promise.all(writes)
 }

@@ -1,0 +1,123 @@
+import t from 'tap'
+import { NOTES } from '../../../../broker/metadata/controller-notes.ts'
+import { describeAutomaticMoves } from '../../../../client/admin/automatic-moves.ts'
+import { unregisterBroker } from '../../../../client/admin/cluster.ts'
+import { cancelReassignments, listUserReassignments } from '../../../../client/admin/reassignments.ts'
+import { Balanced, DELAY_MS, RATE, RECORD_COUNT, SLOW } from './balanced.ts'
+
+const FAST = { [RATE]: '1000000000' }
+const WRITTEN = Array.from({ length: RECORD_COUNT }, (_, index) => index)
+
+t.test('nothing is rebuilt until balancing is on and the delay is over, and then within the rack', async (t) => {
+  const cluster = await Balanced.with(5, {}, { racks: 'abcac' })
+  await cluster.create('t', [[3, 1, 2]], { 'min.insync.replicas': '2' })
+  await cluster.fill('t')
+  cluster.takeDown(3, 'kill')
+  await cluster.simulation.run(2 * DELAY_MS)
+  await cluster.configure('', { 'milena.auto.balance.enable': 'true' })
+  await cluster.simulation.run(DELAY_MS / 2)
+  t.equal(cluster.startedCount, 0)
+  await cluster.reaches(() => cluster.replicas('t'), [[5, 1, 2]])
+  await cluster.reaches(async () => (await cluster.describe('t'))[0]!.leader, 5)
+  t.strictSame(await cluster.read('t'), WRITTEN)
+  t.strictSame(await cluster.configs('t', [NOTES]), {})
+  t.equal(cluster.countLogged('automatic move complete'), 1)
+})
+
+t.test('a rebuild is throttled and limited, and the next controller finishes it', async (t) => {
+  const cluster = await Balanced.with(4, { ...SLOW, 'milena.auto.balance.max.moves': 2 }, { etcdMembers: 1 })
+  const first = cluster.controllerId!
+  const [kept, lost, spare] = cluster.nodeIds.filter((id) => id !== first) as [number, number, number]
+  await cluster.create('t', Array(3).fill([kept, first, lost]))
+  for (const partition of [0, 1, 2]) await cluster.fill('t', partition)
+  cluster.takeDown(lost, 'kill')
+  const both = [`t-0>${spare}`, `t-1>${spare}`]
+  await cluster.reaches(() => cluster.moving(), both)
+  t.strictSame(await cluster.runUntilSettled(listUserReassignments(cluster.client)), [])
+  const noted = await cluster.runUntilSettled(describeAutomaticMoves(cluster.client, ['t']))
+  t.match(noted.get('t-0'), { reason: 'rebuild', from: [kept, first, lost], to: [kept, first, spare] })
+  t.strictSame([await cluster.configs('t'), await cluster.configs(kept)], [{}, {}], "no config of the user's changes")
+
+  cluster.takeDown(first, 'kill')
+  await cluster.runUntil(() => cluster.controllerId !== null && cluster.controllerId !== first)
+  await cluster.startAll([first])
+  await cluster.simulation.run(2 * DELAY_MS)
+  t.strictSame(await cluster.moving(), both)
+  await cluster.configure('', FAST)
+  await cluster.reaches(async () => (await cluster.load('t')).replicas[lost - 1], 0)
+  await cluster.reaches(() => cluster.configs('t', [NOTES]), {})
+})
+
+t.test('a rebuild goes elsewhere if its target dies, and is withdrawn if the node returns', async (t) => {
+  const cluster = await Balanced.with(5, SLOW)
+  await cluster.create('t', [[1, 2, 3]])
+  await cluster.fill('t')
+  cluster.takeDown(3, 'kill')
+  await cluster.reaches(() => cluster.moving(), ['t-0>4'])
+  cluster.takeDown(4, 'kill')
+  await cluster.reaches(() => cluster.moving(), ['t-0>5'])
+  await cluster.startAll([3])
+  await cluster.reaches(() => cluster.moving(), [])
+  t.match(await cluster.describe('t'), [{ replicas: [1, 2, 3], isr: { length: 3 } }])
+  t.equal(cluster.countLogged('automatic move cancelled by a user'), 0)
+})
+
+t.test('a partition keeps its replicas while it has no leader, and while most nodes are down', async (t) => {
+  const cluster = await Balanced.with(5)
+  await cluster.create('alone', [[3]])
+  await cluster.create('t', [
+    [1, 4],
+    [2, 5],
+  ])
+  await cluster.fill('alone')
+  for (const id of [3, 4, 5]) cluster.takeDown(id, 'kill')
+  await cluster.simulation.run(3 * DELAY_MS)
+  t.strictSame(
+    [cluster.startedCount, cluster.countLogged('most nodes are down, so no replica is moved') > 0],
+    [0, true],
+  )
+  await cluster.startAll([4])
+  await cluster.reaches(async () => (await cluster.load('t')).replicas[4], 0)
+  t.strictSame(await cluster.replicas('alone'), [[3]])
+  await cluster.startAll([3])
+  t.strictSame(await cluster.read('alone'), WRITTEN)
+})
+
+t.test('two lost replicas are rebuilt together, also that of an unregistered node', async (t) => {
+  const cluster = await Balanced.with(5)
+  await cluster.create('t', [[1, 2, 3]], { 'min.insync.replicas': '3' })
+  await cluster.fill('t')
+  for (const id of [2, 3]) cluster.takeDown(id, 'kill')
+  await cluster.runUntilSettled(unregisterBroker(cluster.client, 3))
+  await cluster.reaches(async () => (await cluster.replicas('t'))[0]!.toSorted(), [1, 4, 5])
+  t.strictSame(await cluster.read('t'), WRITTEN)
+})
+
+t.test('a cordoned node is no target', async (t) => {
+  const cluster = await Balanced.with(5, {})
+  await cluster.create('t', [[1, 2]])
+  await cluster.create('other', [[4, 1]])
+  await cluster.configure(3, { 'cordoned.log.dirs': '*' })
+  cluster.takeDown(2, 'kill')
+  await cluster.configure('', { 'milena.auto.balance.enable': 'true' })
+  await cluster.reaches(() => cluster.replicas('t'), [[1, 5]])
+  t.equal(cluster.startedCount, 1)
+})
+
+t.test("a user's move and throttle stay as they are, and a cancellation pauses the balancer", async (t) => {
+  const cluster = await Balanced.with(4, SLOW)
+  await cluster.create('own', [[1, 3]])
+  await cluster.create('t', [[1, 2, 3]])
+  for (const topic of ['own', 't']) await cluster.fill(topic)
+  await cluster.reassign('own', [[1, 2, 3]], 1000)
+  const throttles = async () => [await cluster.configs('own'), await cluster.configs(1), await cluster.configs(2)]
+  const before = await throttles()
+  cluster.takeDown(3, 'kill')
+  await cluster.reaches(() => cluster.moving(), ['own-0>2', 't-0>4'])
+  await cluster.runUntilSettled(cancelReassignments(cluster.client, [{ topic: 't', partition: 0 }]))
+  await cluster.simulation.run(DELAY_MS / 2)
+  t.strictSame(await cluster.moving(), ['own-0>2'])
+  await cluster.configure('', FAST)
+  await cluster.reaches(async () => (await cluster.replicas('t'))[0]!.toSorted(), [1, 2, 4])
+  t.strictSame([await cluster.moving(), await throttles()], [['own-0>2'], before])
+})
