@@ -6,6 +6,7 @@
 //                  ▲                                                        │
 //                  └────────────────────── image ◀──────────────────────────┘
 
+import { earliestTime } from '../../host/earliest-time.ts'
 import type { Host, Timer } from '../../host/host.ts'
 import { randomUuid } from '../../host/random/random-uuid.ts'
 import type { Starvation } from '../../host/scheduling/starvation.ts'
@@ -406,7 +407,9 @@ export class Controller {
         const intervalMs = config.get('leader.imbalance.check.interval.seconds') * 1000
         this.#runIfDue('preferred', intervalMs, electPreferredLeaders)
       }
-      this.#runIfDue('tokens', config.get('delegation.token.expiry.check.interval.ms'), removeExpiredTokens)
+      this.#runIfDue('tokens', config.get('delegation.token.expiry.check.interval.ms'), (state) =>
+        removeExpiredTokens(state, earliestTime(this.#host.clock)),
+      )
       this.#upkeep.tick({ image: this.image, config })
       if (this.#stopped === null) this.#scheduleTick()
     })

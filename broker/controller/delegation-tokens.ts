@@ -76,8 +76,8 @@ export function expireDelegationToken(state: ControllerState, request: RequestOf
 }
 
 /** Logins refuse an expired token anyway; this frees its memory. The response says that no work is left. */
-export function removeExpiredTokens(state: ControllerState): Decision<false> {
-  const expired = tokensOf(state.image).filter((token) => hasExpired(token, state.now))
+export function removeExpiredTokens(state: ControllerState, earliestMs: number): Decision<false> {
+  const expired = tokensOf(state.image).filter((token) => hasExpired(token, earliestMs))
   return { records: expired.map((token) => removal(state, token)), response: false, divisible: true }
 }
 
