@@ -1,5 +1,7 @@
 // Safety rules, each with a change to the source that breaks it. break-rules.ts shows that the campaign notices.
 
+import { COMPACTION_MUTATIONS } from './compaction-mutations.ts'
+
 export interface Mutation {
   /** From the root of the repository. */
   readonly file: string
@@ -12,6 +14,7 @@ export interface Mutation {
 }
 
 export const MUTATIONS: Readonly<Record<string, Mutation>> = {
+  ...COMPACTION_MUTATIONS,
   'a leader acknowledges only what it has fsynced': {
     file: 'broker/replication/leader.ts',
     original: 'requiredAcks === ACKS_ALL && log.config.flushOnAcksAll) log.requestSync()',
