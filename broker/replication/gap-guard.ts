@@ -8,13 +8,14 @@
 // it has caught up if it began with an empty log, or if the leader confirms that nothing was removed beyond the
 // follower's end. Otherwise it copies the log anew. Kafka and older releases confirm nothing. No rule uses a clock.
 //
-// A follower in the ISR or the ELR has all committed records, and only those are compacted, so it never meets a gap.
+// A follower in the ISR or the ELR has all committed records, and only those are compacted, so it meets a gap
+// only in a damaged batch, which Kafka serves unchecked. A member of the ISR therefore never discards its log.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { endOfGaps, NO_GAP } from '../../protocol/records/gaps.ts'
 import type { Replica } from './role.ts'
 
-/** `wait`: the leader is being asked, and the batches have to be fetched again. */
+/** `wait`: nothing is decided yet, and the batches have to be fetched again. */
 export type GapVerdict = 'append' | 'wait' | 'copy anew'
 
 export class GapGuard {
@@ -35,14 +36,15 @@ export class GapGuard {
    * has served a fetch, and never because the leader has failed. Throws DiskError.
    */
   judge(batches: Uint8Array): GapVerdict {
-    const { log } = this.#replica
+    const { log, broker } = this.#replica
     if (this.#isEmpty) this.#decision = { verdict: 'append' }
     const gapsEnd = endOfGaps(batches, log.logEndOffset)
     if (gapsEnd === NO_GAP) return 'append'
     this.#decision ??= this.#ask()
+    const { verdict } = this.#decision
     // This replica may lead later, and cannot tell what the gaps held.
-    if (this.#decision.verdict === 'append') log.purgedOffset = Math.max(log.purgedOffset, gapsEnd)
-    return this.#decision.verdict
+    if (verdict === 'append') log.purgedOffset = Math.max(log.purgedOffset, gapsEnd)
+    return verdict === 'copy anew' && broker.isInIsr(this.#replica) ? 'wait' : verdict
   }
 
   /** The follower has caught up or is truncated, so the leader may remove tombstones, or may have removed some. */

@@ -91,6 +91,8 @@ export class ReplicaManager {
         return hasFault(broker) && hasEnoughHealthy(metadata.image, isr, minInsyncReplicas) ? null : broker.epoch
       },
       purgedOffsetAt: options.purgedOffsetAt,
+      isInIsr: ({ topicId, index }) =>
+        metadata.image.topics.byId(topicId)?.partitions[index]?.isr.includes(nodeId) === true,
       submit: (proposer) => isrChanges.submit(proposer),
       beforeTruncation: ({ topicId, index }) => placement.moves.restart(this.partitionById(topicId, index)!),
       onDamaged: ({ topicId, index }) => {

@@ -37,6 +37,8 @@ export interface ReplicaContext {
   /** The broker's current epoch, or null if it may not join this ISR. */
   eligibleEpoch(brokerId: number, isr: readonly number[], minInsyncReplicas: number): bigint | null
   readonly purgedOffsetAt: PurgedOffsetAt
+  /** Whether this broker's latest metadata has the replica in the ISR. */
+  isInIsr(replica: Replica): boolean
   /** Sends the proposal to the controller until it is decided. */
   submit(proposer: IsrProposer): void
   /** A copy of the log that is being made in another log directory is void from here on. */

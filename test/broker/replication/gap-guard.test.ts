@@ -1,0 +1,53 @@
+import t from 'tap'
+import { GapGuard } from '../../../broker/replication/gap-guard.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { viewOf } from '../../../protocol/records/batch.ts'
+import { buildBatch } from '../../../protocol/records/builder.ts'
+import { endOfGaps, NO_GAP } from '../../../protocol/records/gaps.ts'
+import { RECORD_COUNT } from '../../../protocol/records/layout.ts'
+
+const RECORD = { key: null, value: null }
+const batchAt = (baseOffset: number) => buildBatch({ baseOffset, records: [RECORD, RECORD] })
+
+t.test('a gap lies before, between or inside batches', async (t) => {
+  const batches = (...offsets: number[]) => Buffer.concat(offsets.map(batchAt))
+  t.equal(endOfGaps(batches(10, 12), 10), NO_GAP)
+  t.equal(endOfGaps(batches(10, 12), 11), NO_GAP, 'a read may begin inside a batch')
+  t.equal(endOfGaps(batches(10, 12), 9), 12)
+  t.equal(endOfGaps(batches(10, 13, 15), 10), 15)
+  t.equal(endOfGaps(batches(10, 13).subarray(0, -1), 10), NO_GAP, 'a batch that is cut short is not appended')
+  const thinned = batchAt(10)
+  viewOf(thinned).setInt32(RECORD_COUNT, 1)
+  t.equal(endOfGaps(thinned, 10), 12)
+})
+
+const purgedTo = (offset: number) => ({ errorCode: ErrorCode.NONE, purgedOffset: BigInt(offset) })
+
+/** The verdict on a gap after the end of a log of the offsets 0 to 9, once the leader has responded. */
+async function verdictOn(
+  response: object | null,
+  { isInIsr = false, logStartOffset = 0, firstUnstable = Infinity } = {},
+) {
+  const producers = { state: { firstUnstableOffset: () => firstUnstable } }
+  const log = { logStartOffset, logEndOffset: 10, purgedOffset: 0, producers }
+  const guard = new GapGuard({ log, broker: { purgedOffsetAt: async () => response, isInIsr: () => isInIsr } }, 1, 0)
+  guard.judge(batchAt(20))
+  await Promise.resolve()
+  return [guard.judge(batchAt(20)), log.purgedOffset]
+}
+
+t.test('a follower crosses a gap only if its leader has purged nothing beyond its end', async (t) => {
+  t.strictSame(await verdictOn(purgedTo(10)), ['append', 22])
+  t.strictSame(await verdictOn(purgedTo(11)), ['copy anew', 0])
+  t.strictSame(await verdictOn({ errorCode: ErrorCode.FENCED_LEADER_EPOCH, purgedOffset: -1n }), ['copy anew', 0])
+  t.strictSame(await verdictOn(null), ['copy anew', 0], 'Kafka and older releases do not know the call')
+})
+
+t.test('an empty log needs no tombstone, but an open transaction needs its marker', async (t) => {
+  t.strictSame(await verdictOn(null, { logStartOffset: 10 }), ['append', 22])
+  t.strictSame(await verdictOn(null, { logStartOffset: 10, firstUnstable: 5 }), ['copy anew', 0])
+})
+
+t.test('a member of the ISR does not discard its log', async (t) => {
+  t.strictSame(await verdictOn(null, { isInIsr: true }), ['wait', 0])
+})
