@@ -1,7 +1,5 @@
 // Safety rules, each with a change to the source that breaks it. break-rules.ts shows that the campaign notices.
 
-import { COMPACTION_MUTATIONS } from './compaction-mutations.ts'
-
 export interface Mutation {
   /** From the root of the repository. */
   readonly file: string
@@ -14,7 +12,6 @@ export interface Mutation {
 }
 
 export const MUTATIONS: Readonly<Record<string, Mutation>> = {
-  ...COMPACTION_MUTATIONS,
   'a leader acknowledges only what it has fsynced': {
     file: 'broker/replication/leader.ts',
     original: 'requiredAcks === ACKS_ALL && log.config.flushOnAcksAll) log.requestSync()',
@@ -169,6 +166,27 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     broken: 'clock.now()',
     workloads: ['records', 'offsets'],
     faults: ['clockJump'],
+  },
+  'a replica that may have missed tombstones copies the log anew': {
+    file: 'broker/replication/gap-guard.ts',
+    original: "isIntact ? 'append' : 'copy anew'",
+    broken: "'append'",
+    workloads: ['compacted'],
+    faults: ['absence'],
+  },
+  'a replica remembers how far it has removed tombstones': {
+    file: 'storage/cleaner/segment-swap.ts',
+    original: 'log.purgedOffset = Math.max(log.purgedOffset, purgedOffset)',
+    broken: '',
+    workloads: ['compacted'],
+    faults: ['absence'],
+  },
+  'tombstones are kept while a replica is behind': {
+    file: 'storage/log/log.ts',
+    original: 'this.#state.listener.mayPurge?.() ?? true',
+    broken: 'true',
+    workloads: ['compacted'],
+    faults: ['absence'],
   },
 }
 
