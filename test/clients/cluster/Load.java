@@ -69,17 +69,17 @@ final class Load {
         records.forEach((one) -> System.out.println(kind + " " + one.partition() + " " + one.offset() + " " + one.value()));
     }
 
-    /**
-     * One request in flight. With more, this client can retry a batch after five later ones were written. Brokers then
-     * no longer know it as a duplicate, and the partition stalls until the delivery timeout.
-     */
+    /** No send may fail, because the delivery timeout is longer than any fault. */
     private static void produce() throws InterruptedException {
-        var producer = producer(Map.of("delivery.timeout.ms", 900_000, "max.in.flight.requests.per.connection", 1));
+        Map<String, Object> own = new HashMap<>(Map.of("delivery.timeout.ms", 900_000));
+        if (Boolean.getBoolean("one.in.flight")) own.put("max.in.flight.requests.per.connection", 1);
+        var producer = producer(own);
         for (int number = 1; ; number++) {
             String value = String.valueOf(number);
             producer.send(new ProducerRecord<>(topic, number % partitions, null, value), (place, error) ->
-                System.out.println(
-                    error != null ? "error: " + error : "ack " + place.partition() + " " + place.offset() + " " + value));
+                System.out.println(error != null
+                    ? "failed " + value + ": " + error
+                    : "ack " + place.partition() + " " + place.offset() + " " + value));
             Thread.sleep(100);
         }
     }

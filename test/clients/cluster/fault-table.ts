@@ -8,8 +8,8 @@ export interface Scene {
   readonly network: PrivateNetwork
   /** The victim, and the two other nodes. */
   readonly nodes: readonly [MilenaNode, MilenaNode, MilenaNode]
-  /** The etcd member in the zone of each of `nodes`. */
-  readonly members: readonly [Server, Server, Server]
+  /** The etcd member in the zone of each of `nodes`; none if node 1 is the only controller. */
+  readonly members: readonly Server[]
 }
 
 export interface Fault {
@@ -27,8 +27,12 @@ function suspendAll(servers: readonly Server[]): void {
   for (const server of servers) server.suspend()
 }
 
-function isolateZone({ network, nodes: [node, ...nodes], members: [member, ...members] }: Scene) {
-  return network.cut(machines(node, member), machines(...nodes, ...members))
+function zoneOf({ nodes, members }: Scene, index: number): Server[] {
+  return [nodes[index]!, ...members.slice(index, index + 1)]
+}
+
+function isolateZone(scene: Scene) {
+  return scene.network.cut(machines(...zoneOf(scene, 0)), machines(...zoneOf(scene, 1), ...zoneOf(scene, 2)))
 }
 
 /** The short run takes the first ones. */
@@ -44,7 +48,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   'kill -9 of a broker': { victim: 'broker', isSurvivable: true, inject: ({ nodes }) => nodes[0].kill() },
   'SIGSTOP of the controller': { victim: 'controller', isSurvivable: true, inject: ({ nodes }) => nodes[0].suspend() },
   "a broker's zone is cut off": { victim: 'broker', isSurvivable: true, inject: isolateZone },
-  'kill -9 of a zone': { isSurvivable: true, inject: ({ nodes, members }) => killAll(nodes[0], members[0]) },
+  'kill -9 of a zone': { isSurvivable: true, inject: (scene) => killAll(...zoneOf(scene, 0)) },
   'a wiped disk': {
     isSurvivable: true,
     inject: async ({ nodes: [node] }) => {
@@ -58,7 +62,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     inject: ({ network, nodes, members }) => network.cut(machines(nodes[0]), machines(...members)),
   },
   'kill -9 of all of etcd': { isSurvivable: true, inject: ({ members }) => killAll(...members) },
-  'SIGSTOP of an etcd member': { isSurvivable: true, inject: ({ members }) => members[0].suspend() },
+  'SIGSTOP of an etcd member': { isSurvivable: true, inject: ({ members }) => members[0]!.suspend() },
   'SIGSTOP of all of etcd': { isSurvivable: true, inject: ({ members }) => suspendAll(members) },
   'kill -9 of two nodes': { isSurvivable: false, inject: ({ nodes }) => killAll(nodes[0], nodes[1]) },
   'kill -9 of all nodes': { isSurvivable: false, inject: ({ nodes }) => killAll(...nodes) },
@@ -80,8 +84,33 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     isSurvivable: false,
     inject: async (scene) => {
       await isolateZone(scene)
-      const { network, nodes, members } = scene
-      await network.cut(machines(nodes[1], members[1]), machines(nodes[2], members[2]))
+      await scene.network.cut(machines(...zoneOf(scene, 1)), machines(...zoneOf(scene, 2)))
     },
   },
 }
+
+const ON_BROKER = { victim: 'broker' } as const
+/** Nothing fails over while the only controller is away, and it has the only copy of the metadata. */
+const ON_CONTROLLER = { victim: 'controller', isSurvivable: false } as const
+
+const ONE_CONTROLLER_CHANGES: Readonly<Record<string, Partial<Fault>>> = {
+  'SIGSTOP of a broker': {},
+  'kill -9 of the controller': ON_CONTROLLER,
+  "a broker's zone is cut off": {},
+  'kill -9 of all nodes': {},
+  'kill -9 of a broker': {},
+  'SIGSTOP of the controller': ON_CONTROLLER,
+  "the controller's zone is cut off": ON_CONTROLLER,
+  'a clean stop': { isSurvivable: false },
+  'a wiped disk': ON_BROKER,
+  'kill -9 of two nodes': {},
+  'SIGSTOP of all nodes': {},
+  'two nodes are cut off from each other': {},
+  "a node's packets are lost, but it receives": {},
+  'every zone is cut off': {},
+}
+
+/** The faults of a cluster without etcd. */
+export const ONE_CONTROLLER_FAULTS: Readonly<Record<string, Fault>> = Object.fromEntries(
+  Object.entries(ONE_CONTROLLER_CHANGES).map(([name, changes]) => [name, { ...FAULTS[name]!, ...changes }]),
+)

@@ -4,7 +4,8 @@
 //   node --conditions=milena-source test/clients/cluster/faults.ts --rounds 5     the first faults of fault-table.ts
 //   node --conditions=milena-source test/clients/cluster/faults.ts --minutes 30   all of them, then random ones
 //
-// Also --secure (secure.ts), --seed N, and key=value for the nodes. Needs root, for network namespaces.
+// Also --secure (secure.ts) or --one-controller (node 1, without etcd), --only REGEX for the faults' names, --seed N,
+// and key=value for the nodes. Needs root, for network namespaces.
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -14,10 +15,10 @@ import { parseArgs } from 'node:util'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { milenaCommand } from '../built.ts'
 import { Report, refuse, sleep } from '../harness.ts'
-import { FAULTS, type Scene } from './fault-table.ts'
+import { FAULTS, ONE_CONTROLLER_FAULTS, type Scene } from './fault-table.ts'
 import { assertNone, MARKER } from './history.ts'
 import { buildClients, Load, untilReplicasAreEqual } from './load.ts'
-import { isInsidePrivateNetwork, PrivateNetwork, rerunInPrivateNetwork } from './network.ts'
+import { isInsidePrivateNetwork, type Machine, PrivateNetwork, rerunInPrivateNetwork } from './network.ts'
 import { checkDenial, filesWith, Security } from './secure.ts'
 import { activeController, etcdMembers, MilenaNode, untilInSync } from './servers.ts'
 
@@ -31,9 +32,16 @@ const { values, positionals } = parseArgs({
     rounds: { type: 'string', default: '5' },
     minutes: { type: 'string' },
     secure: { type: 'boolean', default: false },
+    'one-controller': { type: 'boolean', default: false },
+    only: { type: 'string', default: '' },
     seed: { type: 'string', default: '1' },
   },
 })
+const hasEtcd = !values['one-controller']
+const faults = hasEtcd ? FAULTS : ONE_CONTROLLER_FAULTS
+const names = Object.keys(faults).filter((name) => new RegExp(values.only).test(name))
+assert.ok(names.length > 0, `no fault matches ${values.only}`)
+assert.ok(hasEtcd || !values.secure, '--secure needs etcd')
 if (!isInsidePrivateNetwork()) {
   await buildClients()
   process.exit(await rerunInPrivateNetwork())
@@ -46,13 +54,13 @@ const root = mkdtempSync(join(tmpdir(), 'milena-faults-'))
 const milena = milenaCommand(join(import.meta.dirname, '..', '..', '..'))
 const security = values.secure ? new Security(root) : null
 const network = await PrivateNetwork.create()
-const machines = []
-for (let count = 0; count < 2 * ZONES.length; count++) machines.push(await network.addMachine())
+const machines: Machine[] = []
+for (let count = 0; count < (hasEtcd ? 2 : 1) * ZONES.length; count++) machines.push(await network.addMachine())
 const places = machines.slice(ZONES.length).map((machine) => ({ machine, clientPort: 2379, peerPort: 2380 }))
 const { members, endpoints } = etcdMembers(root, places)
 const nodes = machines.slice(0, ZONES.length).map((machine, zone) => {
   const properties = [
-    `milena.etcd.endpoints=${endpoints}`,
+    ...metadataProperties(zone),
     `broker.rack=zone${zone}`,
     // Short enough for ISRs to shrink, and leaders to move back, within one round.
     'replica.lag.time.max.ms=5000',
@@ -66,6 +74,13 @@ const nodes = machines.slice(0, ZONES.length).map((machine, zone) => {
 const servers = [...nodes, ...members]
 const directories = nodes.map(({ directory }) => directory)
 
+function metadataProperties(zone: number): string[] {
+  if (hasEtcd) return [`milena.etcd.endpoints=${endpoints}`]
+  const { address } = machines[0]!
+  if (zone === 0) return [`listeners=PLAINTEXT://${address}:9092,CONTROLLER://${address}:9093`]
+  return ['process.roles=broker', `controller.quorum.bootstrap.servers=${address}:9093`]
+}
+
 async function heal(): Promise<void> {
   await network.heal()
   await Promise.all(servers.map((server) => server.start()))
@@ -78,12 +93,12 @@ async function sceneFor(victim: 'controller' | 'broker' | undefined): Promise<Sc
     zone = victim === 'controller' ? controller : random.pick(ZONES.filter((other) => other !== controller))
   }
   const rotated = <T>(all: readonly T[]) => [all[zone]!, all[(zone + 1) % 3]!, all[(zone + 2) % 3]!] as const
-  return { network, nodes: rotated(nodes), members: rotated(members) }
+  return { network, nodes: rotated(nodes), members: hasEtcd ? rotated(members) : [] }
 }
 
 /** A round may follow at once on one that has not yet been recovered from. */
 async function runRound(load: Load, name: string, isShort: boolean): Promise<void> {
-  const { victim, isSurvivable, inject } = FAULTS[name]!
+  const { victim, isSurvivable, inject } = faults[name]!
   if (isSurvivable) {
     await load.untilWritesProgress()
     await untilInSync(nodes)
@@ -100,7 +115,6 @@ async function runRound(load: Load, name: string, isShort: boolean): Promise<voi
 }
 
 function* schedule(): Iterable<string> {
-  const names = Object.keys(FAULTS)
   if (values.minutes === undefined) return yield* names.slice(0, Number(values.rounds))
   const endMs = performance.now() + Number(values.minutes) * 60_000
   for (let round = 0; performance.now() < endMs; round++) yield names[round] ?? random.pick(names)

@@ -5,10 +5,12 @@
 //
 //   ack PARTITION OFFSET VALUE      read PARTITION OFFSET VALUE      commit PARTITION NEXT_OFFSET
 //
+// The offset of an `ack` is negative if the broker has responded with DUPLICATE_SEQUENCE_NUMBER.
+//
 // The Java client also reads its topic in a share group, and writes each transaction's number to every partition of
 // topic NAME-transactions:
 //
-//   shared PARTITION OFFSET VALUE      committed NUMBER      aborted NUMBER
+//   shared PARTITION OFFSET VALUE      committed NUMBER      aborted NUMBER      failed VALUE: ERROR
 
 import assert from 'node:assert/strict'
 
@@ -23,6 +25,7 @@ export const emptyContent = (): Content => Array.from({ length: PARTITIONS }, ()
 
 export class History {
   readonly acknowledged = emptyContent()
+  readonly acknowledgedWithoutOffset: { readonly partition: number; readonly value: string }[] = []
   readonly read = emptyContent()
   readonly shared = emptyContent()
   readonly committedOffsets: number[] = Array.from({ length: PARTITIONS }, () => 0)
@@ -33,9 +36,11 @@ export class History {
 
   /** Returns false for a line that is no event. */
   record(line: string): boolean {
-    const [, kind, first, second, value] = /^([a-z]+) (\d+)(?: (\d+)(?: (\d+))?)?$/.exec(line) ?? []
+    if (/^failed \d+: /.test(line)) this.violations.push(line)
+    const [, kind, first, second, value] = /^([a-z]+) (\d+)(?: (-?\d+)(?: (\d+))?)?$/.exec(line) ?? []
     const [partition, offset] = [Number(first), Number(second)]
-    if (kind === 'ack') this.#set(this.acknowledged, partition, offset, value!, line)
+    if (kind === 'ack' && offset < 0) this.acknowledgedWithoutOffset.push({ partition, value: value! })
+    else if (kind === 'ack') this.#set(this.acknowledged, partition, offset, value!, line)
     else if (kind === 'shared') this.#set(this.shared, partition, offset, value!, line)
     else if (kind === 'commit') this.committedOffsets[partition] = offset
     else if (kind === 'committed') this.committedTransactions.push(Number(first))
@@ -72,6 +77,12 @@ export function assertNone(what: string, findings: readonly string[]): void {
 export function checkRecords(history: History, log: Content, isIdempotent: boolean): void {
   assertNone('contradictions', history.violations)
   assertNone('acknowledged records are not in the log', missing(history.acknowledged, log))
+  const values = log.map((byOffset) => new Set(byOffset.values()))
+  const lost = history.acknowledgedWithoutOffset.filter(({ partition, value }) => !values[partition]!.has(value))
+  assertNone(
+    'records that were called duplicates are not in the log',
+    lost.map(({ value }) => value),
+  )
   assertNone('consumed records are not in the log', [...missing(history.read, log), ...missing(history.shared, log)])
   if (isIdempotent) assertNone('records are duplicated or out of order', log.flatMap(disorder))
 }

@@ -46,8 +46,11 @@ export class Load {
   readonly #clients: readonly LoadClient[]
   readonly #access: Access
 
-  /** Creates the topics, and resolves when every client makes progress. The clients' errors go to `root`/NAME.log. */
-  static async start(access: Access, root: string): Promise<Load> {
+  /**
+   * Creates the topics, and resolves when every client makes progress. The clients' errors go to `root`/NAME.log. With
+   * `hasKafka`, Java keeps one request in flight: Kafka refuses a retry that is older than the last five batches.
+   */
+  static async start(access: Access, root: string, { hasKafka = false } = {}): Promise<Load> {
     const topics = LOAD_TOPICS.map((topic) => ({ topic, numPartitions: PARTITIONS, replicationFactor: 3 }))
     await eventually('the topics are created', () =>
       withAdmin(access, async (admin) => {
@@ -56,8 +59,9 @@ export class Load {
         return LOAD_TOPICS.every((topic) => names.includes(topic))
       }),
     )
+    const jvm = [...toolJvm, `-Done.in.flight=${hasKafka}`]
     const programs = {
-      java: ['java', ...toolJvm, '-cp', `${await jars('streams')}/*`, join(import.meta.dirname, 'Load.java')],
+      java: ['java', ...jvm, '-cp', `${await jars('streams')}/*`, join(import.meta.dirname, 'Load.java')],
       librdkafka: [await python(), '-u', join(import.meta.dirname, 'load.py')],
       'franz-go': [join(built, 'franz-go')],
       kafkajs: [process.execPath, '--no-warnings', join(import.meta.dirname, 'kafkajs-load.ts')],
@@ -137,7 +141,8 @@ export class Load {
     await this.stop()
     for (const { name, history } of this.#clients) {
       const count = history.acknowledged.reduce((sum, { size }) => sum + size, 0)
-      await report.check(`${name}: ${count} acknowledged records are in place`, async () => {
+      const duplicates = `${history.acknowledgedWithoutOffset.length} old duplicates`
+      await report.check(`${name}: ${count} acknowledged records and ${duplicates} are in place`, async () => {
         checkRecords(history, await this.#readTopic(name), name !== 'kafkajs')
       })
     }

@@ -122,7 +122,7 @@ process.stdout.write(`files in ${root}\n`)
 await report.check('the run reaches its end', async () => {
   await buildClients()
   await Promise.all([CONTROLLER_ID, 1, 2, 3].map((id) => start('kafka', id)))
-  const load = await Load.start(access, root)
+  const load = await Load.start(access, root, { hasKafka: true })
   const steps: Record<string, () => Promise<void>> = {
     'Milena takes over the directory of broker 1': () => replaceInPlace(load, 'milena', 1),
     'Milena takes over the directory of broker 2': () => replaceInPlace(load, 'milena', 2),
