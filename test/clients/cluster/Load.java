@@ -72,6 +72,8 @@ final class Load {
     /** No send may fail, because the delivery timeout is longer than any fault. */
     private static void produce() throws InterruptedException {
         Map<String, Object> own = new HashMap<>(Map.of("delivery.timeout.ms", 900_000));
+        // The producer learns of a new leader while it still waits for a response from the old one.
+        own.put("metadata.max.age.ms", 500);
         if (Boolean.getBoolean("one.in.flight")) own.put("max.in.flight.requests.per.connection", 1);
         var producer = producer(own);
         for (int number = 1; ; number++) {
@@ -80,7 +82,7 @@ final class Load {
                 System.out.println(error != null
                     ? "failed " + value + ": " + error
                     : "ack " + place.partition() + " " + place.offset() + " " + value));
-            Thread.sleep(100);
+            Thread.sleep(50);
         }
     }
 

@@ -1,11 +1,16 @@
-// The faults of faults.ts. The runner heals each one afterwards: it removes cuts, and starts or resumes every process.
+// The faults of faults.ts. The runner heals each one afterwards: it removes cuts, frees disks, and starts or resumes
+// every process.
 
-import { rmSync } from 'node:fs'
+import { readdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { sleep } from '../harness.ts'
 import type { PrivateNetwork } from './network.ts'
-import type { MilenaNode, Server } from './servers.ts'
+import { eventually, type MilenaNode, type Server, untilInSync } from './servers.ts'
+import type { SmallDisks } from './small-disks.ts'
 
 export interface Scene {
   readonly network: PrivateNetwork
+  readonly disks: SmallDisks
   /** The victim, and the two other nodes. */
   readonly nodes: readonly [MilenaNode, MilenaNode, MilenaNode]
   /** The etcd member in the zone of each of `nodes`; none if node 1 is the only controller. */
@@ -35,6 +40,32 @@ function isolateZone(scene: Scene) {
   return scene.network.cut(machines(...zoneOf(scene, 0)), machines(...zoneOf(scene, 1), ...zoneOf(scene, 2)))
 }
 
+function untilLeading(node: MilenaNode) {
+  return eventually(`${node.name} leads partitions`, async () => ((await node.metrics()).get('leadercount') ?? 0) > 0)
+}
+
+async function fillDisk({ disks, nodes }: Scene): Promise<void> {
+  const [node] = nodes
+  await disks.provide(node)
+  await untilInSync(nodes)
+  await untilLeading(node)
+  await disks.fill(node)
+  await eventually(`${node.name} reports its full disk`, async () => !(await node.isReady()))
+}
+
+async function cutFromFollowers({ network, nodes: [node, ...others] }: Scene): Promise<void> {
+  await untilLeading(node)
+  await network.cut(machines(node), machines(...others))
+}
+
+/** Java then retries a stored batch after more than five later ones. */
+async function loseResponses({ network, nodes: [node] }: Scene): Promise<void> {
+  await untilLeading(node)
+  await network.mute(node.machine)
+  await sleep(300)
+  await node.kill()
+}
+
 /** The short run takes the first ones. */
 export const FAULTS: Readonly<Record<string, Fault>> = {
   'kill -9 of the controller': { victim: 'controller', isSurvivable: true, inject: ({ nodes }) => nodes[0].kill() },
@@ -45,6 +76,9 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     inject: ({ nodes, members }) => killAll(...nodes, ...members),
   },
   'a clean stop': { isSurvivable: true, inject: ({ nodes }) => nodes[0].kill('SIGTERM') },
+  "a leader's last responses are lost": { victim: 'broker', isSurvivable: true, inject: loseResponses },
+  "a leader's disk is full": { isSurvivable: true, inject: fillDisk },
+  'a leader is cut off from its followers': { isSurvivable: true, inject: cutFromFollowers },
   'kill -9 of a broker': { victim: 'broker', isSurvivable: true, inject: ({ nodes }) => nodes[0].kill() },
   'SIGSTOP of the controller': { victim: 'controller', isSurvivable: true, inject: ({ nodes }) => nodes[0].suspend() },
   "a broker's zone is cut off": { victim: 'broker', isSurvivable: true, inject: isolateZone },
@@ -53,7 +87,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     isSurvivable: true,
     inject: async ({ nodes: [node] }) => {
       await node.kill()
-      rmSync(node.directory, { recursive: true })
+      for (const name of readdirSync(node.directory)) rmSync(join(node.directory, name), { recursive: true })
     },
   },
   'the controller is cut off from etcd': {
@@ -67,12 +101,8 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   'kill -9 of two nodes': { isSurvivable: false, inject: ({ nodes }) => killAll(nodes[0], nodes[1]) },
   'kill -9 of all nodes': { isSurvivable: false, inject: ({ nodes }) => killAll(...nodes) },
   'SIGSTOP of all nodes': { isSurvivable: false, inject: ({ nodes }) => suspendAll(nodes) },
-  'a node is cut off from the other nodes': {
-    isSurvivable: false,
-    inject: ({ network, nodes: [node, ...others] }) => network.cut(machines(node), machines(...others)),
-  },
   'two nodes are cut off from each other': {
-    isSurvivable: false,
+    isSurvivable: true,
     inject: ({ network, nodes }) => network.cut(machines(nodes[0]), machines(nodes[1])),
   },
   "a node's packets are lost, but it receives": {
@@ -98,6 +128,9 @@ const ONE_CONTROLLER_CHANGES: Readonly<Record<string, Partial<Fault>>> = {
   'kill -9 of the controller': ON_CONTROLLER,
   "a broker's zone is cut off": {},
   'kill -9 of all nodes': {},
+  "a leader's last responses are lost": {},
+  "a leader's disk is full": ON_BROKER,
+  'a leader is cut off from its followers': ON_BROKER,
   'kill -9 of a broker': {},
   'SIGSTOP of the controller': ON_CONTROLLER,
   "the controller's zone is cut off": ON_CONTROLLER,

@@ -21,6 +21,7 @@ import { buildClients, Load, untilReplicasAreEqual } from './load.ts'
 import { isInsidePrivateNetwork, type Machine, PrivateNetwork, rerunInPrivateNetwork } from './network.ts'
 import { checkDenial, filesWith, Security } from './secure.ts'
 import { activeController, etcdMembers, MilenaNode, untilInSync } from './servers.ts'
+import { SmallDisks } from './small-disks.ts'
 
 const ZONES = [0, 1, 2]
 /** Each waits for minutes before it fails. */
@@ -71,6 +72,7 @@ const nodes = machines.slice(0, ZONES.length).map((machine, zone) => {
   const protocol = security?.protocol ?? 'PLAINTEXT'
   return new MilenaNode({ milena, root, id: zone + 1, machine, port: 9092, httpPort: 9644, protocol, properties })
 })
+const disks = new SmallDisks()
 const servers = [...nodes, ...members]
 const directories = nodes.map(({ directory }) => directory)
 
@@ -83,6 +85,7 @@ function metadataProperties(zone: number): string[] {
 
 async function heal(): Promise<void> {
   await network.heal()
+  await disks.heal()
   await Promise.all(servers.map((server) => server.start()))
 }
 
@@ -93,7 +96,7 @@ async function sceneFor(victim: 'controller' | 'broker' | undefined): Promise<Sc
     zone = victim === 'controller' ? controller : random.pick(ZONES.filter((other) => other !== controller))
   }
   const rotated = <T>(all: readonly T[]) => [all[zone]!, all[(zone + 1) % 3]!, all[(zone + 2) % 3]!] as const
-  return { network, nodes: rotated(nodes), members: hasEtcd ? rotated(members) : [] }
+  return { network, disks, nodes: rotated(nodes), members: hasEtcd ? rotated(members) : [] }
 }
 
 /** A round may follow at once on one that has not yet been recovered from. */
@@ -148,6 +151,9 @@ await report.check(`records are ${security === null ? 'readable' : 'unreadable'}
   const files = filesWith(MARKER, directories)
   assert.equal(files.length === 0, security !== null, `the marker is in ${files.length} files: ${files}`)
 })
-if (report.failed === 0) rmSync(root, { recursive: true })
+if (report.failed === 0) {
+  await disks.unmount()
+  rmSync(root, { recursive: true })
+}
 print(`cluster-faults: ${report.passed} passed, ${report.failed} failed`)
 process.exit(report.failed === 0 ? 0 : 1)

@@ -24,11 +24,11 @@ const namespaceOf = (pid: number | 'self') => readlinkSync(`/proc/${pid}/ns/net`
 
 export const isInsidePrivateNetwork = (): boolean => ![undefined, namespaceOf('self')].includes(process.env[INSIDE])
 
-/** Runs this script again in a new network namespace, and resolves to its exit code. */
+/** Runs this script again in new network and mount namespaces, and resolves to its exit code. */
 export async function rerunInPrivateNetwork(): Promise<number> {
   const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)]
   const env = { ...process.env, [INSIDE]: namespaceOf('self') }
-  const child = spawn('unshare', ['--net', ...command], { env, stdio: 'inherit' })
+  const child = spawn('unshare', ['--net', '--mount', ...command], { env, stdio: 'inherit' })
   process.on('exit', () => child.kill('SIGTERM'))
   const [code] = await once(child, 'exit')
   return code ?? 1
@@ -37,6 +37,7 @@ export async function rerunInPrivateNetwork(): Promise<number> {
 export class PrivateNetwork {
   #machineCount = 0
   #cuts: string[] = []
+  #muted: Machine[] = []
 
   static async create(): Promise<PrivateNetwork> {
     if (!isInsidePrivateNetwork()) throw new Error('the routes of the real network must not be changed')
@@ -76,7 +77,14 @@ export class PrivateNetwork {
     await this.cutOneWay(others, some)
   }
 
+  /** Drops the machine's packets to the test and its clients. */
+  async mute(machine: Machine): Promise<void> {
+    this.#muted.push(machine)
+    await ip(machine.prefix, [`rule add to ${ROUTER} blackhole`])
+  }
+
   async heal(): Promise<void> {
+    for (const { prefix } of this.#muted.splice(0)) await ip(prefix, [`rule delete to ${ROUTER} blackhole`])
     await ip(
       [],
       this.#cuts.splice(0).map((cut) => `rule delete ${cut}`),

@@ -136,7 +136,7 @@ export const TEST_PROPERTIES: readonly string[] = [
 export class MilenaNode extends Server {
   readonly id: number
   readonly address: string
-  readonly #metricsUrl: string
+  readonly #httpUrl: string
 
   constructor({ milena, root, id, machine, port, httpPort, protocol = 'PLAINTEXT', properties }: NodeOptions) {
     const name = `node${id}`
@@ -146,13 +146,20 @@ export class MilenaNode extends Server {
     super({ name, root, machine, command: [process.execPath, ...milena, ...serve], readyLine: /^milena .* ready in / })
     this.id = id
     this.address = `${machine.address}:${port}`
-    this.#metricsUrl = `${http}/metrics`
+    this.#httpUrl = http
+  }
+
+  /** Rejects if the node does not respond. */
+  async isReady(): Promise<boolean> {
+    const response = await fetch(`${this.#httpUrl}/readyz`, { signal: AbortSignal.timeout(5000) })
+    await response.text()
+    return response.ok
   }
 
   /** The metrics without labels, by the last part of their names. Empty if the node does not respond. */
   async metrics(): Promise<ReadonlyMap<string, number>> {
     const [scrape] = await Promise.allSettled([
-      fetch(this.#metricsUrl, { signal: AbortSignal.timeout(5000) }).then((response) => response.text()),
+      fetch(`${this.#httpUrl}/metrics`, { signal: AbortSignal.timeout(5000) }).then((response) => response.text()),
     ])
     const lines = scrape.status === 'fulfilled' ? [...scrape.value.matchAll(/^kafka_\w+_([a-z]+) (\S+)$/gm)] : []
     return new Map(lines.map(([, name, value]) => [name!, Number(value)]))
