@@ -79,6 +79,8 @@ function open(
     slowdown,
     createController: (quorum, tenure) =>
       new Controller({ host, quorum, clusterId, config: new BrokerConfig(properties), tenure, starvation }),
+    listenerName: listeners.interBroker,
+    brokers: () => metadata!.image.brokers,
     applied: () => metadata!.mark,
     accepts(state, applied) {
       const loss = lossIn(state, store, clusterId, applied)

@@ -12,9 +12,11 @@ import { randomUuid } from '../../host/random/random-uuid.ts'
 import type { Controller, Tenure } from '../controller/controller.ts'
 import { Probe } from '../controller/probes.ts'
 import type { LogPosition } from '../metadata/controller-channel.ts'
+import type { BrokersImage } from '../metadata/image.ts'
 import { OutageLog } from '../metadata/outage-log.ts'
 import type { EtcdChannel } from './channel.ts'
 import type { EtcdClient } from './client.ts'
+import { Complaints } from './complaints.ts'
 import { ControllerInquiry, type Peers } from './controller-inquiry.ts'
 import { EtcdError } from './etcd-error.ts'
 import { EtcdQuorum } from './etcd-quorum.ts'
@@ -54,6 +56,9 @@ export interface ElectionOptions {
   readonly leaseMs: (slowdown: number) => number
   readonly slowdown: EtcdSlowdown
   readonly createController: (quorum: EtcdQuorum, tenure: Tenure) => Controller
+  /** The name of the listener on which brokers reach each other, and the brokers as this node last saw them. */
+  readonly listenerName: string
+  readonly brokers: () => BrokersImage
   /** How far this node has applied the log. */
   readonly applied: () => LogPosition
   /** False ends the election on this node. `applied` was taken before `state` was read. */
@@ -85,6 +90,7 @@ export class Election {
   readonly #outage: OutageLog
   readonly #backoff = new LeaseBackoff()
   readonly #inquiry: ControllerInquiry
+  readonly #complaints: Complaints
   #leadership: Leadership | null = null
   /** The last holder of the key, if it is another process. */
   #holder: Holder | null = null
@@ -101,6 +107,7 @@ export class Election {
   constructor(options: ElectionOptions) {
     this.#options = options
     this.#inquiry = new ControllerInquiry(options.host.timers, (leader) => this.#followReported(leader))
+    this.#complaints = new Complaints({ ...options, keys: options.store.keys })
     this.#outage = new OutageLog(options.host, {
       failing: 'etcd cannot be used: partitions are served, but metadata cannot change',
       recovered: 'etcd can be used again',
@@ -177,6 +184,7 @@ export class Election {
       if (other !== null) channel.follow(other.epoch > 0 ? other : null)
       if (other?.epoch === 0) return HANDOVER_POLL_MS
       if (this.#holder !== null) this.#countSilence(this.#holder)
+      this.#reviewComplaints()
       this.#outage.succeeded()
       return POLL_MS
     }
@@ -238,6 +246,16 @@ export class Election {
     const { fetchCount } = this.#options.channel
     holder.silentPolls = fetchCount === holder.fetchCount ? holder.silentPolls + 1 : 0
     holder.fetchCount = fetchCount
+    const isCutOff = holder.silentPolls * POLL_MS >= this.#usualLeaseMs
+    if (isCutOff) this.#complaints.complain(holder.leader, this.#options.brokers())
+  }
+
+  #reviewComplaints(): void {
+    const leadership = this.#leadership
+    if (!leadership?.active || !this.isReachable) return
+    this.#complaints.review(leadership.claim, leadership.active.controller.image.brokers, () =>
+      this.#giveWay(leadership),
+    )
   }
 
   async #takeOver(leaderRevision: string): Promise<void> {
@@ -292,9 +310,13 @@ export class Election {
     const nowMs = this.#options.host.clock.monotonic()
     if (nowMs - this.#steppedDownMs < STEP_DOWN_INTERVAL_MS) return false
     this.#steppedDownMs = nowMs
-    this.#abstainUntilMs = nowMs + ABSTAIN_MS
-    void this.#resign(leadership, 'most brokers do not reach it')
+    this.#giveWay(leadership)
     return true
+  }
+
+  #giveWay(leadership: Leadership): void {
+    this.#abstainUntilMs = this.#options.host.clock.monotonic() + ABSTAIN_MS
+    void this.#resign(leadership, 'most brokers do not reach it')
   }
 
   /** `reason` is null for an orderly end. */

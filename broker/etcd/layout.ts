@@ -2,6 +2,7 @@
 //
 //   /milena/<name>/cluster                       JSON: layout version and cluster id
 //                 /leader                        JSON: the controller and its address; bound to a lease
+//                 /complaints/<node id>          the writer of a controller that the node cannot reach; with a lease
 //                 /head                          epoch:endOffset:writer
 //                 /log/<offset>/<epoch>/<part>   the KRaft batches of one append; numbers padded to 20 digits
 //                 /snapshot                      JSON: the newest complete snapshot, and where the log starts
@@ -53,6 +54,7 @@ export class Keys {
   readonly prefix: string
   readonly cluster: string
   readonly leader: string
+  readonly complaints: string
   readonly head: string
   readonly log: string
   readonly snapshot: string
@@ -62,6 +64,7 @@ export class Keys {
     this.prefix = `/milena/${clusterName}/`
     this.cluster = `${this.prefix}cluster`
     this.leader = `${this.prefix}leader`
+    this.complaints = `${this.prefix}complaints/`
     this.head = `${this.prefix}head`
     this.log = `${this.prefix}log/`
     this.snapshot = `${this.prefix}snapshot`
