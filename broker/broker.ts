@@ -24,7 +24,7 @@ export class Broker implements AsyncDisposable {
   readonly serviceUrls: readonly string[]
   /** Absolute paths of the data directories; empty when the data is in memory. */
   readonly logDirs: readonly string[]
-  /** Resolves if the broker stops by itself, which it does when another process has taken over its node.id. */
+  /** Resolves if the broker stops by itself: another process has its node.id, or it has lost the cluster's metadata. */
   readonly failure: Promise<Error>
   readonly #host: Host
   readonly #shutdownHooks: ShutdownHook[]

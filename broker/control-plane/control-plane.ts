@@ -34,7 +34,7 @@ export class ControlPlane {
   readonly sharedListener: string | null
   readonly metadata: MetadataLoader
   readonly lifecycle: BrokerLifecycle
-  /** Resolves when this broker has to stop, because another process has taken its node id. */
+  /** Resolves when this broker has to stop, because its node id is taken or its metadata is not the cluster's. */
   readonly failure: Promise<Error>
   readonly #node: NodeContext
   readonly #home: OpenHome
@@ -47,7 +47,7 @@ export class ControlPlane {
   ) {
     const { config, nodeId, hostOf, shutdownHooks } = node
     const { directories, first, clusterId } = storage
-    const { channel, elected } = home
+    const { channel, elected, copy = elected } = home
     this.#node = node
     this.#home = home
     this.channel = channel
@@ -56,12 +56,13 @@ export class ControlPlane {
     this.metadata = new MetadataLoader({
       host: hostOf('metadata'),
       channel,
-      since: elected?.since,
-      lossAdvice: elected?.lossAdvice,
+      since: copy?.since,
+      lossAdvice: copy?.lossAdvice,
     })
     shutdownHooks.push(() => this.metadata.stop())
     const failure = Promise.withResolvers<Error>()
     this.failure = failure.promise
+    void home.probation?.failure.then(failure.resolve)
     const epochs = new Set(directories.map(({ previousBrokerEpoch }) => previousBrokerEpoch))
     this.lifecycle = new BrokerLifecycle({
       host: hostOf('lifecycle'),
@@ -104,8 +105,8 @@ export class ControlPlane {
   }
 
   async loadMetadata(): Promise<void> {
-    const { elected } = this.#home
-    elected?.start(this.metadata)
+    const { elected, copy = elected } = this.#home
+    copy?.start(this.metadata)
     await this.#wait('the metadata', this.metadata.start()).catch((error: unknown) => {
       throw this.metadata.haltReason === null ? error : new RegistrationError(this.metadata.haltReason)
     })
@@ -118,6 +119,10 @@ export class ControlPlane {
   async register(): Promise<void> {
     this.#node.shutdownHooks.push(() => this.lifecycle.stop())
     await this.#wait('the registration', this.lifecycle.register())
+    const { probation } = this.#home
+    if (probation !== undefined) {
+      await this.#node.startup.wait('brokers that have used this controller before', () => null, probation.held)
+    }
     if (this.isAlone) await this.#wait('the controller to unfence this broker', this.lifecycle.unfence())
   }
 

@@ -62,17 +62,25 @@ export interface OpenHome {
   readonly errorOf: (kind: 'unwritable' | 'unserved', reason: string) => Error
   /** Present if any node may become the controller. */
   readonly elected?: ElectedHome
+  /** Present if the controller is another node, for good. */
+  readonly copy?: MetadataCopy
+  /** Present if this node is the controller, for good, and other brokers can reach it. */
+  readonly probation?: { readonly held: Promise<void>; readonly failure: Promise<Error> }
 }
 
-export interface ElectedHome {
-  /** The listener at which other brokers reach this node as the controller. */
-  readonly listenerName: string
+/** A node's copy of the metadata, by which it notices that the original has lost records. */
+export interface MetadataCopy {
   /** How far an earlier process of this node had replayed the log. */
   readonly since: LogMark | null
   /** What the operator can do about a log that lacks committed records. */
   readonly lossAdvice: (mark: LogMark) => string
-  /** Begins to take part in elections. */
+  /** Begins to keep the copy, and to take part in elections if there are any. */
   start(metadata: MetadataLoader): void
+}
+
+export interface ElectedHome extends MetadataCopy {
+  /** The listener at which other brokers reach this node as the controller. */
+  readonly listenerName: string
   /** Lets this node and the others tell each other of a new controller while one of them cannot use etcd. */
   usePeers(calls: PrivateCalls): void
   /** To be called once the listener serves. */

@@ -1,21 +1,31 @@
 // The metadata log is on this node's disk, and the controller runs in this process. Other brokers may join through
 // the controller's listener.
 
-import { METADATA_LOG } from '../../storage/file-names.ts'
+import { METADATA_COPY, METADATA_LOG } from '../../storage/file-names.ts'
 import { StorageFault } from '../../storage/storage-fault.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
+import { logDirPath, logDirPaths } from '../config/log-dir-path.ts'
 import { LocalChannel } from '../controller/channel.ts'
 import { Controller } from '../controller/controller.ts'
 import { LocalQuorum } from '../controller/local-quorum.ts'
+import { hasMetadataLog } from '../controller/log-check.ts'
 import type { MetadataHome, NodeContext, NodeEndpoints, NodeStorage, OpenHome } from './home.ts'
-import { refuseMarkedDirectories } from './marker.ts'
+import { exists, refuseMarkedDirectories } from './marker.ts'
+import { beforeFirstRecord, Probation, refuseSuperseded } from './probation.ts'
 
-export function localHome(node: NodeContext): MetadataHome {
-  refuseMarkedDirectories(node.host.disk, node.config)
+export async function localHome(node: NodeContext): Promise<MetadataHome> {
+  const { host, config } = node
+  refuseMarkedDirectories(host.disk, config)
+  const path = logDirPath(config.get('metadata.log.dir') || logDirPaths(config.get('log.dirs'))[0] || '')
+  const hasCopy = exists(host.disk, `${path}/${METADATA_COPY}`)
+  const restored = hasCopy ? await (await import('./broker-copy.ts')).restoreFromCopy(node, path) : null
   return {
     isLocal: true,
-    clusterIdForNewDirectories: async () => null,
-    open: async (storage, endpoints) => open(node, storage, endpoints),
+    clusterIdForNewDirectories: async () => restored?.clusterId ?? null,
+    async open(storage, endpoints) {
+      restored?.removeCopy()
+      return open(node, storage, endpoints)
+    },
   }
 }
 
@@ -39,8 +49,12 @@ export function openLocalQuorum(
 function open(node: NodeContext, storage: NodeStorage, endpoints: NodeEndpoints): OpenHome {
   const { host, properties, hostOf, shutdownHooks, starvation } = node
   const { clusterId } = storage
-  const quorum = openLocalQuorum(node, storage, endpoints)
   const { path } = storage.metadata!
+  const { controllerListener: listener } = endpoints
+  const directory = `${path}/${METADATA_LOG}`
+  refuseSuperseded(host.disk, directory)
+  if (listener !== null && !hasMetadataLog(host.disk, directory)) beforeFirstRecord(host.disk, directory)
+  const quorum = openLocalQuorum(node, storage, endpoints)
   shutdownHooks.push(() => quorum.close())
   // The controller has its own configuration, because its image is ahead of the broker's.
   const controllerConfig = new BrokerConfig(properties)
@@ -52,12 +66,16 @@ function open(node: NodeContext, storage: NodeStorage, endpoints: NodeEndpoints)
     starvation,
   })
   shutdownHooks.push(() => controller.close())
+  const probation =
+    listener && new Probation({ host: hostOf('controller'), controller, clusterId, directory, listener })
+  shutdownHooks.push(() => probation?.end())
   return {
+    ...(probation && { probation }),
     channel: new LocalChannel(host, controller),
     activeController: () => controller,
     errorOf: (kind, reason) =>
       kind === 'unserved'
         ? new StorageFault(path, reason)
-        : new StorageFault(`${path}/${METADATA_LOG}`, `cannot be written: ${reason}`),
+        : new StorageFault(directory, `cannot be written: ${reason}`),
   }
 }

@@ -52,7 +52,7 @@ export function refuseMarkedDirectories(disk: Disk, config: BrokerConfig, kinds 
   if (found !== null) throw new StorageFault(found.path, MARKERS[found.kind].refusal)
 }
 
-function exists(disk: Disk, path: string): boolean {
+export function exists(disk: Disk, path: string): boolean {
   try {
     return disk.exists(path)
   } catch (error) {

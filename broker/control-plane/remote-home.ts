@@ -1,5 +1,5 @@
 // The metadata is kept by other nodes: Apache Kafka's KRaft controllers, or a Milena with a controller listener. This
-// node has process.roles=broker, stores no metadata, and fetches all of it at each start.
+// node has process.roles=broker, has no metadata log, and fetches all of the metadata at each start.
 
 import { StorageFault } from '../../storage/storage-fault.ts'
 import { controllersOf } from '../config/controllers.ts'
@@ -33,13 +33,16 @@ export function remoteHome(node: NodeContext): MetadataHome {
     clusterIdForNewDirectories: async () => (hasClusterId(host.disk, config) ? null : clusterId()),
     async open(storage) {
       const theirs = await clusterId()
+      const copy = new (await import('./broker-copy.ts')).BrokerCopy(node, channel, storage)
       if (theirs !== storage.clusterId) {
         const found = `belongs to cluster ${storage.clusterId}, but the controllers are those of cluster ${theirs}`
-        throw new StorageFault(storage.first.path, `${found}: name its own controllers, or use an empty directory`)
+        const advice = (await copy.objectIfFollowed()) ?? 'name its own controllers, or use an empty directory'
+        throw new StorageFault(storage.first.path, `${found}: ${advice}`)
       }
       for (const { path } of storage.directories) mark(host.disk, path, 'brokerOnly')
       return {
         channel,
+        copy,
         activeController: () => null,
         errorOf: (kind, reason) => new RegistrationError(kind === 'unserved' ? `the cluster ${reason}` : reason),
       }

@@ -188,6 +188,7 @@ export class Controller {
     this.#probes.update(this.image.brokers)
     this.#scheduleTick()
     this.#suspectPredecessor()
+    this.#fencePreviousProcess()
   }
 
   /** The image of all appended records, committed or not. */
@@ -432,6 +433,16 @@ export class Controller {
     if (2 * silentCount > activeCount && tenure?.stepDown()) return
     for (const { brokerId, epoch } of expired)
       this.#fence(brokerId, epoch, 'broker is fenced: its session has timed out')
+  }
+
+  /**
+   * The broker of this node has ended with the previous controller. If other brokers were fenced before it, it
+   * could end up as the only in-sync replica, although its disk may have been replaced since.
+   */
+  #fencePreviousProcess(): void {
+    const broker = this.image.brokers.get(this.quorum.nodeId)
+    if (this.quorum.isExternal || broker?.fenced !== false || this.image.brokers.size === 1) return
+    this.#fence(broker.id, broker.epoch, 'broker is fenced: its process has ended with the previous controller')
   }
 
   #suspectPredecessor(): void {

@@ -359,7 +359,7 @@ export class LocalQuorum implements Quorum {
   /** Starts an epoch above all earlier ones, and makes it durable before any record is written in it. */
   #beginEpoch(latestEpoch: number): number {
     const { disk, logger } = this.#environment.host
-    const epoch = Math.max(latestEpoch, this.#log.latestEpoch, 0) + 1
+    const epoch = Math.max(latestEpoch, this.#log.latestEpoch, this.latestSnapshot?.epoch ?? 0) + 1
     const leader = { leaderId: this.nodeId, leaderEpoch: epoch, votedId: -1 }
     const state =
       this.#voters === null

@@ -1,5 +1,6 @@
 // How far other nodes have fetched the metadata log, for DescribeQuorum (KIP-836). Not part of the replicated state.
 
+import type { RequestOf } from '../../protocol/apis.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
 
 /** An observer that has not fetched for so long is no longer listed, as in Kafka's LeaderState. */
@@ -15,6 +16,8 @@ interface Observer {
 }
 
 export class Observers {
+  /** Sees each fetch of another node before it is validated. */
+  onRequest: ((request: RequestOf<'Fetch'>) => void) | null = null
   /** By node id, in the order of their last fetches. */
   readonly #observers = new Map<number, Observer>()
 

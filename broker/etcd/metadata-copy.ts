@@ -1,33 +1,39 @@
 // Each node's copy of the metadata, in its first log directory. It is never served. Its position lets a restarted node
-// notice that etcd has lost committed records, and its snapshot lets the operator write them back.
+// notice that etcd, or the one controller, has lost committed records, and its snapshot can restore them.
 //
-//   milena-metadata-copy     a line of JSON (the LogMark), a KRaft snapshot, and the CRC-32C of both
+//   milena-metadata-copy     a line of JSON (the CopyMark), a KRaft snapshot, and the CRC-32C of both
 
 import type { Host, Timer } from '../../host/host.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import { readFile } from '../../storage/checkpoint.ts'
+import { METADATA_COPY } from '../../storage/file-names.ts'
 import { encodeSnapshot, writeSnapshotFile } from '../controller/snapshot-file.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { LogMark } from '../metadata/observer.ts'
 import { OutageLog } from '../metadata/outage-log.ts'
 
-export const COPY_FILE = 'milena-metadata-copy'
 const MAX_FILE_SIZE = 1024 * 1024 * 1024
 const CRC_SIZE = 4
 /** The delay between a change and its write. It grows with the copy, which bounds the share of CPU and disk. */
 const MIN_DELAY_MS = 1000
 const BYTES_PER_MS = 200
 
+export interface CopyMark extends LogMark {
+  /** Both are set by the brokers of one controller. `controllers` has the addresses from which the copy came. */
+  readonly clusterId?: string
+  readonly controllers?: string
+}
+
 export interface StoredCopy {
-  readonly mark: LogMark
+  readonly mark: CopyMark
   readonly snapshot: Uint8Array
 }
 
-/** The newest copy in the directories. A damaged one is logged and ignored, because etcd has the original. */
+/** The newest copy in the directories. A damaged one is logged and ignored, because it is not the original. */
 export function readCopy({ disk, logger }: Host, directories: readonly string[]): StoredCopy | null {
   let newest = null as StoredCopy | null
   for (const directory of directories) {
-    const path = `${directory}/${COPY_FILE}`
+    const path = `${directory}/${METADATA_COPY}`
     const bytes = readFile(disk, path, MAX_FILE_SIZE)
     const copy = bytes === null ? null : decode(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length))
     if (bytes !== null && copy === null) logger.warn('the copy of the metadata is damaged, and is replaced', { path })
@@ -61,7 +67,7 @@ export class CopyWriter {
     })
   }
 
-  update(image: MetadataImage, mark: LogMark): void {
+  update(image: MetadataImage, mark: CopyMark): void {
     this.#unwritten = { image, mark }
     this.#timer ??= this.#host.timers.after(Math.max(MIN_DELAY_MS, this.#size / BYTES_PER_MS), () => void this.flush())
   }
@@ -87,7 +93,7 @@ export class CopyWriter {
     bytes.writeUInt32BE(crc32c(bytes, 0, bytes.length - CRC_SIZE) >>> 0, bytes.length - CRC_SIZE)
     this.#size = bytes.length
     const error = await new Promise<Error | null>((done) => {
-      writeSnapshotFile(host.disk, this.#directory, COPY_FILE, [bytes], done)
+      writeSnapshotFile(host.disk, this.#directory, METADATA_COPY, [bytes], done)
     })
     if (error !== null) return this.#outage.failed(error.message)
     if (this.#unwritten === unwritten) this.#unwritten = null

@@ -9,7 +9,7 @@ export function* reasonsNotReady(sources: MetricSources): Generator<string> {
   const { host, environment, metadata, nodeId, replicas } = sources
   const broker = metadata.image.brokers.get(nodeId)
   if (broker === undefined || broker.fenced) yield 'fenced'
-  if (metadata.haltReason !== null) yield metadata.haltReason
+  if (metadata.refusal !== null) yield metadata.refusal
   if (replicas.directories.every(({ isOffline }) => isOffline)) yield 'no log directory is online'
   for (const directory of environment.space.fullDirectories()) yield `the disk is full: ${directory}`
   yield* sources.health.problems

@@ -82,6 +82,8 @@ export interface ControllerChannel {
   readonly controllerId: number
   /** The controllers are Apache Kafka's. Known once one of them has responded. */
   readonly isKafka?: boolean
+  /** Why the node at the controller's address cannot be this cluster's controller. Lasts until a fetch succeeds. */
+  readonly mismatch?: string | null
   /**
    * The last committed offset of the metadata log: an image at this offset shows the effect of every response so far.
    * null when only a fetch can tell.

@@ -11,6 +11,9 @@ import {
 } from './controller-channel.ts'
 import { METADATA_TOPIC, METADATA_TOPIC_ID } from './internal-topics.ts'
 
+/** No log has this position. By a fetch from it a broker says that the controller lacks the cluster's metadata. */
+export const OBJECTION: LogPosition = { endOffset: Number.MAX_SAFE_INTEGER, epoch: 0 }
+
 export interface Fetcher {
   readonly nodeId: number
   /** null: the controller does not check it. */

@@ -30,7 +30,7 @@ export interface MetadataLoaderOptions {
   readonly lossAdvice?: ((mark: LogMark) => string) | undefined
 }
 
-const RESTORED = 'it was restored from a backup or wiped; restore the newer log, or restart this broker to accept it'
+const RESTORED = 'it was restored from a backup or wiped; restore the newer log'
 
 export class MetadataLoader {
   /** Asked before each image is published. A reason halts the loader, and the image is not published. */
@@ -46,6 +46,7 @@ export class MetadataLoader {
   #image = MetadataImage.empty
   #retryMs = FIRST_RETRY_MS
   #haltReason: string | null = null
+  #hasLostRecords = false
   #isStopped = false
 
   constructor({ host, channel, since = null, lossAdvice = () => RESTORED }: MetadataLoaderOptions) {
@@ -77,6 +78,17 @@ export class MetadataLoader {
   /** Why the image will never change again although the broker runs; otherwise null. */
   get haltReason(): string | null {
     return this.#haltReason
+  }
+
+  /** The controller lacks records that this node has seen committed, or is that of another cluster. */
+  get isLogLost(): boolean {
+    return this.#hasLostRecords || (this.#channel.mismatch ?? null) !== null
+  }
+
+  /** Why the controller is not followed although it may respond, and what to do about it; otherwise null. */
+  get refusal(): string | null {
+    const mismatch = this.#channel.mismatch ?? null
+    return this.#haltReason ?? (mismatch === null ? null : `${mismatch}: ${this.#lossAdvice(this.mark)}`)
   }
 
   subscribe(subscriber: MetadataSubscriber): void {
@@ -148,14 +160,18 @@ export class MetadataLoader {
   }
 
   async #fetch(): Promise<void> {
+    const formerRefusal = this.refusal
     try {
       await this.#observer.fetch()
       this.#outage.succeeded()
       this.#retryMs = FIRST_RETRY_MS
     } catch (error) {
       if (this.#isStopped) return
+      this.#hasLostRecords = error instanceof MetadataLost
       if (error instanceof MetadataLost) return this.halt(`${error.message}: ${this.#lossAdvice(this.mark)}`)
       if (!(error instanceof NotCommitted)) throw error
+      const reason = this.refusal
+      if (reason !== formerRefusal) this.#host.logger.error('the controller is not followed', { reason })
       // A controller in this process has logged its own failure.
       if (this.#channel.fault === null) this.#outage.failed(error.message)
       await pause(this.#host.timers, this.#retryMs)

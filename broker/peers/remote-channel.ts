@@ -34,6 +34,7 @@ import {
   fetchedOf,
   fetchRequest,
   fetchSnapshotRequest,
+  OBJECTION,
   snapshotPartOf,
 } from '../metadata/fetch-messages.ts'
 import { pause } from '../metadata/pause.ts'
@@ -75,6 +76,7 @@ export class RemoteChannel implements ControllerChannel {
   readonly fault = null
   readonly committedOffset = null
   isKafka = false
+  mismatch: string | null = null
   readonly #options: RemoteChannelOptions
   /** The node that the next fetch goes to. */
   #client: PeerClient
@@ -128,9 +130,14 @@ export class RemoteChannel implements ControllerChannel {
       const request = fetchRequest(this.#fetcher(FETCH_BYTES), position, highWatermark, waitMs)
       const response = await client.send('Fetch', request, options).catch((error) => this.#fail(client, error))
       const partition = response.responses[0]?.partitions[0]
+      if (response.errorCode === ErrorCode.INCONSISTENT_CLUSTER_ID) {
+        this.mismatch = 'the controller belongs to another cluster now'
+      }
       if (partition === undefined) this.#fail(client, errorName(response.errorCode))
       const { leaderId, leaderEpoch } = partition.currentLeader
       if (leaderEpoch < this.#leaderEpoch) {
+        // A member of a Raft quorum may merely lag.
+        if (!client.serves('Vote')) this.mismatch = "the controller's metadata log was set back"
         this.#fail(client, `its controller epoch ${leaderEpoch} is below ${this.#leaderEpoch}, which was seen before`)
       }
       const isNewEpoch = leaderEpoch > this.#leaderEpoch
@@ -139,6 +146,7 @@ export class RemoteChannel implements ControllerChannel {
         if (client === this.#client) this.#leaderId = leaderId
         // Only a member of a Raft quorum takes votes.
         this.isKafka = client.serves('Vote')
+        this.mismatch = null
         return fetchedOf(response)
       }
       const leader = this.#addressOf(leaderId, response)
@@ -149,6 +157,16 @@ export class RemoteChannel implements ControllerChannel {
       // A node that only corrected the epoch is asked again: the address that it advertises may not be reachable.
       if (partition.errorCode === ErrorCode.FENCED_LEADER_EPOCH) this.#leaderId = -1
       else if (leader !== undefined) this.#moveTo(leader)
+    }
+  }
+
+  /** Tells the controller that it lacks the metadata of this cluster. Resolves also if it is not reached. */
+  async object(clusterId: string): Promise<void> {
+    const request = fetchRequest({ ...this.#fetcher(1), clusterId }, OBJECTION, -1, 0)
+    try {
+      await this.#client.send('Fetch', request, { minVersion: MIN_FETCH_VERSION, timeoutMs: FETCH_WAIT_MS })
+    } catch (error) {
+      if (!(error instanceof PeerError)) throw error
     }
   }
 

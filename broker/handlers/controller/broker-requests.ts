@@ -42,6 +42,7 @@ const isForeign = (services: ControlServices, { clusterId }: { readonly clusterI
 
 export const fetchMetadataLog = controlHandler('Fetch', (services, request) => {
   const controller = services.activeController()
+  controller?.observers.onRequest?.(request)
   if (isForeign(services, request)) return { errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID, responses: [] }
   if (controller === null) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, responses: [] }
   return log.serveFetch(services.host, controller, request)

@@ -170,14 +170,13 @@ t.test('a controller with a lower epoch is not followed', async (t) => {
   const client = await cluster.connect(2)
   await client.createTopic('t')
   cluster.node(1).crash()
-  await cluster.start(1, { 'log.dirs': '/wiped', 'milena.cluster.id': clusterId })
+  await t.rejects(cluster.start(1, { 'log.dirs': '/wiped', 'milena.cluster.id': clusterId }), /replaced or set back/)
   await cluster.simulation.run(40_000)
-  t.match(cluster.logLines(2).join('\n'), /controller epoch 1 is below 2/)
+  t.match(cluster.logLines(2).join('\n'), /the controller is not followed .*was set back/)
   t.strictSame(
     (await client.request('Metadata', 12, { topics: null })).topics.map(({ name }) => name),
     ['t'],
   )
-  t.strictSame(await liveBrokers(cluster), ['1@node1'])
 })
 
 t.test('a broker serves during its controlled shutdown, which ends without a controller too', async (t) => {

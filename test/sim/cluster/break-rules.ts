@@ -1,12 +1,17 @@
 // Breaks one safety rule at a time (mutations.ts), and runs the cluster campaign until a seed fails. That seed must
-// pass with the rule intact. A module hook changes the source as it loads, so no file is written.
+// pass with the rule intact. A module hook changes the source as it loads, so no file is written. A rule that names
+// a test file must make that fail instead.
 //
 //   node --conditions=milena-source test/sim/cluster/break-rules.ts [--seeds 3000] [words of a rule …]
 
+import { spawnSync } from 'node:child_process'
 import { registerHooks } from 'node:module'
 import { parseArgs } from 'node:util'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
 import { MUTATIONS, type Mutation, mutate } from './mutations.ts'
+
+/** Names the rule to break in the process that runs its test. */
+const BROKEN_RULE = 'BROKEN_RULE'
 
 interface Search {
   readonly mutation: Mutation
@@ -17,15 +22,19 @@ interface Search {
 
 type Failure = { readonly seed: number; readonly message: string } | null
 
-async function firstFailure({ mutation, isBroken, firstSeed, lastSeed }: Search): Promise<Failure> {
+function breakOnLoad(mutation: Mutation): void {
   const mutatedUrl = new URL(`../../../${mutation.file}`, import.meta.url).href
   registerHooks({
     load(url, context, nextLoad) {
       const loaded = nextLoad(url, context)
-      if (!isBroken || url !== mutatedUrl) return loaded
+      if (url !== mutatedUrl) return loaded
       return { ...loaded, source: mutate(Buffer.from(loaded.source as Uint8Array).toString(), mutation) }
     },
   })
+}
+
+async function firstFailure({ mutation, isBroken, firstSeed, lastSeed }: Search): Promise<Failure> {
+  if (isBroken) breakOnLoad(mutation)
   const { onlyRows, runCampaign } = await import('./campaign.ts')
   const rows = onlyRows([...mutation.workloads, ...mutation.faults])
   for (let seed = firstSeed; seed <= lastSeed; seed++) {
@@ -54,13 +63,29 @@ async function verdictOn(mutation: Mutation, lastSeed: number): Promise<{ isCaug
   return { isCaught: true, text: `caught by seed ${seed}: ${message}` }
 }
 
-if (isMainThread) {
+/** `npm test` shows that the test passes with the rule intact. */
+function verdictOfTest(rule: string): { isCaught: boolean; text: string } {
+  const env = { ...process.env, [BROKEN_RULE]: rule }
+  const { stdout } = spawnSync(process.execPath, [...process.execArgv, import.meta.filename], { env, encoding: 'utf8' })
+  const failed = /^not ok \d+ - (.*)/m.exec(stdout)?.[1]
+  return {
+    isCaught: failed !== undefined,
+    text: failed === undefined ? 'NOT CAUGHT by its test' : `caught by: ${failed}`,
+  }
+}
+
+const testedRule = MUTATIONS[process.env[BROKEN_RULE] ?? '']
+if (testedRule !== undefined) {
+  breakOnLoad(testedRule)
+  await import(`../../../${testedRule.test}`)
+} else if (isMainThread) {
   const options = { seeds: { type: 'string', default: '3000' } } as const
   const { values, positionals } = parseArgs({ options, allowPositionals: true })
   const counts = { passed: 0, failed: 0 }
   for (const [rule, mutation] of Object.entries(MUTATIONS)) {
     if (positionals.length > 0 && !positionals.some((words) => rule.includes(words))) continue
-    const { isCaught, text } = await verdictOn(mutation, Number(values.seeds))
+    const { isCaught, text } =
+      mutation.test === undefined ? await verdictOn(mutation, Number(values.seeds)) : verdictOfTest(rule)
     counts[isCaught ? 'passed' : 'failed']++
     process.stdout.write(`${rule}\n  ${text}\n`)
   }

@@ -1,5 +1,7 @@
 // Safety rules, each with a change to the source that breaks it. break-rules.ts shows that the campaign notices.
 
+import { FENCING_MUTATIONS } from './fencing-mutations.ts'
+
 export interface Mutation {
   /** From the root of the repository. */
   readonly file: string
@@ -9,6 +11,8 @@ export interface Mutation {
   /** The rows of the campaign's tables that can expose the break. Leaving out the others only saves time. */
   readonly workloads: readonly string[]
   readonly faults: readonly string[]
+  /** A test file that detects the break in place of the campaign. */
+  readonly test?: string
 }
 
 export const MUTATIONS: Readonly<Record<string, Mutation>> = {
@@ -188,6 +192,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     workloads: ['compacted'],
     faults: ['absence'],
   },
+  ...FENCING_MUTATIONS,
 }
 
 export function mutate(source: string, { file, original, broken }: Mutation): string {

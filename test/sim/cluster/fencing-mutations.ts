@@ -1,0 +1,61 @@
+// The rules for stored positions, late requests and a controller that has lost its log. Their faults lose records or
+// need an operator, which the campaign's checkers rightly do not allow, so simulated tests detect these breaks.
+
+const POSITIONS = 'test/broker/service/queues/lost-records.test.ts'
+const REQUESTS = 'test/broker/service/queues/late-requests.test.ts'
+const CONTROLLER = 'test/broker/control-plane/lost-metadata.test.ts'
+
+function tested(test: string, file: string, original: string, broken: string) {
+  return { file, original, broken, test, workloads: [], faults: [] }
+}
+
+export const FENCING_MUTATIONS = {
+  "a share group's position is cut where its epoch ends": tested(
+    POSITIONS,
+    'broker/coordinator/share/share-state-events.ts',
+    'truncated(next, endOffset)',
+    'null',
+  ),
+  'the handle of a lost record acknowledges no other': tested(
+    POSITIONS,
+    'broker/leases/settle.ts',
+    'share.partition.log.epochForOffset(offset) > lease.leaderEpoch',
+    'false',
+  ),
+  "a late start keeps a share group's state": tested(
+    REQUESTS,
+    'broker/handlers/share/alter-share-group-offsets.ts',
+    'isStart ? START_EPOCH : stateEpoch',
+    'stateEpoch',
+  ),
+  "a late initialization keeps a share group's state": tested(
+    REQUESTS,
+    'broker/coordinator/share/share-state-events.ts',
+    'state?.stateEpoch === stateEpoch &&',
+    'false &&',
+  ),
+  'a late request of a deposed catalog leader is refused': tested(
+    REQUESTS,
+    'broker/metadata/sender-fence.ts',
+    "scope === 'catalog' &&",
+    'false &&',
+  ),
+  'a late request that its sender has given up on is refused': tested(
+    REQUESTS,
+    'broker/catalog/term.ts',
+    'this.#attempts.count++',
+    'return',
+  ),
+  'a wiped controller yields to the brokers of its former cluster': tested(
+    CONTROLLER,
+    'broker/control-plane/probation.ts',
+    'this.#isNew && offset > 0',
+    'false',
+  ),
+  'a restarted broker refuses a restored controller': tested(
+    CONTROLLER,
+    'broker/control-plane/control-plane.ts',
+    'copy?.since',
+    'null',
+  ),
+}
