@@ -130,4 +130,18 @@ t.test('the overview of a cluster', async (t) => {
       ],
     )
   })
+
+  await t.test('a broker that cannot commit is shown with its fault', async (t) => {
+    const { disk } = nodes.node(2)
+    disk.options.capacity = disk.usedSize
+    await wait(15_000)
+    const faults = ['its disk is full']
+    const { findings } = (await overview()).problems.find(({ kind }) => kind === 'broker_unhealthy')
+    t.match(findings, [{ subject: { name: 'Broker 2' }, faults }])
+    const { body } = await admin.call('GET', '/milena/v1/brokers')
+    t.strictSame(
+      body.brokers.map((broker) => broker.faults),
+      [[], faults, []],
+    )
+  })
 })

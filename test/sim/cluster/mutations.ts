@@ -44,6 +44,27 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     workloads: ['retries'],
     faults: ['partition', 'blackout'],
   },
+  'a leader whose disk hangs hands over': {
+    file: 'broker/health/disk-watch.ts',
+    original: 'if (log.isSyncing) return log.durableEndOffset',
+    broken: '',
+    workloads: ['records'],
+    faults: ['hungDisk'],
+  },
+  'a leader that its followers do not reach hands over': {
+    file: 'broker/health/health.ts',
+    original: 'for (const id of stalled) cutOff.add(id)',
+    broken: '',
+    workloads: ['records'],
+    faults: ['firewall'],
+  },
+  'an unhealthy leader is replaced only by a replica that has all committed records': {
+    file: 'broker/controller/unhealthy-brokers.ts',
+    original: 'return { set: { isr: rest,',
+    broken: 'return { set: { isr: hasFault(image.brokers.get(leader)) ? healthy : rest,',
+    workloads: ['records'],
+    faults: ['fullDisk', 'outage', 'partition'],
+  },
   "a mover's repeated batch is dropped": {
     file: 'broker/delay/append-moved.ts',
     original: 'lastSequence(producer) >= batchBaseSequence(view, 0)',
