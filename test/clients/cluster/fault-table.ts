@@ -58,7 +58,7 @@ async function cutFromFollowers({ network, nodes: [node, ...others] }: Scene): P
   await network.cut(machines(node), machines(...others))
 }
 
-/** Java then retries a stored batch after more than five later ones. */
+/** The producers must retry batches that the next leader already has. */
 async function loseResponses({ network, nodes: [node] }: Scene): Promise<void> {
   await untilLeading(node)
   await network.mute(node.machine)
