@@ -1,0 +1,43 @@
+// Replica 1 has been elected. Replica 2 was eligible until it crashed, and replica 3 was not.
+
+import t from 'tap'
+import { logAhead, waitLimitMs } from '../../../broker/replication/log-comparison.ts'
+
+const state = { replicas: [1, 2, 3], isr: [1], eligibleLeaderReplicas: [], lastKnownElr: [2] }
+const own = { lastEpoch: 1, endOffset: 10 }
+const MAX_WAIT_MS = 300_000
+
+const log = (brokerId, lastEpoch, endOffset, more = {}) => {
+  return { brokerId, lastEpoch, endOffset, highWatermark: 0, isSuperset: false, hasLoss: false, ...more }
+}
+const sourceOf = (others, doubt = 'crashed') => logAhead(state, own, doubt, others)?.brokerId
+
+await t.test('the log to copy', async (t) => {
+  t.equal(sourceOf([log(2, 1, 10), log(3, 1, 9)]), undefined, 'none is ahead')
+  t.equal(sourceOf([log(2, 2, 8)]), 2, 'an eligible replica in a later epoch, although it is shorter')
+  t.equal(sourceOf([log(2, 0, 20)]), undefined, 'not one in an earlier epoch')
+  t.equal(sourceOf([log(3, 2, 20)]), undefined, 'not a diverged replica that is not eligible')
+  t.equal(sourceOf([log(2, 2, 20, { hasLoss: true })]), undefined, 'not a diverged replica that has lost records')
+  t.equal(sourceOf([log(3, 1, 11, { isSuperset: true })]), 3, 'any replica that only adds records')
+  t.equal(sourceOf([log(3, 2, 20, { highWatermark: 11 })]), 3, 'any replica with more committed records')
+  t.equal(sourceOf([log(3, 2, 20, { isSuperset: true }), log(2, 1, 11)]), 2, 'an eligible replica first')
+  t.equal(sourceOf([log(3, 2, 20)], 'lost'), 3, 'after a loss, the latest log if no eligible replica is left')
+})
+
+const limitOf = (silentIds, more = {}) => {
+  const silent = silentIds.map((brokerId) => ({ brokerId, isFenced: true }))
+  const given = { isControllerKafka: false, acceptsLoss: false, maxWaitMs: MAX_WAIT_MS }
+  return waitLimitMs({ state, own, doubt: 'crashed', answers: [], silent, ...given, ...more })
+}
+
+await t.test('the wait for replicas that do not respond', async (t) => {
+  const inElr = { ...state, eligibleLeaderReplicas: [2], lastKnownElr: [] }
+  t.equal(limitOf([3], { answers: [log(2, 1, 10)] }), 0, 'one eligible replica is enough')
+  t.equal(limitOf([2], { answers: [log(3, 1, 10, { isSuperset: true })] }), MAX_WAIT_MS, 'another one is not')
+  t.equal(limitOf([2, 3], { acceptsLoss: true }), 0, 'an unclean election does not wait')
+  t.equal(limitOf([2, 3], { state: inElr }), 2000, 'the controller has waited for the ELR')
+  t.equal(limitOf([2, 3], { state: inElr, doubt: 'changed' }), MAX_WAIT_MS, 'but not after a clean stop')
+  const underKafka = { state: inElr, isControllerKafka: true }
+  t.equal(limitOf([2, 3], underKafka), 20_000, "under Kafka's controllers any replica may have been eligible")
+  t.equal(limitOf([2], { ...underKafka, doubt: 'lost' }), Number.POSITIVE_INFINITY, 'a known loss is never served')
+})
