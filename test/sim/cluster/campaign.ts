@@ -9,6 +9,7 @@ import { WORKLOAD_PROPERTIES } from '../../broker/share/share-workload.ts'
 import { FaultyCluster, withCluster } from '../faulty-cluster.ts'
 import { rotatingPlacement } from '../placement.ts'
 import { absence } from './absence.ts'
+import { balancerProperties, loseNode } from './balancing.ts'
 import { clockJump, EXPIRY_PROPERTIES } from './clock-faults.ts'
 import { startCompacted } from './compacted.ts'
 import { compactedOf } from './compacted-log.ts'
@@ -33,6 +34,9 @@ export type Choices<T> = Readonly<Record<string, readonly [weight: number, value
 
 /** Where the metadata is, as the number of etcd members. */
 export const HOMES: Choices<number> = { oneController: [3, 0], oneEtcd: [1, 1], threeEtcds: [2, 3] }
+
+/** Whether the controller moves replicas by itself. */
+const BALANCING: Choices<boolean> = { unbalanced: [7, false], balanced: [1, true] }
 
 export const WORKLOADS: Choices<StartWorkload> = {
   records: [9, startRecords],
@@ -75,6 +79,7 @@ const FAULTS_WITH_ETCD: Choices<faults.Fault> = {
 
 export interface CampaignOptions {
   readonly homes?: Choices<number> | undefined
+  readonly balancing?: Choices<boolean> | undefined
   readonly workloads?: Choices<StartWorkload> | undefined
   readonly faults?: Choices<faults.Fault> | undefined
   /** Broker properties that override the campaign's own. */
@@ -85,7 +90,9 @@ export interface CampaignOptions {
 
 /** Narrows each table of which a row is named. */
 export function onlyRows(names: readonly string[]): CampaignOptions {
-  const unknown = names.filter((name) => !(name in HOMES || name in WORKLOADS || name in FAULTS_WITH_ETCD))
+  const unknown = names.filter(
+    (name) => !(name in HOMES || name in BALANCING || name in WORKLOADS || name in FAULTS_WITH_ETCD),
+  )
   if (unknown.length > 0) throw new Error(`the campaign has no home, workload or fault named ${unknown}`)
   const narrowed = <T>(choices: Choices<T>) => {
     const rows = Object.entries(choices).filter(([name]) => names.includes(name))
@@ -93,7 +100,7 @@ export function onlyRows(names: readonly string[]): CampaignOptions {
   }
   const needsEtcd = names.some((name) => name in FAULTS_WITH_ETCD && !(name in FAULTS))
   const homes = narrowed(HOMES) ?? (needsEtcd ? { threeEtcds: HOMES['threeEtcds']! } : undefined)
-  return { homes, workloads: narrowed(WORKLOADS), faults: narrowed(FAULTS_WITH_ETCD) }
+  return { homes, balancing: narrowed(BALANCING), workloads: narrowed(WORKLOADS), faults: narrowed(FAULTS_WITH_ETCD) }
 }
 
 const SESSION_TIMEOUT_MS = 1000
@@ -108,12 +115,19 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
   const [home, etcdMembers] = draw(options.homes ?? HOMES, random)
   const faultChoices = options.faults ?? (etcdMembers > 0 ? FAULTS_WITH_ETCD : FAULTS)
   const [name, start] = draw(options.workloads ?? WORKLOADS, random)
-  const properties = { ...brokerProperties(random), ...start.properties, ...options.properties }
+  const balancing = new SeededRandom(seed)
+  const [, isBalanced] = draw(options.balancing ?? BALANCING, balancing)
+  const properties = {
+    ...brokerProperties(random),
+    ...(isBalanced && balancerProperties(balancing)),
+    ...start.properties,
+    ...options.properties,
+  }
   const cluster = new FaultyCluster(properties, seed, { etcdMembers })
   return withCluster(cluster, options.onLog, async () => {
     const { simulation } = cluster
     simulation.network.latencyMs = [0.05, random.pick([0.3, 2, 15])]
-    await cluster.startAll(random.chance(0.15) ? [1, 2, 3, 4] : [1, 2, 3])
+    await cluster.startAll(random.chance(0.15) || isBalanced ? [1, 2, 3, 4] : [1, 2, 3])
     const replicationFactor = random.pick([3, 3, 3, 3, 3, 3, 3, 3, 2, 1])
     const placement = rotatingPlacement(cluster.nodeIds, random.below(4), replicationFactor)
     const pace = new BurstPace(simulation)
@@ -128,6 +142,7 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
     try {
       const injected = await injectFaults(target, faultChoices, pace, { audit, workload, liveness })
       await retry(cluster, async () => whyNotInSync(cluster))
+      if (isBalanced) await loseNode(target)
       await workload.drain().catch((cause: Error) => {
         throw new Error(`finishing the ${name} workload after the last fault: ${cause.message}`, { cause })
       })
@@ -136,7 +151,15 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
       const bitFlips = cluster.countLogged(BIT_FLIPPED)
       const compactions = cluster.countLogged('log compacted')
       const newCopies = cluster.countLogged('a replica may have missed tombstones, and copies the log anew')
-      const counts = { liveWrites: liveness?.writeCount ?? 0, bitFlips, truncations, compactions, newCopies }
+      const automaticMoves = cluster.countLogged('automatic move started')
+      const counts = {
+        automaticMoves,
+        liveWrites: liveness?.writeCount ?? 0,
+        bitFlips,
+        truncations,
+        compactions,
+        newCopies,
+      }
       return { [home]: 1, ...injected, ...counts, ...workload.verify(logs), events: simulation.eventCount }
     } finally {
       // What a client has found says more than the timeout that it causes.
