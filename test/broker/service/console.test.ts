@@ -125,6 +125,7 @@ t.test('the overview of a cluster', async (t) => {
         'offline_partitions spread',
         'below_min_isr copied',
         'broker_down Broker 3',
+        'broker_unhealthy Broker 2',
         'disk_full Broker 2',
         'under_replicated copied',
       ],
@@ -132,9 +133,6 @@ t.test('the overview of a cluster', async (t) => {
   })
 
   await t.test('a broker that cannot commit is shown with its fault', async (t) => {
-    const { disk } = nodes.node(2)
-    disk.options.capacity = disk.usedSize
-    await wait(15_000)
     const faults = ['its disk is full']
     const { findings } = (await overview()).problems.find(({ kind }) => kind === 'broker_unhealthy')
     t.match(findings, [{ subject: { name: 'Broker 2' }, faults }])
