@@ -39,7 +39,7 @@ export type Doubt = 'crashed' | 'cut' | 'changed' | 'lost'
 /** Lets brokers that were started together finish their start. */
 const GRACE_MS = 2000
 /** For a replica that is not known to have anything. A power failure often cuts a log without any loss. */
-const SHORT_WAIT_MS = 20_000
+const SHORT_WAIT_MS = 12_000
 
 export function isEligible({ isr, eligibleLeaderReplicas, lastKnownElr }: PartitionImage, id: number): boolean {
   return isr.includes(id) || eligibleLeaderReplicas.includes(id) || lastKnownElr.includes(id)

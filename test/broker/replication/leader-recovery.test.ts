@@ -118,7 +118,7 @@ await t.test('with min.insync.replicas=1, a cut log waits for a replica that sta
   await produce(cluster, VALUES)
   raise(await blackout(cluster), 3, 65)
   await cluster.startAll([2])
-  await cluster.simulation.run(10_000)
+  await cluster.simulation.run(8000)
   t.equal(await fetchError(cluster, 2), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   t.strictSame(await settled(cluster), [VALUES, VALUES])
 })

@@ -38,6 +38,6 @@ await t.test('the wait for replicas that do not respond', async (t) => {
   t.equal(limitOf([2, 3], { state: inElr }), 2000, 'the controller has waited for the ELR')
   t.equal(limitOf([2, 3], { state: inElr, doubt: 'changed' }), MAX_WAIT_MS, 'but not after a clean stop')
   const underKafka = { state: inElr, isControllerKafka: true }
-  t.equal(limitOf([2, 3], underKafka), 20_000, "under Kafka's controllers any replica may have been eligible")
+  t.equal(limitOf([2, 3], underKafka), 12_000, "under Kafka's controllers any replica may have been eligible")
   t.equal(limitOf([2], { ...underKafka, doubt: 'lost' }), Number.POSITIVE_INFINITY, 'a known loss is never served')
 })

@@ -13,6 +13,7 @@ import { balancerProperties, loseNode } from './balancing.ts'
 import { clockJump, EXPIRY_PROPERTIES } from './clock-faults.ts'
 import { startCompacted } from './compacted.ts'
 import { compactedOf } from './compacted-log.ts'
+import { damagedCheckpoints, damagedTail, deletedFolders, restoredBackup } from './damaged-files.ts'
 import { startDelay } from './delay.ts'
 import { etcdFull, etcdOutage, etcdTimeouts, leaseLoss } from './etcd-faults.ts'
 import * as faults from './faults.ts'
@@ -65,6 +66,10 @@ export const FAULTS: Choices<faults.Fault> = {
   slowDisk: [2, faults.slowDisk],
   wipe: [1, faults.wipe],
   rot: [2, rot],
+  damagedTail: [2, damagedTail],
+  deletedFolders: [1, deletedFolders],
+  damagedCheckpoints: [1, damagedCheckpoints],
+  restoredBackup: [1, restoredBackup],
   reassignment: [2, faults.reassignment],
   preferredElection: [1, faults.preferredElection],
 }

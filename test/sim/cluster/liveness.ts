@@ -28,9 +28,11 @@ export class Liveness {
   /** The writes that had to succeed, and did. */
   writeCount = 0
   readonly #cluster: FaultyCluster
+  readonly #firstProcesses: ReadonlySet<unknown>
 
   private constructor(cluster: FaultyCluster) {
     this.#cluster = cluster
+    this.#firstProcesses = new Set(cluster.brokers.values())
   }
 
   static async start(stage: Stage): Promise<Liveness> {
@@ -93,12 +95,17 @@ export class Liveness {
       for (const partition of view?.topics[0]?.partitions ?? []) {
         const { partitionIndex: index, leaderId, replicaNodes, isrNodes } = partition
         const complete = [...isrNodes, ...(partition.eligibleLeaderReplicas ?? [])]
+        const crashed = partition.lastKnownElr ?? []
+        // After a power failure, a restarted replica is known to be complete only by comparison with a second one.
+        const isKnownComplete = (id: number, group: readonly number[]) =>
+          complete.includes(id) &&
+          (crashed.length === 0 || !this.#hasRestarted(id) || group.some((other) => crashed.includes(other)))
         const replicas = replicaNodes.filter((id) => well.includes(id))
         const groups = replicaNodes.length < MIN_ISR ? replicas.map((id) => [id]) : pairsOf(replicas)
         const wellIds = groups.find(
           (ids) =>
             ids.includes(well[place]!) &&
-            ids.some((id) => complete.includes(id)) &&
+            ids.some((id) => isKnownComplete(id, ids)) &&
             this.#areConnected(`node${ids[0]}`, `node${ids.at(-1)}`) &&
             this.#haveController(ids),
         )
@@ -106,6 +113,10 @@ export class Liveness {
       }
     }
     return [...found.values()]
+  }
+
+  #hasRestarted(id: number): boolean {
+    return !this.#firstProcesses.has(this.#cluster.brokers.get(id))
   }
 
   #isWell(id: number): boolean {

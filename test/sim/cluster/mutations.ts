@@ -1,6 +1,7 @@
 // Safety rules, each with a change to the source that breaks it. break-rules.ts shows that the campaign notices.
 
 import { FENCING_MUTATIONS } from './fencing-mutations.ts'
+import { RECOVERY_MUTATIONS } from './recovery-mutations.ts'
 
 export interface Mutation {
   /** From the root of the repository. */
@@ -214,6 +215,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     faults: ['absence'],
   },
   ...FENCING_MUTATIONS,
+  ...RECOVERY_MUTATIONS,
 }
 
 export function mutate(source: string, { file, original, broken }: Mutation): string {
