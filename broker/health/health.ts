@@ -51,6 +51,8 @@ export class Health {
   #holdMs = FIRST_HOLD_MS
   #recoveredMs = Number.NEGATIVE_INFINITY
   #selfFencing: SelfFencing = 'undecided'
+  /** The rounds since this broker was last seen fenced. */
+  #unfencedRounds = 0
   #timer: Timer | null = null
   #isStopped = false
 
@@ -60,7 +62,7 @@ export class Health {
     this.#options = options
     this.#starvation = new Starvation(host)
     this.#disks = new DiskWatch({ disk: host.disk, replicas, space, stalls: this.#stalls })
-    this.#paths = new PathChecks(options)
+    this.#paths = new PathChecks({ ...options, slowdown: () => this.#starvation.slowdown })
     const startInCluster = ({ brokers }: MetadataImage) => {
       if (this.#timer !== null || this.#isStopped || brokers.size < 2) return
       this.#timer = every(host.timers, ROUND_MS, () => this.#check())
@@ -126,6 +128,9 @@ export class Health {
     if (cutOff.size < 2) cutOff.clear()
     else found.set('unreachable', `brokers ${[...cutOff].sort((a, b) => a - b).join(', ')}`)
     this.#paths.checkAll()
+    this.#unfencedRounds = image.brokers.get(config.nodeId)?.fenced === false ? this.#unfencedRounds + 1 : 0
+    // The check waits a round, because the others do not call a broker that they still see as fenced.
+    if (this.#unfencedRounds === 2) void this.#paths.checkAfterUnfencing()
     return found
   }
 

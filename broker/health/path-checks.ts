@@ -1,8 +1,8 @@
-// Finds out when followers that got no records from this broker can reach it again. Once it has handed over its
-// partitions nobody fetches from it, so it asks each of them to connect and to read a large response.
+// Finds out whether other brokers can reach this one while it leads nothing, and so nobody fetches from it: after it
+// has handed over its partitions, and after it was fenced. It asks them to connect and to read a large response.
 
 import { bool, bytes, int32, versions } from '../../protocol/schema.ts'
-import { recordedBits } from '../metadata/broker-health.ts'
+import { isHealthy, recordedBits } from '../metadata/broker-health.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { PeerError } from '../peers/peer-error.ts'
 import { type PrivateCalls, privateCall } from '../peers/private-calls.ts'
@@ -13,12 +13,14 @@ const ReadPadding = privateCall('ReadPadding', versions(0, 0, { flexible: 0 }), 
 
 /** More than a jumbo frame, because a path with a wrong MTU still carries small packets. */
 const PADDING_SIZE = 16 * 1024
-const TIMEOUT_MS = 1000
+const TIMEOUT_MS = 1500
 
 export interface PathChecksOptions {
   readonly metadata: { readonly image: MetadataImage }
   readonly router: Router
   readonly calls: PrivateCalls
+  /** The factor for timeouts on starved CPUs. */
+  readonly slowdown: () => number
 }
 
 export class PathChecks {
@@ -32,7 +34,7 @@ export class PathChecks {
     const { calls } = options
     calls.serve(ReadPadding, () => ({ padding: new Uint8Array(PADDING_SIZE) }))
     calls.serve(CheckPath, async ({ toId }) => ({
-      isOpen: (await this.#connects(toId)) && (await calls.toBroker(toId, ReadPadding, {}, TIMEOUT_MS)) !== null,
+      isOpen: (await this.#connects(toId)) && (await calls.toBroker(toId, ReadPadding, {}, this.#timeoutMs)) !== null,
     }))
   }
 
@@ -45,15 +47,35 @@ export class PathChecks {
     }
   }
 
+  /** This broker may have been fenced because nobody could reach it, which would stall whatever it leads next. */
+  async checkAfterUnfencing(): Promise<void> {
+    const { metadata, router } = this.#options
+    const { image } = metadata
+    const asked = [...image.brokers.values()]
+      .filter((broker) => broker.id !== router.nodeId && isHealthy(image, broker.id) && recordedBits(broker) === 0)
+      .slice(0, 2)
+    if (asked.length < 2) return
+    const results = await Promise.all(asked.map(({ id }) => this.#callsBack(id)))
+    if (results.every((isOpen) => isOpen === false)) for (const { id } of asked) this.cutOff.add(id)
+  }
+
+  get #timeoutMs(): number {
+    return Math.round(TIMEOUT_MS * this.#options.slowdown())
+  }
+
+  /** Undefined: that broker has not responded. */
+  async #callsBack(brokerId: number): Promise<boolean | undefined> {
+    const { router, calls } = this.#options
+    return (await calls.toBroker(brokerId, CheckPath, { toId: router.nodeId }, 3 * this.#timeoutMs))?.isOpen
+  }
+
   async #check(brokerId: number): Promise<void> {
-    const { metadata, router, calls } = this.#options
+    const { metadata, router } = this.#options
     const { brokers } = metadata.image
     // Nobody calls a fenced broker, and Kafka and earlier releases cannot be asked to. One direction has to do then.
     const canCallBack = recordedBits(brokers.get(brokerId)) !== undefined && !brokers.get(router.nodeId)?.fenced
     this.#inFlight.add(brokerId)
-    const isOpen = canCallBack
-      ? (await calls.toBroker(brokerId, CheckPath, { toId: router.nodeId }, 3 * TIMEOUT_MS))?.isOpen
-      : await this.#connects(brokerId)
+    const isOpen = await (canCallBack ? this.#callsBack(brokerId) : this.#connects(brokerId))
     this.#inFlight.delete(brokerId)
     if (isOpen) this.cutOff.delete(brokerId)
   }
@@ -64,7 +86,7 @@ export class PathChecks {
     const client = router.newClient(brokerId, `broker-${router.nodeId}`)
     if (client === undefined) return false
     try {
-      await client.send('Metadata', { topics: [], allowAutoTopicCreation: false }, { timeoutMs: TIMEOUT_MS })
+      await client.send('Metadata', { topics: [], allowAutoTopicCreation: false }, { timeoutMs: this.#timeoutMs })
       return true
     } catch (error) {
       if (error instanceof PeerError) return false

@@ -191,6 +191,15 @@ await t.test('an idle leader that nobody can reach hands over too', async (t) =>
   t.same((await cluster.state()).isr, [3, 4])
 })
 
+await t.test('a broker that returns behind a firewall is not elected', async (t) => {
+  const cluster = await start()
+  await cluster.stop(2)
+  for (const from of ['node1', 'node3', 'node4']) cluster.simulation.network.block(from, { host: 'node2', port: 9092 })
+  await cluster.start(2)
+  await cluster.simulation.run(4000)
+  t.equal(await electPreferred(cluster), ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE)
+})
+
 await t.test('a leader does not hand over to followers that are frozen and not fenced yet', async (t) => {
   const cluster = await start({ 'broker.session.timeout.ms': '12000' })
   for (const id of [3, 4]) cluster.node(id).pause()
