@@ -7,6 +7,7 @@
 //   tail-consume/SIZE/PARTITIONS/CODEC             what was appended last, read again and again
 //   encrypted/SIZE/PARTITIONS                      produce and consume on an encrypted topic, beside a clear one
 //   acls/COUNT                                     produce and consume under so many ACLs, beside no authorizer
+//   scrub/SIZE                                     a default producer while the scrub reads, beside no scrub
 //   groups/COUNT                                   consumer groups at the end of one log
 //   lat/RATE/SIZE/ACKS/PARTITIONS                  open loop; sync-lat/RATE/SIZE/PARTITIONS with flush.messages=1
 //   lat-beside/RATE/SIZE/MB                        acks=all, while MB a second go to other partitions with acks=1
@@ -40,6 +41,7 @@ import { partitions } from './load/partitions.ts'
 import { Preload } from './load/preload.ts'
 import { type ProduceOptions, produce, usual } from './load/produce.ts'
 import { retention, watchful } from './load/retention.ts'
+import { besideNoScrub } from './load/scrub.ts'
 import { stallsDuring } from './load/stalls.ts'
 import { again, cold, firstMessage } from './load/startup.ts'
 import { type Load, measured } from './sampler.ts'
@@ -93,6 +95,7 @@ const families: Readonly<Record<string, Family>> = {
         return besideNoAcls(plain.subject, secured.subject, scale)
       }),
     ),
+  scrub: (_subject, scale, [size]) => besideNoScrub(Number(size), scale, producing),
   groups: (subject, scale, [count]) =>
     withTopic(subject, 12, {}, (topic) =>
       groups(subject.bootstrap, { topic, partitions: 12, groups: Number(count), pace: 5e6, seconds: 10 * scale }),
