@@ -9,6 +9,7 @@ import type { Address } from '../host/network.ts'
 import { Starvation } from '../host/scheduling/starvation.ts'
 import { LogCleaner } from '../storage/cleaner/log-cleaner.ts'
 import { createStorageEnvironment } from '../storage/environment.ts'
+import { Scrubber } from '../storage/scrub/scrubber.ts'
 import type { Audit } from './audit/audit.ts'
 import { NO_AUDIT } from './audit/audit.ts'
 import type { AuditLog } from './audit/audit-log.ts'
@@ -22,6 +23,7 @@ import { isBrokerOnly } from './config/controllers.ts'
 import { usesEtcd } from './config/etcd.ts'
 import { createLoggers, LOGGERS } from './config/loggers.ts'
 import type { Properties } from './config/properties.ts'
+import { scrubSettings } from './config/scrub-settings.ts'
 import { unusableSettings } from './config/unusable-settings.ts'
 import { ControlPlane, chooseHome } from './control-plane/control-plane.ts'
 import type { MetadataHome } from './control-plane/home.ts'
@@ -130,6 +132,7 @@ export async function assemble(
   const clockWatch = watchClock(base, storage, control, cataloged)
   await startReplicas(storage, control, data)
   const cleaner = startCleaner(base, storage)
+  const scrubber = startScrubber(base, storage)
   const services = createServices(base, controlServices, control, data, cataloged)
   if (audit !== null) base.shutdownHooks.push(audit.ship({ ...services, createTopics: data.createTopics }))
   const localClient = new LocalClient(services)
@@ -153,6 +156,7 @@ export async function assemble(
     servers,
     environment: storage.environment,
     cleaner,
+    scrubber,
     health,
     settingProblems,
   })
@@ -505,6 +509,14 @@ function startCleaner({ config, hostOf, shutdownHooks }: Base, { environment, di
   cleaner.start()
   shutdownHooks.push(() => cleaner.stop())
   return cleaner
+}
+
+/** The scrub touches no file until some seconds after the start. */
+function startScrubber({ config, hostOf, shutdownHooks }: Base, { directories }: Storage): Scrubber {
+  const scrubber = new Scrubber(hostOf('storage'), directories, () => scrubSettings(config))
+  scrubber.start()
+  shutdownHooks.push(() => scrubber.stop())
+  return scrubber
 }
 
 /** What handlers reach. */

@@ -2,6 +2,7 @@
 
 import type { Host } from '../host/host.ts'
 import { CoroutineQueue } from '../host/scheduling/coroutines.ts'
+import { DamageCounts } from './damage-counts.ts'
 import { DirectorySyncs } from './durability/commit/directory-syncs.ts'
 import { GroupCommit } from './durability/commit/group-commit.ts'
 import { UNBOUNDED, type UnwrittenMemory, WriteCoalescer } from './durability/commit/write-coalescer.ts'
@@ -73,6 +74,7 @@ export interface StorageEnvironment {
   readonly directorySyncs: DirectorySyncs
   readonly space: DiskSpace
   readonly removals: FileRemovals
+  readonly damage: DamageCounts
   /** Set before any log with encrypted batches is used; null where nothing is encrypted. */
   ciphers: LogCiphers | null
   /** Whether retention.ms and retention.bytes may move this log's start at present. The broker knows who leads it. */
@@ -103,6 +105,7 @@ export function createStorageEnvironment(
     directorySyncs: new DirectorySyncs(host.disk),
     space: new DiskSpace(host),
     removals: new FileRemovals(host),
+    damage: new DamageCounts(),
     ciphers: null,
     appliesRetention: () => true,
     unclosed: new Set(),

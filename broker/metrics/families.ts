@@ -9,6 +9,7 @@ import { logFamilies } from './log-families.ts'
 import { loginFamilies } from './login-families.ts'
 import { replicationFamilies } from './replication-families.ts'
 import { requestFamilies } from './request-families.ts'
+import { scrubFamilies } from './scrub-families.ts'
 import type { MetricSources } from './sources.ts'
 
 /** Kafka's BrokerState.RUNNING. */
@@ -29,6 +30,7 @@ export function brokerFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf)
     ...requestFamilies(sources),
     ...loginFamilies(sources),
     ...logFamilies(sources),
+    ...scrubFamilies(sources),
     ...replicationFamilies(sources),
     ...balanceFamilies(sources),
     ...groupFamilies(sources, endOffsetOf),

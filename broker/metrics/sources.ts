@@ -3,6 +3,7 @@
 import type { Host } from '../../host/host.ts'
 import type { LogCleaner } from '../../storage/cleaner/log-cleaner.ts'
 import type { StorageEnvironment } from '../../storage/environment.ts'
+import type { Scrubber } from '../../storage/scrub/scrubber.ts'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts'
 import type { ShareCoordinator } from '../coordinator/share/share-coordinator.ts'
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts'
@@ -29,6 +30,7 @@ export interface MetricSources {
   readonly budgets: ReadonlyMap<string, MemoryBudget>
   readonly environment: StorageEnvironment
   readonly cleaner: LogCleaner
+  readonly scrubber: Scrubber
   readonly controller: Pick<ControllerChannel, 'fault' | 'controllerId'>
   readonly metadata: MetadataLoader
   readonly router: Router

@@ -45,7 +45,12 @@ export function createReplicaManager(options: ReplicasOptions): ReplicaManager {
   })
   const fetchers = new ReplicaFetchers({ host, config, router, sender })
   const isrChanges = new IsrChanges({ host, sender, send: (request) => channel.send('AlterPartition', request) })
-  const repairs = new ReplicaRepairs({ nodeId, host, metadata, router, incomplete: placement.incomplete })
+  const repairs = new ReplicaRepairs({
+    ...options,
+    nodeId,
+    incomplete: placement.incomplete,
+    maxBytesPerSecond: () => config.get('milena.repair.max.bytes.per.second'),
+  })
   const purgedOffsetAt: PurgedOffsetAt = (brokerId, request) => calls.toBroker(brokerId, GetPurgedOffset, request)
   const recovery = new LeaderRecovery({
     ...options,

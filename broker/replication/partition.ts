@@ -10,7 +10,6 @@ import type { AppendOrigin } from '../../storage/log/append-validator.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
-import type { SegmentDamage } from '../../storage/log/segment-patch.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 import { Follower } from './follower.ts'
 import type { Assignment } from './isr.ts'
@@ -247,11 +246,6 @@ export class Partition implements LogListener {
     // Requests that wait were appended without asking for the fsync that they now need.
     if (changesFlush) log.requestSync()
     this.#leader?.update(null)
-  }
-
-  /** Replaces damaged batches, which changes no record: see Log.patch. */
-  patch(found: SegmentDamage, batches: Uint8Array): Promise<boolean> {
-    return this.#replica.log.patch(found, batches)
   }
 
   /** The log has moved to another directory with all its records, and all of them are durable. */

@@ -1,7 +1,7 @@
 // Reads committed batches from another replica of a partition, leader or follower, without being its follower.
 
-import { ErrorCode } from '../../protocol/error-codes.ts'
-import { viewOf } from '../../protocol/records/batch.ts'
+import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
+import { batchBaseOffset, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import type { PeerClient } from '../peers/client.ts'
 import { PeerError } from '../peers/peer-error.ts'
@@ -13,43 +13,46 @@ import { PeerError } from '../peers/peer-error.ts'
 export const REPAIRING_REPLICA = -100
 /** Fetch has topic ids from this version on. */
 const MIN_FETCH_VERSION = 13
-const MAX_BYTES = 4 * 1024 * 1024
+const MAX_BYTES = 1024 * 1024
 /** A follower learns the high watermark with a delay. */
 const MAX_WAIT_MS = 1000
+const TIMEOUT_MS = 10_000
 const NO_SESSION = -1
+
+/** The replica could not be reached, lacks some of the batches, or has damaged ones. */
+export class ReplicaUnavailable extends Error {
+  override readonly name = 'ReplicaUnavailable'
+}
 
 export interface OffsetRange {
   readonly topicId: string
   readonly index: number
   readonly fromOffset: number
   readonly toOffset: number
+  /** The read goes on beyond `toOffset` up to here, as far as the replica knows the batches to be committed. */
+  readonly limitOffset?: number
 }
 
-/**
- * Passes the range's batches to `onBatch`, until that returns false. Resolves to false if the replica could not be
- * reached, lacks some of them, or has damaged ones.
- */
-export async function readReplica(
-  client: PeerClient,
-  range: OffsetRange,
-  onBatch: (batch: Uint8Array) => boolean,
-): Promise<boolean> {
+/** The batches that overlap the range, in chunks, with verified checksums. Throws ReplicaUnavailable. */
+export async function* readReplica(client: PeerClient, range: OffsetRange): AsyncGenerator<Uint8Array> {
   const cursor = new BatchCursor()
-  let offset = range.fromOffset
-  while (offset < range.toOffset) {
-    const records = await fetchFrom(client, range, offset)
-    if (records === null) return false
+  const { toOffset, limitOffset = toOffset } = range
+  let endOffset = limitOffset
+  for (let offset = range.fromOffset; offset < endOffset; ) {
+    const { records, highWatermark } = await fetchFrom(client, range, offset)
+    endOffset = Math.max(toOffset, Math.min(limitOffset, highWatermark))
     const before = offset
-    cursor.reset(records, viewOf(records), 0, records.length)
-    while (offset < range.toOffset && cursor.next()) {
-      if (!cursor.verifyCrc()) return false
+    const view = viewOf(records)
+    let size = 0
+    cursor.reset(records, view, 0, records.length)
+    while (offset < endOffset && cursor.next()) {
+      if (!cursor.verifyCrc()) throw new ReplicaUnavailable(`its batch at offset ${offset} is damaged`)
       offset = cursor.lastOffset + 1
-      const isInRange = cursor.baseOffset < range.toOffset
-      if (isInRange && !onBatch(records.subarray(cursor.position, cursor.position + cursor.size))) return true
+      if (batchBaseOffset(view, cursor.position) < endOffset) size = cursor.position + cursor.size
     }
-    if (offset <= before) return false
+    if (offset <= before && offset < endOffset) throw new ReplicaUnavailable(`it has not committed offset ${offset}`)
+    if (size > 0) yield records.subarray(0, size)
   }
-  return true
 }
 
 async function fetchFrom(client: PeerClient, { topicId, index }: OffsetRange, offset: number) {
@@ -66,11 +69,12 @@ async function fetchFrom(client: PeerClient, { topicId, index }: OffsetRange, of
     forgottenTopicsData: [],
   }
   try {
-    const { responses } = await client.send('Fetch', request, { minVersion: MIN_FETCH_VERSION })
-    const data = responses[0]?.partitions[0]
-    return data?.errorCode === ErrorCode.NONE ? data.records : null
+    const response = await client.send('Fetch', request, { minVersion: MIN_FETCH_VERSION, timeoutMs: TIMEOUT_MS })
+    const data = response.responses[0]?.partitions[0]
+    if (data?.errorCode !== ErrorCode.NONE)
+      throw new ReplicaUnavailable(errorName(data?.errorCode ?? response.errorCode))
+    return { records: data.records ?? new Uint8Array(0), highWatermark: Number(data.highWatermark) }
   } catch (error) {
-    if (error instanceof PeerError) return null
-    throw error
+    throw error instanceof PeerError ? new ReplicaUnavailable(error.message) : error
   }
 }

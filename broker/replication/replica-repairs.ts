@@ -1,33 +1,40 @@
-// Repairs replicas in which a read or a recovery has found damaged batches, one at a time, from the other replicas.
+// Repairs replicas in which the scrub, a read or a recovery has found damaged or missing batches, one at a time, from
+// the other replicas. The first way that works is taken:
 //
-//   1. Patch: the damaged batches are fetched and written in place. The replica keeps its role.
-//   2. If they do not fit, the log is copied again from the damaged segment on:
+//   1. Patch: the batches are fetched and written in place.
+//   2. Rewrite: a new segment is written and swapped in (storage/scrub/segment-rewrite.ts).
+//   3. Copy again: for damage above the high watermark, or too much for one segment. Only this costs the replica its
+//      role.
 //
 //        the leader, or its successor, ──▶ leave leadership, ──▶ truncate, ──▶ become eligible,
 //        serves all of that range          ISR and ELR           fetch         rejoin the ISR
 //
-// Nothing is discarded unless another in-sync replica has just served it with valid checksums. A repair that fails is
-// tried again, with a growing delay.
+// Nothing is discarded unless another replica has just served it with valid checksums. A repair that fails is tried
+// again, with a growing delay.
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host, Timer } from '../../host/host.ts'
+import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
+import { CleaningAborted, Pace } from '../../storage/cleaner/pace.ts'
+import type { LogDirectory } from '../../storage/directory/log-directory.ts'
+import type { Log } from '../../storage/log/log.ts'
 import type { SegmentDamage } from '../../storage/log/segment-patch.ts'
+import { type BatchSource, copyClosedSegments, fillDamage } from '../../storage/scrub/segment-rewrite.ts'
+import type { Damage } from '../../storage/segment/segment-damage.ts'
 import type { IncompleteReplicas } from '../log-dirs/incomplete-replicas.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
 import type { PeerClient } from '../peers/client.ts'
 import type { Router } from '../peers/router.ts'
 import type { Partition } from './partition.ts'
-import { type OffsetRange, readReplica } from './read-replica.ts'
+import { type OffsetRange, ReplicaUnavailable, readReplica } from './read-replica.ts'
 
 /** A patch is held in memory, and written on the event loop. */
 const MAX_PATCH_SIZE = 16 * 1024 * 1024
 const FIRST_RETRY_MS = 1000
-const MAX_RETRY_MS = 60_000
+const MAX_RETRY_MS = 16_000
 const POLL_MS = 50
-/** For the metadata to show that the replica has left the ISR. */
-const WITHDRAWAL_POLLS = 100
-/** A coordinator that has failed to load its log stays failed, so such a replica must give up its leadership. */
-const INTERNAL_PREFIX = '__'
+/** For the metadata to show that the replica has left the ISR, or for the fsync of a rolled segment. */
+const MAX_POLLS = 100
 
 export interface ReplicaRepairsOptions {
   readonly nodeId: number
@@ -35,11 +42,29 @@ export interface ReplicaRepairsOptions {
   readonly metadata: { readonly image: MetadataImage }
   readonly router: Pick<Router, 'newClient'>
   readonly incomplete: IncompleteReplicas
+  readonly directories: readonly LogDirectory[]
+  readonly maxBytesPerSecond: () => number
 }
+
+/** One attempt at one damaged stretch. */
+interface Repair {
+  readonly partition: Partition
+  readonly directory: LogDirectory
+  readonly log: Log
+  readonly found: SegmentDamage
+  readonly pace: Pace
+  /** Why each replica has been of no use, for the operator. */
+  readonly reasons: Map<number, string>
+}
+
+type Outcome = 'repaired' | 'does not fit' | 'unavailable'
 
 export class ReplicaRepairs {
   readonly #options: ReplicaRepairsOptions
   readonly #damaged = new Set<Partition>()
+  /** The damage for which a log has been rolled: a repair that keeps failing must not roll it each time. */
+  readonly #rolledFor = new WeakSet<Damage>()
+  readonly #warnings: LogRateLimiter
   #retryMs = FIRST_RETRY_MS
   #isRunning = false
   #timer: Timer | null = null
@@ -48,6 +73,7 @@ export class ReplicaRepairs {
 
   constructor(options: ReplicaRepairsOptions) {
     this.#options = options
+    this.#warnings = new LogRateLimiter(options.host.clock)
   }
 
   /** Does nothing unless the replica is damaged and has other replicas. */
@@ -71,22 +97,20 @@ export class ReplicaRepairs {
 
   async #repairAll(): Promise<void> {
     this.#isRunning = true
+    let hasAdvanced = false
     for (const partition of this.#damaged) {
-      try {
-        await this.#repair(partition)
-      } catch (error) {
-        if (!(error instanceof DiskError)) throw error
-        this.#options.host.logger.warn('a damaged replica cannot be repaired', {
-          ...about(partition),
-          error: error.message,
-        })
+      for (const found of partition.log.damage) {
+        // Each step waits, and the log may be truncated or rewritten meanwhile.
+        if (this.#needsRepair(partition) && isCurrent(partition, found) && (await this.#attempt(partition, found))) {
+          hasAdvanced = true
+        }
       }
       if (!this.#needsRepair(partition)) this.#damaged.delete(partition)
     }
     this.#isRunning = false
     if (this.#damaged.size === 0 || this.#isStopped) return
-    this.#schedule(this.#retryMs)
-    this.#retryMs = Math.min(MAX_RETRY_MS, this.#retryMs * 2)
+    this.#schedule(hasAdvanced ? 0 : this.#retryMs)
+    this.#retryMs = hasAdvanced ? FIRST_RETRY_MS : Math.min(MAX_RETRY_MS, this.#retryMs * 2)
   }
 
   #needsRepair(partition: Partition): boolean {
@@ -94,87 +118,194 @@ export class ReplicaRepairs {
     return (this.#stateOf(partition)?.replicas.length ?? 0) > 1
   }
 
-  async #repair(partition: Partition): Promise<void> {
-    for (const found of partition.log.damage) {
-      if (!this.#needsRepair(partition)) return
-      // Each step waits, and the log may be truncated meanwhile.
-      if (!isCurrent(partition, found) || (await this.#patch(partition, found)) !== 'must be copied') continue
-      const [sourceId] = this.#sourcesOf(partition)
-      if (sourceId !== undefined && isCurrent(partition, found)) await this.#copyAgain(partition, found, sourceId)
+  /** Resolves to true if the damage's first offset can be read again. */
+  async #attempt(partition: Partition, found: SegmentDamage): Promise<boolean> {
+    const { host, directories, maxBytesPerSecond } = this.#options
+    const directory = directories.find((each) => each.log(partition.topic, partition.index) === partition.log)
+    const log = directory?.log(partition.topic, partition.index)
+    if (!directory || !log) return false
+    const pace = new Pace(host, maxBytesPerSecond, () => this.#isStopped || log.isEnding)
+    const repair = { partition, directory, log, found, pace, reasons: new Map<number, string>() }
+    const { offset: firstOffset, nextOffset } = found.damage
+    try {
+      await this.#repair(repair)
+    } catch (error) {
+      if (!(error instanceof DiskError || error instanceof CleaningAborted)) throw error
+      if (error instanceof DiskError) repair.reasons.set(this.#options.nodeId, error.message)
     }
+    if (this.#isStopped || log.isEnding) return false
+    if (!log.damage.some(({ damage }) => damage.offset === firstOffset)) return true
+    if (this.#retryMs > FIRST_RETRY_MS && this.#warnings.take()) {
+      const error = Array.from(repair.reasons, ([id, reason]) => `broker ${id}: ${reason}`).join('; ')
+      const fields = { ...about(partition), firstOffset, lastOffset: nextOffset - 1, error }
+      host.logger.warn('a damaged replica cannot be repaired', fields)
+    }
+    return false
+  }
+
+  async #repair(repair: Repair): Promise<void> {
+    const { partition, found } = repair
+    if (this.#dropIfDeleted(repair)) return
+    const serving: number[] = []
+    for (const sourceId of this.#sourcesOf(repair)) {
+      const outcome = await this.#from(sourceId, repair, (source) => patch(repair, source))
+      if (outcome === 'repaired') return
+      if (outcome === 'does not fit') serving.push(sourceId)
+    }
+    // Damage above the high watermark may be in no other replica, and keeps the followers from advancing.
+    let mustCopy = serving.length === 0 && found.damage.nextOffset > partition.highWatermark
+    if (serving.length > 0 && !(await this.#closeSegment(repair))) return
+    for (const sourceId of serving) {
+      const outcome = await this.#rewrite(repair, sourceId)
+      if (outcome === 'repaired') return
+      mustCopy ||= outcome === 'does not fit'
+    }
+    const [sourceId] = this.#inSyncOthers(partition)
+    if (!mustCopy || sourceId === undefined) return
+    const { offset } = found.damage
+    const left = partition.log.damage.find(({ damage }) => damage.offset === offset)
+    if (left !== undefined) await this.#copyAgain({ ...repair, found: left }, sourceId)
+  }
+
+  /** Records at the start of a leader's log that all its followers have deleted are not missing. */
+  #dropIfDeleted({ partition, found: { damage } }: Repair): boolean {
+    const starts = partition.leader?.isr.followers.map(({ logStartOffset }) => logStartOffset) ?? []
+    const offset = Math.min(...starts, damage.nextOffset, partition.highWatermark)
+    const { logStartOffset } = partition.log
+    if (starts.length === 0 || damage.offset > logStartOffset || offset <= logStartOffset) return false
+    partition.deleteRecordsBefore(offset)
+    return offset === damage.nextOffset
+  }
+
+  /** A replica that is out of sync may hold other records at the same offsets, which only their epochs reveal. */
+  #sourcesOf({ partition, log, found }: Repair): number[] {
+    const inSync = this.#inSyncOthers(partition)
+    const firstOffset = Math.max(found.damage.offset, log.logStartOffset)
+    const hasEpochs = !found.segment.areEpochsUnknown && log.epochForOffset(firstOffset) >= 0
+    const others = hasEpochs && !log.integrity.mayHaveGaps ? (this.#stateOf(partition)?.replicas ?? []) : []
+    const { nodeId, metadata } = this.#options
+    const isUp = (id: number): boolean => id !== nodeId && metadata.image.brokers.get(id)?.fenced === false
+    return [...new Set([...inSync, ...others.filter(isUp)])]
   }
 
   /** The controller elects in the order of the replicas, so the first of these is the leader or its successor. */
-  #sourcesOf(partition: Partition): number[] {
+  #inSyncOthers(partition: Partition): number[] {
     const state = this.#stateOf(partition)
     if (state === undefined) return []
     const { leader, replicas, isr } = state
     return [...new Set([leader, ...replicas])].filter((id) => id !== this.#options.nodeId && isr.includes(id))
   }
 
-  async #patch(partition: Partition, found: SegmentDamage): Promise<'patched' | 'unavailable' | 'must be copied'> {
-    const { offset: fromOffset, nextOffset: toOffset } = found.damage
-    if (partition.topic.startsWith(INTERNAL_PREFIX) || fromOffset < partition.log.logStartOffset)
-      return 'must be copied'
-    let isServed = false
-    for (const sourceId of this.#sourcesOf(partition)) {
-      const batches = await this.#fetchPatch(sourceId, { ...idOf(partition), fromOffset, toOffset })
-      if (batches === null || this.#isStopped) continue
-      isServed = true
-      if (!(await partition.patch(found, batches))) continue
-      const fields = { ...about(partition), firstOffset: fromOffset, lastOffset: toOffset - 1, sourceId }
-      this.#options.host.logger.warn('damaged batches were replaced from another replica', fields)
-      return 'patched'
+  /** Only closed and durable segments can be swapped. In a compacted log, all that may have gaps must be closed. */
+  async #closeSegment({ directory, log, found }: Repair): Promise<boolean> {
+    if (!log.isCleanable) return false
+    const isOpen = found.segment === log.segments.at(-1)
+    if (isOpen || (log.integrity.mayHaveGaps && !this.#rolledFor.has(found.damage))) log.roll()
+    this.#rolledFor.add(found.damage)
+    const { baseOffset } = log.segments.at(-1)!
+    for (let count = 0; log.recoveryPoint < baseOffset; count++) {
+      if (count === MAX_POLLS || log.isEnding) return false
+      await this.#pause()
     }
-    // Damage above the high watermark may be in no other replica, and keeps the followers from advancing.
-    return isServed || toOffset > partition.highWatermark ? 'must be copied' : 'unavailable'
+    // Recovery takes a gap above the checkpointed recovery point for the end of the log.
+    const error = await directory.persistRecoveryPoints()
+    if (error !== null) throw error
+    return true
   }
 
-  /** null if the replica cannot serve the range. A range that is too large is cut short, and will not fit. */
-  async #fetchPatch(sourceId: number, range: OffsetRange): Promise<Uint8Array | null> {
-    const batches: Uint8Array[] = []
-    let size = 0
-    const isRead = await this.#read(sourceId, range, (batch) => {
-      size += batch.length
-      if (size <= MAX_PATCH_SIZE) batches.push(batch)
-      return size <= MAX_PATCH_SIZE
-    })
-    return isRead ? Buffer.concat(batches) : null
+  async #rewrite(repair: Repair, sourceId: number): Promise<Outcome> {
+    const { partition, log, pace } = repair
+    // An attempt with another source may have given the damage a segment of its own.
+    const found = log.damage.find(({ damage }) => damage.offset === repair.found.damage.offset)
+    if (found === undefined || found.segment === log.segments.at(-1) || !log.isCleanable) return 'unavailable'
+    const { integrity } = log
+    if (integrity.mayHaveGaps && !this.#inSyncOthers(partition).includes(sourceId)) return 'unavailable'
+    const rewrite = (source: BatchSource): Promise<boolean> =>
+      integrity.mayHaveGaps ? copyClosedSegments(log, source, pace) : fillDamage(log, found, source, pace)
+    return (await integrity.exclusively(() => this.#from(sourceId, repair, rewrite))) ?? 'unavailable'
   }
 
-  async #copyAgain(partition: Partition, { segment }: SegmentDamage, sourceId: number): Promise<void> {
+  /** Runs one way of repair with one source, and reports its success. */
+  async #from(sourceId: number, repair: Repair, restore: (source: BatchSource) => Promise<boolean>): Promise<Outcome> {
+    const { partition, log, found, reasons } = repair
+    const source: BatchSource = (fromOffset, toOffset) => this.#read(sourceId, repair, { fromOffset, toOffset })
+    try {
+      if (!(await restore(source))) {
+        reasons.set(sourceId, 'its batches differ')
+        return 'does not fit'
+      }
+    } catch (error) {
+      if (!(error instanceof ReplicaUnavailable)) throw error
+      reasons.set(sourceId, error.message)
+      return 'unavailable'
+    }
+    const { offset: firstOffset, nextOffset } = found.damage
+    if (log.damage.some(({ damage }) => damage.offset === firstOffset)) return 'does not fit'
+    log.integrity.environment.damage.repaired++
+    const fields = { ...about(partition), firstOffset, lastOffset: nextOffset - 1, sourceId }
+    this.#options.host.logger.warn('damaged batches were replaced from another replica', fields)
+    return 'repaired'
+  }
+
+  async #copyAgain(repair: Repair, sourceId: number): Promise<void> {
     const { nodeId, host, incomplete } = this.#options
-    const { log, highWatermark: toOffset } = partition
-    const fromOffset = Math.max(segment.baseOffset, log.logStartOffset)
-    if (!incomplete.canWithdraw) return
-    if (!(await this.#read(sourceId, { ...idOf(partition), fromOffset, toOffset }, () => true))) return
+    const { partition, log, found } = repair
+    // Two replicas of a compacted log cannot be mixed (segment-rewrite.ts).
+    const { baseOffset } = log.integrity.mayHaveGaps ? log.segments[0]! : found.segment
+    const fromOffset = Math.max(baseOffset, log.logStartOffset)
+    if (!incomplete.canWithdraw || !(await this.#servesAll(sourceId, repair, fromOffset))) return
     try {
       if (!this.#needsRepair(partition) || !(await incomplete.withdraw(partition))) return
       for (let count = 0; !incomplete.isWithdrawn(this.#stateOf(partition)); count++) {
-        if (count === WITHDRAWAL_POLLS) return
+        if (count === MAX_POLLS) return
         await this.#pause()
       }
       const { follower } = partition
-      if (follower?.leaderId !== sourceId || partition.log !== log || segment.isReleased) return
+      if (follower?.leaderId !== sourceId || partition.log !== log || found.segment.isReleased) return
       if (this.#stateOf(partition)?.isr.includes(nodeId) !== false) return
       const fields = { ...about(partition), fromOffset, leaderId: sourceId }
       host.logger.warn('a damaged replica has left the ISR, and is copied again from the leader', fields)
-      follower.discardFrom(segment.baseOffset)
+      follower.discardFrom(baseOffset)
       // Until the leader has seen the shorter log, it could take the replica back into the ISR.
       while (follower.isDiscarding && !log.isOffline) await this.#pause()
+      if (!isCurrent(partition, found)) log.integrity.environment.damage.repaired++
     } finally {
       incomplete.restore(partition, this.#stateOf(partition))
     }
   }
 
-  async #read(sourceId: number, range: OffsetRange, onBatch: (batch: Uint8Array) => boolean): Promise<boolean> {
+  /** After a start this replica's high watermark may be far behind, so the source's counts too. */
+  async #servesAll(sourceId: number, repair: Repair, fromOffset: number): Promise<boolean> {
+    const { highWatermark: toOffset, logEndOffset: limitOffset } = repair.log
+    try {
+      for await (const _batches of this.#read(sourceId, repair, { fromOffset, toOffset, limitOffset }));
+      return true
+    } catch (error) {
+      if (!(error instanceof ReplicaUnavailable)) throw error
+      repair.reasons.set(sourceId, error.message)
+      return false
+    }
+  }
+
+  /** Throws ReplicaUnavailable and CleaningAborted. */
+  async *#read(sourceId: number, { partition, pace }: Repair, range: Omit<OffsetRange, 'topicId' | 'index'>) {
     const { router, nodeId } = this.#options
-    const client = this.#isStopped ? undefined : router.newClient(sourceId, `broker-${nodeId}-repair`)
+    pace.check()
+    const client = router.newClient(sourceId, `broker-${nodeId}-repair`)
+    if (client === undefined) throw new ReplicaUnavailable('it has no inter-broker listener')
     this.#client = client
     try {
-      return client !== undefined && (await readReplica(client, range, onBatch))
+      for await (const batches of readReplica(client, {
+        ...range,
+        topicId: partition.topicId,
+        index: partition.index,
+      })) {
+        await pace.throttle(batches.length)
+        pace.check()
+        yield batches
+      }
     } finally {
-      client?.close()
+      client.close()
     }
   }
 
@@ -190,10 +321,22 @@ export class ReplicaRepairs {
   }
 }
 
+/** Reads even for damage that cannot be patched, to learn whether the source has the records. */
+async function patch({ log, found }: Repair, source: BatchSource): Promise<boolean> {
+  const { position, endPosition, offset, nextOffset } = found.damage
+  const maxSize = endPosition - position > MAX_PATCH_SIZE ? 0 : endPosition - position
+  const chunks: Uint8Array[] = []
+  let size = 0
+  for await (const batches of source(Math.max(offset, log.logStartOffset), nextOffset)) {
+    size += batches.length
+    if (size > maxSize) return false
+    chunks.push(batches)
+  }
+  return await log.integrity.patch(found, Buffer.concat(chunks))
+}
+
 function isCurrent({ log }: Partition, found: SegmentDamage): boolean {
   return log.damage.some(({ damage }) => damage === found.damage)
 }
-
-const idOf = ({ topicId, index }: Partition) => ({ topicId, index })
 
 const about = ({ topic, index }: Partition) => ({ partition: `${topic}-${index}` })

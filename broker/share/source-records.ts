@@ -42,7 +42,7 @@ export class SourceRecords {
     return this.#records.get(offset)
   }
 
-  /** Reads the chunk that starts at this offset. Rejects if the disk or a key fails. */
+  /** Reads the chunk that starts at this offset. Rejects if the disk or a key fails, or the log is damaged. */
   async read(offset: number): Promise<void> {
     this.#records = new Map()
     const { log } = this.#partition
@@ -52,7 +52,7 @@ export class SourceRecords {
       log.read(from, READ_SIZE, log.highWatermark, true, (errorCode, slices, _size, nextOffset) => {
         isOvertaken = nextOffset === STALE_READ
         try {
-          if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR) {
+          if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR || errorCode === ErrorCode.CORRUPT_MESSAGE) {
             throw new Error('the source records cannot be read')
           }
           resolve(errorCode === ErrorCode.NONE ? this.#collect(slices, from) : from)

@@ -50,6 +50,22 @@ export class SimulatedDisk implements Medium {
     this.file(path).flipBit(position, bit)
   }
 
+  /** Another process removes the file, durably. A handle that is open can still read it. */
+  unlink(path: string): void {
+    const separator = path.lastIndexOf('/')
+    const directory = find(this.#root, path.slice(0, separator))
+    if (!(directory instanceof Directory)) throw diskError('missing', path)
+    this.grow(-this.file(path).allocatedSize)
+    directory.delete(path.slice(separator + 1))
+    directory.sync()
+  }
+
+  /** The entries of a directory as the running system sees them, for assertions; none if it does not exist. */
+  names(path: string): string[] {
+    const directory = find(this.#root, path)
+    return directory instanceof Directory ? directory.names() : []
+  }
+
   /** The content of a file as the running system sees it, for assertions. */
   bytes(path: string): Uint8Array {
     const content = this.file(path)

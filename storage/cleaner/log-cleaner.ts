@@ -6,9 +6,9 @@
 //       └──────────────────────────────────────────────────────────────────────────────────────────────────────┘
 //
 // Recovery points are checkpointed first: recovery treats a gap between segments above them as damage, and compaction
-// makes such gaps. A log that cannot be cleaned is not tried again until the broker restarts. After a full disk it is
-// retried after the other logs. A log whose tombstones were held back for a replica is cleaned again once that replica
-// has caught up, whatever its dirty ratio. Source: LogCleaner, LogCleanerManager.
+// makes such gaps. A log that cannot be cleaned is not tried again until it is repaired or the broker restarts. After a
+// full disk it is retried after the other logs. A log whose tombstones were held back for a replica is cleaned again
+// once that replica has caught up, whatever its dirty ratio. Source: LogCleaner, LogCleanerManager.
 
 import { DiskError } from '../../host/disk.ts'
 import { earliestTime } from '../../host/earliest-time.ts'
@@ -18,7 +18,8 @@ import type { StorageEnvironment } from '../environment.ts'
 import type { Log } from '../log/log.ts'
 import { KeyUnavailable } from '../log-cipher.ts'
 import { StorageFault } from '../storage-fault.ts'
-import { type CleanedLog, type CleaningBounds, cleanLog } from './clean-log.ts'
+import { AwaitsRepair, cleanChecked } from './checked-cleaning.ts'
+import type { CleanedLog, CleaningBounds } from './clean-log.ts'
 import { cleanable, isDirtyEnough, type LogToClean } from './cleanable.ts'
 import { CleaningAborted, Pace } from './pace.ts'
 
@@ -46,6 +47,8 @@ export class LogCleaner {
   /** Logs whose last round ran out of disk space. All others come first, since they may be on another disk. */
   readonly #postponed = new Set<Log>()
   readonly #heldBack = new Set<Log>()
+  /** The uncleanable logs that are damaged. */
+  readonly #awaitingRepair = new Set<Log>()
   #timer: Timer | null = null
   #isStopped = false
   #round: Promise<void> | null = null
@@ -164,7 +167,7 @@ export class LogCleaner {
       if (error !== null) throw error
       // Retention may have deleted meanwhile what was to be cleaned.
       if (log.segments[0]!.baseOffset > target.firstDirtyOffset) throw new CleaningAborted()
-      const result = await cleanLog(this.#environment, target, this.#settings(), pace)
+      const result = await cleanChecked(this.#environment, target, this.#settings(), pace)
       if (log.cutCount !== cutCount) throw new CleaningAborted()
       log.cleanedOffset = Math.max(result.endOffset, target.firstDirtyOffset)
       this.#noteHeldBack(log, result.isHeldBack)
@@ -202,6 +205,7 @@ export class LogCleaner {
       return
     }
     this.#uncleanable.add(log)
+    if (error instanceof AwaitsRepair) this.#awaitingRepair.add(log)
     logger.error('a log cannot be compacted and is left alone until the next start', {
       log: log.directory,
       error: error.message,
@@ -224,6 +228,11 @@ export class LogCleaner {
   }
 
   #forgetGone(): void {
+    for (const log of this.#awaitingRepair) {
+      if (!log.isEnding && log.segments.some(({ damage }) => damage.length > 0)) continue
+      this.#awaitingRepair.delete(log)
+      this.#uncleanable.delete(log)
+    }
     for (const logs of [this.#uncleanable, this.#postponed]) {
       for (const log of logs) if (log.isEnding) logs.delete(log)
     }

@@ -1,7 +1,8 @@
-// Throttles the cleaner: it runs for some milliseconds of the event loop, then pauses so that requests are served, and
-// stays below log.cleaner.io.max.bytes.per.second. Cancellation is checked at each pause. Source: Throttler.
+// Throttles the cleaner, the scrub or a repair: it runs for some milliseconds of the event loop, then pauses so that
+// requests are served, and stays below a rate of I/O. Cancellation is checked at each pause. Source: Throttler.
 
 import type { Host } from '../../host/host.ts'
+import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 
 const SLICE_MS = 2
 /** The pause, as a multiple of the preceding time slice: compaction takes at most a third of the event loop. */
@@ -35,6 +36,27 @@ export class Pace {
 
   async pause(): Promise<void> {
     await this.#wait(PAUSE * (this.#host.clock.monotonic() - this.#sliceStartMs))
+  }
+
+  /** Runs a coroutine with its I/O in the thread pool. An abort is thrown into it, so that it can clean up. */
+  async run<Result>(steps: Coroutine<Result>): Promise<Result> {
+    let step = steps.next()
+    while (step.done !== true) {
+      const wait = step.value
+      let error: unknown = null
+      try {
+        // The I/O starts at once: its file may be open for this step only.
+        const usedMs = this.#host.clock.monotonic() - this.#sliceStartMs
+        if (wait !== undefined) error = await new Promise((resolve) => wait.inPool(resolve))
+        this.resumed()
+        this.#sliceStartMs -= usedMs
+        if (this.isOver) await this.pause()
+      } catch (thrown) {
+        error = thrown
+      }
+      step = error === null ? steps.next() : steps.throw(error)
+    }
+    return step.value
   }
 
   /** Starts a new time slice after an operation in the thread pool, during which the event loop was free. */

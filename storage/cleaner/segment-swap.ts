@@ -12,6 +12,7 @@
 // be distinguished from damage. A read in flight keeps an old segment's file open. Source: LocalLog.replaceSegments.
 
 import { type Disk, DiskError } from '../../host/disk.ts'
+import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { syncFiles } from '../durability/sync-files.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { CLEANED_SUFFIX, LOG_SUFFIX, SEGMENT_SUFFIXES, SWAP_SUFFIX } from '../file-names.ts'
@@ -37,6 +38,8 @@ export async function swapIn(
   const { disk } = environment.host
   const { directory } = cleaned
   await sync(disk, cleaned)
+  if (!isCurrent(log, old)) throw new CleaningAborted()
+  await new TimeBudget(environment.host).run(log.integrity.segmentList.add(cleaned, old))
   await syncDirectory(disk, directory)
   if (!isCurrent(log, old)) throw new CleaningAborted()
   rename(disk, cleaned, CLEANED_SUFFIX, SWAP_SUFFIX)

@@ -115,6 +115,8 @@ function* firstRun(segment: Segment): Coroutine<EpochRun | null> {
 
 /** Damaged batches that recovery has left in place are passed over. */
 function* addRuns(runs: EpochRun[], segment: Segment, maxBatches: number): Coroutine {
+  // A segment that stands for missing ones has no file, and must not get one.
+  if (segment.size === 0) return
   const starts = [0, ...segment.damage.map(({ endPosition }) => endPosition)]
   const ends = [...segment.damage.map(({ position }) => position), segment.size]
   let left = maxBatches

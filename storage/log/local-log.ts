@@ -32,8 +32,10 @@ import {
 import type { LeaderEpochCache, NextCheckpoint } from './leader-epoch-cache.ts'
 import type { LogConfig } from './log-config.ts'
 import type { LogOptions } from './log-options.ts'
+import { markStart } from './missing-start.ts'
 import { writeTopicId } from './partition-metadata.ts'
 import type { LoadedLog } from './recovery.ts'
+import { SegmentList } from './segment-list.ts'
 
 const MAX_JITTER_MS = 0xffffffff
 
@@ -56,16 +58,18 @@ export class LocalLog implements SyncedLog {
   readonly tail: Tail
   readonly sync: LogSync
   readonly snapshots: ProducerSnapshots
+  readonly epochs: LeaderEpochCache
   segments: Segment[]
   logEndOffset: number
   writtenEndOffset: number
   /** Incremented by every truncation and by `abandon`. A read in flight that sees a change returns nothing. */
   truncationCount = 0
+  /** Resolves when a repair has brought the transaction indexes into line with the batches that it has restored. */
+  restoring: Promise<void> | null = null
   readonly topicId: string | null
   readonly partition: number
   readonly #environment: StorageEnvironment
   readonly #owner: SyncOwner
-  readonly #epochs: LeaderEpochCache
   /**
    * The log may use the disk reserve. It is small, and is always written on the event loop, which handles a full disk.
    */
@@ -74,6 +78,7 @@ export class LocalLog implements SyncedLog {
   #hasTopicId: boolean
   #rollJitterMs = 0
   #isAbandoned = false
+  #segmentList: SegmentList | null = null
   /** The suffix of `segments` that has no files yet, oldest first. */
   #pendingSegments: readonly PendingSegment[] = NO_SEGMENTS
 
@@ -84,7 +89,7 @@ export class LocalLog implements SyncedLog {
   ) {
     this.#environment = environment
     this.#owner = owner
-    this.#epochs = loaded.epochs
+    this.epochs = loaded.epochs
     this.snapshots = loaded.snapshots
     this.spendsReserve = spendsReserve ?? false
     this.topicId = topicId ?? null
@@ -152,6 +157,15 @@ export class LocalLog implements SyncedLog {
     return this.#owner.cleanedOffset !== null || this.config.cleanupPolicy.includes('compact')
   }
 
+  get cleanedOffset(): number | null {
+    return this.#owner.cleanedOffset
+  }
+
+  get segmentList(): SegmentList {
+    this.#segmentList ??= new SegmentList(this)
+    return this.#segmentList
+  }
+
   get active(): Segment {
     return this.segments[this.segments.length - 1]!
   }
@@ -191,7 +205,7 @@ export class LocalLog implements SyncedLog {
   // For LogSync.
 
   writeEpochs(endOffset: number): NextCheckpoint | null {
-    return this.#epochs.writeNext(endOffset)
+    return this.epochs.writeNext(endOffset)
   }
 
   onSynced(): void {
@@ -328,6 +342,7 @@ export class LocalLog implements SyncedLog {
       // This blocks only once, and only for a log that fills a segment within its first minute.
       runBlocking(this.sync.syncDirectoryEntries())
       next.segment.makeFile()
+      if (ended === this.segments[0] && this.mayHaveGaps) this.segmentList.begin()
       this.sync.entriesAdded(false)
       this.#pendingSegments = this.#pendingSegments.slice(1)
     }
@@ -395,6 +410,7 @@ export class LocalLog implements SyncedLog {
     this.#beginTruncation()
     this.#makeDirectory()
     this.#pendingSegments = NO_SEGMENTS
+    if (offset > this.segments[0]!.baseOffset && this.size > 0) markStart(this.#environment, this.segments[0]!, offset)
     removeSegmentFiles(this.#environment, this.segments)
     this.segments = [newSegment(this.#environment, this.directory, offset)]
     this.sync.entriesAdded(false)

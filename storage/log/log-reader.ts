@@ -7,7 +7,7 @@
 //     └──┴────┴────┘
 //
 // Batches read from a file are verified (batch-checks.ts). At the first sign of damage the segment is repaired
-// (segment-repair.ts) and read again; a read that still meets damage fails with CORRUPT_MESSAGE.
+// (segment-repair.ts) and read again; a read that still meets damage, or missing records, fails with CORRUPT_MESSAGE.
 //
 // Slices are retained for the receiver, who releases them (host/memory/slab.ts). Those from the tail cache are its own
 // chunks; a cold read is one slice of pooled memory. Neither a truncation nor an append changes them.
@@ -27,9 +27,12 @@ import type { Tail } from '../read/tail-cache.ts'
 import { beginsInGap, gapFault, OFFSET_SIZE, orderFault } from '../segment/batch-checks.ts'
 import { INDEX_MISMATCH } from '../segment/index-checks.ts'
 import type { Segment } from '../segment/segment.ts'
+import { RECORDS_MISSING } from '../segment/segment-damage.ts'
 import { type PartFound, partFrom, type ReadWith } from '../segment/segment-part.ts'
 import { segmentIndexFor } from '../segment/segment-search.ts'
 import { visit } from '../segment/segment-visit.ts'
+import { EPOCH_MISMATCH, hasWrongEpoch } from './batch-epochs.ts'
+import type { EpochEntry } from './leader-epoch-cache.ts'
 import { endOffsetOf, type RepairedLog, repairSegment } from './segment-repair.ts'
 import { TransactionCheck } from './transaction-check.ts'
 
@@ -47,7 +50,7 @@ export type SendDone = (errorCode: number, chunks: Chunk[], size: number, nextOf
 
 export interface ReadableLog extends RepairedLog {
   readonly directory: string
-  readonly mayHaveGaps: boolean
+  readonly restoring: Promise<void> | null
   readonly tail: Tail
   readonly logEndOffset: number
   /** Grows with each truncation or rollback: a read in flight then returns nothing. */
@@ -229,6 +232,11 @@ export function readLogSync(
   }
 }
 
+/** Only for a queue of coroutines: on the event loop nothing can be waited for. */
+function* waitingFor(promise: Promise<void>): Coroutine {
+  yield { inLoop() {}, inPool: (done) => void promise.then(() => done(null)) }
+}
+
 function storageError(log: ReadableLog, error: unknown, offset: number, done: ReadDone): void {
   if (!(error instanceof DiskError)) throw error
   if (mayLog(log))
@@ -282,14 +290,14 @@ function readInPool(
       return
     }
     place.readInPool(segment, readSize, startMs)
-    if (cold.absorb(readSize)) onRead()
-    else {
-      try {
-        startCold(cold, place, onRead, onError)
-      } catch (failure) {
-        onError(failure)
-      }
+    let isComplete = false
+    try {
+      isComplete = cold.absorb(readSize)
+      if (!isComplete) startCold(cold, place, onRead, onError)
+    } catch (failure) {
+      onError(failure)
     }
+    if (isComplete) onRead()
   })
 }
 
@@ -369,6 +377,7 @@ class ColdRead {
   readonly #bound: number
   readonly #minOneBatch: boolean
   readonly #truncationCount: number
+  readonly #epochs: readonly EpochEntry[]
   #readSize: number
   #target: Uint8Array | null = null
   #slice: Uint8Array | null = null
@@ -391,6 +400,7 @@ class ColdRead {
     this.#bound = bound
     this.#minOneBatch = minOneBatch
     this.#truncationCount = log.truncationCount
+    this.#epochs = log.epochs.entries
     this.#nextOffset = offset
     this.segment = log.segments[segmentIndexFor(log.segments, offset)]!
     const remembered = this.segment.rememberedPosition(offset)
@@ -398,8 +408,8 @@ class ColdRead {
     this.#expected = offset
     this.#readSize = remembered < 0 ? maxSize + SLACK_SIZE : Math.max(maxSize, SLACK_SIZE)
     if (remembered < 0) this.#seek()
-    if (this.#fault === null && this.position >= this.segment.writtenSize) this.#nextSegment()
     if (offset >= bound) this.isAtEnd = true
+    else if (this.#fault === null && this.position >= this.segment.writtenSize) this.#nextSegment()
   }
 
   /** Finds a batch at or before `offset`: by the index, or behind known damage. */
@@ -482,6 +492,8 @@ class ColdRead {
     const isIntact = (this.opensSealed && isSealed(view, position)) || cursor.verifyCrc()
     this.#fault = isIntact ? orderFault(offset, lastOffset, expected) : 'a checksum does not match'
     if (this.#entryOffset >= 0 && lastOffset > this.#entryOffset) this.#fault ??= INDEX_MISMATCH
+    const hasEpoch = cursor.magic === 2 && !this.segment.areEpochsUnknown
+    if (hasEpoch && hasWrongEpoch(this.#epochs, view, position)) this.#fault ??= EPOCH_MISMATCH
     if (this.#fault !== null) return false
     if (lastOffset === this.#entryOffset) this.#entryOffset = -1
     else if (offset > expected && cursor.magic === 2 && this.#entryOffset < 0) {
@@ -510,6 +522,7 @@ class ColdRead {
     const { segment } = this
     const slice = this.#slice
     if (slice === null || !this.#hasTransactions || segment.isReleased) return null
+    if (this.#log.restoring !== null) return waitingFor(this.#log.restoring)
     if (this.#slicePosition >= segment.inheritedSize) return null
     const end = { position: this.#slicePosition + slice.length, offset: this.#nextOffset }
     const check = new TransactionCheck(this.#log, segment, slice, this.offset, end)
@@ -555,23 +568,23 @@ class ColdRead {
     return false
   }
 
+  /** The segment has no batch from `offset` on. Only compaction may be the cause. Throws DiskError. */
   #nextSegment(): void {
-    const { segments } = this.#log
-    let index = segments.indexOf(this.segment)
+    const { segments, segmentList } = this.#log
     // Index -1: compaction has replaced the segment, so its successor is unknown. The next fetch finds it.
-    let next = index < 0 ? undefined : segments[++index]
-    // Compaction may have emptied a segment.
-    while (next !== undefined && next.writtenSize === 0) next = segments[++index]
-    if (next === undefined || next.baseOffset >= this.#bound) {
-      this.isAtEnd = true
-      return
+    for (let index = segments.indexOf(this.segment); index >= 0 && index + 1 < segments.length; index++) {
+      const next = segments[index + 1]!
+      if (!segmentList.allowsGapAfter(this.segment)) {
+        this.#fault = RECORDS_MISSING
+        break
+      }
+      if (next.baseOffset >= this.#bound) break
+      this.segment = next
+      this.position = 0
+      this.#expected = next.baseOffset
+      // Compaction may have emptied a segment.
+      if (next.writtenSize > 0) return
     }
-    if (next.baseOffset > this.offset && !this.#log.mayHaveGaps && mayLog(this.#log, next)) {
-      const fields = { log: this.#log.directory, firstOffset: this.offset, lastOffset: next.baseOffset - 1 }
-      this.#log.environment.host.logger.error('records are missing between two segments, and are skipped', fields)
-    }
-    this.segment = next
-    this.position = 0
-    this.#expected = next.baseOffset
+    this.isAtEnd = true
   }
 }

@@ -9,6 +9,7 @@ import { parentOf } from '../file-names.ts'
 import { isNoSpace } from '../limits/disk-space.ts'
 import { roll } from './log-append.ts'
 import type { LogState } from './log-state.ts'
+import { markStart } from './missing-start.ts'
 import { type Expiry, expiredSegments, loadTimes, type RetentionLimit } from './retention.ts'
 
 /**
@@ -54,11 +55,14 @@ export function* deleteExpired(log: LogState, checkpointedStart: number): Corout
  * next segment is, and deletion stops at the first segment that is in use. Throws DiskError.
  */
 export function* deleteWithoutCheckpoint(log: LogState): Coroutine {
-  const { local, range } = log
+  const { local } = log
+  const { logStartOffset } = log.range
+  if (!local.isOldestDeletable(logStartOffset)) return
+  markStart(log.environment, local.segments[0]!, logStartOffset)
   do {
     yield syncOfDirectory(log.environment.host.disk, local.directory)
     log.producers.deletedBelow(local.segments[0]!.baseOffset)
-  } while (local.isOldestDeletable(range.logStartOffset) && local.deleteOldestNow(log.config.fileDeleteDelayMs))
+  } while (local.isOldestDeletable(logStartOffset) && local.deleteOldestNow(log.config.fileDeleteDelayMs))
 }
 
 /** If the roll fails, retention deletes what it can without a new segment. */

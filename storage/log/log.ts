@@ -25,6 +25,7 @@ import type { LocalLog } from './local-log.ts'
 import { appendAsFollower, appendAsLeader, roll } from './log-append.ts'
 import { abandon, closeNow, finishClose, type PreparedClose, prepareClose } from './log-close.ts'
 import type { LogConfig } from './log-config.ts'
+import { LogIntegrity } from './log-integrity.ts'
 import type { LogListener, LogOptions } from './log-options.ts'
 import { type ReadDone, readLog, readLogSync, type SendDone, sendPart } from './log-reader.ts'
 import { deleteExpired, deleteWithoutCheckpoint, expire } from './log-retention.ts'
@@ -33,7 +34,7 @@ import { deleteRecordsBefore, restartingAt, truncatingTo } from './log-truncatio
 import type { PartitionProducers } from './partition-producers.ts'
 import { loadLog, type RecoveryReport } from './recovery.ts'
 import type { RetentionLimit } from './retention.ts'
-import { knownDamage, patchSegment, type SegmentDamage } from './segment-patch.ts'
+import { knownDamage, type SegmentDamage } from './segment-patch.ts'
 import { findByTimestamp, findMaxTimestamp, type OffsetAndTimestamp } from './time-search.ts'
 
 export class Log {
@@ -54,6 +55,7 @@ export class Log {
   readonly #state: LogState
   readonly #local: LocalLog
   #preparedClose: PreparedClose | null = null
+  #integrity: LogIntegrity | null = null
 
   static open(options: LogOptions): Log {
     return runBlocking(Log.opening(options))
@@ -370,14 +372,14 @@ export class Log {
     return this.#state.lacksStart
   }
 
-  /** What reads and the recovery have found, in offset order. */
+  /** What the scrub, reads and the recovery have found, in offset order. */
   get damage(): SegmentDamage[] {
     return knownDamage(this.#state)
   }
 
-  /** Replaces the damage with another replica's batches. Resolves to false if they differ. Rejects with DiskError. */
-  patch(found: SegmentDamage, batches: Uint8Array): Promise<boolean> {
-    return new TimeBudget(this.#state.environment.host).run(patchSegment(this.#state, found, batches))
+  get integrity(): LogIntegrity {
+    this.#integrity ??= new LogIntegrity(this.#state)
+    return this.#integrity
   }
 
   // Compaction

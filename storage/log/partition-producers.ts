@@ -81,6 +81,12 @@ export class PartitionProducers {
     if (state !== CANCELLED) this.#loaded(state)
   }
 
+  /** `state` is a replay of the whole written log, after a repair has restored batches. */
+  replace(state: ProducerState): void {
+    this.#beforeFailure = null
+    this.#loaded(state)
+  }
+
   #loaded(state: ProducerState): ProducerState {
     this.#state = state
     state.onHighWatermark(this.#highWatermark)

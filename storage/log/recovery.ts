@@ -51,6 +51,7 @@ import { checkEpochs } from './epoch-check.ts'
 import { LeaderEpochCache } from './leader-epoch-cache.ts'
 import type { LogConfig } from './log-config.ts'
 import type { LogOptions } from './log-options.ts'
+import { keepMissingStart } from './missing-start.ts'
 import { readTopicId } from './partition-metadata.ts'
 import { completeSwaps } from './swap-files.ts'
 
@@ -573,6 +574,7 @@ function* finish(
   scanned: readonly Segment[],
 ): Coroutine<Loaded> {
   const { environment, directory, epochs, snapshots } = options
+  keepMissingStart(segments, options)
   const logStartOffset = Math.max(options.logStartOffset, segments[0]!.baseOffset)
   if (logEndOffset < logStartOffset) {
     // DeleteRecords had moved the log start offset past the end of what remains.

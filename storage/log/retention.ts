@@ -53,8 +53,10 @@ function countByTime(segments: readonly Segment[], config: LogConfig, now: numbe
   let count = 0
   for (let index = 0; isDeletable(index); index++) {
     const segment = segments[index]!
-    // A segment that compaction has emptied has no timestamp, and expires with its successor.
-    if (segment.size === 0) continue
+    // A segment that compaction has emptied has no timestamp, and the age of a lost end is not known. Both expire with
+    // their successor.
+    if (segment.size === 0 || (segment.damage.at(-1)?.endPosition === segment.size && index + 1 < segments.length))
+      continue
     if (now - lastTime(segment) <= config.retentionMs) break
     count = index + 1
   }

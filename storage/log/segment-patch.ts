@@ -2,13 +2,16 @@
 // replaced, so neither a crash nor a wrong copy can lose anything.
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
-import { batchLeaderEpoch, isTransactional, viewOf } from '../../protocol/records/batch.ts'
+import { viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import type { Segment } from '../segment/segment.ts'
-import type { Damage } from '../segment/segment-damage.ts'
+import { type Damage, isHole } from '../segment/segment-damage.ts'
 import { visit } from '../segment/segment-visit.ts'
+import { hasWrongEpoch } from './batch-epochs.ts'
+import type { EpochEntry } from './leader-epoch-cache.ts'
 import type { LogState } from './log-state.ts'
-import { repairSegment } from './segment-repair.ts'
+import { placeholder } from './missing-start.ts'
+import { fileFault } from './segment-ends.ts'
 
 export interface SegmentDamage {
   readonly segment: Segment
@@ -16,45 +19,55 @@ export interface SegmentDamage {
 }
 
 /** The known damage that hides records of the log, in offset order. */
-export function knownDamage({ local, range }: LogState): SegmentDamage[] {
+export function knownDamage({ local, range, environment }: LogState): SegmentDamage[] {
   const found: SegmentDamage[] = []
   for (const segment of local.segments) {
     for (const damage of segment.damage) if (damage.nextOffset > range.logStartOffset) found.push({ segment, damage })
   }
+  // Recovery counts nothing, and its finds are asked for as soon as the log is open.
+  for (const { damage } of found) environment.damage.note(damage)
   return found
 }
 
-/** Returns whether the damage is gone. Throws DiskError. */
-export function* patchSegment(
-  log: LogState,
-  { segment, damage }: SegmentDamage,
-  batches: Uint8Array,
-): Coroutine<boolean> {
-  const isCurrent = !segment.isReleased && segment.damage.includes(damage) && !log.isOffline && !log.gate.isClosing
-  if (!isCurrent || !fits(log, damage, batches)) return false
+/** Throws DiskError. */
+export function* patchSegment({ segment, damage }: SegmentDamage, batches: Uint8Array): Coroutine {
   segment.file(true).writeSync([batches], damage.position)
   yield* visit(segment, segment.syncFile())
-  yield* repairSegment(log.local, segment, 'damaged batches were replaced')
-  return !segment.damage.some(({ position }) => position === damage.position)
+}
+
+/** Replicas compact at different times, so only the same size shows that the batches are the same. Throws DiskError. */
+export function fitsInPlace(log: LogState, { segment, damage }: SegmentDamage, batches: Uint8Array): boolean {
+  const isCurrent = !segment.isReleased && segment.damage.includes(damage) && !log.isOffline && !log.gate.isClosing
+  if (!isCurrent || isHole(damage) || batches.length !== damage.endPosition - damage.position) return false
+  const endOffset = endOfBatches(batches, damage.offset, segment.areEpochsUnknown ? [] : log.epochs.entries, true)
+  return endOffset !== null && endOffset <= damage.nextOffset && fileFault(log.local, segment) === null
 }
 
 /**
- * A leader epoch and an offset identify a batch in all replicas; compaction may have changed its size. Transactional
- * batches never fit, because the producer state and its snapshots may have been rebuilt without them.
+ * The offset after another replica's batches, which belong at `offset`; null if they are not this log's. A leader epoch
+ * and an offset identify a batch in all replicas. The checksums have been verified.
  */
-function fits({ epochs }: LogState, damage: Damage, batches: Uint8Array): boolean {
-  if (batches.length !== damage.endPosition - damage.position) return false
+export function endOfBatches(batches: Uint8Array, offset: number, epochs: readonly EpochEntry[], mayHaveGaps: boolean) {
   const view = viewOf(batches)
   const cursor = new BatchCursor()
   cursor.reset(batches, view, 0, batches.length)
-  let next = damage.offset
+  let next = offset
   while (cursor.next()) {
-    const { position } = cursor
-    if (cursor.magic !== 2 || !cursor.verifyCrc() || isTransactional(view, position)) return false
-    if (cursor.baseOffset < next || batchLeaderEpoch(view, position) !== epochs.epochForOffset(cursor.baseOffset)) {
-      return false
-    }
+    if (cursor.lastOffset < next) return null
+    const isMisplaced = cursor.magic === 2 && (mayHaveGaps ? cursor.baseOffset < next : cursor.baseOffset !== next)
+    if (isMisplaced || (cursor.magic === 2 && hasWrongEpoch(epochs, view, cursor.position))) return null
     next = cursor.lastOffset + 1
   }
-  return cursor.fault === null && next <= damage.nextOffset
+  return cursor.fault === null ? next : null
+}
+
+/** Gives the records that are missing behind a segment a segment of their own, so that the first is not copied. */
+export function separateHole({ local, environment }: LogState, found: SegmentDamage): SegmentDamage {
+  const { segment, damage } = found
+  if (!isHole(damage) || damage.position === 0) return found
+  const empty = placeholder(environment, local.directory, damage.offset, damage.nextOffset)
+  segment.damage = segment.damage.filter((other) => other !== damage)
+  local.segments = local.segments.toSpliced(local.segments.indexOf(segment) + 1, 0, empty)
+  environment.damage.noteAgain(empty.damage[0]!)
+  return { segment: empty, damage: empty.damage[0]! }
 }

@@ -1,27 +1,37 @@
-// Repairs a segment of an open log after a read has found it at odds with its indexes. The whole file is scanned once:
-// the indexes are rebuilt from its sound batches, and damaged stretches are logged and remembered, so that reads behind
-// them work. The .log file is not truncated, because sound records follow the damage; see segment-patch.ts.
+// Repairs a segment of an open log after a read or the scrub has found something wrong in it. The whole file is scanned
+// once: the indexes are rebuilt from its sound batches, wrong leader epochs are corrected, and damaged or missing
+// stretches are logged and remembered, so that reads behind them work. The .log file is not truncated, because sound
+// records follow the damage; see segment-patch.ts.
 
-import { CANCELLED, type Coroutine, cancellable } from '../../host/scheduling/coroutines.ts'
-import type { StorageEnvironment } from '../environment.ts'
+import { CANCELLED, type Coroutine, cancellable, runBlocking } from '../../host/scheduling/coroutines.ts'
+import { viewOf } from '../../protocol/records/batch.ts'
+import { LEADER_EPOCH } from '../../protocol/records/layout.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
 import type { ProducerSnapshots } from '../producers/producer-snapshots.ts'
+import type { ProducerState } from '../producers/producer-state.ts'
 import { type Boundary, findSound, scanSound } from '../segment/batch-checks.ts'
 import { checkMaxTimestamp } from '../segment/index-checks.ts'
 import type { Segment } from '../segment/segment.ts'
-import { type Damage, reportDamage } from '../segment/segment-damage.ts'
-import { segmentIndexFor } from '../segment/segment-search.ts'
+import { type Damage, hole, isSameDamage, isUnreadable, reportDamage } from '../segment/segment-damage.ts'
+import type { SegmentScanner } from '../segment/segment-scanner.ts'
+import { segmentAfter, segmentIndexFor } from '../segment/segment-search.ts'
 import { dropSummaries } from '../segment/segment-summary.ts'
 import { visit } from '../segment/segment-visit.ts'
 import { NO_TIMESTAMP, type TimeEntry } from '../segment/time-index.ts'
 import type { AbortedTransaction } from '../segment/transaction-index.ts'
+import { EPOCH_MISMATCH, EpochScan } from './batch-epochs.ts'
+import type { LeaderEpochCache } from './leader-epoch-cache.ts'
 import type { LogConfig } from './log-config.ts'
+import { checkEnd, endFault, fileFault, type SegmentedLog, storedSize } from './segment-ends.ts'
 
-export interface RepairedLog {
-  readonly environment: StorageEnvironment
+/** What a segment has grown by during its scan is read on the event loop up to this size, so that the scan ends. */
+const MAX_BLOCKING_SIZE = 2 * 1024 * 1024
+
+export interface RepairedLog extends SegmentedLog {
   readonly config: LogConfig
-  readonly segments: readonly Segment[]
   readonly snapshots: ProducerSnapshots
+  readonly epochs: LeaderEpochCache
+  readonly mayHaveGaps: boolean
   readonly writtenEndOffset: number
   onDamaged(): void
 }
@@ -36,6 +46,8 @@ interface SegmentScan {
   readonly entries: IndexEntry[]
   readonly aborted: AbortedTransaction[]
   readonly damage: Damage[]
+  readonly epochs: EpochScan
+  readonly producers: ProducerState
   latest: TimeEntry
   end: Boundary
 }
@@ -53,52 +65,112 @@ export function endOffsetOf(log: Pick<RepairedLog, 'segments' | 'writtenEndOffse
 export function repairSegment(log: RepairedLog, segment: Segment, reason: string): Coroutine {
   const { repairCount } = segment
   return (function* () {
-    if (segment.repairCount !== repairCount) return
-    const scan = yield* visit(segment, scanSegment(log, segment))
-    if (scan !== CANCELLED) install(log, segment, scan, reason)
+    if (segment.repairCount === repairCount) yield* rescan(log, segment, reason)
   })()
 }
 
-/** Loads the segment's max timestamp. If it comes from the index file of an earlier run, it is verified once. */
+/**
+ * Returns the producer state at the segment's end. `reason` is null if batches have just been restored. `writeAppends`
+ * is called before the scan looks for more bytes. Throws DiskError.
+ */
+export function* rescan(
+  log: RepairedLog,
+  segment: Segment,
+  reason: string | null,
+  writeAppends: () => void = () => {},
+): Coroutine<ProducerState | typeof CANCELLED> {
+  const { repairCount } = segment
+  const scan = yield* visit(segment, scanSegment(log, segment, writeAppends))
+  // Batches may have been restored behind this scan.
+  if (scan === CANCELLED || (reason !== null && segment.repairCount !== repairCount)) return CANCELLED
+  install(log, segment, scan, reason)
+  return scan.producers
+}
+
+/**
+ * Loads the segment's max timestamp. If it comes from the index file of an earlier run, it is verified once, and so is
+ * the segment's end: retention would otherwise take the records that are missing behind it for expired.
+ */
 export function* loadCheckedMaxTimestamp(log: RepairedLog, segment: Segment): Coroutine {
   if (segment.inheritedSize > 0 && !segment.isMaxTimestampChecked) {
-    const reason = yield* checkMaxTimestamp(segment, segment === log.segments.at(-1))
+    const isActive = segment === log.segments.at(-1)
+    const reason = (yield* checkMaxTimestamp(segment, isActive)) ?? (isActive ? null : yield* checkEnd(log, segment))
     if (reason !== null) yield* repairSegment(log, segment, reason)
     segment.isMaxTimestampChecked = true
   }
   yield* segment.loadMaxTimestamp()
 }
 
-function* scanSegment(log: RepairedLog, segment: Segment): Coroutine<SegmentScan | typeof CANCELLED> {
+function* scanSegment(
+  log: RepairedLog,
+  segment: Segment,
+  writeAppends: () => void,
+): Coroutine<SegmentScan | typeof CANCELLED> {
   const { baseOffset } = segment
   const before = log.segments.filter((other) => other.baseOffset <= baseOffset)
   // A snapshot at the segment's start usually makes this a single read. Without one, earlier segments are replayed.
   const producers = yield* visitAll(before, log.snapshots.rebuild(before, baseOffset))
   if (producers === CANCELLED) return CANCELLED
-  const latest = { timestamp: NO_TIMESTAMP, offset: baseOffset }
-  const scan: SegmentScan = { entries: [], aborted: [], damage: [], latest, end: { position: 0, offset: baseOffset } }
-  let indexedPosition = 0
+  const scan: SegmentScan = {
+    entries: [],
+    aborted: [],
+    damage: [],
+    epochs: new EpochScan(log.epochs.entries),
+    producers,
+    latest: { timestamp: NO_TIMESTAMP, offset: baseOffset },
+    end: { position: 0, offset: baseOffset },
+  }
+  const firstSize = segment.writtenSize
   // The active segment may grow between two steps.
-  while (scan.end.position < segment.writtenSize) {
-    const range = { from: scan.end, endPosition: segment.writtenSize, endOffset: endOffsetOf(log, segment) }
-    const end = yield* scanSound(segment, range, (batch) => {
-      const { lastOffset, maxTimestamp, position } = batch
-      if (maxTimestamp > scan.latest.timestamp) scan.latest = { timestamp: maxTimestamp, offset: lastOffset }
-      if (position - indexedPosition > log.config.indexIntervalBytes) {
-        scan.entries.push({ lastOffset, position, latest: scan.latest })
-        indexedPosition = position
-      }
-      const aborted = batch.magic === 2 ? producers.apply(batch.bytes, batch.view, batch.at) : null
-      if (aborted !== null) scan.aborted.push(aborted)
-      return true
-    })
-    scan.end = end
-    if (end.reason === null) continue
-    const sound = yield* findSound(segment, end, range.endPosition, range.endOffset - 1)
-    scan.end = sound ?? { position: range.endPosition, offset: range.endOffset }
-    scan.damage.push({ ...end, reason: end.reason, endPosition: scan.end.position, nextOffset: scan.end.offset })
+  for (writeAppends(); scan.end.position < segment.writtenSize; writeAppends()) {
+    const isRest = scan.end.position >= firstSize && segment.writtenSize - scan.end.position <= MAX_BLOCKING_SIZE
+    if (isRest) runBlocking(scanOn(log, segment, scan))
+    else yield* scanOn(log, segment, scan)
+  }
+  if (segment.unwrittenSize === 0 && endFault(log, segment, scan.end.offset) !== null) {
+    scan.damage.push(hole(scan.end, segmentAfter(log.segments, segment)!.baseOffset))
   }
   return scan
+}
+
+/** Scans up to the end of what is written, or of the next damage. */
+function* scanOn(log: RepairedLog, segment: Segment, scan: SegmentScan): Coroutine {
+  const endOffset = endOffsetOf(log, segment)
+  const segmentEnd = { position: segment.writtenSize, offset: endOffset }
+  const shortage = fileFault(log, segment)
+  const endPosition = shortage === null ? segmentEnd.position : Math.max(scan.end.position, storedSize(log, segment))
+  let reason = shortage
+  let sound: Boundary | null = null
+  try {
+    if (scan.end.position < endPosition) {
+      const end = yield* scanSound(segment, { from: scan.end, endPosition, endOffset }, (batch) =>
+        note(log, scan, batch),
+      )
+      reason = end.reason ?? shortage
+      if (end.reason !== null) sound = yield* findSound(segment, end, endPosition, endOffset - 1)
+    }
+  } catch (error) {
+    // Where sound batches resume behind an unreadable sector is not known.
+    if (!isUnreadable(error)) throw error
+    reason = error.message
+  }
+  if (reason === null) return
+  const { position: resumePosition, offset: nextOffset } = sound ?? segmentEnd
+  scan.damage.push({ ...scan.end, reason, endPosition: resumePosition, nextOffset })
+  scan.end = sound ?? segmentEnd
+}
+
+function note({ config }: RepairedLog, scan: SegmentScan, batch: SegmentScanner): true {
+  const { lastOffset, maxTimestamp, position } = batch
+  if (maxTimestamp > scan.latest.timestamp) scan.latest = { timestamp: maxTimestamp, offset: lastOffset }
+  if (position - (scan.entries.at(-1)?.position ?? 0) > config.indexIntervalBytes) {
+    scan.entries.push({ lastOffset, position, latest: scan.latest })
+  }
+  const aborted = batch.magic === 2 ? scan.producers.apply(batch.bytes, batch.view, batch.at) : null
+  if (aborted !== null) scan.aborted.push(aborted)
+  scan.epochs.note(batch)
+  scan.end = { position: position + batch.size, offset: lastOffset + 1 }
+  return true
 }
 
 /** Gives up when retention or compaction takes any of the segments. */
@@ -109,28 +181,59 @@ function* visitAll<Result>(
   return yield* cancellable(() => !segments.some(({ isReleased }) => isReleased), steps)
 }
 
-function install(log: RepairedLog, segment: Segment, scan: SegmentScan, reason: string): void {
-  const { logger } = log.environment.host
+function install(log: RepairedLog, segment: Segment, scan: SegmentScan, reason: string | null): void {
+  const { host, damage: counts } = log.environment
+  correctEpochs(log, segment, scan.epochs)
+  installIndexes(segment, scan)
+  // A repair that is under way recognises its damage by identity.
+  const found = scan.damage.map((damage) => segment.damage.find((known) => isSameDamage(known, damage)) ?? damage)
+  segment.repaired(scan.latest, found)
+  dropSummaries()
+  const path = segment.path(LOG_SUFFIX)
+  for (const damage of found) {
+    counts.note(damage)
+    reportDamage(host.logger, path, damage)
+  }
+  if (found.length > 0) log.onDamaged()
+  else if (reason !== null && reason !== EPOCH_MISMATCH) {
+    counts.noteCorrected()
+    host.logger.warn('the indexes of a segment are rebuilt', { path, reason })
+  }
+  // Not synced: an index that a crash damages again is found and rebuilt again.
+  if (segment.unwrittenSize === 0) segment.flushIndexes(false)
+}
+
+function installIndexes(segment: Segment, scan: SegmentScan): void {
   const { offset, time, transactions } = segment.indexes
-  // The scan has seen neither the markers within damage nor those that are not written yet.
-  const isUnseen = ({ lastOffset }: AbortedTransaction): boolean =>
-    (segment.unwrittenSize > 0 && lastOffset >= scan.end.offset) ||
-    scan.damage.some((damage) => lastOffset >= damage.offset && lastOffset < damage.nextOffset)
-  const aborted = [...scan.aborted, ...transactions.entries.filter(isUnseen)]
-  transactions.reset()
-  for (const entry of aborted.sort((a, b) => a.lastOffset - b.lastOffset)) transactions.append(entry)
   offset.reset()
   time.reset()
   for (const { lastOffset, position, latest } of scan.entries) {
     offset.append(lastOffset, position)
     time.maybeAppend(latest.timestamp, latest.offset)
   }
-  segment.repaired(scan.latest, scan.damage)
-  dropSummaries()
+  // Without a damaged marker the scan takes two transactions for one, so it knows only those that end before damage.
+  const knownEnd = scan.damage[0]?.offset ?? (segment.unwrittenSize > 0 ? scan.end.offset : Number.POSITIVE_INFINITY)
+  const aborted = [
+    ...scan.aborted.filter(({ lastOffset }) => lastOffset < knownEnd),
+    ...transactions.entries.filter(({ lastOffset }) => lastOffset >= knownEnd),
+  ]
+  transactions.reset()
+  for (const entry of aborted) transactions.append(entry)
+}
+
+/** Not synced: a field that a crash brings back is found and corrected again. */
+function correctEpochs({ environment }: RepairedLog, segment: Segment, { corrections }: EpochScan): void {
+  const { logger } = environment.host
   const path = segment.path(LOG_SUFFIX)
-  for (const damage of scan.damage) reportDamage(logger, path, damage)
-  if (scan.damage.length === 0) logger.warn('the indexes of a segment are rebuilt', { path, reason })
-  else log.onDamaged()
-  // Not synced: an index that a crash damages again is found and rebuilt again.
-  if (segment.unwrittenSize === 0) segment.flushIndexes(false)
+  if (corrections === null && !segment.areEpochsUnknown) {
+    logger.warn('the leader epoch checkpoint does not match a segment, whose epochs are not checked', { path })
+  }
+  segment.areEpochsUnknown = corrections === null
+  for (const { position, ...fields } of corrections ?? []) {
+    const field = new Uint8Array(4)
+    viewOf(field).setInt32(0, fields.epoch)
+    segment.file(true).writeSync([field], position + LEADER_EPOCH)
+    environment.damage.noteCorrected()
+    logger.warn('the damaged leader epoch of a batch is corrected', { path, ...fields })
+  }
 }

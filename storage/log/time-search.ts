@@ -68,11 +68,20 @@ export function findByTimestamp(log: SearchedLog, local: RepairedLog, timestamp:
           cipher: log.cipher,
         }),
       )
-      if (found !== null) return found
+      if (found !== null)
+        return found === CANCELLED ? found : unlessBehindDamage(segments, index, found, logStartOffset)
       summaryOf(segments).noteMaxTimestamp(index)
     }
     return null
   })
+}
+
+/** The wanted record may be among the lost ones just before, so returning this one would skip them. */
+function unlessBehindDamage(segments: readonly Segment[], index: number, found: OffsetAndTimestamp, start: number) {
+  const before = segments[index - 1]
+  const damage = before?.damage.at(-1)
+  if (before === undefined || damage?.nextOffset !== found.offset || found.offset <= start) return found
+  throw new DiskError('missing', before.path(LOG_SUFFIX), `${damage.reason} at position ${damage.position}`)
 }
 
 /** The first record with the highest timestamp below `endOffset`, which must be written. Throws as findByTimestamp. */

@@ -33,6 +33,10 @@ export class SegmentFile implements FileHolder {
     return this.#isReleased
   }
 
+  get isOpen(): boolean {
+    return this.#file !== null
+  }
+
   /**
    * The open file, valid until control returns to the event loop unless it is pinned. On a read-only disk it can still
    * be opened for reading.

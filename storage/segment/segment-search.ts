@@ -16,6 +16,12 @@ export function segmentIndexFor(segments: readonly Segment[], offset: number): n
   return Math.max(0, high)
 }
 
+/** undefined for the last segment, and for one that has left the log. */
+export function segmentAfter(segments: readonly Segment[], segment: Segment): Segment | undefined {
+  const index = segmentIndexFor(segments, segment.baseOffset)
+  return segments[index] === segment ? segments[index + 1] : undefined
+}
+
 /** The aborted transactions that overlap [offset, upperBound), sorted by first offset as consumers expect. */
 export function abortedTransactions(
   segments: readonly Segment[],

@@ -40,6 +40,8 @@ export class Segment {
   damage = NO_DAMAGE
   repairCount = 0
   isMaxTimestampChecked = false
+  /** The log's leader epoch cache is wrong about this segment, so the epochs of its batches cannot be checked. */
+  areEpochsUnknown = false
   readonly #environment: StorageEnvironment
   readonly #file: SegmentFile
   readonly #buffer = new WriteBuffer()
@@ -346,6 +348,15 @@ export class Segment {
   /** Closes the file until it is needed again. Returns false if it is pinned. */
   closeFile(): boolean {
     return this.#file.closeFile()
+  }
+
+  get isFileOpen(): boolean {
+    return this.#file.isOpen
+  }
+
+  /** As `closeFile`, and frees the file's place among the open files. */
+  closeIdleFile(): void {
+    this.#file.unload()
   }
 
   /** Frees the file handle and indexes that opening the log needed: most logs are idle after a start. */

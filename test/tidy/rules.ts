@@ -163,6 +163,7 @@ const storageArrows: Readonly<Record<string, readonly string[]>> = {
   'storage/durability': logFiles,
   'storage/log': storageParts,
   'storage/cleaner': [...storageParts, 'storage/log'],
+  'storage/scrub': [...storageParts, 'storage/log', 'storage/cleaner'],
   'storage/directory': [...storageParts, 'storage/log'],
 }
 

@@ -49,6 +49,25 @@ export const milenaConfigs = {
     internal: true,
     doc: 'From so many bytes on, what waits for the journal is synced beside the record under way: by default a batch.',
   }),
+  'milena.scrub.enable': boolean(true, {
+    dynamic: 'cluster',
+    doc: 'Whether all logs are read in the background, to find damage before the records are needed.',
+  }),
+  'milena.scrub.period.ms': long(604_800_000, {
+    min: 1000,
+    dynamic: 'cluster',
+    doc: 'The scrub reads every segment within this time, or sets the metric milena_scrub_behind.',
+  }),
+  'milena.scrub.max.bytes.per.second': long(8_388_608, {
+    min: 1024,
+    dynamic: 'cluster',
+    doc: "Limit for the scrub's reads, over all log directories of a broker.",
+  }),
+  'milena.repair.max.bytes.per.second': long(33_554_432, {
+    min: 1024,
+    dynamic: 'cluster',
+    doc: 'Limit for what the repairs of a broker fetch from other replicas, and copy on its disks.',
+  }),
   'milena.encryption.enable': boolean(false, {
     dynamic: 'cluster',
     doc: 'Whether the records of topics without a setting of their own are encrypted on disk; see ENCRYPTION.md.',

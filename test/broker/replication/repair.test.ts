@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { damageOnDisks } from '../../sim/cluster/stored-logs.ts'
 import { batchOf } from '../harness.ts'
 import { Replicated } from './replicated.ts'
 
@@ -78,14 +79,30 @@ function shorten(cluster: Replicated, id: number, text: string): void {
   file.close()
 }
 
-await t.test('a leader whose damage cannot be replaced in place hands over, and copies its log again', async (t) => {
+await t.test('damage that cannot be replaced in place is repaired in a new segment, without an election', async (t) => {
   const cluster = await filled()
   await restartBoth(cluster, () => shorten(cluster, 2, 'value 1'))
-  await fetchError(cluster, 2, 1)
-  await cluster.until(({ leaderId }) => leaderId === 3)
-  await cluster.until(({ isr }) => isr.length === 2)
+  await cluster.simulation.run(1000)
+  t.equal(await fetchError(cluster, 2, 1), ErrorCode.CORRUPT_MESSAGE)
   await cluster.simulation.run(1000)
   t.strictSame(await cluster.valuesAt(2), VALUES)
+  t.equal((await cluster.state()).leaderId, 2)
+})
+
+await t.test('damage in records that a follower has yet to copy is repaired too', async (t) => {
+  const properties = { 'milena.scrub.period.ms': '1000', 'replica.fetch.backoff.ms': '100' }
+  const cluster = await filled({}, properties)
+  cluster.simulation.network.partition('node2', 'node3')
+  await cluster.simulation.run(100)
+  for (const value of ['first', 'uncommitted'])
+    await (await cluster.connect(2)).produce('t', batchOf([value]), { acks: 1 })
+  damage(cluster, 2, 'uncommitted')
+  await cluster.simulation.run(1000)
+  cluster.simulation.network.heal('node2', 'node3')
+  await cluster.until(({ isr }) => isr.length === 2)
+  await cluster.simulation.run(20_000)
+  for (const id of [2, 3]) t.strictSame((await cluster.valuesAt(id)).slice(0, VALUES.length), VALUES)
+  t.equal(await damageOnDisks(cluster), undefined)
 })
 
 await t.test('a replica discards nothing that the others cannot serve', async (t) => {

@@ -366,7 +366,10 @@ t.test('a damaged log is left alone, and named', async (t) => {
   file.close()
   await world.clean()
   t.equal(world.cleaner.uncleanable.size, 1)
-  t.match(world.node.logger.lines().join('\n'), /left alone until the next start.*wrong checksum/)
+  t.match(
+    world.node.logger.lines().join('\n'),
+    /left alone until the next start.*must be repaired first: a checksum does not match/,
+  )
   t.equal(world.log.segments[0]!.size > 0, true)
 })
 

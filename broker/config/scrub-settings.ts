@@ -1,0 +1,12 @@
+// What milena.scrub.* says to the scrub.
+
+import type { ScrubSettings } from '../../storage/scrub/scrubber.ts'
+import type { BrokerConfig } from './broker-config.ts'
+
+export function scrubSettings(config: BrokerConfig): ScrubSettings {
+  return {
+    isEnabled: config.get('milena.scrub.enable'),
+    periodMs: config.get('milena.scrub.period.ms'),
+    maxBytesPerSecond: config.get('milena.scrub.max.bytes.per.second'),
+  }
+}

@@ -1,0 +1,55 @@
+// Checks the segments of a round before they are compacted. Compaction would otherwise hide damage for good: it would
+// close the gap of a missing segment, and keep a wrong offset or leader epoch.
+
+import type { StorageEnvironment } from '../environment.ts'
+import { LOG_SUFFIX } from '../file-names.ts'
+import type { Log } from '../log/log.ts'
+import type { Segment } from '../segment/segment.ts'
+import { StorageFault } from '../storage-fault.ts'
+import { type CleanedLog, type CleaningBounds, cleanLog } from './clean-log.ts'
+import type { LogToClean } from './cleanable.ts'
+import { CleaningAborted, type Pace } from './pace.ts'
+
+/** The log can be compacted again once it is repaired. */
+export class AwaitsRepair extends StorageFault {}
+
+/** As `cleanLog`, and throws AwaitsRepair too. */
+export async function cleanChecked(
+  environment: StorageEnvironment,
+  target: LogToClean,
+  bounds: CleaningBounds,
+  pace: Pace,
+): Promise<CleanedLog> {
+  const result = await target.log.integrity.exclusively(async () => {
+    await requireSound(target, pace)
+    try {
+      return await cleanLog(environment, target, bounds, pace)
+    } catch (error) {
+      if (error instanceof StorageFault) await requireSound(target, pace)
+      throw error
+    }
+  })
+  if (result === null) throw new CleaningAborted()
+  return result
+}
+
+async function requireSound({ log, upperOffset }: LogToClean, pace: Pace): Promise<void> {
+  for (const segment of log.segments.filter(({ baseOffset }) => baseOffset < upperOffset)) {
+    if (segment.damage.length === 0) await checkSegment(log, segment, pace, () => {})
+    if (segment.isReleased) throw new CleaningAborted()
+    const [damage] = segment.damage
+    if (damage !== undefined)
+      throw new AwaitsRepair(segment.path(LOG_SUFFIX), `must be repaired first: ${damage.reason}`)
+  }
+}
+
+/** Reads a whole segment at the given pace; see segment-check.ts. Throws DiskError and CleaningAborted. */
+export async function checkSegment(log: Log, segment: Segment, pace: Pace, onRead: (size: number) => void) {
+  if (segment.isReleased) return
+  const check = log.integrity.check(segment)
+  while (!check.isDone) {
+    const size = await pace.run(check.step())
+    onRead(size)
+    await pace.throttle(size)
+  }
+}

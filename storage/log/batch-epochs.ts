@@ -1,0 +1,80 @@
+// Checks the leader epoch of stored batches. No checksum covers that field, but the log's leader epoch cache holds the
+// same facts, so a damaged field can be corrected without another replica.
+//
+//   cache      3 3 3 4 4 4
+//   batches    3 9 3 4 4 4      one batch differs: its field is damaged
+//              3 3 3 6 6 6      several differ alike: the cache is wrong, and nothing is corrected
+
+import { batchBaseOffset, batchLeaderEpoch } from '../../protocol/records/batch.ts'
+import type { SegmentScanner } from '../segment/segment-scanner.ts'
+import type { EpochEntry } from './leader-epoch-cache.ts'
+
+export const EPOCH_MISMATCH = "a batch's leader epoch is not that of its offset"
+/** More wrong fields in one segment are no accident of the medium. */
+const MAX_CORRECTIONS = 1000
+
+export interface EpochCorrection {
+  /** The position of the batch in its segment. */
+  readonly position: number
+  readonly offset: number
+  readonly found: number
+  readonly epoch: number
+}
+
+/** For a batch of magic 2. False if the cache does not reach back to it. */
+export function hasWrongEpoch(entries: readonly EpochEntry[], view: DataView, at: number): boolean {
+  const entry = entries[entryIndex(entries, batchBaseOffset(view, at))]
+  return entry !== undefined && entry.epoch !== batchLeaderEpoch(view, at)
+}
+
+/** The last entry that starts at or below `offset`; -1 if there is none. */
+function entryIndex(entries: readonly EpochEntry[], offset: number): number {
+  let low = 0
+  let high = entries.length - 1
+  while (low <= high) {
+    const middle = (low + high) >>> 1
+    if (entries[middle]!.startOffset <= offset) low = middle + 1
+    else high = middle - 1
+  }
+  return high
+}
+
+/** Decides, from all batches of a segment, whether the batches or the cache are wrong. */
+export class EpochScan {
+  readonly #entries: readonly EpochEntry[]
+  readonly #wrong: EpochCorrection[] = []
+  /** The epochs of the cache that a batch has confirmed. */
+  readonly #confirmed = new Set<number>()
+  /** The epoch of the previous batch, if it was wrong. */
+  #previousWrong: number | null = null
+  #isCacheWrong = false
+
+  constructor(entries: readonly EpochEntry[]) {
+    this.#entries = entries
+  }
+
+  note({ magic, view, at, position }: SegmentScanner): void {
+    const offset = batchBaseOffset(view, at)
+    const entry = magic === 2 ? this.#entries[entryIndex(this.#entries, offset)] : undefined
+    if (entry === undefined || this.#isCacheWrong) return
+    const found = batchLeaderEpoch(view, at)
+    if (found === entry.epoch) this.#confirmed.add(found)
+    else if (found === this.#previousWrong || this.#wrong.length === MAX_CORRECTIONS) this.#isCacheWrong = true
+    else this.#wrong.push({ position, offset, found, epoch: entry.epoch })
+    this.#previousWrong = found === entry.epoch ? null : found
+  }
+
+  /** null if the cache cannot be trusted for this segment. */
+  get corrections(): readonly EpochCorrection[] | null {
+    return this.#isCacheWrong || !this.#wrong.every((each) => this.#isProven(each)) ? null : this.#wrong
+  }
+
+  /** If the field would fit between the neighbouring entries, the entry may be what is damaged. */
+  #isProven({ offset, found, epoch }: EpochCorrection): boolean {
+    if (this.#confirmed.has(epoch)) return true
+    const entries = this.#entries
+    const index = entryIndex(entries, offset)
+    const [before, after] = [entries[index - 1]?.epoch ?? -1, entries[index + 1]?.epoch ?? epoch + 1]
+    return before < epoch && epoch < after && (found <= before || found >= after)
+  }
+}

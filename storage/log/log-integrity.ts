@@ -1,0 +1,108 @@
+// What the scrub, the cleaner and a repair may do to a log. Like `Log`, this class holds no logic of its own. All its
+// coroutines throw DiskError.
+
+import { type Coroutine, TimeBudget } from '../../host/scheduling/coroutines.ts'
+import type { StorageEnvironment } from '../environment.ts'
+import type { Segment } from '../segment/segment.ts'
+import { visit } from '../segment/segment-visit.ts'
+import type { EpochEntry } from './leader-epoch-cache.ts'
+import type { LogState } from './log-state.ts'
+import { SegmentCheck } from './segment-check.ts'
+import { checkEnd } from './segment-ends.ts'
+import type { SegmentList } from './segment-list.ts'
+import { fitsInPlace, patchSegment, type SegmentDamage, separateHole } from './segment-patch.ts'
+import { repairSegment } from './segment-repair.ts'
+import { replayFrom } from './segment-replay.ts'
+
+export class LogIntegrity {
+  readonly #state: LogState
+  #isRewritten = false
+
+  constructor(state: LogState) {
+    this.#state = state
+  }
+
+  get environment(): StorageEnvironment {
+    return this.#state.environment
+  }
+
+  /** Compaction may have left gaps between the log's offsets. */
+  get mayHaveGaps(): boolean {
+    return this.#state.local.mayHaveGaps
+  }
+
+  get epochs(): readonly EpochEntry[] {
+    return this.#state.epochs.entries
+  }
+
+  get segmentList(): SegmentList {
+    return this.#state.local.segmentList
+  }
+
+  /** Runs work that replaces segments. Resolves to null instead while other such work is under way. */
+  async exclusively<Result>(rewrite: () => Promise<Result>): Promise<Result | null> {
+    if (this.#isRewritten) return null
+    this.#isRewritten = true
+    try {
+      return await rewrite()
+    } finally {
+      this.#isRewritten = false
+    }
+  }
+
+  check(segment: Segment): SegmentCheck {
+    return new SegmentCheck(this.#state, segment)
+  }
+
+  /** Looks for missing records at the end of a closed segment, and records what it finds. */
+  *checkEnd(segment: Segment): Coroutine {
+    const { local } = this.#state
+    const reason = yield* visit(segment, checkEnd(local, segment))
+    if (typeof reason === 'string') yield* repairSegment(local, segment, reason)
+  }
+
+  /** Overwrites the damage with another replica's batches. Resolves to false if they differ. Rejects with DiskError. */
+  async patch(found: SegmentDamage, batches: Uint8Array): Promise<boolean> {
+    if (!fitsInPlace(this.#state, found, batches)) return false
+    return await this.restore(found.segment, () => this.#run(patchSegment(found, batches)))
+  }
+
+  /**
+   * Calls `write`, which puts batches back into the segment or makes it a part of the log, and then derives indexes and
+   * producer state from them. Resolves to false if the segment has gone meanwhile. Rejects with DiskError.
+   */
+  async restore(segment: Segment, write: () => Promise<void>): Promise<boolean> {
+    const { local } = this.#state
+    const { promise, resolve } = Promise.withResolvers<void>()
+    local.restoring = promise
+    try {
+      await write()
+      return await this.#run(replayFrom(this.#state, segment))
+    } finally {
+      local.restoring = null
+      resolve()
+    }
+  }
+
+  separateHole(found: SegmentDamage): SegmentDamage {
+    return separateHole(this.#state, found)
+  }
+
+  /** Another replica's batches are about to replace the closed segments, and may be less compacted. */
+  async forgetCompaction(): Promise<void> {
+    const state = this.#state
+    const { baseOffset } = state.local.segments[0]!
+    state.cleanedOffset = baseOffset
+    // The snapshot may hold an open transaction whose marker the other replica has removed.
+    state.local.snapshots.removeAt([baseOffset])
+    await this.#run(
+      (function* () {
+        yield state.directoryListener?.lowerCleanedOffset()
+      })(),
+    )
+  }
+
+  #run<Result>(steps: Coroutine<Result>): Promise<Result> {
+    return new TimeBudget(this.#state.environment.host).run(steps)
+  }
+}

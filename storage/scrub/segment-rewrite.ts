@@ -1,0 +1,158 @@
+// Repairs damage that cannot be overwritten in place, by writing a new segment and swapping it in as compaction does.
+// The old files stay until the new one is complete and durable, so a failure or a crash loses nothing.
+//
+//   not compacted    [ sound │ damaged │ sound ]      only the damaged stretch comes from the other replica
+//   compacted        [ … ][ … ✗ … ][ … ][ active ]    all closed segments come from the other replica
+//
+// Two replicas of a compacted log cannot be mixed. One may still hold a record, while the other has removed both that
+// record and the tombstone that deleted it.
+
+import type { Coroutine } from '../../host/scheduling/coroutines.ts'
+import { batchBaseOffset, viewOf } from '../../protocol/records/batch.ts'
+import { CleaningAborted, type Pace } from '../cleaner/pace.ts'
+import { removeCleaned, swapIn } from '../cleaner/segment-swap.ts'
+import { CLEANED_SUFFIX } from '../file-names.ts'
+import type { Log } from '../log/log.ts'
+import { endOfBatches, type SegmentDamage } from '../log/segment-patch.ts'
+import type { Segment } from '../segment/segment.ts'
+import { newSegment } from '../segment/segment-files.ts'
+import { reading } from '../segment/segment-scanner.ts'
+import { segmentAfter } from '../segment/segment-search.ts'
+
+const COPY_SIZE = 1024 * 1024
+/** Positions in a segment are int32. */
+const MAX_SEGMENT_SIZE = 0x7fffffff
+
+/** Another replica's batches that overlap the offsets, in chunks, with verified checksums. Throws if it lacks any. */
+export type BatchSource = (fromOffset: number, toOffset: number) => AsyncIterable<Uint8Array>
+
+// Both functions need closed segments below the recovery point. They resolve to false if the batches do not fit, and
+// reject with DiskError, CleaningAborted, or the error of the source.
+
+/** For a log that is not compacted. Of many missing segments, one call restores the first. */
+export function fillDamage(log: Log, found: SegmentDamage, source: BatchSource, pace: Pace): Promise<boolean> {
+  const { segment, damage } = log.integrity.separateHole(found)
+  const isAtEnd = damage.endPosition === segment.size
+  const epochs = segment.areEpochsUnknown ? [] : log.integrity.epochs
+  const fromOffset = Math.max(damage.offset, log.logStartOffset)
+  return rewrite(log, [segment], pace, async (copy) => {
+    let offset: number | null = null
+    for await (const batches of source(fromOffset, damage.nextOffset)) {
+      if (offset === null) {
+        // The log start offset may lie inside the first batch.
+        offset = Math.min(fromOffset, batchBaseOffset(viewOf(batches), 0))
+        if (offset < damage.offset && (damage.position > 0 || segment !== log.segments[0])) return false
+        copy.begin(Math.min(offset, segment.baseOffset))
+        await copy.appendFrom(segment, 0, damage.position)
+      }
+      offset = endOfBatches(batches, offset, epochs, false)
+      if (offset === null || offset > damage.nextOffset || !(await copy.append(batches, offset))) return false
+      if (isAtEnd && copy.size >= log.config.segmentBytes) return true
+    }
+    return offset === damage.nextOffset && (await copy.appendFrom(segment, damage.endPosition, segment.size))
+  })
+}
+
+/** For a compacted log. The source must be in sync: gaps hide where its leader epochs begin. */
+export function copyClosedSegments(log: Log, source: BatchSource, pace: Pace): Promise<boolean> {
+  const old = log.segments.filter(
+    (segment) => (segmentAfter(log.segments, segment)?.baseOffset ?? Infinity) <= log.recoveryPoint,
+  )
+  const endOffset = log.segments[old.length]!.baseOffset
+  return rewrite(log, old, pace, async (copy) => {
+    let offset: number | null = null
+    for await (const batches of source(log.logStartOffset, endOffset)) {
+      offset ??= copy.begin(Math.min(old[0]!.baseOffset, batchBaseOffset(viewOf(batches), 0)))
+      offset = endOfBatches(batches, offset, [], true)
+      if (offset === null || offset > endOffset || !(await copy.append(batches, offset))) return false
+    }
+    if (offset === null) copy.begin(old[0]!.baseOffset)
+    await log.integrity.forgetCompaction()
+    log.purgedOffset = Math.max(log.purgedOffset, endOffset)
+    return true
+  })
+}
+
+async function rewrite(log: Log, old: readonly Segment[], pace: Pace, fill: (copy: Copy) => Promise<boolean>) {
+  const { integrity } = log
+  const copy = new Copy(log, pace)
+  try {
+    if (!(await fill(copy))) return false
+    const { segment } = copy
+    if (old.some(({ isReleased }) => isReleased)) throw new CleaningAborted()
+    // The scan after the swap rebuilds all indexes. If a crash prevents it, the other two are valid when empty.
+    for (const { indexes } of old)
+      for (const entry of indexes.transactions.entries) segment.indexes.transactions.append(entry)
+    return await integrity.restore(segment, () => swapIn(integrity.environment, log, segment, old, 0))
+  } finally {
+    copy.discardIfUnused()
+  }
+}
+
+/** The new segment while it is written. */
+class Copy {
+  readonly #log: Log
+  readonly #pace: Pace
+  #segment: Segment | null = null
+
+  constructor(log: Log, pace: Pace) {
+    this.#log = log
+    this.#pace = pace
+  }
+
+  get segment(): Segment {
+    if (this.#segment === null) throw new Error(`assertion: no segment of ${this.#log.directory} is being written`)
+    return this.#segment
+  }
+
+  get size(): number {
+    return this.segment.size
+  }
+
+  begin(baseOffset: number): number {
+    const { isCleanable, integrity, directory } = this.#log
+    if (!isCleanable) throw new CleaningAborted()
+    this.#segment = newSegment(integrity.environment, directory, baseOffset, CLEANED_SUFFIX)
+    return baseOffset
+  }
+
+  /** Returns false if one segment cannot hold the bytes, whose batches end at `endOffset`. */
+  async append(bytes: Uint8Array, endOffset: number): Promise<boolean> {
+    const { segment } = this
+    if (!this.#log.isCleanable) throw new CleaningAborted()
+    if (segment.size + bytes.length > MAX_SEGMENT_SIZE || !segment.canHold(endOffset - 1)) return false
+    segment.append(bytes)
+    await new Promise<void>((resolve, reject) => segment.startWriting((error) => (error ? reject(error) : resolve())))
+    segment.keepWritten()
+    return true
+  }
+
+  /** Copies the bytes as they are, other damage included, up to where the file ends. */
+  async appendFrom(source: Segment, from: number, to: number): Promise<boolean> {
+    for (let position = from; position < to; position += COPY_SIZE) {
+      const bytes = new Uint8Array(Math.min(COPY_SIZE, to - position))
+      const size = await this.#pace.run(readPinned(source, bytes, position))
+      if (size > 0 && !(await this.append(bytes.subarray(0, size), 0))) return false
+      await this.#pace.throttle(size)
+    }
+    return true
+  }
+
+  /** Once the segment has been a part of the log, its files are the log's to remove. */
+  discardIfUnused(): void {
+    const segment = this.#segment
+    if (segment === null || segment.isReleased || this.#log.segments.includes(segment)) return
+    if (this.#log.isEnding) segment.abandon()
+    else removeCleaned(this.#log.integrity.environment, segment)
+  }
+}
+
+function* readPinned(segment: Segment, target: Uint8Array, position: number): Coroutine<number> {
+  if (segment.isReleased) throw new CleaningAborted()
+  segment.pin()
+  try {
+    return yield* reading(segment.file(), target, position)
+  } finally {
+    segment.unpin()
+  }
+}
