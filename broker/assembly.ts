@@ -63,6 +63,7 @@ import { Quotas } from './quotas/quotas.ts'
 import { createReplicaManager } from './replication/create-replicas.ts'
 import { watchIsolation } from './replication/isolation.ts'
 import { appliesRetention } from './replication/retention-role.ts'
+import { startUrgentRetention } from './replication/urgent-retention.ts'
 import { Authorizer } from './security/acl/authorizer.ts'
 import { Logins } from './security/logins.ts'
 import { openTls } from './security/tls/open-tls.ts'
@@ -131,6 +132,7 @@ export async function assemble(
   const cataloged = createCatalog(base, storage, control, data)
   const clockWatch = watchClock(base, storage, control, cataloged)
   await startReplicas(storage, control, data)
+  freeFullFollowers(base, storage, data, cataloged)
   const cleaner = startCleaner(base, storage)
   const scrubber = startScrubber(base, storage)
   const services = createServices(base, controlServices, control, data, cataloged)
@@ -156,6 +158,7 @@ export async function assemble(
     servers,
     environment: storage.environment,
     cleaner,
+    clockWatch,
     scrubber,
     health,
     settingProblems,
@@ -500,6 +503,16 @@ async function startReplicas({ directories }: Storage, { metadata }: Control, { 
   metadata.subscribe((image, delta) => replicas.apply(image, delta))
   await replicas.start(metadata.image)
   for (const directory of directories) await directory.whenRecovered()
+}
+
+function freeFullFollowers(base: Base, { environment }: Storage, { replicas }: Data, cataloged: Cataloged): void {
+  const timer = startUrgentRetention({
+    host: base.host,
+    replicas,
+    space: environment.space,
+    calls: cataloged.privateCalls,
+  })
+  base.shutdownHooks.push(() => timer.cancel())
 }
 
 /** Compaction in the background, now that the logs are open. */

@@ -2,6 +2,7 @@
 
 import type { EndOffsetOf } from '../replication/end-offsets.ts'
 import { balanceFamilies } from './balance-families.ts'
+import { clockFamilies } from './clock-families.ts'
 import { delayFamilies } from './delay-families.ts'
 import { type Family, family, single } from './exposition.ts'
 import { groupFamilies } from './group-families.ts'
@@ -32,6 +33,7 @@ export function brokerFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf)
     ...logFamilies(sources),
     ...scrubFamilies(sources),
     ...replicationFamilies(sources),
+    ...clockFamilies(sources.clockWatch),
     ...balanceFamilies(sources),
     ...groupFamilies(sources, endOffsetOf),
     ...delayFamilies(sources.delay, () => sources.host.clock.monotonic()),

@@ -15,6 +15,7 @@ import type { Router } from '../peers/router.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 import type { Logins } from '../security/logins.ts'
 import type { ClientTelemetry } from '../telemetry/client-telemetry.ts'
+import type { ClockReport } from './clock-families.ts'
 import type { DelayReport } from './delay-families.ts'
 import type { Family } from './exposition.ts'
 import type { RequestMetrics } from './request-metrics.ts'
@@ -30,6 +31,7 @@ export interface MetricSources {
   readonly budgets: ReadonlyMap<string, MemoryBudget>
   readonly environment: StorageEnvironment
   readonly cleaner: LogCleaner
+  readonly clockWatch: ClockReport
   readonly scrubber: Scrubber
   readonly controller: Pick<ControllerChannel, 'fault' | 'controllerId'>
   readonly metadata: MetadataLoader

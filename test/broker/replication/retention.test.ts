@@ -76,3 +76,15 @@ await t.test('a follower at its storage limit has the leader delete the oldest r
   await cluster.simulation.run(4000)
   t.strictSame(startsOf(cluster, [2, 3]), [2, 2])
 })
+
+await t.test('a follower whose disk is full does not wait for the next check of its leader', async (t) => {
+  const cluster = await withRecords([2, 3], 6, { 'log.retention.check.interval.ms': '3600000' })
+  const { disk } = cluster.node(3)
+  disk.options.capacity = disk.usedSize
+  const client = await cluster.connect(2)
+  await client.produce('t', batchOf(['x'.repeat(0.6 * MIB)]), { acks: 1 })
+  await cluster.configure({ 'retention.bytes': String(2 * MIB) })
+  await cluster.simulation.run(20_000)
+  t.strictSame(startsOf(cluster, [2, 3]), [3, 3])
+  t.strictSame(segmentsOf(cluster, 3), [3, 4, 5, 6], 'and then has room for the rest')
+})
