@@ -2,13 +2,14 @@
 
 import { Draft, type Slot } from '../../broker/metadata/planner/draft.ts'
 import type { Layout, Move } from '../../broker/metadata/planner/layout.ts'
+import { runToEnd } from '../../broker/metadata/planner/steps.ts'
 import { invalidArgument } from '../errors.ts'
 
 /** Spreads partitions over racks, then evens out replicas and preferred leaders, of each topic and in all. */
 export function planRebalance(layout: Layout): Move[] {
   const draft = new Draft(layout)
-  draft.spreadReplicas()
-  draft.levelLeaders()
+  runToEnd(draft.spreadReplicas())
+  runToEnd(draft.levelLeaders())
   return draft.moves()
 }
 
@@ -24,7 +25,7 @@ export function planDrain({ brokers, partitions }: Layout, brokerId: number): Mo
     }
     draft.replace(slot, brokerId, target)
   }
-  draft.levelReplicas(addsNoCopy)
+  runToEnd(draft.levelReplicas(addsNoCopy))
   return draft.moves()
 }
 
@@ -43,7 +44,7 @@ export function planReplicationFactor(layout: Layout, factor: number): Move[] {
       draft.append(slot, target)
     }
   }
-  draft.levelReplicas(addsNoCopy)
+  runToEnd(draft.levelReplicas(addsNoCopy))
   return draft.moves()
 }
 

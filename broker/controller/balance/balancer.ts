@@ -5,48 +5,20 @@
 
 import type { Host } from '../../../host/host.ts'
 import { hasFault } from '../../metadata/broker-health.ts'
-import { automaticMoves, brokerNotes } from '../../metadata/controller-notes.ts'
+import { brokerNotes } from '../../metadata/controller-notes.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
+import type { Steps } from '../../metadata/planner/steps.ts'
 import type { Decision } from '../decision.ts'
 import type { ClusterState } from '../partition-change.ts'
+import { Backlog } from './backlog.ts'
 import { type MoveEvent, reviewMoves, startMoves } from './moves.ts'
 import { NodeWatch } from './node-watch.ts'
-import { type PlannedMove, planBalance, planGrowth, planRebuild } from './plans.ts'
+import { type PlannedMove, planBalance, planRepairs } from './plans.ts'
 
 /** A node must be fit for this long before a repair uses it, so that nodes started together are seen together. */
 const REPAIR_SETTLE_MS = 5000
 /** Balancing waits until the nodes have been as they are for this long, and a failed target gets as long to return. */
 const SETTLE_MS = 30_000
-const MIN_PLAN_INTERVAL_MS = 1000
-/** Planning may take one part in this many of the controller's time. */
-const PLAN_TIME_SHARE = 20
-
-/** Moves that wait for their turn, and what they were planned from. */
-class Backlog {
-  moves = new Set<PlannedMove>()
-  #nodes = ''
-  #image: MetadataImage | null = null
-  #notBeforeMs = 0
-
-  /** `nodes` describes the nodes that a plan would use. While they stay the same, only a finished plan is replaced. */
-  refresh({ clock }: Host, image: MetadataImage, nodes: string, plan: () => PlannedMove[]): boolean {
-    if (nodes !== this.#nodes) this.clear()
-    const isSame = image.topics === this.#image?.topics && image.configs === this.#image.configs
-    const startMs = clock.monotonic()
-    if (this.moves.size > 0 || isSame || (this.#image !== null && startMs < this.#notBeforeMs)) return false
-    this.moves = new Set(plan())
-    this.#nodes = nodes
-    this.#image = image
-    const endMs = clock.monotonic()
-    this.#notBeforeMs = endMs + Math.max(MIN_PLAN_INTERVAL_MS, PLAN_TIME_SHARE * (endMs - startMs))
-    return this.moves.size > 0
-  }
-
-  clear(): void {
-    this.moves.clear()
-    this.#image = null
-  }
-}
 
 export class Balancer {
   readonly #host: Host
@@ -89,10 +61,7 @@ export class Balancer {
       return { records: [], response: [] }
     }
     const targets = nodes.fitFor(Math.min(delayMs, REPAIR_SETTLE_MS))
-    this.#refresh(this.#repairs, image, `${targets} ${gone}`, () => {
-      const rebuilds = planRebuild(image, targets, gone)
-      return rebuilds.length > 0 ? rebuilds : planGrowth(state, targets)
-    })
+    this.#refresh(this.#repairs, image, `${targets} ${gone}`, () => planRepairs(state, targets, gone))
     // A node that is restarting, or has just joined, would change the result.
     const isSettled =
       nodes.downFor(0).length === gone.length &&
@@ -101,9 +70,7 @@ export class Balancer {
       this.#balancing.clear()
       return startMoves(state, this.#repairs.moves)
     }
-    this.#refresh(this.#balancing, image, String(targets), () =>
-      automaticMoves(image.configs).size > 0 ? [] : planBalance(image, targets),
-    )
+    this.#refresh(this.#balancing, image, String(targets), () => planBalance(image, targets))
     return startMoves(state, this.#balancing.moves)
   }
 
@@ -115,8 +82,8 @@ export class Balancer {
     }
   }
 
-  #refresh(backlog: Backlog, image: MetadataImage, nodes: string, plan: () => PlannedMove[]): void {
-    if (!backlog.refresh(this.#host, image, nodes, plan)) return
+  #refresh(backlog: Backlog, image: MetadataImage, nodes: string, plan: () => Steps<PlannedMove[]>): void {
+    if (!backlog.refresh(this.#host.clock, image, nodes, plan)) return
     const [first] = backlog.moves
     this.#host.logger.info('automatic moves planned', { reason: first!.reason, partitions: backlog.moves.size })
   }

@@ -63,17 +63,23 @@ export function wantedReplication({ image, config }: ClusterState, topic: string
   }
   if (QUEUE_TOPIC.test(name)) return SAFE
   if (DEAD_LETTER_TOPIC.test(name) && config.topicConfigs(name).has('errors.deadletterqueue.group.enable')) return SAFE
-  return isInstance(config) ? orderedReplication(config.topicConfigs(name)) : null
+  return isInstance(config) ? orderedReplication(image, name) : null
 }
 
 /**
  * Of an instance's topic that got fewer replicas than were ordered through the API. Its sync_replication was capped at
  * min.insync.replicas=1. With any other number of replicas the API would stop reporting the ordered one.
  */
-function orderedReplication(configs: ReadonlyMap<string, string>): Replication | null {
-  const ordered = /"replication":\{"ordered":([23]),/.exec(configs.get('milena.annotations') ?? '')?.[1]
-  if (ordered === undefined) return null
-  return { replicas: Number(ordered), minIsr: configs.has(MIN_ISR) ? SAFE.minIsr : 1, isAllOrNothing: true }
+function orderedReplication({ topics, configs }: MetadataImage, name: string): Replication | null {
+  const own = configs.of(RESOURCE.topic, name)
+  const capped = /"replication":\{([^}]*)\}/.exec(own.get('milena.annotations') ?? '')?.[1] ?? ''
+  const [ordered, effective] = [/"ordered":([23])\b/, /"effective":([12])\b/].map((one) =>
+    Number(one.exec(capped)?.[1]),
+  )
+  // Any other factor is the tenant's later choice.
+  const isUntouched = (one: PartitionImage) => [ordered, effective].includes(finalReplicas(one).length)
+  if (!ordered || !effective || topics.byName(name)?.partitions.every(isUntouched) !== true) return null
+  return { replicas: ordered, minIsr: own.has(MIN_ISR) ? SAFE.minIsr : 1, isAllOrNothing: true }
 }
 
 /** By topic name, the replication factor of each topic that can get more replicas on the `targets`. */

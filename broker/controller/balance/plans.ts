@@ -1,11 +1,12 @@
 // The controller's own plans. An inlet that lies on the same brokers as its topic is left out of them: moves.ts makes
 // it follow its topic.
 
-import { type MoveReason, topicNotes } from '../../metadata/controller-notes.ts'
+import { automaticMoves, type MoveReason, topicNotes } from '../../metadata/controller-notes.ts'
 import { delayTargetOf } from '../../metadata/derived-topics.ts'
 import type { MetadataImage, PartitionImage } from '../../metadata/image.ts'
 import { Draft } from '../../metadata/planner/draft.ts'
 import { addedReplicas, type Layout, type Move, type PlanPartition } from '../../metadata/planner/layout.ts'
+import type { Steps } from '../../metadata/planner/steps.ts'
 import { type ClusterState, NO_LEADER, partitionsOf } from '../partition-change.ts'
 import { finalReplicas, isReassigning, sameMembers } from './assignments.ts'
 import { shortTopics } from './growth.ts'
@@ -37,10 +38,19 @@ export function isVacated({ configs }: MetadataImage, topic: string, brokerId: n
   return topicNotes(configs, topic).vacated?.includes(brokerId) ?? false
 }
 
+export function* planRepairs(
+  state: ClusterState,
+  targets: readonly number[],
+  gone: readonly number[],
+): Steps<PlannedMove[]> {
+  const rebuilds = yield* planRebuild(state.image, targets, gone)
+  return rebuilds.length > 0 ? rebuilds : yield* planGrowth(state, targets)
+}
+
 /** Replaces the replicas of the `gone` nodes where a target is free. Partitions with the fewest copies come first. */
-export function planRebuild(image: MetadataImage, targets: readonly number[], gone: readonly number[]): PlannedMove[] {
+function* planRebuild(image: MetadataImage, targets: readonly number[], gone: readonly number[]): Steps<PlannedMove[]> {
   if (gone.length === 0) return []
-  const layout = layoutOf(image, targets)
+  const layout = yield* layoutOf(image, targets)
   const isDue = (one: Omit<Move, 'from' | 'to'>, ids: readonly number[]) =>
     ids.some((id) => gone.includes(id)) && targets.some((id) => !ids.includes(id)) && isMovable(image, one, 'rebuild')
   if (!layout.partitions.some((one) => isDue(one, one.replicas))) return []
@@ -49,6 +59,7 @@ export function planRebuild(image: MetadataImage, targets: readonly number[], go
   const leaving = gone.toSorted((a, b) => Number(image.brokers.has(a)) - Number(image.brokers.has(b)))
   const due = draft.slots.filter((slot) => isDue(slot, slot.from)).sort((a, b) => a.isr.length - b.isr.length)
   for (const slot of due) {
+    yield
     for (const id of leaving.filter((one) => slot.to.includes(one))) {
       const target = draft.bestTarget(slot, id)
       if (target !== undefined) draft.replace(slot, id, target)
@@ -58,11 +69,12 @@ export function planRebuild(image: MetadataImage, targets: readonly number[], go
 }
 
 /** Adds the replicas that growth.ts asks for. */
-export function planGrowth(state: ClusterState, targets: readonly number[]): PlannedMove[] {
+function* planGrowth(state: ClusterState, targets: readonly number[]): Steps<PlannedMove[]> {
   const factors = shortTopics(state, targets)
   if (factors.size === 0) return []
-  const draft = new Draft(layoutOf(state.image, targets))
+  const draft = new Draft(yield* layoutOf(state.image, targets))
   for (const slot of draft.slots.filter((one) => factors.has(one.topic) && isMovable(state.image, one, 'growth'))) {
+    yield
     while (slot.to.length < factors.get(slot.topic)!) {
       const target = draft.bestTarget(slot, null)
       if (target === undefined) break
@@ -73,8 +85,9 @@ export function planGrowth(state: ClusterState, targets: readonly number[]): Pla
 }
 
 /** Returns inlets to their topics, or else evens out replicas and preferred leaders if they are out of tolerance. */
-export function planBalance(image: MetadataImage, targets: readonly number[]): PlannedMove[] {
-  const layout = layoutOf(image, targets)
+export function* planBalance(image: MetadataImage, targets: readonly number[]): Steps<PlannedMove[]> {
+  if (automaticMoves(image.configs).size > 0) return []
+  const layout = yield* layoutOf(image, targets)
   const mayGive = (one: Omit<Move, 'from' | 'to'>, id: number) =>
     !isVacated(image, one.topic, id) && isMovable(image, one, 'balance')
   const reunions = layout.partitions.flatMap(({ topic, partition, replicas }) => {
@@ -87,10 +100,12 @@ export function planBalance(image: MetadataImage, targets: readonly number[]): P
   if (reunions.length > 0) return reunions.map((move) => ({ reason: 'balance', ...move }))
   if (!isUneven(layout, targets, (ids) => ids) && !isUneven(layout, targets, (ids) => ids.slice(0, 1))) return []
   const draft = new Draft(layout, mayGive)
-  draft.spreadReplicas()
+  yield* draft.spreadReplicas()
   // Moving a topic's replicas upsets its leaders, so the user's choice of them cannot be kept.
   const moved = new Set(draft.moves().map(({ topic }) => topic))
-  draft.levelLeaders((slot, id) => (moved.has(slot.topic) ? isMovable(image, slot, 'balance') : mayGive(slot, id)))
+  yield* draft.levelLeaders((slot, id) =>
+    moved.has(slot.topic) ? isMovable(image, slot, 'balance') : mayGive(slot, id),
+  )
   return draft.moves().map((move) => ({ reason: 'balance', ...move }))
 }
 
@@ -113,10 +128,11 @@ function parentOf({ configs, topics }: MetadataImage, topic: string, index: numb
 }
 
 /** The assignment as it will be when the reassignments in progress are complete. */
-function layoutOf(image: MetadataImage, targets: readonly number[]): Layout {
+function* layoutOf(image: MetadataImage, targets: readonly number[]): Steps<Layout> {
   const brokers = Array.from(image.brokers.values(), ({ id, rack }) => ({ id, rack, isTarget: targets.includes(id) }))
   const partitions: PlanPartition[] = []
   for (const { topic, index, partition } of partitionsOf(image)) {
+    yield
     const replicas = finalReplicas(partition)
     const parent = parentOf(image, topic.name, index)
     const canFollow = parent !== undefined && parent.leader !== NO_LEADER && !isReassigning(parent)

@@ -108,21 +108,24 @@ export const createTopicsForUser: Decider<'CreateTopics'> = (state, request) => 
 }
 
 export const alterConfigsForUser: Decider<'AlterConfigs'> = (state, request) =>
-  withMinIsrChoices(state, request, alterConfigs(state, request))
+  withMinIsrChoices(state, request, alterConfigs(state, request), { replacesAll: true })
 
 export const incrementalAlterConfigsForUser: Decider<'IncrementalAlterConfigs'> = (state, request) =>
-  withMinIsrChoices(state, request, incrementalAlterConfigs(state, request))
+  withMinIsrChoices(state, request, incrementalAlterConfigs(state, request), { replacesAll: false })
 
 /** Setting the value that is there already writes no config record, and is a choice too. */
 function withMinIsrChoices<Response extends ResponseInputOf<'AlterConfigs'>>(
   state: ControllerState,
   { resources, validateOnly }: RequestOf<'AlterConfigs'>,
   decision: Decision<Response>,
+  { replacesAll }: { readonly replacesAll: boolean },
 ): Decision<Response> {
   const notes = new NotesEdit(state.image)
   for (const [place, { resourceType, resourceName, configs }] of resources.entries()) {
     if (validateOnly || decision.response.responses[place]?.errorCode !== ErrorCode.NONE) continue
-    if (!configs.some(({ name, value }) => name === MIN_ISR && !(Number(value) > 1))) continue
+    const named = configs.find(({ name }) => name === MIN_ISR)
+    const isDropped = replacesAll && state.image.configs.of(resourceType, resourceName).has(MIN_ISR)
+    if (named === undefined ? !isDropped : Number(named.value) > 1) continue
     if (isRaisable(state, resourceType, resourceName)) notes.set(resourceType, resourceName, { hasChosenMinIsr: true })
   }
   return withNotes(decision, notes)

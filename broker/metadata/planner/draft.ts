@@ -5,6 +5,7 @@
 
 import type { Layout, Move } from './layout.ts'
 import { Spread } from './spread.ts'
+import type { Steps } from './steps.ts'
 
 export interface Slot extends Move {
   to: number[]
@@ -71,9 +72,9 @@ export class Draft {
   }
 
   /** Spreads each partition over the racks, then evens out the replicas, of each topic and in all. */
-  spreadReplicas(): void {
-    for (const slot of this.slots) this.#spreadOverRacks(slot)
-    this.levelReplicas()
+  *spreadReplicas(): Steps {
+    for (const slot of this.slots) yield this.#spreadOverRacks(slot)
+    yield* this.levelReplicas()
   }
 
   #spreadOverRacks(slot: Slot): void {
@@ -85,8 +86,8 @@ export class Draft {
     }
   }
 
-  levelReplicas(mayMove: (slot: Slot, from: number, to: number) => boolean = () => true): void {
-    this.#replicas.level((slot, from, to) => {
+  levelReplicas(mayMove: (slot: Slot, from: number, to: number) => boolean = () => true): Steps {
+    return this.#replicas.level((slot, from, to) => {
       if (slot.to.includes(to) || !this.#mayGive(slot, to) || !mayMove(slot, from, to)) return false
       if (this.#rackMates(slot, to, from) > this.#rackMates(slot, from, from)) return false
       slot.to[slot.to.indexOf(from)] = to
@@ -95,10 +96,10 @@ export class Draft {
   }
 
   /** Reorders replicas, which copies no data. */
-  levelLeaders(mayLead: MayGive = () => true): void {
+  *levelLeaders(mayLead: MayGive = () => true): Steps {
     const leaders = new Spread<Slot>(this.#targets)
-    for (const slot of this.slots) leaders.add(slot.to[0]!, slot)
-    leaders.level((slot, _from, to) => {
+    for (const slot of this.slots) yield leaders.add(slot.to[0]!, slot)
+    yield* leaders.level((slot, _from, to) => {
       if (!slot.to.includes(to) || !mayLead(slot, to)) return false
       slot.to = [to, ...slot.to.filter((id) => id !== to)]
       return true

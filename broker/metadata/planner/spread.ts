@@ -1,6 +1,8 @@
 // Counts what each broker holds, in all and of each topic, and evens the counts out. draft.ts uses it for replicas and
 // for leaderships.
 
+import type { Steps } from './steps.ts'
+
 interface OfTopic {
   readonly topic: string
 }
@@ -42,45 +44,50 @@ export class Spread<Item extends OfTopic> {
    * Topics are levelled first, since a large idle topic could otherwise hide a small busy one. Each move lowers the sum
    * of squares of a topic's counts, or keeps it and lowers that of the totals, so the loop ends.
    */
-  level(tryMove: (item: Item, from: number, to: number) => boolean): void {
+  *level(tryMove: (item: Item, from: number, to: number) => boolean): Steps {
     const keepsTopicLevel = (item: Item, from: number, to: number) =>
       this.count(from, item.topic) > this.count(to, item.topic) && tryMove(item, from, to)
     for (let moveCount = 1; moveCount > 0; ) {
       moveCount = 0
-      for (const [topic, holdings] of this.#byTopic) moveCount += this.#levelOnce(holdings, topic, tryMove)
-      moveCount += this.#levelOnce(this.#all, undefined, keepsTopicLevel)
+      for (const holdings of this.#byTopic.values()) moveCount += yield* this.#levelOnce(holdings, tryMove)
+      moveCount += yield* this.#levelOnce(this.#all, keepsTopicLevel)
     }
   }
 
-  #levelOnce(
-    holdings: Holdings<Item>,
-    topic: string | undefined,
-    tryMove: (item: Item, from: number, to: number) => boolean,
-  ): number {
-    const refused = new Set<string>()
-    for (let moveCount = 0; ; ) {
-      const pair = this.#widestGap(topic, refused)
-      if (pair === null) return moveCount
-      const [from, to] = pair
-      const item = findRotating(holdings.get(from)!, (candidate) => tryMove(candidate, from, to))
-      if (item === undefined) refused.add(`${from} ${to}`)
-      else {
-        this.remove(from, item)
-        this.add(to, item)
-        moveCount++
+  /** Returns the number of moves. A pair of brokers between which nothing could move is not tried again. */
+  *#levelOnce(holdings: Holdings<Item>, tryMove: (item: Item, from: number, to: number) => boolean): Steps<number> {
+    const refused = new Map<number, Set<number>>()
+    for (let moveCount = 0; ; moveCount++) {
+      let hasMoved = false
+      yield
+      for (const [from, to] of this.#gaps(holdings, refused)) {
+        const item = findRotating(holdings.get(from)!, (candidate) => tryMove(candidate, from, to))
+        if (item !== undefined) {
+          this.remove(from, item)
+          this.add(to, item)
+          hasMoved = true
+          break
+        }
+        refused.set(from, (refused.get(from) ?? new Set()).add(to))
+        yield
       }
+      if (!hasMoved) return moveCount
     }
   }
 
-  #widestGap(topic: string | undefined, refused: ReadonlySet<string>): [from: number, to: number] | null {
-    const emptiestFirst = this.#brokerIds.toSorted((a, b) => this.compare(a, b, topic))
+  /** The pairs of brokers whose counts differ by two or more, from the fullest to the emptiest first. */
+  *#gaps(holdings: Holdings<Item>, refused: ReadonlyMap<number, Set<number>>): Generator<[from: number, to: number]> {
+    const counts = this.#brokerIds.map((id) => holdings.get(id)?.size ?? 0)
+    if (Math.max(...counts) - Math.min(...counts) < 2) return
+    const emptiestFirst = this.#brokerIds
+      .map((id, index) => ({ id, count: counts[index]!, total: this.count(id) }))
+      .sort((a, b) => a.count - b.count || a.total - b.total || a.id - b.id)
     for (const from of emptiestFirst.toReversed()) {
       for (const to of emptiestFirst) {
-        if (this.count(from, topic) - this.count(to, topic) < 2) break
-        if (!refused.has(`${from} ${to}`)) return [from, to]
+        if (from.count - to.count < 2) break
+        if (!refused.get(from.id)?.has(to.id)) yield [from.id, to.id]
       }
     }
-    return null
   }
 }
 

@@ -1,6 +1,7 @@
 // All partitions of the cluster, from this node's metadata. A Metadata response would leave out the topics that the
 // caller may not describe, and a drain that skipped them would leave replicas on the broker.
 
+import { automaticMoves } from '../../../metadata/controller-notes.ts'
 import type { MetadataImage } from '../../../metadata/image.ts'
 
 export function partitionsOf({ topics }: MetadataImage) {
@@ -11,4 +12,8 @@ export function partitionsOf({ topics }: MetadataImage) {
   )
 }
 
-export const isReassigning = (image: MetadataImage): boolean => partitionsOf(image).some(({ isMoving }) => isMoving)
+/** Whether a user's reassignment is in progress. The controller's own moves do not use a user's throttles. */
+export function isReassigning(image: MetadataImage): boolean {
+  const automatic = automaticMoves(image.configs)
+  return partitionsOf(image).some(({ topic, partition, isMoving }) => isMoving && !automatic.get(topic)?.[partition])
+}

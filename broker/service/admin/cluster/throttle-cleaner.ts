@@ -50,13 +50,13 @@ export function startThrottleCleaner(parts: Pick<ServiceParts, 'services' | 'loc
     await catalog.sync()
     const entry = catalog.get(THROTTLES, THROTTLE_KEY)
     if (entry === undefined || entry.value.startingUntilMs > host.clock.now()) return
-    const [{ listReassignments }, { removeThrottles }] = await Promise.all([
+    const [{ listUserReassignments }, { removeThrottles }] = await Promise.all([
       import('../../../../client/admin/reassignments.ts'),
       import('../../../../client/admin/throttles.ts'),
     ])
     const client = parts.localClient.as({ ...BROKER, clientId: term.clientId() })
     // The controller may know of moves that have not reached this node's metadata.
-    if ((await listReassignments(client)).length > 0) return
+    if ((await listUserReassignments(client)).length > 0) return
     await removeThrottles(client)
     await catalog.write([remove(THROTTLES, THROTTLE_KEY, entry.revision)])
   }

@@ -121,3 +121,23 @@ t.test("a user's move and throttle stay as they are, and a cancellation pauses t
   await cluster.reaches(async () => (await cluster.replicas('t'))[0]!.toSorted(), [1, 2, 4])
   t.strictSame([await cluster.moving(), await throttles()], [['own-0>2'], before])
 })
+
+t.test('a target whose disk fills up is given up, and metrics count what is left to do', async (t) => {
+  const cluster = await Balanced.with(5, { ...SLOW, 'milena.http.listeners': 'http://0.0.0.0:9644' })
+  const gauges = async () => {
+    const { body } = await cluster.runUntilSettled(cluster.node(1).http.request(9644, 'GET', '/metrics'))
+    const pattern = /^milena_(?:automatic_moves\{reason="rebuild"\}|replicas_on_down_brokers) (\d+)$/gm
+    return Array.from(Buffer.concat(body).toString().matchAll(pattern), ([, value]) => Number(value))
+  }
+  await cluster.create('t', [[1, 2, 3]])
+  await cluster.fill('t')
+  cluster.takeDown(3, 'kill')
+  await cluster.reaches(() => cluster.moving(), ['t-0>4'])
+  t.strictSame(await gauges(), [1, 1])
+  const { disk } = cluster.node(4)
+  disk.options.capacity = disk.usedSize
+  await cluster.reaches(() => cluster.moving(), ['t-0>5'])
+  await cluster.configure('', FAST)
+  await cluster.reaches(gauges, [0, 0])
+  t.strictSame(await cluster.replicas('t'), [[1, 2, 5]])
+})
