@@ -514,7 +514,8 @@ function* recoverSegment(
     if (reason === null) return result
     // A coordinator cannot load past damage, and an operator cannot make it skip offsets as a consumer can.
     const isCoordinatorLog = options.topic.startsWith(INTERNAL_PREFIX) && options.topic !== CATALOG_TOPIC
-    const mayStay = end.offset < syncedOffset && !isCoordinatorLog
+    // Other replicas can supply the batches, but may themselves lack some that a truncation would remove here.
+    const mayStay = end.offset < syncedOffset && (!isCoordinatorLog || options.replicatedEpoch !== undefined)
     const maxOffset = Math.min(syncedOffset, following?.baseOffset ?? Number.POSITIVE_INFINITY)
     const sound = mayStay ? yield* findSound(segment, end, size, maxOffset) : null
     const resume = sound ?? (mayStay && isFollowedBySynced ? { position: size, offset: following.baseOffset } : null)
