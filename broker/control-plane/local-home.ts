@@ -68,7 +68,7 @@ function open(node: NodeContext, storage: NodeStorage, endpoints: NodeEndpoints)
   shutdownHooks.push(() => controller.close())
   const probation =
     listener && new Probation({ host: hostOf('controller'), controller, clusterId, directory, listener })
-  shutdownHooks.push(() => probation?.end())
+  shutdownHooks.push(() => probation?.close())
   return {
     ...(probation && { probation }),
     channel: new LocalChannel(host, controller),

@@ -16,6 +16,7 @@ import { replaceFile } from '../../storage/checkpoint.ts'
 import { StorageFault } from '../../storage/storage-fault.ts'
 import type { Controller } from '../controller/controller.ts'
 import { OBJECTION } from '../metadata/fetch-messages.ts'
+import { pause } from '../metadata/pause.ts'
 
 /** A broker calls every 100 ms, or within 1.6 s of the return of a machine that has dropped its packets. */
 const HOLD_MS = 2000
@@ -60,6 +61,7 @@ export class Probation {
   readonly #timers: Timer[] = []
   #isNew: boolean
   #isHeld = true
+  #hasFailed = false
   #objectorId: number | null = null
 
   constructor(options: ProbationOptions) {
@@ -79,7 +81,13 @@ export class Probation {
     else this.#release()
   }
 
-  end(): void {
+  /** After a failure the controller's listener stays open for a while, so that every broker learns of the loss. */
+  async close(): Promise<void> {
+    this.#end()
+    if (this.#hasFailed) await pause(this.#options.host.timers, HOLD_MS)
+  }
+
+  #end(): void {
     this.#options.controller.observers.onRequest = null
     for (const timer of this.#timers) timer.cancel()
   }
@@ -99,7 +107,7 @@ export class Probation {
     } else if (offset === quorum.highWatermark && position.lastFetchedEpoch === quorum.leaderEpoch) {
       // A broker names no high watermark while it is still comparing this log with the one that it knows.
       if (position.highWatermark < 0n) return
-      this.end()
+      this.#end()
       this.#endNewLog()
       this.#hold.resolve()
     }
@@ -122,12 +130,11 @@ export class Probation {
   }
 
   #fail(caller: string): void {
-    const { host, controller, directory } = this.#options
+    const { host, directory } = this.#options
     const fault = supersededFault(directory, caller)
-    this.end()
+    this.#end()
     this.#tryWrite(() => replaceFile(host.disk, directory, SUPERSEDED_FILE, `${fault.message}\n`))
-    // No broker may join the fork while this node shuts down.
-    controller.close()
+    this.#hasFailed = true
     this.#hold.reject(fault)
     this.#failure.resolve(fault)
   }

@@ -62,9 +62,10 @@ async function isrOf(cluster: SimulatedCluster, name: string): Promise<number[] 
 await t.test("a wiped controller never serves, and takes up the cluster from a broker's copy", async (t) => {
   const cluster = await startCluster()
   const { clusterId } = cluster.brokers.get(1)!
+  cluster.node(3).pause()
+  cluster.simulation.node('client').host.timers.after(1000, () => cluster.node(3).resume())
   await t.rejects(cluster.start(1, EMPTY), LOST)
-  await cluster.simulation.run(1000)
-  t.match(await readyz(cluster, 2), /^503 .*belongs to another cluster now: .* ends at offset \d+/s)
+  for (const id of [2, 3]) t.match(await readyz(cluster, id), /^503 .*another cluster now: .* ends at offset \d+/s)
   await t.rejects(cluster.start(1, { 'log.dirs': '/same-id', 'milena.cluster.id': clusterId }), LOST)
   await cluster.stop(2)
   await cluster.stop(3)
