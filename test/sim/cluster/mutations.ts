@@ -1,5 +1,6 @@
 // Safety rules, each with a change to the source that breaks it. break-rules.ts shows that the campaign notices.
 
+import { CLOCK_MUTATIONS } from './clock-mutations.ts'
 import { FENCING_MUTATIONS } from './fencing-mutations.ts'
 import { RECOVERY_MUTATIONS } from './recovery-mutations.ts'
 
@@ -158,41 +159,6 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     workloads: ['share'],
     faults: ['outage', 'partition'],
   },
-  'a follower deletes only below the log start offset of its leader': {
-    file: 'broker/replication/follower.ts',
-    original: 'const start = Math.min(logStartOffset, log.highWatermark)',
-    broken: 'const start = log.highWatermark',
-    workloads: ['records'],
-    faults: ['outage'],
-  },
-  'a clock that most others contradict is not used': {
-    file: 'broker/clock/cluster-clock.ts',
-    original: 'majorityOf(own, bases) ?? this.#agreedEarlier(readings)',
-    broken: 'own',
-    workloads: ['records', 'offsets'],
-    faults: ['clockJump'],
-  },
-  'a clock that has jumped releases no delayed record early': {
-    file: 'broker/clock/cluster-clock.ts',
-    original: 'const isPossible = areClose(machineMs, keptMs) ||',
-    broken: 'const isPossible = true ||',
-    workloads: ['delayed'],
-    faults: ['clockJump'],
-  },
-  'a restarted node checks its clock against the saved time': {
-    file: 'broker/assembly.ts',
-    original: 'if (savedMs !== null) clock.resume(savedMs)',
-    broken: '',
-    workloads: ['records', 'offsets'],
-    faults: ['clockJump'],
-  },
-  'a node expires nothing by a clock that no other has confirmed': {
-    file: 'host/earliest-time.ts',
-    original: 'clock.earliest?.() ?? clock.now()',
-    broken: 'clock.now()',
-    workloads: ['records', 'offsets'],
-    faults: ['clockJump'],
-  },
   'a replica that may have missed tombstones copies the log anew': {
     file: 'broker/replication/gap-guard.ts',
     original: "isIntact ? 'append' : 'copy anew'",
@@ -215,6 +181,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     faults: ['absence'],
   },
   ...FENCING_MUTATIONS,
+  ...CLOCK_MUTATIONS,
   ...RECOVERY_MUTATIONS,
 }
 
