@@ -8,9 +8,8 @@ import { LEADER_EPOCH, MAGIC } from '../../../protocol/records/layout.ts'
 import { LOG_SUFFIX } from '../../../storage/file-names.ts'
 import { StoppedDisk } from '../stopped-disk.ts'
 import { blackout, type Fault, outage, type Target } from './faults.ts'
+import { DAMAGE } from './rot.ts'
 
-/** What a broker logs about damage that it has found. */
-const DAMAGE = /damage|records are missing|a segment is missing|not all of the journal fits/
 const DERIVED_FILE = /(checkpoint|\.crc|\.snapshot|partition\.metadata|\.milena-journal-\d|\.kafka_cleanshutdown)$/
 
 type Change = (disk: StoppedDisk, target: Target) => void

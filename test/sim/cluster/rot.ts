@@ -10,7 +10,7 @@ export const BIT_FLIPPED = 'a bit flips'
 export const SEGMENT_DELETED = 'a segment is deleted'
 
 /** What a broker logs about damage that it has found. */
-const DAMAGE = new RegExp(
+export const DAMAGE = new RegExp(
   [
     'damage|must be repaired|(records are|a segment is) missing|not all of the journal fits',
     'a read failed|its log cannot be loaded yet|CORRUPT_MESSAGE|the source records cannot be read',
