@@ -36,7 +36,7 @@ function breakOnLoad(mutation: Mutation): void {
 async function firstFailure({ mutation, isBroken, firstSeed, lastSeed }: Search): Promise<Failure> {
   if (isBroken) breakOnLoad(mutation)
   const { onlyRows, runCampaign } = await import('./campaign.ts')
-  const rows = onlyRows([...mutation.workloads, ...mutation.faults])
+  const rows = onlyRows([...mutation.workloads, ...mutation.faults, ...(mutation.isBalanced ? ['balanced'] : [])])
   for (let seed = firstSeed; seed <= lastSeed; seed++) {
     try {
       await runCampaign(seed, rows)

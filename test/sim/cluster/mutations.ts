@@ -13,6 +13,8 @@ export interface Mutation {
   /** The rows of the campaign's tables that can expose the break. Leaving out the others only saves time. */
   readonly workloads: readonly string[]
   readonly faults: readonly string[]
+  /** The break shows only in runs with automatic balancing. */
+  readonly isBalanced?: true
   /** A test file that detects the break in place of the campaign. */
   readonly test?: string
 }
@@ -183,6 +185,23 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
   ...FENCING_MUTATIONS,
   ...CLOCK_MUTATIONS,
   ...RECOVERY_MUTATIONS,
+  'the replicas of a node that stays down are rebuilt': {
+    file: 'broker/controller/balance/balancer.ts',
+    original: 'const gone = isEnabled ? nodes.downFor(delayMs) : []',
+    broken: 'const gone = []',
+    workloads: ['records'],
+    faults: ['outage'],
+    isBalanced: true,
+  },
+  'a move drops the old replica only when the new one is in sync': {
+    file: 'broker/controller/partition-change.ts',
+    original: 'if (addingReplicas.length === 0 && removingReplicas.length === 0) return partition',
+    broken: `if (addingReplicas.length === 0 && removingReplicas.length === 0) return partition
+      partition = { ...partition, isr: [...new Set([...partition.isr, ...addingReplicas])] }`,
+    workloads: ['records'],
+    faults: ['outage'],
+    isBalanced: true,
+  },
 }
 
 export function mutate(source: string, { file, original, broken }: Mutation): string {
