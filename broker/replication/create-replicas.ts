@@ -10,6 +10,7 @@ import type { PrivateCalls } from '../peers/private-calls.ts'
 import type { Router } from '../peers/router.ts'
 import { IsrChanges } from './isr-changes.ts'
 import { LeaderRecovery } from './leader-recovery.ts'
+import { PurgeHolds } from './purge-holds.ts'
 import { GetPurgedOffset, type PurgedOffsetAt, purgedOffsetOf } from './purged-offset.ts'
 import { ReplicaFetchers } from './replica-fetchers.ts'
 import { ReplicaManager } from './replica-manager.ts'
@@ -45,7 +46,9 @@ export function createReplicaManager(options: ReplicasOptions): ReplicaManager {
   })
   const fetchers = new ReplicaFetchers({ host, config, router, sender })
   const isrChanges = new IsrChanges({ host, sender, send: (request) => channel.send('AlterPartition', request) })
+  const holds = new PurgeHolds({ host, calls, find: (topicId, index) => replicas.partitionById(topicId, index) })
   const repairs = new ReplicaRepairs({
+    holds,
     ...options,
     nodeId,
     incomplete: placement.incomplete,

@@ -38,6 +38,8 @@ export class Leader implements LogListener, IsrProposer {
   readonly #isr: Isr
   #epoch: number
   #hasResigned = false
+  /** Followers that have copied a part of what a repair has since replaced. */
+  #outdated: Set<number> | null = null
   /** Each is null while nothing waits, which saves memory with thousands of idle partitions. */
   #awaitingWrite: OffsetQueue<OffsetWaiter> | null = null
   #awaitingCommit: OffsetQueue<OffsetWaiter> | null = null
@@ -145,6 +147,21 @@ export class Leader implements LogListener, IsrProposer {
       this.#awaitingCommit ??= new OffsetQueue()
       this.#awaitingCommit.push(endOffset, waiter)
     }
+  }
+
+  /** A follower that is behind may hold records whose tombstones the new segments lack. */
+  onReplaced(endOffset: number): void {
+    for (const follower of this.#isr.followers) {
+      if (follower.endOffset < 0 || follower.endOffset >= endOffset || this.#isr.isAwaited(follower.brokerId)) continue
+      this.#outdated ??= new Set()
+      this.#outdated.add(follower.brokerId)
+    }
+  }
+
+  /** True from `onReplaced` until the follower fetches from the start of the log. */
+  mustCopyAnew(brokerId: number, fetchOffset: number): boolean {
+    if (fetchOffset <= this.#replica.log.logStartOffset) this.#outdated?.delete(brokerId)
+    return this.#outdated?.has(brokerId) === true
   }
 
   /** The fetch offset is the follower's acknowledgement. The caller has checked leader epoch, divergence and range. */

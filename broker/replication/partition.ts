@@ -286,6 +286,10 @@ export class Partition implements LogListener {
     this.#role?.onFailed()
   }
 
+  onReplaced(endOffset: number): void {
+    this.#leader?.onReplaced(endOffset)
+  }
+
   onDamaged(): void {
     this.#replica.broker.onDamaged(this.#replica)
   }

@@ -257,6 +257,11 @@ export class ReplicaFetcher {
       this.#delay(fetched, EXPECTED.has(errorCode) ? null : `the leader responds with ${errorName(errorCode)}`)
       return
     }
+    // A leader's own epoch ends at 0 only when it asks for a new copy (Leader.mustCopyAnew).
+    if (divergingEpoch.endOffset === 0n && divergingEpoch.epoch === follower.leaderEpoch) {
+      this.#copyAnew(fetched)
+      return
+    }
     if (divergingEpoch.endOffset >= 0n) {
       this.#truncate(fetched, follower.commonEnd(divergingEpoch.epoch, Number(divergingEpoch.endOffset)))
       return
@@ -279,16 +284,18 @@ export class ReplicaFetcher {
   }
 
   #mayAppend(fetched: Fetched, records: Uint8Array): boolean {
+    const verdict = fetched.follower.judgeGaps(records)
+    if (verdict === 'copy anew') this.#copyAnew(fetched)
+    else if (verdict === 'wait') this.#delay(fetched)
+    return verdict === 'append'
+  }
+
+  #copyAnew(fetched: Fetched): void {
     const { follower } = fetched
-    const verdict = follower.judgeGaps(records)
-    if (verdict === 'append') return true
-    if (verdict === 'copy anew') {
-      const fields = { partition: nameOf(follower), endOffset: follower.fetchOffset, leaderId: follower.leaderId }
-      this.#options.host.logger.warn('a replica may have missed tombstones, and copies the log anew', fields)
-      follower.discardFrom(0)
-    }
+    const fields = { partition: nameOf(follower), endOffset: follower.fetchOffset, leaderId: follower.leaderId }
+    this.#options.host.logger.warn('a replica may have missed tombstones, and copies the log anew', fields)
+    follower.discardFrom(0)
     this.#delay(fetched)
-    return false
   }
 
   #truncate(fetched: Fetched, toOffset: number): void {

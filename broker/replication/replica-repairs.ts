@@ -26,6 +26,7 @@ import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
 import type { PeerClient } from '../peers/client.ts'
 import type { Router } from '../peers/router.ts'
 import type { Partition } from './partition.ts'
+import type { PurgeHolds } from './purge-holds.ts'
 import { type OffsetRange, ReplicaUnavailable, readReplica } from './read-replica.ts'
 
 /** A patch is held in memory, and written on the event loop. */
@@ -42,6 +43,7 @@ export interface ReplicaRepairsOptions {
   readonly metadata: { readonly image: MetadataImage }
   readonly router: Pick<Router, 'newClient'>
   readonly incomplete: IncompleteReplicas
+  readonly holds: PurgeHolds
   readonly directories: readonly LogDirectory[]
   readonly maxBytesPerSecond: () => number
 }
@@ -88,6 +90,7 @@ export class ReplicaRepairs {
     this.#isStopped = true
     this.#timer?.cancel()
     this.#client?.close()
+    this.#options.holds.stop()
   }
 
   #schedule(delayMs: number): void {
@@ -220,8 +223,12 @@ export class ReplicaRepairs {
     if (found === undefined || found.segment === log.segments.at(-1) || !log.isCleanable) return 'unavailable'
     const { integrity } = log
     if (integrity.mayHaveGaps && !this.#inSyncOthers(partition).includes(sourceId)) return 'unavailable'
-    const rewrite = (source: BatchSource): Promise<boolean> =>
-      integrity.mayHaveGaps ? copyClosedSegments(log, source, pace) : fillDamage(log, found, source, pace)
+    const rewrite = (source: BatchSource): Promise<boolean> => {
+      if (!integrity.mayHaveGaps) return fillDamage(log, found, source, pace)
+      return this.#options.holds.during(sourceId, partition, (hasLasted) =>
+        copyClosedSegments(log, source, pace, hasLasted),
+      )
+    }
     return (await integrity.exclusively(() => this.#from(sourceId, repair, rewrite))) ?? 'unavailable'
   }
 

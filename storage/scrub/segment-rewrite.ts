@@ -53,27 +53,45 @@ export function fillDamage(log: Log, found: SegmentDamage, source: BatchSource, 
   })
 }
 
-/** For a compacted log. The source must be in sync: gaps hide where its leader epochs begin. */
-export function copyClosedSegments(log: Log, source: BatchSource, pace: Pace): Promise<boolean> {
+/**
+ * For a compacted log. The source must be in sync: gaps hide where its leader epochs begin. `isUnpurged` is asked after
+ * the last read, and confirms that the source has removed no tombstone or marker since the first.
+ */
+export function copyClosedSegments(
+  log: Log,
+  source: BatchSource,
+  pace: Pace,
+  isUnpurged: () => Promise<boolean>,
+): Promise<boolean> {
   const old = log.segments.filter(
     (segment) => (segmentAfter(log.segments, segment)?.baseOffset ?? Infinity) <= log.recoveryPoint,
   )
   const endOffset = log.segments[old.length]!.baseOffset
-  return rewrite(log, old, pace, async (copy) => {
+  const fill = async (copy: Copy): Promise<boolean> => {
     let offset: number | null = null
     for await (const batches of source(log.logStartOffset, endOffset)) {
       offset ??= copy.begin(Math.min(old[0]!.baseOffset, batchBaseOffset(viewOf(batches), 0)))
       offset = endOfBatches(batches, offset, [], true)
       if (offset === null || offset > endOffset || !(await copy.append(batches, offset))) return false
     }
+    if (!(await isUnpurged())) return false
     if (offset === null) copy.begin(old[0]!.baseOffset)
     await log.integrity.forgetCompaction()
-    log.purgedOffset = Math.max(log.purgedOffset, endOffset)
     return true
+  }
+  return rewrite(log, old, pace, fill, () => {
+    log.purgedOffset = Math.max(log.purgedOffset, endOffset)
+    log.listener.onReplaced?.(endOffset)
   })
 }
 
-async function rewrite(log: Log, old: readonly Segment[], pace: Pace, fill: (copy: Copy) => Promise<boolean>) {
+async function rewrite(
+  log: Log,
+  old: readonly Segment[],
+  pace: Pace,
+  fill: (copy: Copy) => Promise<boolean>,
+  onSwapped?: () => void,
+) {
   const { integrity } = log
   const copy = new Copy(log, pace)
   try {
@@ -83,7 +101,7 @@ async function rewrite(log: Log, old: readonly Segment[], pace: Pace, fill: (cop
     // The scan after the swap rebuilds all indexes. If a crash prevents it, the other two are valid when empty.
     for (const { indexes } of old)
       for (const entry of indexes.transactions.entries) segment.indexes.transactions.append(entry)
-    return await integrity.restore(segment, () => swapIn(integrity.environment, log, segment, old, 0))
+    return await integrity.restore(segment, () => swapIn(integrity.environment, log, segment, old, 0, onSwapped))
   } finally {
     copy.discardIfUnused()
   }

@@ -188,22 +188,76 @@ for (const committed of [true, false]) {
   }
 }
 
-await t.test('a wiped replica that copies slowly misses no tombstone', async (t) => {
-  const cluster = await start({ 'min.cleanable.dirty.ratio': '1' }, { 'replica.fetch.max.bytes': '1' })
+const segmentPath = (offset: number) => `/data/t-0/${String(offset).padStart(20, '0')}.log`
+const REPAIRED = 'damaged batches were replaced from another replica'
+
+/** `user` at offset 0 and its tombstone at 21, each record in a segment of its own. Nothing is compacted yet. */
+async function withDistantTombstone(properties = {}, fillerSize = 1) {
+  const cluster = await start({ 'min.cleanable.dirty.ratio': '1' }, { 'replica.fetch.max.bytes': '1', ...properties })
   await put(cluster, 'user', 'u')
-  for (let count = 0; count < 20; count++) await put(cluster, 'filler', 'x')
+  for (let count = 0; count < 20; count++) await put(cluster, 'filler', 'x'.repeat(fillerSize))
   await put(cluster, 'user', null)
+  await put(cluster, 'filler', 'x')
+  return cluster
+}
+
+/** Node 3 is wiped, and frozen when it has copied `user` but not its tombstone. */
+async function freezeInCopy(cluster: Replicated) {
   cluster.wipe(3)
   cluster.beginStart(3)
   const { disk } = cluster.node(3).host
-  await cluster.runUntil(() => disk.exists('/data/t-0/00000000000000000002.log'))
+  await cluster.runUntil(() => disk.exists(segmentPath(2)))
   cluster.node(3).pause()
+}
+
+/** The scrub finds that a segment of the node is gone. */
+async function loseSegment(cluster: Replicated, id: number) {
+  cluster.expectsErrors = true
+  cluster.node(id).disk.unlink(segmentPath(10))
+  await cluster.configure({ 'milena.scrub.period.ms': '1000' }, id)
+}
+
+const hasLogged = (cluster: Replicated, id: number, text: string) =>
+  cluster.logLines(id).some((line) => line.includes(text))
+
+await t.test('a wiped replica that copies slowly misses no tombstone', async (t) => {
+  const cluster = await withDistantTombstone()
+  await freezeInCopy(cluster)
   await cluster.configure({ 'min.cleanable.dirty.ratio': '0' })
   await compact(cluster)
   cluster.node(3).resume()
   await rejoin(cluster)
   t.strictSame((await read(cluster, 3)).live, ['filler'])
   t.equal(cluster.countLogged(COPIES_ANEW), 0, 'its copy is not begun again')
+})
+
+await t.test('a copy begins again when its leader is repaired from a replica that has purged more', async (t) => {
+  const cluster = await withDistantTombstone()
+  await cluster.configure({ 'log.cleaner.backoff.ms': '3600000' }, 1)
+  await cluster.simulation.run(200)
+  await cluster.configure({ 'min.cleanable.dirty.ratio': '0' })
+  await compact(cluster)
+  t.strictSame([(await read(cluster, 1)).stored, (await read(cluster, 2)).stored], [['filler', 'user'], ['filler']])
+  await freezeInCopy(cluster)
+  await loseSegment(cluster, 1)
+  await cluster.runUntil(() => hasLogged(cluster, 1, REPAIRED))
+  cluster.node(3).resume()
+  await rejoin(cluster)
+  t.strictSame((await read(cluster, 3)).live, ['filler'])
+})
+
+await t.test('the source of a slow repair keeps its tombstones until the repair ends', async (t) => {
+  // The repair takes two reads, and pauses for seconds between them.
+  const cluster = await withDistantTombstone({ 'milena.repair.max.bytes.per.second': '1000000' }, 230_000)
+  await loseSegment(cluster, 3)
+  await cluster.runUntil(() => hasLogged(cluster, 3, 'ERROR'))
+  await cluster.simulation.run(1000)
+  await cluster.configure({ 'min.cleanable.dirty.ratio': '0' })
+  await compact(cluster)
+  await cluster.runUntil(() => hasLogged(cluster, 3, REPAIRED))
+  t.strictSame((await read(cluster, 3)).live, ['filler'])
+  await compact(cluster)
+  t.strictSame((await read(cluster, 1)).stored, ['filler'], 'and removes them afterwards')
 })
 
 await t.test('after an unclean election, a replica gets back the records that it had compacted away', async (t) => {
