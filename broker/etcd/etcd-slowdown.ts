@@ -4,8 +4,8 @@ import type { Clock } from '../../host/host.ts'
 import { Slowdown } from '../../host/scheduling/slowdown.ts'
 import type { Starvation } from '../../host/scheduling/starvation.ts'
 
-/** A read takes two round trips, which between regions are tens of milliseconds each. */
-const READ_TIME = { harmlessMs: 150, severeMs: 400 }
+/** A read takes two round trips. With five busy processes per CPU, they often add up to 50 ms. */
+const READ_TIME = { harmlessMs: 80, severeMs: 200 }
 
 export class EtcdSlowdown {
   readonly #clock: Clock

@@ -1,14 +1,16 @@
-// Turns a series of delays into a factor for timeouts. It rises as soon as delays recur and falls slowly, because the
-// longest stall of a starved process is about a hundred times its usual delay, and comes without further warning.
+// Turns a series of delays into a factor for timeouts. It rises within seconds when delays recur, and falls slowly,
+// because a starved process now and then stalls for many times its usual delay, without further warning.
 
 /** Takes the default session timeout of 2 s to Kafka's 9 s. */
 export const MAX_SLOWDOWN = 4.5
 /** A delay recurs if this many of the last few samples reach it. One pause or outage makes one or two. */
 const RECURRENCES = 3
 const SAMPLES = 8
+/** The time constant of a rise. A short burst of load, such as the start of other processes, has little effect. */
+const RISE_MS = 1500
 const HALF_LIFE_MS = 15_000
 /** Bounds the time for which a starvation is remembered: at most 30 s at the full factor. */
-const MAX_PEAK_PER_SEVERE = 4
+const MAX_LEVEL_PER_SEVERE = 4
 
 export interface DelayScale {
   /** Recurring delays up to this give a factor of 1. */
@@ -20,8 +22,9 @@ export interface DelayScale {
 export class Slowdown {
   readonly #scale: DelayScale
   #samples: number[] = []
-  #peakMs = 0
-  #peakAtMs = 0
+  #sampledAtMs: number | null = null
+  /** The smoothed recurring delay, as of the last sample. */
+  #sampledLevelMs = 0
 
   constructor(scale: DelayScale) {
     this.#scale = scale
@@ -30,9 +33,11 @@ export class Slowdown {
   record(delayMs: number, nowMs: number): void {
     this.#samples = [...this.#samples.slice(1 - SAMPLES), delayMs]
     const recurringMs = this.#samples.toSorted((left, right) => right - left)[RECURRENCES - 1] ?? 0
-    if (recurringMs <= this.#levelMs(nowMs)) return
-    this.#peakMs = Math.min(recurringMs, MAX_PEAK_PER_SEVERE * this.#scale.severeMs)
-    this.#peakAtMs = nowMs
+    const levelMs = this.#levelMs(nowMs)
+    const weight = 1 - Math.exp(((this.#sampledAtMs ?? nowMs) - nowMs) / RISE_MS)
+    const riseMs = weight * Math.max(0, recurringMs - levelMs)
+    this.#sampledLevelMs = Math.min(levelMs + riseMs, MAX_LEVEL_PER_SEVERE * this.#scale.severeMs)
+    this.#sampledAtMs = nowMs
   }
 
   factor(nowMs: number): number {
@@ -42,6 +47,6 @@ export class Slowdown {
   }
 
   #levelMs(nowMs: number): number {
-    return this.#peakMs * 0.5 ** (Math.max(0, nowMs - this.#peakAtMs) / HALF_LIFE_MS)
+    return this.#sampledLevelMs * 0.5 ** ((nowMs - (this.#sampledAtMs ?? nowMs)) / HALF_LIFE_MS)
   }
 }

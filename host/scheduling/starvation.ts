@@ -6,8 +6,8 @@ import { every } from './every.ts'
 import { Slowdown } from './slowdown.ts'
 
 const SAMPLE_MS = 100
-/** Measured with an idle process: timers are about 4 ms late with 4 busy loops per CPU, and 20 ms or more with 30. */
-const LATENESS = { harmlessMs: 12, severeMs: 30 }
+/** With five busy processes per CPU, a broker's timers are mostly on time, and up to 50 ms late for under a second. */
+const LATENESS = { harmlessMs: 20, severeMs: 50 }
 
 type StarvationHost = Pick<Host, 'clock' | 'timers' | 'usage'>
 

@@ -25,19 +25,26 @@ function measured(isWorking = false) {
   return { simulation, starvation, stall }
 }
 
-t.test('the slowdown rises within a second of starvation, and falls within a minute of its end', async (t) => {
+t.test('the slowdown rises within two seconds of starvation, and falls within a minute of its end', async (t) => {
   const { simulation, starvation, stall } = measured()
-  await stall(3, 300, 1)
+  await stall(6, 320, 1)
   t.equal(starvation.slowdown, MAX_SLOWDOWN)
-  await simulation.run(25_000)
+  await simulation.run(15_000)
   t.equal(starvation.slowdown, MAX_SLOWDOWN)
-  await simulation.run(35_000)
+  await simulation.run(45_000)
   t.equal(starvation.slowdown, 1)
 })
 
 t.test('pauses that are a second apart are not starvation', async (t) => {
   const { starvation, stall } = measured()
   await stall(10, 5000, 1000)
+  t.equal(starvation.slowdown, 1)
+})
+
+t.test('a short burst of load is not starvation', async (t) => {
+  const { starvation, stall } = measured()
+  await stall(5, 140, 1)
+  await stall(1, 0, 1000)
   t.equal(starvation.slowdown, 1)
 })
 
