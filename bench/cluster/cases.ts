@@ -67,17 +67,13 @@ function gap(signal: 'SIGKILL' | 'SIGTERM' | 'SIGSTOP', victim: 'broker' | 'cont
   return async (cluster) => {
     const topic = `${signal}-${victim}`
     await cluster.createTopic(topic, 3)
-    const program = await producerProgram(cluster.root)
-    const settings = signal === 'SIGSTOP' ? SHORT_TIMEOUTS : []
-    const producer = new Child('java', [...toolJvm, ...program, cluster.addresses.join(','), topic, ...settings])
     const counts = [0, 0, 0]
     let longestMs = 0
-    producer.onLine = (line) => {
-      const [word, partition, gapMs] = line.split(' ')
-      if (word !== 'ack') return
-      counts[Number(partition)]!++
-      longestMs = Math.max(longestMs, Number(gapMs))
-    }
+    const settings = signal === 'SIGSTOP' ? SHORT_TIMEOUTS : []
+    const producer = await startProducer(cluster, topic, settings, (partition, gapMs) => {
+      counts[partition]!++
+      longestMs = Math.max(longestMs, gapMs)
+    })
     const untilSteady = async () => {
       const wanted = counts.map((count) => count + STEADY_ACKNOWLEDGEMENTS)
       const isSteady = () => counts.every((count, partition) => count >= wanted[partition]!)
@@ -97,6 +93,22 @@ function gap(signal: 'SIGKILL' | 'SIGTERM' | 'SIGSTOP', victim: 'broker' | 'cont
       producer.kill('SIGKILL')
     }
   }
+}
+
+/** Runs Acknowledgements.java. `gapMs` is the time since the partition's previous acknowledgement. */
+export async function startProducer(
+  { root, addresses }: ThreeNodes,
+  topic: string,
+  settings: readonly string[],
+  onAcknowledged: (partition: number, gapMs: number) => void,
+): Promise<Child> {
+  const program = await producerProgram(root)
+  const producer = new Child('java', [...toolJvm, ...program, addresses.join(','), topic, ...settings])
+  producer.onLine = (line) => {
+    const [word, partition, gapMs] = line.split(' ')
+    if (word === 'ack') onAcknowledged(Number(partition), Number(gapMs))
+  }
+  return producer
 }
 
 /** Java's arguments, after compiling the program into `directory` if it is not there. */

@@ -22,6 +22,17 @@ const MAX_PARTITIONS_PER_REQUEST = 2500
 /** For Kafka to create ten thousand partitions on a busy machine. */
 export const SLOW_LIMIT_MS = 900_000
 
+/** Errors, and what the controller decides. */
+const KAFKA_LOGGING = [
+  'appender.out.type=Console',
+  'appender.out.name=out',
+  'appender.out.layout.type=PatternLayout',
+  'appender.out.layout.pattern=%d %p %m%n',
+  'rootLogger=ERROR, out',
+  'logger.controller.name=org.apache.kafka.controller',
+  'logger.controller.level=INFO',
+]
+
 export class ThreeNodes {
   readonly kind: Kind
   readonly root: string
@@ -31,9 +42,9 @@ export class ThreeNodes {
   readonly #port: number
 
   /** The caller starts the cluster, and disposes of it also if that fails. */
-  static async create(kind: Kind, settings: readonly string[] = []): Promise<ThreeNodes> {
+  static async create(kind: Kind, settings: readonly string[] = [], logsController = false): Promise<ThreeNodes> {
     const cluster = new ThreeNodes(kind, await reservePorts(9))
-    if (kind === 'kafka') await cluster.#createKafka(settings)
+    if (kind === 'kafka') await cluster.#createKafka(settings, logsController)
     else cluster.#createMilena(settings)
     return cluster
   }
@@ -142,7 +153,10 @@ export class ThreeNodes {
     }
   }
 
-  async #createKafka(settings: readonly string[]): Promise<void> {
+  async #createKafka(settings: readonly string[], logsController: boolean): Promise<void> {
+    const logging = join(this.root, 'log4j2.properties')
+    writeFileSync(logging, `${KAFKA_LOGGING.join('\n')}\n`)
+    const jvm = logsController ? [...kafkaJvm, `-Dlog4j2.configurationFile=${logging}`] : kafkaJvm
     const classPath = ['-cp', `${await jars('broker')}/*`]
     const controllerOf = (id: number) => `127.0.0.1:${this.#port + 3 + id}`
     const create = async (id: number) => {
@@ -159,7 +173,7 @@ export class ThreeNodes {
       writeFileSync(config, `${properties.join('\n')}\n`)
       const format = ['format', '--cluster-id', 'MilenaPeerKafkaBrokerA', '--config', config]
       await run('java', [...toolJvm, ...classPath, 'kafka.tools.StorageTool', ...format])
-      this.#addNode(id, ['java', ...kafkaJvm, ...classPath, 'kafka.Kafka', config])
+      this.#addNode(id, ['java', ...jvm, ...classPath, 'kafka.Kafka', config])
     }
     await Promise.all(NODE_IDS.map(create))
   }
