@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { eventually } from '../release/client.ts'
 
 const START_LIMIT_MS = 60_000
 
@@ -67,7 +68,7 @@ export class RealEtcd {
   }
 
   /** Starts a member on its directory, and resolves when it serves, for which it needs a quorum. */
-  async restart(member: number): Promise<void> {
+  async restart(member: number, moreFlags: readonly string[] = []): Promise<void> {
     await this.kill(member)
     const logPath = join(this.directory, `member${member}.log`)
     const log = openSync(logPath, 'w')
@@ -78,6 +79,7 @@ export class RealEtcd {
       `--listen-client-urls=${url}`,
       `--advertise-client-urls=${url}`,
       ...this.#flags,
+      ...moreFlags,
     ]
     const child = spawn('etcd', flags, { stdio: ['ignore', log, log] })
     closeSync(log)
@@ -113,10 +115,38 @@ export class RealEtcd {
   }
 
   /** Runs etcdctl against the first member, and returns its output. */
-  async ctl(...args: string[]): Promise<string> {
+  ctl(...args: string[]): Promise<string> {
+    return this.ctlAt(0, ...args)
+  }
+
+  async ctlAt(member: number, ...args: string[]): Promise<string> {
     const options = { env: { ...process.env, ETCDCTL_API: '3' }, timeout: START_LIMIT_MS }
-    const flags = [`--endpoints=${this.urls[0]}`, '--command-timeout=30s', '--dial-timeout=30s']
+    const flags = [`--endpoints=${this.urls[member]}`, '--command-timeout=30s', '--dial-timeout=30s']
     return (await promisify(execFile)('etcdctl', [...flags, ...args], options)).stdout
+  }
+
+  /**
+   * Removes a member, and starts an empty learner at its addresses. Returns the function that promotes the learner.
+   * Needs --strict-reconfig-check=false, or five seconds since the last change.
+   */
+  async replaceWithLearner(member: number): Promise<() => Promise<unknown>> {
+    const via = (member + 1) % this.urls.length
+    // etcd drops a change that arrives during an election, and does not respond to it.
+    const change = (...args: string[]) => this.ctlAt(via, '--command-timeout=2s', 'member', ...args)
+    const peerUrl = this.#peerUrls[member]!
+    const listedId = async () => new RegExp(`^(\\w+),.* ${peerUrl},`, 'm').exec(await change('list'))?.[1]
+    // The removal of etcd's leader may take effect without a response.
+    await eventually(async () => {
+      const id = await listedId()
+      if (id !== undefined) await change('remove', id)
+    })
+    await this.kill(member)
+    rmSync(join(this.directory, `member${member}`), { recursive: true })
+    await eventually(
+      async () => (await listedId()) ?? change('add', `member${member}`, '--learner', `--peer-urls=${peerUrl}`),
+    )
+    await this.restart(member, ['--initial-cluster-state=existing'])
+    return () => eventually(async () => change('promote', (await listedId())!))
   }
 
   /** Replaces the data of all members with a file from `ctl('snapshot', 'save', path)`, and starts them again. */

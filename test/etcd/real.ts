@@ -1,9 +1,10 @@
 // Milena against a real etcd: the suite that the model passes too, and the faults whose responses only etcd can show.
-// Needs etcd and etcdctl on the PATH.
+// Needs etcd and etcdctl on the PATH. An argument names another etcd of releases.ts, which is installed first.
 //
-//   node --conditions=milena-source test/etcd/real.ts
+//   node --conditions=milena-source test/etcd/real.ts [conda-forge | upstream]
 
 import assert from 'node:assert/strict'
+import { generateKeyPairSync } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -17,11 +18,18 @@ import { realHost } from '../../host/real/host.ts'
 import { Authority, pemProperties } from '../certificates.ts'
 import { Report, until } from '../clients/harness.ts'
 import { Client, eventually } from '../release/client.ts'
+import { type AuthAdmin, authSuite, LOGIN } from './auth-suite.ts'
 import { freePorts, RealEtcd, type RealEtcdOptions } from './real-etcd.ts'
+import { useRelease } from './releases.ts'
 import { etcdSuite } from './suite.ts'
 
-const report = new Report('etcd')
+const version = await useRelease(process.argv[2])
+const report = new Report(`etcd ${version}`)
 const clientOf = ({ urls }: RealEtcd) => new EtcdClient(realHost(), etcdEndpoints(urls))
+
+/** The controller keeps its role however busy the machine is. */
+const PATIENT = { 'broker.session.timeout.ms': '60000' }
+const TOKEN_SECONDS = 2
 
 /** Brokers in this process, with their directories inside etcd's. */
 class Nodes {
@@ -53,6 +61,10 @@ class Nodes {
 
   logs(pattern: RegExp): Promise<void> {
     return until(`a line with ${pattern}`, () => this.lines.some((line) => pattern.test(line)))
+  }
+
+  count(pattern: RegExp): number {
+    return this.lines.filter((line) => pattern.test(line)).length
   }
 
   /** For a start that keeps waiting, and logs why. */
@@ -138,6 +150,23 @@ async function memberLost(etcd: RealEtcd, nodes: Nodes): Promise<void> {
   await eventually(async () => assert.deepEqual(await topicsOf(client), ['frozen', 'killed']))
 }
 
+async function membersReplaced(etcd: RealEtcd, nodes: Nodes): Promise<void> {
+  const client = await nodes.start(1, PATIENT)
+  for (const member of etcd.urls.keys()) {
+    const promote = await etcd.replaceWithLearner(member)
+    const learnerFirst = [...etcd.urls.slice(member), ...etcd.urls.slice(0, member)]
+    const direct = new EtcdClient(realHost(), etcdEndpoints(learnerFirst.slice(0, 1)))
+    const refusal = { reason: 'unavailable', message: /not supported for learner/ }
+    await eventually(() => assert.rejects(direct.txn([], [{ get: '/a' }]), refusal))
+    await assert.rejects(direct.keepAlive('1'), refusal).finally(() => direct.close())
+    await nodes.start(2 + member, { ...PATIENT, 'milena.etcd.endpoints': learnerFirst.join(',') })
+    await create(client, `learner${member}`)
+    await promote()
+  }
+  await eventually(async () => assert.deepEqual(await topicsOf(client), ['learner0', 'learner1', 'learner2']))
+  assert.equal(nodes.count(/this node is the controller|is fenced/), 1)
+}
+
 async function secured(): Promise<void> {
   const authority = new Authority()
   const { chain, key } = authority.issue('CN=etcd')
@@ -153,14 +182,67 @@ async function secured(): Promise<void> {
   }).finally(() => rmSync(folder, { recursive: true }))
 }
 
+/** Creates the users. Authentication stays disabled. */
+async function adminOf(etcd: RealEtcd): Promise<AuthAdmin> {
+  let login: string[] = []
+  const ctl = async (...args: string[]) => void (await etcd.ctl(...login, ...args))
+  const addUser = async (name: string, password: string) => {
+    await ctl('user', 'add', `${name}:${password}`)
+    await ctl('user', 'grant-role', name, name)
+  }
+  let roleCount = 0
+  const admin: AuthAdmin = {
+    async setEnabled(isEnabled) {
+      await ctl('auth', isEnabled ? 'enable' : 'disable')
+      login = isEnabled ? ['--user=root:root'] : []
+    },
+    async setPassword(password) {
+      await ctl('user', 'delete', LOGIN.name)
+      await addUser(LOGIN.name, password)
+    },
+    setPermitted: (isPermitted) =>
+      isPermitted
+        ? ctl('role', 'grant-permission', LOGIN.name, '--prefix', 'readwrite', '/milena/default/')
+        : ctl('role', 'revoke-permission', LOGIN.name, '--prefix', '/milena/default/'),
+    changeOtherRole: () => ctl('role', 'add', `other${roleCount++}`),
+    // etcd looks for expired simple tokens once per second.
+    expireTokens: () => sleep((TOKEN_SECONDS + 1.5) * 1000),
+  }
+  await addUser('root', 'root')
+  await ctl('role', 'add', LOGIN.name)
+  await admin.setPermitted(true)
+  await addUser(LOGIN.name, LOGIN.password)
+  return admin
+}
+
+/** The checks of auth-suite.ts, under a running cluster that has to outlast them. */
+async function authenticationChanged(kind: 'simple' | 'JWT'): Promise<void> {
+  const folder = mkdtempSync(join(tmpdir(), 'milena-etcd-jwt-'))
+  const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
+  writeFileSync(join(folder, 'key'), privateKey.export({ type: 'pkcs1', format: 'pem' }))
+  const jwt = `--auth-token=jwt,priv-key=${join(folder, 'key')},sign-method=RS256,ttl=${TOKEN_SECONDS}s`
+  const flags = ['--bcrypt-cost=4', kind === 'JWT' ? jwt : `--auth-token-ttl=${TOKEN_SECONDS}`]
+  await withEtcd({ flags }, async (etcd, nodes) => {
+    const admin = await adminOf(etcd)
+    const node = await nodes.start(1, {
+      ...PATIENT,
+      'milena.etcd.user': LOGIN.name,
+      'milena.etcd.password': LOGIN.password,
+    })
+    const client = new EtcdClient(realHost(), etcdEndpoints(etcd.urls), { login: LOGIN })
+    for (const [index, [name, check]] of Object.entries(authSuite).entries()) {
+      await report.check(`${kind} tokens: ${name}`, async () => {
+        await check({ client, admin, sleep })
+        await create(node, `topic${index}`)
+      })
+    }
+    client.close()
+  }).finally(() => rmSync(folder, { recursive: true }))
+}
+
 async function loggedIn(etcd: RealEtcd, nodes: Nodes): Promise<void> {
-  await etcd.ctl('user', 'add', 'root:root')
-  await etcd.ctl('user', 'grant-role', 'root', 'root')
-  await etcd.ctl('user', 'add', 'milena:secret')
-  await etcd.ctl('role', 'add', 'milena')
-  await etcd.ctl('role', 'grant-permission', 'milena', '--prefix', 'readwrite', '/milena/default/')
-  await etcd.ctl('user', 'grant-role', 'milena', 'milena')
-  await etcd.ctl('auth', 'enable')
+  const admin = await adminOf(etcd)
+  await admin.setEnabled(true)
   const login = { 'milena.etcd.user': 'milena', 'milena.etcd.password': 'secret' }
   await assert.rejects(nodes.start(1), /a login is required: set milena\.etcd\.user/)
   await assert.rejects(nodes.start(1, { ...login, 'milena.etcd.password': 'wrong' }), /invalid user ID or password/)
@@ -169,9 +251,7 @@ async function loggedIn(etcd: RealEtcd, nodes: Nodes): Promise<void> {
   await create(client, 'first')
   await nodes.logs(/metadata snapshot written/)
   // Deleting a user ends its tokens.
-  await etcd.ctl('--user=root:root', 'user', 'delete', 'milena')
-  await etcd.ctl('--user=root:root', 'user', 'add', 'milena:secret')
-  await etcd.ctl('--user=root:root', 'user', 'grant-role', 'milena', 'milena')
+  await admin.setPassword(LOGIN.password)
   await create(client, 'second')
   assert.ok(!nodes.lines.some((line) => line.includes('secret')))
 }
@@ -191,10 +271,14 @@ await withEtcd({}, async (etcd, nodes) => {
 const quota = ['--quota-backend-bytes=4000000']
 await report.check('a full etcd refuses changes until it is compacted', () => withEtcd({ flags: quota }, full))
 await report.check('one of three members may freeze or die', () => withEtcd({ members: 3 }, memberLost))
+await report.check('every member is replaced through a learner, which a starting node asks first', () =>
+  withEtcd({ members: 3, flags: ['--strict-reconfig-check=false'] }, membersReplaced),
+)
 await report.check('TLS with a client certificate', secured)
 await report.check('a user with a password and a role for one prefix', () =>
   withEtcd({ flags: ['--bcrypt-cost=4'] }, loggedIn),
 )
+for (const kind of ['simple', 'JWT'] as const) await authenticationChanged(kind)
 clearInterval(held)
 process.stdout.write(`etcd: ${report.passed} passed, ${report.failed} failed\n`)
 process.exit(report.failed === 0 ? 0 : 1)

@@ -15,7 +15,15 @@ import { startCompacted } from './compacted.ts'
 import { compactedOf } from './compacted-log.ts'
 import { damagedCheckpoints, damagedTail, deletedFolders, restoredBackup } from './damaged-files.ts'
 import { startDelay } from './delay.ts'
-import { etcdFull, etcdOutage, etcdTimeouts, leaseLoss } from './etcd-faults.ts'
+import {
+  ETCD_PROPERTIES,
+  etcdAuthChange,
+  etcdFull,
+  etcdOutage,
+  etcdRefusal,
+  etcdTimeouts,
+  leaseLoss,
+} from './etcd-faults.ts'
 import * as faults from './faults.ts'
 import { Liveness } from './liveness.ts'
 import { startOffsets } from './offsets.ts'
@@ -27,6 +35,7 @@ import { startRetries } from './retries.ts'
 import { BIT_FLIPPED, rot } from './rot.ts'
 import { startShareGroup } from './share.ts'
 import { firewall, hungDisk } from './sick-nodes.ts'
+import { starvation } from './starvation.ts'
 import { startTransactions } from './transactions.ts'
 import type { StartWorkload, Workload } from './workload.ts'
 
@@ -56,6 +65,7 @@ export const FAULTS: Choices<faults.Fault> = {
   absence: [2, absence],
   blackout: [2, faults.blackout],
   pause: [2, faults.pause],
+  starvation: [1, starvation],
   partition: [5, faults.partition],
   firewall: [2, firewall],
   delay: [3, faults.delay],
@@ -80,6 +90,8 @@ const FAULTS_WITH_ETCD: Choices<faults.Fault> = {
   etcdTimeouts: [3, etcdTimeouts],
   leaseLoss: [3, leaseLoss],
   etcdFull: [1, etcdFull],
+  etcdRefusal: [1, etcdRefusal],
+  etcdAuthChange: [1, etcdAuthChange],
 }
 
 export interface CampaignOptions {
@@ -124,6 +136,7 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
   const [, isBalanced] = draw(options.balancing ?? BALANCING, balancing)
   const properties = {
     ...brokerProperties(random),
+    ...(etcdMembers > 0 ? ETCD_PROPERTIES : {}),
     ...(isBalanced && balancerProperties(balancing)),
     ...start.properties,
     ...options.properties,

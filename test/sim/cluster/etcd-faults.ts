@@ -1,6 +1,12 @@
 // Faults of etcd itself. Network faults reach its members as they reach any machine.
 
+import { LOGIN } from '../../etcd/auth-suite.ts'
 import type { Fault } from './faults.ts'
+
+/** The brokers have a login, which they need once `etcdAuthChange` has enabled authentication. */
+export const ETCD_PROPERTIES = { 'milena.etcd.user': LOGIN.name, 'milena.etcd.password': LOGIN.password }
+/** For how long the only member refuses. */
+const REFUSAL_MS = 2000
 
 /** Of one member or of all. */
 export const etcdOutage: Fault = ({ cluster, random }) => {
@@ -41,5 +47,32 @@ export const etcdFull: Fault = ({ cluster }) => {
   return () => {
     cluster.note('etcd has space')
     store.isFull = false
+  }
+}
+
+/** One member at a time is a learner, or has too many requests. */
+export const etcdRefusal: Fault = ({ cluster, random }) => {
+  const etcd = cluster.etcd!
+  const [kind, member] = [random.pick(['learners', 'overloaded'] as const), random.pick(etcd.members)]
+  const end = () => {
+    etcd.learners.clear()
+    etcd.overloaded.clear()
+  }
+  end()
+  cluster.note(`${member} is among etcd's ${kind}`)
+  etcd[kind].add(member)
+  if (etcd.members.length === 1) cluster.simulation.schedule(REFUSAL_MS, end)
+  return end
+}
+
+/** Authentication is enabled, and all tokens are outdated. Later it is disabled, or the tokens expire. */
+export const etcdAuthChange: Fault = ({ cluster, random }) => {
+  const { auth } = cluster.etcd!
+  const isDisabledLater = random.chance(0.5)
+  cluster.note('etcd enables authentication')
+  void auth.setEnabled(true)
+  return () => {
+    cluster.note(isDisabledLater ? 'etcd disables authentication' : "etcd's tokens expire")
+    void (isDisabledLater ? auth.setEnabled(false) : auth.expireTokens())
   }
 }
