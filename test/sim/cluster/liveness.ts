@@ -131,14 +131,17 @@ export class Liveness {
     return network.resetChance === 0 && network.canConnect(one, other) && network.canConnect(other, one)
   }
 
-  /** A controller on etcd that reaches none of the nodes has to give way. One that reaches some of them may stay. */
+  /** A controller on etcd that these nodes do not reach has to give way only if no other node reaches it. */
   #haveController(ids: readonly number[]): boolean {
-    const { etcd, controllerId, simulation } = this.#cluster
+    const { etcd, controllerId, nodeIds, simulation } = this.#cluster
     const reaching = (machine: string) => ids.filter((id) => this.#areConnected(`node${id}`, machine)).length
     if (etcd === null) return this.#isWell(controllerId!) && reaching(`node${controllerId}`) === ids.length
     const isUp = (member: string) => simulation.node(member).host.isAlive && reaching(member) === ids.length
     if (etcd.unknownOutcomeChance > 0 || etcd.store.isFull || !etcd.members.every(isUp)) return false
-    return controllerId === null || [0, ids.length].includes(reaching(`node${controllerId}`))
+    const controller = `node${controllerId}`
+    if (controllerId === null || reaching(controller) === ids.length) return true
+    const isServed = (id: number) => id !== controllerId && simulation.network.canConnect(`node${id}`, controller)
+    return !nodeIds.some((id) => isServed(id) && this.#cluster.stateOf(id) !== 'down')
   }
 }
 
