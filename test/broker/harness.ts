@@ -3,6 +3,7 @@
 import type { Test } from 'tap'
 import { Broker } from '../../broker/broker.ts'
 import type { Properties } from '../../broker/config/properties.ts'
+import type { Host } from '../../host/host.ts'
 import type { Connection } from '../../host/network.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
@@ -36,7 +37,9 @@ export class World {
     const simulation = simulate(seed)
     const node = simulation.node('broker')
     const all = { ...PROPERTIES, ...properties }
-    const broker = await simulation.complete(Broker.start({ host: node.host, properties: all }))
+    // The broker copies its host, and a test may replace the machine's thread pool after the start.
+    const host: Host = { ...node.host, offload: (inPool, runBlocking) => node.host.offload(inPool, runBlocking) }
+    const broker = await simulation.complete(Broker.start({ host, properties: all }))
     return new World(simulation, node, all, broker)
   }
 
