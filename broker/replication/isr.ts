@@ -117,6 +117,8 @@ export class Isr {
       // Only a fetch of the new epoch shows that a follower's log has not diverged.
       this.#followers = NO_FOLLOWERS
       this.#epochStartOffset = logEndOffset
+      // The end of a reassignment raises the leader epoch, and the response to it has brought only the partition epoch.
+      this.#pending = null
     }
     // The controller accepts a proposal only at the partition epoch that it names.
     if (assignment.partitionEpoch > this.#assignment.partitionEpoch) this.#pending = null

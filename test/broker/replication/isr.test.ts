@@ -88,3 +88,14 @@ t.test('replicas that are being added count for min.insync.replicas only once on
   t.equal(offsetWith({ eligibleLeaderReplicas: [2] }), -1)
   t.equal(offsetWith({ lastKnownElr: [2] }), -1)
 })
+
+t.test('a proposal ends with its leader epoch, also if the partition epoch is known already', async (t) => {
+  const isr = new Isr(1, state([1]), 0, 0)
+  isr.onFetch(from(2, 0), 0, 0, 0, eligible)
+  isr.onAccepted(isr.proposal!, [1, 2], 1)
+  isr.onFetch(from(3, 0), 0, 0, 0, eligible)
+  isr.update(state([1, 2], 1, 1), 0, 0)
+  t.equal(isr.proposal, null)
+  isr.onFetch(from(3, 0), 0, 0, 0, eligible)
+  t.match(isr.proposal, { leaderEpoch: 1, partitionEpoch: 1 })
+})
