@@ -66,8 +66,14 @@ export function* checkEpochs(log: CheckedLog): Coroutine<EpochRun | null> {
     }
   }
   const before = JSON.stringify(epochs.entries)
+  // No batch tells the epochs of lost records. A repair needs them, and they prove a missing start (missing-start.ts).
+  const lost = log.segments.flatMap(({ damage }) => damage)
+  const kept = epochs.entries.filter(({ startOffset }) =>
+    lost.some((one) => one.offset <= startOffset && startOffset < one.nextOffset),
+  )
+  const entries = [...kept, ...sound].sort((left, right) => left.startOffset - right.startOffset)
   epochs.clear()
-  for (const { epoch, startOffset } of sound) epochs.assign(epoch, startOffset)
+  for (const { epoch, startOffset } of entries) epochs.assign(epoch, startOffset)
   epochs.truncateFromStart(logStartOffset)
   if (JSON.stringify(epochs.entries) !== before) {
     environment.host.logger.warn('the leader epochs of a log are rebuilt from its batches', { log: directory })

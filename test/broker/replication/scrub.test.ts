@@ -124,6 +124,24 @@ for (const policy of ['delete', 'compact']) {
   })
 }
 
+await t.test('a missing first segment is remembered through restarts that rebuild the leader epochs', async (t) => {
+  const cluster = await filled()
+  const sound = storedAt(cluster, 2)
+  cluster.simulation.network.partition('node2', 'node3')
+  await whileStopped(
+    cluster,
+    2,
+    () => {
+      remove(cluster, 2, 0)
+      flip(cluster, 2, 9, LEADER_EPOCH)
+    },
+    'kill',
+  )
+  await whileStopped(cluster, 2, () => cluster.simulation.network.heal('node2', 'node3'), 'kill')
+  await cluster.simulation.run(2 * PERIOD_MS)
+  t.ok(storedAt(cluster, 2).equals(sound))
+})
+
 await t.test('the active segment is copied back if its file is removed', async (t) => {
   const cluster = await filled()
   remove(cluster, 2, 9)
