@@ -32,10 +32,11 @@ import { startQueue } from './queue.ts'
 import { startRecords, startTrimmedRecords } from './records.ts'
 import { type CommittedLogs, ReplicaAudit } from './replica-audit.ts'
 import { startRetries } from './retries.ts'
-import { BIT_FLIPPED, rot } from './rot.ts'
+import { BIT_FLIPPED, indexRot, liveRot, lostSegment, rot, SEGMENT_DELETED } from './rot.ts'
 import { startShareGroup } from './share.ts'
 import { firewall, hungDisk } from './sick-nodes.ts'
 import { starvation } from './starvation.ts'
+import { damageOnDisks } from './stored-logs.ts'
 import { startTransactions } from './transactions.ts'
 import type { StartWorkload, Workload } from './workload.ts'
 
@@ -76,6 +77,9 @@ export const FAULTS: Choices<faults.Fault> = {
   slowDisk: [2, faults.slowDisk],
   wipe: [1, faults.wipe],
   rot: [2, rot],
+  liveRot: [2, liveRot],
+  lostSegment: [2, lostSegment],
+  indexRot: [1, indexRot],
   damagedTail: [2, damagedTail],
   deletedFolders: [1, deletedFolders],
   damagedCheckpoints: [1, damagedCheckpoints],
@@ -164,6 +168,8 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
       await workload.drain().catch((cause: Error) => {
         throw new Error(`finishing the ${name} workload after the last fault: ${cause.message}`, { cause })
       })
+      // Before the replicas are read, so that only the scrub can have found what no client has met.
+      await retry(cluster, async () => (await whyNotInSync(cluster)) ?? damageOnDisks(cluster))
       const logs = await retry(cluster, async () => (await whyNotInSync(cluster)) ?? readAll(cluster, audit))
       const truncations = cluster.countLogged("log truncated to match the leader's")
       const bitFlips = cluster.countLogged(BIT_FLIPPED)
@@ -174,6 +180,8 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
         automaticMoves,
         liveWrites: liveness?.writeCount ?? 0,
         bitFlips,
+        deletedSegments: cluster.countLogged(SEGMENT_DELETED),
+        repairs: cluster.countLogged('damaged batches were replaced from another replica'),
         truncations,
         compactions,
         newCopies,
@@ -207,6 +215,7 @@ function brokerProperties(random: SeededRandom): Record<string, string> {
     'log.cleaner.delete.retention.ms': random.pick(['0', '1000']),
     'log.cleaner.min.cleanable.ratio': random.pick(['0', '0.5']),
     'log.roll.ms': random.pick(['1000', '86400000', '86400000']),
+    'milena.scrub.period.ms': random.pick(['2000', '8000']),
     'num.replica.fetchers': random.pick(['1', '1', '2']),
     'milena.journal.size': random.pick(['0', '65536']),
     'milena.journal.after.syncs': random.pick(['0', '5']),

@@ -3,6 +3,7 @@
 import { CLOCK_MUTATIONS } from './clock-mutations.ts'
 import { FENCING_MUTATIONS } from './fencing-mutations.ts'
 import { RECOVERY_MUTATIONS } from './recovery-mutations.ts'
+import { SCRUB_MUTATIONS } from './scrub-mutations.ts'
 
 export interface Mutation {
   /** From the root of the repository. */
@@ -185,6 +186,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
   ...FENCING_MUTATIONS,
   ...CLOCK_MUTATIONS,
   ...RECOVERY_MUTATIONS,
+  ...SCRUB_MUTATIONS,
   'the replicas of a node that stays down are rebuilt': {
     file: 'broker/controller/balance/balancer.ts',
     original: 'const gone = isEnabled ? nodes.downFor(delayMs) : []',

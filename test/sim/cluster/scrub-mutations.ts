@@ -1,0 +1,58 @@
+// The safety rules of the scrub and of repairs, for mutations.ts.
+
+const inTest = (test: string) => ({ workloads: [], faults: [], test })
+const CLUSTER_TEST = inTest('test/broker/replication/scrub.test.ts')
+const STORAGE_TEST = inTest('test/storage/scrub.test.ts')
+
+export const SCRUB_MUTATIONS = {
+  'the scrub reads every log': {
+    file: 'storage/scrub/scrubber.ts',
+    original: 'if (name >= resumed.log)',
+    broken: 'if (false)',
+    workloads: ['records'],
+    faults: ['liveRot'],
+  },
+  'the scrub checks leader epochs': {
+    file: 'storage/log/segment-check.ts',
+    original: 'if (hasEpoch && hasWrongEpoch(',
+    broken: 'if (false && hasWrongEpoch(',
+    ...CLUSTER_TEST,
+  },
+  'the scrub goes on where it was before a restart': {
+    file: 'storage/scrub/scrubber.ts',
+    original: 'this.#progress ?? this.#load() ??',
+    broken: 'this.#progress ??',
+    ...STORAGE_TEST,
+  },
+  'a read does not skip missing records': {
+    file: 'storage/log/log-reader.ts',
+    original: 'if (!segmentList.allowsGapAfter(this.segment))',
+    broken: 'if (false)',
+    ...STORAGE_TEST,
+  },
+  'a missing first segment does not move the log start': {
+    file: 'storage/log/missing-start.ts',
+    original: 'if (startOffset >= baseOffset) return',
+    broken: 'return',
+    workloads: ['records'],
+    faults: ['lostSegment'],
+  },
+  'a missing segment does not pass for compaction': {
+    file: 'storage/log/segment-list.ts',
+    original: 'this.#log.mayHaveGaps && this.#current() === null',
+    broken: 'this.#log.mayHaveGaps',
+    ...CLUSTER_TEST,
+  },
+  'a repair does not mix two replicas of a compacted log': {
+    file: 'broker/replication/replica-repairs.ts',
+    original: 'if (!integrity.mayHaveGaps) return fillDamage(',
+    broken: 'if (true) return fillDamage(',
+    ...CLUSTER_TEST,
+  },
+  'a repair corrects the producer state': {
+    file: 'storage/log/segment-replay.ts',
+    original: 'if (segment.damage.length > 0 ||',
+    broken: 'if (true ||',
+    ...STORAGE_TEST,
+  },
+}
