@@ -248,7 +248,7 @@ await t.test('a copy begins again when its leader is repaired from a replica tha
 
 await t.test('the source of a slow repair keeps its tombstones until the repair ends', async (t) => {
   // The repair takes two reads, and pauses for seconds between them.
-  const cluster = await withDistantTombstone({ 'milena.repair.max.bytes.per.second': '1000000' }, 230_000)
+  const cluster = await withDistantTombstone({ 'milena.repair.max.bytes.per.second': '200000' }, 70_000)
   await loseSegment(cluster, 3)
   await cluster.runUntil(() => hasLogged(cluster, 3, 'ERROR'))
   await cluster.simulation.run(1000)
