@@ -108,26 +108,35 @@ await t.test('missing records are reported, fail their reads, and do not expire 
   }
 })
 
-await t.test('a restored marker ends the transaction that a recovery has left open', async (t) => {
-  const world = await DamagedLog.filled(SEED)
-  const { disk } = world.node
-  const aborted = world.log.abortedTransactions(0, world.log.logEndOffset)
-  const { lastOffset } = aborted.at(-1)!
-  const path = world.log.segments.findLast(({ baseOffset }) => baseOffset <= lastOffset)!.path('.log')
-  const sound = disk.bytes(path)
-  const { position, size } = storedBatches(sound).find(({ baseOffset }) => baseOffset === lastOffset)!
-  await world.stop('clean stop')
-  disk.flipBit(path, position + RECORDS, 0)
-  // Without an index the start recovers the log from there.
-  disk.unlink(pathOf(world, 1, '.index'))
-  await world.start()
-  t.notSame(world.log.abortedTransactions(0, world.log.logEndOffset), aborted)
-  const patching = world.log.integrity.patch(world.log.damage[0]!, sound.subarray(position, position + size))
-  t.equal(await world.simulation.complete(patching), true)
-  t.strictSame(world.log.abortedTransactions(0, world.log.logEndOffset), aborted)
-  t.strictSame(await world.read(), world.records)
-  t.equal(world.log.lastStableOffset, world.log.logEndOffset)
-})
+for (const type of ['abort', 'commit']) {
+  await t.test(`a restored ${type} marker ends the transaction that a recovery has left open`, async (t) => {
+    const world = await DamagedLog.filled(SEED)
+    const { disk } = world.node
+    const stateOf = ({ log }: DamagedLog) => [log.abortedTransactions(0, log.logEndOffset), log.lastStableOffset]
+    const before = stateOf(world)
+    // The last transaction is committed, and two records follow it.
+    const lastAbort = world.log.abortedTransactions(0, world.log.logEndOffset).at(-1)!
+    const offset = type === 'abort' ? lastAbort.lastOffset : world.log.logEndOffset - 3
+    const path = world.log.segments.findLast(({ baseOffset }) => baseOffset <= offset)!.path('.log')
+    const sound = disk.bytes(path)
+    const { position, size } = storedBatches(sound).find(({ baseOffset }) => baseOffset === offset)!
+    // The recovery then writes a wrong snapshot too.
+    world.log.roll()
+    await world.stop('clean stop')
+    disk.flipBit(path, position + RECORDS, 0)
+    // Without an index the start recovers the log from there.
+    disk.unlink(pathOf(world, 1, '.index'))
+    await world.start()
+    t.notSame(stateOf(world), before)
+    const patching = world.log.integrity.patch(world.log.damage[0]!, sound.subarray(position, position + size))
+    t.equal(await world.simulation.complete(patching), true)
+    t.strictSame(stateOf(world), before)
+    await world.stop('kill')
+    await world.start()
+    t.strictSame(stateOf(world), before)
+    t.strictSame(await world.read(), world.records)
+  })
+}
 
 await t.test('a node that restarts more often than a pass takes still covers everything', async (t) => {
   const world = await DamagedLog.filled(SEED)
