@@ -8,6 +8,7 @@ import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { PrivateCalls } from '../peers/private-calls.ts'
 import type { Router } from '../peers/router.ts'
+import { connectEarlierProducers } from './earlier-producers.ts'
 import { IsrChanges } from './isr-changes.ts'
 import { LeaderRecovery } from './leader-recovery.ts'
 import { PurgeHolds } from './purge-holds.ts'
@@ -64,6 +65,7 @@ export function createReplicaManager(options: ReplicasOptions): ReplicaManager {
   const replicas: ReplicaManager = new ReplicaManager({
     recovery,
     purgedOffsetAt,
+    earlierProducersAt: connectEarlierProducers(calls, metadata, (id, index) => replicas.partitionById(id, index)),
     nodeId,
     host,
     config,

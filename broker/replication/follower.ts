@@ -26,6 +26,8 @@ export class Follower implements LogListener {
   /** As the leader last reported it; -1 before. */
   #leaderHighWatermark = -1
   #discardOffset: number | null = null
+  /** What the log was restarted with, until it has a batch. */
+  #earlierProducers: Uint8Array | undefined
   #onSettled: ((isSettled: boolean) => void) | null = null
 
   constructor(replica: Replica, leaderId: number, leaderEpoch: number) {
@@ -112,8 +114,9 @@ export class Follower implements LogListener {
     // The leader's log start offset may lie inside its first batch, which can only be copied whole.
     if (firstOffset < log.logEndOffset && log.logStartOffset === log.logEndOffset) {
       this.#beforeCut()
-      log.truncateFullyAndStartAt(firstOffset)
+      log.truncateFullyAndStartAt(firstOffset, this.#earlierProducers)
     }
+    this.#earlierProducers = undefined
     const result = log.appendAsFollower(records.subarray(0, size))
     if (result.errorCode === ErrorCode.NONE) this.#replica.onAppended(size)
     return result
@@ -169,9 +172,15 @@ export class Follower implements LogListener {
   }
 
   /** As `truncateTo`, but discards the whole log, because the leader's begins after its end. */
-  restartAt(offset: number): Promise<void> {
+  async restartAt(offset: number): Promise<void> {
     this.#checkCurrent()
-    return this.#replica.log.restartLater(offset, () => this.#beforeCut())
+    const { broker, topicId, index } = this.#replica
+    const producers = await broker.earlierProducersAt(this.leaderId, { topicId, index, offset })
+    const { log } = this.#replica
+    // The caller finds the log unchanged, and tries again.
+    if (producers === null || this.#hasEnded || log.isEnding) return
+    this.#earlierProducers = producers
+    await log.restartLater(offset, () => this.#beforeCut(), producers)
   }
 
   /** Asks the fetcher to truncate the log, and so to copy the rest again. */

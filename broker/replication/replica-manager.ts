@@ -14,6 +14,7 @@ import type { MetadataDelta } from '../metadata/delta.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/image.ts'
 import { ReplicationThrottle } from '../quotas/replication-throttle.ts'
 import { Deadlines } from './deadlines.ts'
+import type { EarlierProducersAt } from './earlier-producers.ts'
 import type { IsrChanges } from './isr-changes.ts'
 import type { Leader } from './leader.ts'
 import type { LeaderRecovery } from './leader-recovery.ts'
@@ -35,6 +36,7 @@ export interface ReplicaManagerOptions {
   readonly repairs: ReplicaRepairs
   readonly recovery: LeaderRecovery
   readonly purgedOffsetAt: PurgedOffsetAt
+  readonly earlierProducersAt: EarlierProducersAt
 }
 
 /** `isLeader` false: the broker has resigned, or the partition is gone. */
@@ -91,6 +93,7 @@ export class ReplicaManager {
         return hasFault(broker) && hasEnoughHealthy(metadata.image, isr, minInsyncReplicas) ? null : broker.epoch
       },
       purgedOffsetAt: options.purgedOffsetAt,
+      earlierProducersAt: options.earlierProducersAt,
       isInIsr: ({ topicId, index }) =>
         metadata.image.topics.byId(topicId)?.partitions[index]?.isr.includes(nodeId) === true,
       submit: (proposer) => isrChanges.submit(proposer),

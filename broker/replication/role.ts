@@ -2,6 +2,7 @@
 
 import type { Clock } from '../../host/host.ts'
 import type { Log } from '../../storage/log/log.ts'
+import type { EarlierProducersAt } from './earlier-producers.ts'
 import type { IsrProposal } from './isr.ts'
 import type { PurgedOffsetAt } from './purged-offset.ts'
 
@@ -37,6 +38,7 @@ export interface ReplicaContext {
   /** The broker's current epoch, or null if it may not join this ISR. */
   eligibleEpoch(brokerId: number, isr: readonly number[], minInsyncReplicas: number): bigint | null
   readonly purgedOffsetAt: PurgedOffsetAt
+  readonly earlierProducersAt: EarlierProducersAt
   /** Whether this broker's latest metadata has the replica in the ISR. */
   isInIsr(replica: Replica): boolean
   /** Sends the proposal to the controller until it is decided. */

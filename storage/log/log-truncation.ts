@@ -22,8 +22,14 @@ export function* truncatingTo(log: LogState, wantedOffset: number, beforeCut: ()
   yield* truncating(log, offset, cutting(log, offset, beforeCut))
 }
 
-export function* restartingAt(log: LogState, offset: number, beforeCut: () => void = () => {}): Coroutine {
-  yield* truncating(log, 0, restarting(log, offset, beforeCut))
+/** `producers`: a snapshot of the producers that wrote below `offset`. */
+export function* restartingAt(
+  log: LogState,
+  offset: number,
+  beforeCut = (): void => {},
+  producers?: Uint8Array,
+): Coroutine {
+  yield* truncating(log, 0, restarting(log, offset, beforeCut, producers))
 }
 
 function* truncating(log: LogState, fromOffset: number, removal: Coroutine): Coroutine {
@@ -62,13 +68,14 @@ function* cutting(log: LogState, offset: number, beforeCut: () => void): Corouti
   yield* active.syncFile()
 }
 
-function* restarting(log: LogState, offset: number, beforeCut: () => void): Coroutine {
+function* restarting(log: LogState, offset: number, beforeCut: () => void, producers?: Uint8Array): Coroutine {
   const { local, environment } = log
   const isNew = !local.hasDirectory
   removeRecords(log, beforeCut, () => {
     local.startAnewAt(offset)
     log.range.restartAt(offset)
   })
+  if (producers !== undefined && producers.length > 0) yield* log.producers.adopting(producers)
   // The journal cannot tell where a log starts, so the name of the first segment must be durable.
   yield syncOfDirectory(environment.host.disk, local.directory)
   if (isNew) yield syncOfDirectory(environment.host.disk, parentOf(local.directory))

@@ -310,8 +310,8 @@ export class Log {
   }
 
   /** Removes everything and restarts at `offset`: for a follower whose leader's log starts later. */
-  truncateFullyAndStartAt(offset: number): void {
-    this.#truncateBlocking(restartingAt(this.#state, offset))
+  truncateFullyAndStartAt(offset: number, producers?: Uint8Array): void {
+    this.#truncateBlocking(restartingAt(this.#state, offset, undefined, producers))
   }
 
   /** As `truncateTo`, without blocking the event loop. `beforeCut` is called when records are about to be removed. */
@@ -320,8 +320,8 @@ export class Log {
   }
 
   /** As `truncateFullyAndStartAt`, in the manner of `truncateLater`. */
-  restartLater(offset: number, beforeCut: () => void): Promise<void> {
-    return this.#truncateInPool(restartingAt(this.#state, offset, beforeCut))
+  restartLater(offset: number, beforeCut: () => void, producers?: Uint8Array): Promise<void> {
+    return this.#truncateInPool(restartingAt(this.#state, offset, beforeCut, producers))
   }
 
   /** Completes a truncation that is under way, on the event loop. The log must not be appended to before. */

@@ -5,7 +5,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as batch from '../../protocol/records/batch.ts'
 import { RECORDS } from '../../protocol/records/layout.ts'
 import type { StorageEnvironment } from '../environment.ts'
-import { firstSequence, type ProducerKey, producerKey } from '../producers/producer-entry.ts'
+import { firstSequence, type ProducerEntry, type ProducerKey, producerKey } from '../producers/producer-entry.ts'
 import { encodeSnapshot } from '../producers/producer-snapshot.ts'
 import type { ProducerSnapshots } from '../producers/producer-snapshots.ts'
 import type { ActiveProducer, ProducerState } from '../producers/producer-state.ts'
@@ -18,6 +18,8 @@ import type { LoadedLog } from './recovery.ts'
 
 /** Bounds `#awaited` while a disk or a coordinator fails. An evicted producer may start with any sequence. */
 const MAX_AWAITED = 1000
+/** Bounds `snapshotBelow` to 9 MB. The producers that wrote last are kept, since only those may still retry. */
+const MAX_PASSED_ON = 100_000
 
 interface AwaitedBatch {
   epoch: number
@@ -195,6 +197,22 @@ export class PartitionProducers {
     const bytes = encodeSnapshot(this.state.entries())
     const { logEndOffset } = this.#local
     return () => this.#snapshots.writeEncoded(bytes, logEndOffset)
+  }
+
+  /** The producers with no batch at `offset` or above and no open transaction; empty if none. Throws DiskError. */
+  snapshotBelow(offset: number): Uint8Array {
+    const lastOffsetOf = ({ batches }: ProducerEntry): number => batches.at(-3) ?? Number.POSITIVE_INFINITY
+    const entries = [...this.state.entries()]
+      .filter((entry) => lastOffsetOf(entry) < offset && entry.currentTransactionFirstOffset < 0)
+      .sort((left, right) => lastOffsetOf(left) - lastOffsetOf(right))
+    return entries.length === 0 ? new Uint8Array(0) : encodeSnapshot(entries.slice(-MAX_PASSED_ON))
+  }
+
+  /** The log has just restarted empty, and begins with the state of another replica's `snapshotBelow`. */
+  *adopting(snapshot: Uint8Array): Coroutine {
+    const { logEndOffset } = this.#local
+    this.#snapshots.writeEncoded(snapshot, logEndOffset)
+    yield* this.#snapshots.sync(logEndOffset)
   }
 
   /** Called at a close. Without the snapshot the next start only replays a little more. */

@@ -25,7 +25,7 @@ function replica() {
   const log = Log.open({ environment, directory: '/data/t-0', topic: 't', partition: 0, config: defaultLogConfig })
   const submit = () => {}
   const context = { nodeId: SELF, clock: host.clock, eligibleEpoch: () => 0n, submit, beforeTruncation: () => {} }
-  const partition = new Partition('id', log, context)
+  const partition = new Partition('id', log, { ...context, earlierProducersAt: async () => new Uint8Array(0) })
   const elect = (leader: number, leaderEpoch: number) => {
     partition.apply({ leader, leaderEpoch, partitionEpoch: leaderEpoch, replicas: [SELF, OTHER], isr: [SELF, OTHER] })
   }

@@ -15,6 +15,7 @@ export function soleReplica(clock: Clock, log: Log, leaderEpoch: number): Partit
     clock,
     eligibleEpoch: () => null,
     purgedOffsetAt: unexpected,
+    earlierProducersAt: unexpected,
     isInIsr: unexpected,
     submit: unexpected,
     beforeTruncation: unexpected,
