@@ -18,12 +18,11 @@ import { CorruptBatch } from '../../protocol/records/errors.ts'
 import { type Filtered, filterBatch, type WalkedRecord, walkBatch } from '../../protocol/records/filter.ts'
 import type { Codec } from '../../protocol/records/layout.ts'
 import type { StorageEnvironment } from '../environment.ts'
-import { CLEANED_SUFFIX, LOG_SUFFIX } from '../file-names.ts'
+import { LOG_SUFFIX } from '../file-names.ts'
 import { type BatchAt, inClear, sealedCopy, whenKeysLoaded } from '../log-cipher.ts'
 import { type ProducerKey, producerKey } from '../producers/producer-entry.ts'
 import type { LastRecord } from '../producers/producer-state.ts'
 import type { Segment } from '../segment/segment.ts'
-import { newSegment } from '../segment/segment-files.ts'
 import { abortedTransactions, segmentIndexFor } from '../segment/segment-search.ts'
 import { StorageFault } from '../storage-fault.ts'
 import type { LogToClean } from './cleanable.ts'
@@ -191,7 +190,7 @@ class Cleaning {
   async #cleanGroup(group: readonly Segment[]): Promise<void> {
     const { log } = this.#target
     const first = group[0]!
-    const cleaned = newSegment(this.#environment, log.directory, first.baseOffset, CLEANED_SUFFIX)
+    const cleaned = log.integrity.newReplacement(first.baseOffset)
     this.#transactions.onKept = (transaction) => cleaned.indexes.transactions.append(transaction)
     this.#mayPurge = log.mayPurge
     this.#purgedOffset = 0

@@ -61,5 +61,6 @@ export function abandon(log: LogState): void {
   log.isClosed = true
   environment.unclosed.delete(local.directory)
   environment.space.offlineLogs.delete(local.directory)
+  log.replacement?.abandon()
   local.abandon()
 }

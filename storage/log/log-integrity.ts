@@ -3,7 +3,9 @@
 
 import { type Coroutine, TimeBudget } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
+import { CLEANED_SUFFIX } from '../file-names.ts'
 import type { Segment } from '../segment/segment.ts'
+import { newSegment } from '../segment/segment-files.ts'
 import { visit } from '../segment/segment-visit.ts'
 import type { EpochEntry } from './leader-epoch-cache.ts'
 import type { LogState } from './log-state.ts'
@@ -47,7 +49,15 @@ export class LogIntegrity {
       return await rewrite()
     } finally {
       this.#isRewritten = false
+      this.#state.replacement = null
     }
+  }
+
+  /** Begins a segment within `exclusively`. Its file is closed with the log's, before a deletion renames the folder. */
+  newReplacement(baseOffset: number): Segment {
+    const state = this.#state
+    state.replacement = newSegment(state.environment, state.local.directory, baseOffset, CLEANED_SUFFIX)
+    return state.replacement
   }
 
   check(segment: Segment): SegmentCheck {

@@ -9,6 +9,7 @@ import type { StorageEnvironment } from '../environment.ts'
 import { parentOf } from '../file-names.ts'
 import { isNoSpace } from '../limits/disk-space.ts'
 import type { LogCipher } from '../log-cipher.ts'
+import type { Segment } from '../segment/segment.ts'
 import { AppendGate, type GatedLog, isDiskFailure } from './append-gate.ts'
 import type { LeaderEpochCache } from './leader-epoch-cache.ts'
 import { LocalLog, type SyncOwner } from './local-log.ts'
@@ -41,6 +42,8 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
   truncation: TruncationRun | null = null
   /** Counts the truncations. The rollback of a failed write is none. */
   cutCount = 0
+  /** The segment that compaction or a repair is writing, which is not yet a part of the log. */
+  replacement: Segment | null = null
 
   constructor(options: LogOptions, loaded: LoadedLog) {
     const { environment, directory } = options

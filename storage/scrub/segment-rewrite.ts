@@ -11,11 +11,9 @@ import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { batchBaseOffset, viewOf } from '../../protocol/records/batch.ts'
 import { CleaningAborted, type Pace } from '../cleaner/pace.ts'
 import { removeCleaned, swapIn } from '../cleaner/segment-swap.ts'
-import { CLEANED_SUFFIX } from '../file-names.ts'
 import type { Log } from '../log/log.ts'
 import { endOfBatches, type SegmentDamage } from '../log/segment-patch.ts'
 import type { Segment } from '../segment/segment.ts'
-import { newSegment } from '../segment/segment-files.ts'
 import { reading } from '../segment/segment-scanner.ts'
 import { segmentAfter } from '../segment/segment-search.ts'
 
@@ -128,9 +126,9 @@ class Copy {
   }
 
   begin(baseOffset: number): number {
-    const { isCleanable, integrity, directory } = this.#log
+    const { isCleanable, integrity } = this.#log
     if (!isCleanable) throw new CleaningAborted()
-    this.#segment = newSegment(integrity.environment, directory, baseOffset, CLEANED_SUFFIX)
+    this.#segment = integrity.newReplacement(baseOffset)
     return baseOffset
   }
 

@@ -103,7 +103,7 @@ async function replica() {
   await append('a', '1')
   await append('a', null)
   await append('b', '1')
-  return { simulation, host, log, partition, cleaner, append }
+  return { simulation, host, directory, log, partition, cleaner, append }
 }
 
 for (const isCancelled of [false, true]) {
@@ -152,4 +152,13 @@ await t.test('a segment without its tombstones is not swapped in once a replica 
   release()
   t.equal(await simulation.complete(cleaner.clean()), 1)
   t.equal(log.purgedOffset, 2)
+})
+
+await t.test('a log can be deleted while its cleaned segment is being written', async (t) => {
+  const { simulation, host, directory, log, cleaner } = await replica()
+  const round = cleaner.clean()
+  await simulation.runUntil(() => host.disk.list(log.directory).some(({ name }) => name.endsWith('.log.cleaned')))
+  directory.deleteLog(log, true)
+  t.equal(await simulation.complete(round), 0)
+  t.equal(host.disk.exists(log.directory), false)
 })
