@@ -152,14 +152,15 @@ export class LogPlacement {
     this.removeAbandonedCopies(isUnavailable)
     const { logger } = this.#options.host
     for (const directory of this.directories) {
-      for (const { topic, partition } of directory.unopened()) {
-        if (isUnavailable(topic, partition)) continue
+      const strays = directory.unopened().filter(({ topic, partition }) => !isUnavailable(topic, partition))
+      for (const { topic, partition } of strays) {
         const served = find(topic, partition)?.log.directory
         const fields = { topic, partition, in: directory.path }
         if (served === undefined) logger.warn('a partition that no topic has is set aside', fields)
         else logger.error('a partition lies in two log directories: one is set aside', { ...fields, served })
         directory.markStray(topic, partition)
       }
+      if (strays.length > 0) directory.dropStrayEndOffsets()
     }
   }
 

@@ -203,6 +203,12 @@ export class LogDirectory {
     this.#directories.markStray(topic, partition)
   }
 
+  /** After `markStray`: a partition that returns after a crash would take its old lines for proof of lost records. */
+  dropStrayEndOffsets(): void {
+    const { recoveryPoints, highWatermarks } = this.#state.checkpoints
+    for (const checkpoint of [recoveryPoints, highWatermarks]) this.#checkpointWriter.write(checkpoint)
+  }
+
   // Moves between directories
 
   /** Makes one of `futures`, complete and closed, the partition's log, durably. Throws DiskError. */

@@ -254,3 +254,15 @@ await t.test('a replica that is deleted just before a crash, and assigned again,
   t.strictSame(await settled(cluster), [VALUES, VALUES])
   t.notMatch(cluster.logLines(2).join('\n'), /records are missing|has lost records/)
 })
+
+await t.test('a replica that is set aside just before a crash, and assigned again, reports no loss', async (t) => {
+  const cluster = await create({ 'min.insync.replicas': '1' })
+  await produce(cluster, VALUES)
+  await stop(cluster, 2)
+  await cluster.reassign([3])
+  await cluster.startAll()
+  cluster.takeDown(2, 'kill')
+  await cluster.reassign([3, 2])
+  t.strictSame(await settled(cluster), [VALUES, VALUES])
+  t.notMatch(cluster.logLines(2).join('\n'), /records are missing|has lost records/)
+})
