@@ -39,12 +39,12 @@ export interface TxnResult {
 
 /** Every method rejects with EtcdError. Reads are linearizable. */
 export class EtcdClient {
+  /** Stretches the time limits of each call. */
+  readonly slowdown: () => number
   readonly #gateway: Gateway
-  readonly #slowdown: () => number
 
-  /** `slowdown` stretches the time limits of each call. */
   constructor(host: EtcdHost, endpoints: readonly EtcdEndpoint[], security: EtcdSecurity = {}, slowdown = () => 1) {
-    this.#slowdown = slowdown
+    this.slowdown = slowdown
     this.#gateway = new Gateway(host, endpoints, security)
   }
 
@@ -82,9 +82,10 @@ export class EtcdClient {
     return ID
   }
 
-  /** False: the lease has expired. */
-  async keepAlive(lease: string): Promise<boolean> {
-    const { result } = await this.#gateway.call('/v3/lease/keepalive', { ID: lease }, this.#stretched(SMALL_CALL))
+  /** False: the lease has expired. `maxSlowdown` keeps the resends within a lease that is still short. */
+  async keepAlive(lease: string, maxSlowdown = 1): Promise<boolean> {
+    const limits = stretched(SMALL_CALL, Math.min(this.slowdown(), maxSlowdown))
+    const { result } = await this.#gateway.call('/v3/lease/keepalive', { ID: lease }, limits)
     if (!isObject(result)) throw new EtcdError('unavailable', 'etcd has ended a keep-alive without a result')
     return Number(result.TTL ?? 0) > 0
   }
@@ -104,15 +105,14 @@ export class EtcdClient {
 
   /** The `{}` of another server must not pass for an empty etcd. */
   async #call(path: string, request: Json, limits: CallLimits): Promise<Json> {
-    const response = await this.#gateway.call(path, request, this.#stretched(limits))
+    const response = await this.#gateway.call(path, request, stretched(limits, this.slowdown()))
     if (isObject(response.header)) return response
     throw new EtcdError('refused', `the response to ${path} is not etcd's: check milena.etcd.endpoints`)
   }
+}
 
-  #stretched(limits: CallLimits): CallLimits {
-    const factor = this.#slowdown()
-    return { ...limits, resendMs: limits.resendMs * factor, timeoutMs: Math.round(limits.timeoutMs * factor) }
-  }
+function stretched(limits: CallLimits, factor: number): CallLimits {
+  return { ...limits, resendMs: limits.resendMs * factor, timeoutMs: Math.round(limits.timeoutMs * factor) }
 }
 
 const base64 = (value: string | Uint8Array): string => Buffer.from(value).toString('base64')

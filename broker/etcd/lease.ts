@@ -100,9 +100,12 @@ export class Lease {
   #restartExpiry(): void {
     this.#expiry?.cancel()
     const ttlMs = Math.max(...this.#held.map((granted) => granted.ttlMs))
-    this.#expiry = this.#host.timers.after(ttlMs + OUT_OF_TOUCH_MS, () =>
-      this.#onLost(`its lease cannot be renewed: ${this.#problem}`),
-    )
+    const { timers } = this.#host
+    const giveUp = () => this.#onLost(`its lease cannot be renewed: ${this.#problem}`)
+    this.#expiry = timers.after(ttlMs + OUT_OF_TOUCH_MS, () => {
+      // A starvation that has begun since the last renewal may have stalled etcd too, which then still has the lease.
+      this.#expiry = timers.after(OUT_OF_TOUCH_MS * (this.#client.slowdown() - 1), giveUp)
+    })
   }
 
   #onRenewed(): void {
@@ -113,7 +116,8 @@ export class Lease {
   async #renew(): Promise<void> {
     const held = this.#held
     try {
-      const areAlive = await Promise.all(held.map(({ id }) => this.#client.keepAlive(id)))
+      const renew = ({ id, ttlMs }: Granted) => this.#client.keepAlive(id, ttlMs / (1000 * MIN_TTL_SECONDS))
+      const areAlive = await Promise.all(held.map(renew))
       if (this.#isReleased) return
       const hasMoved = this.#held.some((granted) => !held.includes(granted))
       if (areAlive.includes(true) || hasMoved) this.#onRenewed()

@@ -41,6 +41,16 @@ for (const who of ['controller', 'broker', 'etcd'] as const) {
   })
 }
 
+t.test('a controller waits longer for an etcd that stalls as the starvation begins', async (t) => {
+  const cluster = await EtcdCluster.withTopic({}, 3)
+  cluster.etcd.isHolding = true
+  await whileStarved(cluster, machinesOf(NODES), 6000)
+  cluster.etcd.isHolding = false
+  cluster.etcd.store.renewLeases()
+  await cluster.simulation.run(10_000)
+  t.strictSame([fencings(cluster), elections(cluster)], [0, 1])
+})
+
 t.test('with one controller, starved nodes are not fenced, but a frozen one among them is', async (t) => {
   const cluster = await SimulatedCluster.start(3)
   await cluster.simulation.run(3000)
