@@ -32,7 +32,8 @@ export interface ListedLog {
 
 interface Contents {
   readonly cleanedOffset: number
-  readonly lines: ReadonlySet<string>
+  /** The base offset of the next segment, by `keyOf`. */
+  readonly ends: ReadonlyMap<string, number>
 }
 
 export class SegmentList {
@@ -49,7 +50,7 @@ export class SegmentList {
     const next = segmentAfter(this.#log.segments, segment)
     if (next === undefined) return true
     if (segment.damage.some(isHole)) return false
-    if (this.#read()?.lines.has(lineOf(segment, next))) return true
+    if (isListed(this.#read(), keyOf(segment), next.baseOffset)) return true
     return this.#log.mayHaveGaps && this.#current() === null
   }
 
@@ -59,7 +60,7 @@ export class SegmentList {
     if (!mayHaveGaps || segments.length < 2) return
     try {
       if (this.#current() !== null) return
-      const contents = { cleanedOffset: this.#log.cleanedOffset ?? 0, lines: new Set(this.#presentLines()) }
+      const contents = { cleanedOffset: this.#log.cleanedOffset ?? 0, ends: new Map(this.#presentEnds()) }
       writeFile(environment.host.disk, this.#path, textOf(contents))
       this.#contents = contents
     } catch (error) {
@@ -74,9 +75,9 @@ export class SegmentList {
     const next = segmentAfter(segments, old.at(-1)!)
     if (!mayHaveGaps || next === undefined) return
     const current = this.#current()
-    const kept = this.#presentLines().filter((line) => current?.lines.has(line) ?? true)
+    const kept = this.#presentEnds().filter(([key, end]) => current === null || isListed(current, key, end))
     const cleanedOffset = Math.max(current?.cleanedOffset ?? 0, this.#log.cleanedOffset ?? 0, next.baseOffset)
-    const contents = { cleanedOffset, lines: new Set([...kept, lineOf(replacement, next)]) }
+    const contents = { cleanedOffset, ends: new Map(kept).set(keyOf(replacement), next.baseOffset) }
     const { disk } = environment.host
     writeFile(disk, this.#path + TMP_SUFFIX, textOf(contents))
     yield syncOfPath(disk, this.#path + TMP_SUFFIX)
@@ -86,11 +87,12 @@ export class SegmentList {
     this.#contents = contents
   }
 
-  #presentLines(): string[] {
+  #presentEnds(): (readonly [key: string, nextBaseOffset: number])[] {
     const { segments } = this.#log
-    return segments
-      .slice(0, -1)
-      .flatMap((segment, index) => (segment.damage.some(isHole) ? [] : lineOf(segment, segments[index + 1]!)))
+    return segments.slice(1).flatMap((next, index) => {
+      const segment = segments[index]!
+      return segment.damage.some(isHole) ? [] : [[keyOf(segment), next.baseOffset] as const]
+    })
   }
 
   #current(): Contents | null {
@@ -102,7 +104,10 @@ export class SegmentList {
     if (this.#contents !== undefined) return this.#contents
     const text = readTextFile(this.#log.environment.host.disk, this.#path) ?? ''
     const [, cleanedOffset, ...lines] = text.split('\n').slice(0, -1)
-    const contents = { cleanedOffset: Number(cleanedOffset), lines: new Set(lines) }
+    const ends = lines
+      .map((line) => line.split(' '))
+      .map(([base, size, end]) => [`${base} ${size}`, Number(end)] as const)
+    const contents = { cleanedOffset: Number(cleanedOffset), ends: new Map(ends) }
     this.#contents = textOf(contents) === text ? contents : null
     return this.#contents
   }
@@ -112,9 +117,15 @@ export class SegmentList {
   }
 }
 
-const lineOf = ({ baseOffset, size }: Segment, next: Segment): string => `${baseOffset} ${size} ${next.baseOffset}`
+const keyOf = ({ baseOffset, size }: Segment): string => `${baseOffset} ${size}`
 
-function textOf({ cleanedOffset, lines }: Contents): string {
+/** The next segment may begin earlier than listed: after a crash in a swap, some of the replaced segments remain. */
+function isListed(contents: Contents | null, key: string, nextBaseOffset: number): boolean {
+  return nextBaseOffset <= (contents?.ends.get(key) ?? -1)
+}
+
+function textOf({ cleanedOffset, ends }: Contents): string {
+  const lines = Array.from(ends, ([key, end]) => `${key} ${end}`)
   const body = [cleanedOffset, ...lines, ''].join('\n')
   return `${VERSION} ${crc32c(Buffer.from(body))}\n${body}`
 }

@@ -91,8 +91,9 @@ function endOrProblem(disk: SimulatedDisk, partition: PartitionId, startOffset: 
       offset = batch.lastOffset + 1
     }
     if (position < bytes.length) return `damage at ${position} of ${path}`
-    const isCompacted = linesOf(disk, folderOf(partition), SEGMENT_LIST).includes(
-      `${baseOffset} ${position} ${endOffset}`,
+    const listed = linesOf(disk, folderOf(partition), SEGMENT_LIST).map((line) => line.split(' ').map(Number))
+    const isCompacted = listed.some(
+      ([base, size, end]) => base === baseOffset && size === position && end! >= endOffset,
     )
     if (offset < endOffset && Number.isFinite(endOffset) && !isCompacted) return `a gap after ${path}`
   }
