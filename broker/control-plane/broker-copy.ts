@@ -11,8 +11,9 @@ import { controllersOf } from '../config/controllers.ts'
 import { hasMetadataLog } from '../controller/log-check.ts'
 import { snapshotFileName, writeSnapshotFile } from '../controller/snapshot-file.ts'
 import { type CopyMark, CopyWriter, readCopy } from '../etcd/metadata-copy.ts'
+import { NotCommitted, OtherLog } from '../metadata/controller-channel.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
-import type { LogMark } from '../metadata/observer.ts'
+import { type LogMark, MetadataLost, MetadataObserver } from '../metadata/observer.ts'
 import type { RemoteChannel } from '../peers/remote-channel.ts'
 import type { MetadataCopy, NodeContext, NodeStorage } from './home.ts'
 
@@ -24,7 +25,7 @@ export class BrokerCopy implements MetadataCopy {
   readonly #channel: RemoteChannel
   readonly #storage: NodeStorage
   readonly #controllers: string
-  /** This broker has had metadata from the addresses that it is configured with. */
+  /** This broker has had metadata from the configured addresses. A broker with a wrong one must stop no controller. */
   #hasFollowed: boolean
 
   constructor(node: NodeContext, channel: RemoteChannel, storage: NodeStorage) {
@@ -54,8 +55,13 @@ export class BrokerCopy implements MetadataCopy {
       this.#hasFollowed = true
       if (!this.#channel.isKafka) writer.update(image, { ...metadata.mark, clusterId, controllers: this.#controllers })
     })
-    const objectIfLost = async (): Promise<void> => {
-      if (metadata.isLogLost && !this.#channel.isKafka) await this.#object()
+    let objection: Promise<void> | null = null
+    const objectIfLost = (): Promise<void> | null => {
+      if (!metadata.isLogLost || this.#channel.isKafka || !this.#hasFollowed) return null
+      objection ??= this.#objectIfLacking(metadata.mark).finally(() => {
+        objection = null
+      })
+      return objection
     }
     const timer = every(host.timers, OBJECTION_INTERVAL_MS, () => void objectIfLost())
     shutdownHooks.push(async () => {
@@ -67,13 +73,19 @@ export class BrokerCopy implements MetadataCopy {
   /** For a controller of another cluster. Resolves to advice, or to null if this broker never followed that address. */
   async objectIfFollowed(): Promise<string | null> {
     if (this.since === null || !this.#hasFollowed) return null
-    await this.#object()
+    await this.#channel.object(this.#storage.clusterId)
     return this.lossAdvice(this.since)
   }
 
-  /** A broker that was given the address of another cluster's controller must not stop that one. */
-  async #object(): Promise<void> {
-    if (this.#hasFollowed) await this.#channel.object(this.#storage.clusterId)
+  /** Compares before each objection, because the controller may have been restarted on the right log since. */
+  async #objectIfLacking(mark: LogMark): Promise<void> {
+    try {
+      await new MetadataObserver(this.#channel, mark).verify()
+    } catch (error) {
+      const isLacking = error instanceof MetadataLost || error instanceof OtherLog
+      if (isLacking) await this.#channel.object(this.#storage.clusterId)
+      else if (!(error instanceof NotCommitted)) throw error
+    }
   }
 }
 

@@ -168,6 +168,9 @@ export class ControllerUnavailable extends NotCommitted {
 /** As ControllerUnavailable, but the request may be sent to another controller: it had no effect, or is idempotent. */
 export class NotDelivered extends ControllerUnavailable {}
 
+/** The node that responded is of another cluster, or of an earlier epoch than the position that was fetched. */
+export class OtherLog extends ControllerUnavailable {}
+
 /** The controller refused the Envelope around a client's request, which has therefore not taken effect. */
 export class EnvelopeRefused extends ControllerUnavailable {
   readonly errorCode: number

@@ -79,7 +79,7 @@ export class MetadataObserver {
   /** One fetch, or one whole snapshot. @throws {NotCommitted}, {MetadataLost} */
   async fetch(): Promise<void> {
     try {
-      if (this.#verified === null && this.mark.endOffset > 0) await this.#verify()
+      if (this.#verified === null && this.mark.endOffset > 0) await this.verify()
       const fetched = await this.#channel.fetch(this.#position, this.#highWatermark, true)
       const isSameLog = this.mark.endOffset === 0 || leadershipOf(fetched) === this.#verified
       this.#verified = isSameLog ? leadershipOf(fetched) : null
@@ -90,7 +90,8 @@ export class MetadataObserver {
     }
   }
 
-  async #verify(): Promise<void> {
+  /** Compares the controller's log with `mark`, and replays nothing. @throws {NotCommitted}, {MetadataLost} */
+  async verify(): Promise<void> {
     const { mark } = this
     const fetched = await this.#channel.fetch(mark.batch?.before ?? mark, -1, mark.batch !== undefined)
     // What a snapshot has replaced cannot be compared.

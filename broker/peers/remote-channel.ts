@@ -26,6 +26,7 @@ import {
   IDEMPOTENT,
   type LogPosition,
   NotDelivered,
+  OtherLog,
   type SnapshotPart,
 } from '../metadata/controller-channel.ts'
 import { decodeEnvelopedResponse, encodeEnvelope } from '../metadata/envelope.ts'
@@ -132,13 +133,17 @@ export class RemoteChannel implements ControllerChannel {
       const partition = response.responses[0]?.partitions[0]
       if (response.errorCode === ErrorCode.INCONSISTENT_CLUSTER_ID) {
         this.mismatch = 'the controller belongs to another cluster now'
+        this.#fail(client, errorName(response.errorCode), OtherLog)
       }
       if (partition === undefined) this.#fail(client, errorName(response.errorCode))
       const { leaderId, leaderEpoch } = partition.currentLeader
-      if (leaderEpoch < this.#leaderEpoch) {
+      const seenEpoch = Math.max(this.#leaderEpoch, position.epoch)
+      if (leaderEpoch < seenEpoch) {
         // A member of a Raft quorum may merely lag.
         if (!client.serves('Vote')) this.mismatch = "the controller's metadata log was set back"
-        this.#fail(client, `its controller epoch ${leaderEpoch} is below ${this.#leaderEpoch}, which was seen before`)
+        // An epoch without a record may have been that of a wrong log, so it proves nothing against this one.
+        const kind = leaderEpoch < position.epoch ? OtherLog : ControllerUnavailable
+        this.#fail(client, `its controller epoch ${leaderEpoch} is below ${seenEpoch}, which was seen before`, kind)
       }
       const isNewEpoch = leaderEpoch > this.#leaderEpoch
       this.#leaderEpoch = leaderEpoch
@@ -238,13 +243,13 @@ export class RemoteChannel implements ControllerChannel {
   }
 
   /** Goes on to the next configured controller, unless another request has done so already. */
-  #fail(client: PeerClient, cause: unknown): never {
+  #fail(client: PeerClient, cause: unknown, Failure = ControllerUnavailable): never {
     if (typeof cause !== 'string' && !(cause instanceof PeerError)) throw cause
     const { controllers } = this.#options
     if (client === this.#client) this.#moveTo(controllers[this.#nextController++ % controllers.length]!)
     const { host, port } = client.address
     const message = typeof cause === 'string' ? `${host}:${port}: ${cause}` : cause.message
-    throw new ControllerUnavailable(message)
+    throw new Failure(message)
   }
 
   /** Requests in flight to the previous node fail: a frozen process would never respond to them. */

@@ -160,3 +160,32 @@ await t.test("a broker with the address of another cluster's new controller does
   await cluster.simulation.run(3000)
   t.match(await readyz(cluster, 4), /^200/)
 })
+
+await t.test('brokers that have refused an old backup do not object to the right log', async (t) => {
+  const cluster = await startCluster()
+  for (const name of ['/backup', '/backup2']) backUp(cluster, '/data', name)
+  await cluster.start(1)
+  await createReplicated(await cluster.connect(1), 'newer', [2, 3])
+  for (const name of ['/backup', '/backup2']) await t.rejects(cluster.start(1, { 'log.dirs': name }), LOST)
+  await cluster.start(1)
+  await cluster.simulation.run(5000)
+  for (const id of [2, 3]) await cluster.start(id)
+  t.strictSame(await isrOf(cluster, 'newer'), [2, 3])
+})
+
+await t.test('a backup from several restarts ago is refused by running and by restarting brokers', async (t) => {
+  const cluster = await startCluster()
+  for (const name of ['/backup', '/backup2']) backUp(cluster, '/data', name)
+  for (let count = 0; count < 3; count++) {
+    await cluster.start(1)
+    await cluster.simulation.run(2000)
+  }
+  await t.rejects(cluster.start(1, { 'log.dirs': '/backup' }), LOST)
+  for (const id of [2, 3]) await cluster.stop(id)
+  const restored = await cluster.start(1, { 'log.dirs': '/backup2' })
+  const starting = cluster.launch(2)
+  t.match((await cluster.simulation.complete(restored.failure)).message, LOST)
+  await cluster.start(1)
+  await cluster.simulation.complete(starting)
+  t.match(await readyz(cluster, 2), /^200/)
+})
