@@ -83,6 +83,8 @@ export class SwapDirectory {
     return {
       stop: async (isClean) => {
         await this.#ended('milena', child, isClean)
+        // The load deletes a topic, after which a clean stop erases the journal.
+        if (isClean) return
         // A start after a kill empties both files, and goes on in either of them.
         const size = (index: number) => statSync(join(data, `.milena-journal-${index}`)).size
         assert.ok(size(0) + size(1) > 0, 'no journal was made')
