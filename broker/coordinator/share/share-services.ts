@@ -73,7 +73,7 @@ export function createShareStateServices(dependencies: CoordinatorDependencies):
     create: () => topic.create(),
     isKey: isCoordinatorKey,
   }
-  const shareState = new ShareStateClient({ host, router, topic: shareTopic, coordinator })
+  const shareState = new ShareStateClient({ host, metadata, router, topic: shareTopic, coordinator })
   return { shareCoordinator: coordinator, shareState, shareTopic }
 }
 

@@ -4,7 +4,9 @@
 import type { Host } from '../../../host/host.ts'
 import type { ApiName } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
 import type { KeyedTopic, RoutedCall, Router } from '../../peers/router.ts'
+import { groupCoordinatorEpoch, senderFields } from './sender-epoch.ts'
 import { coordinatorKey, type ShareCoordinator, stateError } from './share-coordinator.ts'
 import { fromBatch, type ShareKey, toBatch } from './share-machine.ts'
 import {
@@ -18,6 +20,7 @@ import {
 
 export interface ShareStateClientOptions {
   readonly host: Host
+  readonly metadata: { readonly image: MetadataImage }
   readonly router: Router
   readonly topic: KeyedTopic
   readonly coordinator: ShareCoordinator
@@ -31,6 +34,7 @@ const TRANSIENT: ReadonlySet<number> = new Set([
   ErrorCode.NOT_COORDINATOR,
 ])
 const UNAVAILABLE = stateError(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+export const DEPOSED = stateError(ErrorCode.NOT_COORDINATOR)
 const NO_RESULT = stateError(ErrorCode.UNKNOWN_SERVER_ERROR)
 
 export class ShareStateClient {
@@ -40,11 +44,19 @@ export class ShareStateClient {
     this.#options = options
   }
 
-  initialize(key: ShareKey, state: { readonly stateEpoch: number; readonly startOffset: number }) {
-    return this.#call(key, {
+  /** For `initialize` and `delete`. It must be taken before the group's coordinator decides on them. */
+  senderEpoch(groupId: string): number {
+    return groupCoordinatorEpoch(this.#options.metadata.image, groupId)
+  }
+
+  initialize(key: ShareKey, state: { readonly stateEpoch: number; readonly startOffset: number }, senderEpoch: number) {
+    return this.#callAsCoordinator(key, senderEpoch, {
       api: 'InitializeShareGroupState',
       local: () => this.#options.coordinator.initialize(key, state),
-      request: () => requestOf(key, { stateEpoch: state.stateEpoch, startOffset: BigInt(state.startOffset) }),
+      request: () => ({
+        ...requestOf(key, { stateEpoch: state.stateEpoch, startOffset: BigInt(state.startOffset) }),
+        ...senderFields(senderEpoch),
+      }),
       result: (response): StateResponse => resultOf(response) ?? NO_RESULT,
       unavailable: () => UNAVAILABLE,
     })
@@ -91,21 +103,31 @@ export class ShareStateClient {
   }
 
   /** A local coordinator keeps state that was initialised after `lastEpoch`; the request has no field for that. */
-  delete(key: ShareKey, lastEpoch: number): Promise<StateResponse> {
-    return this.#call(key, {
+  delete(key: ShareKey, lastEpoch: number, senderEpoch: number): Promise<StateResponse> {
+    return this.#callAsCoordinator(key, senderEpoch, {
       api: 'DeleteShareGroupState',
       local: () => this.#options.coordinator.delete(key, lastEpoch),
-      request: () => requestOf(key, {}),
+      request: () => ({ ...requestOf(key, {}), ...senderFields(senderEpoch) }),
       result: (response) => resultOf(response) ?? NO_RESULT,
       unavailable: () => UNAVAILABLE,
     })
   }
 
+  #callAsCoordinator<Name extends ApiName>(key: ShareKey, senderEpoch: number, call: RoutedCall<Name, StateResponse>) {
+    return this.#call(key, call, () => (senderEpoch < this.senderEpoch(key.groupId) ? DEPOSED : null))
+  }
+
   /** A write that timed out may take effect all the same; repeating it changes nothing. */
-  async #call<Name extends ApiName, Result extends StateResponse>(key: ShareKey, call: RoutedCall<Name, Result>) {
+  async #call<Name extends ApiName, Result extends StateResponse>(
+    key: ShareKey,
+    call: RoutedCall<Name, Result>,
+    refusal?: () => Result | null,
+  ) {
     const { host, router, topic, coordinator } = this.#options
     const endMs = host.clock.monotonic() + RETRY_LIMIT_MS
     for (;;) {
+      const refused = refusal?.()
+      if (refused) return refused
       const result = await router.toCoordinator(topic, coordinatorKey(key), call)
       if (!TRANSIENT.has(result.errorCode) || host.clock.monotonic() >= endMs || coordinator.isClosed) return result
       await new Promise<void>((resolve) => host.timers.after(RETRY_MS, resolve))

@@ -38,6 +38,7 @@ export const alterShareGroupOffsets = handler('AlterShareGroupOffsets', async (s
   const known = Array.from(offsets, ([topicId, partitions]) => {
     return { topicId, name: hosted.byId(topicId)!.name, partitions: [...partitions.keys()], stateEpoch: 0 }
   })
+  const senderEpoch = shareState.senderEpoch(groupId)
   const { refusal, stateEpoch } = await groups.run<Alteration>(
     groupId,
     (machine, reply) => beginAlteration(machine, groupId, known, reply),
@@ -48,7 +49,7 @@ export const alterShareGroupOffsets = handler('AlterShareGroupOffsets', async (s
     partitions.every((one) => one.startOffset === START_IF_UNSET),
   )
   const topics = known.map((topic) => ({ ...topic, stateEpoch: isStart ? START_EPOCH : stateEpoch }))
-  const resultOf = await initializeState(shareState, groupId, topics, (topicId, partition) => {
+  const resultOf = await initializeState(shareState, groupId, senderEpoch, topics, (topicId, partition) => {
     return isStart ? 0 : (offsets.get(topicId)?.get(partition) ?? -1)
   })
   const codeOf = (topicId: string, partition: number): number => {

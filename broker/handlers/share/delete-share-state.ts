@@ -14,6 +14,7 @@ export async function deleteShareState(
   groupId: string,
   topicIds: readonly string[] | null,
 ): Promise<{ readonly refusal: ApiError | null; readonly codes: ReadonlyMap<string, number> }> {
+  const senderEpoch = shareState.senderEpoch(groupId)
   const { refusal, topics, groupEpoch } = await groups.run<Deletion>(
     groupId,
     (machine, reply) => beginDeletion(machine, groupId, topicIds, reply),
@@ -23,7 +24,7 @@ export async function deleteShareState(
   if (refusal !== null) return { refusal, codes }
   for (const [topicId, { partitions }] of topics) {
     const responses = await Promise.all(
-      [...partitions].map((partition) => shareState.delete({ groupId, topicId, partition }, groupEpoch)),
+      [...partitions].map((partition) => shareState.delete({ groupId, topicId, partition }, groupEpoch, senderEpoch)),
     )
     await leases.onStateReplaced({ groupId, topicId }, [...partitions])
     // A deleted topic has no state left to delete.

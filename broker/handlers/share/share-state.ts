@@ -5,7 +5,9 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { mapInWindows, OUTER_WINDOW_SIZE } from '../../coordinator/runtime/in-windows.ts'
+import { isSenderDeposed } from '../../coordinator/share/sender-epoch.ts'
 import { fromBatch, toBatch } from '../../coordinator/share/share-machine.ts'
+import { DEPOSED } from '../../coordinator/share/share-state-client.ts'
 import { handler } from '../handler.ts'
 
 interface Topic<P> {
@@ -34,9 +36,11 @@ async function forEach<P extends { readonly partition: number }, R>(
 
 const ANY_EPOCH = Number.POSITIVE_INFINITY
 
-export const initializeShareGroupState = handler('InitializeShareGroupState', async ({ shareCoordinator }, request) => {
+export const initializeShareGroupState = handler('InitializeShareGroupState', async (services, request) => {
+  const { shareCoordinator, metadata } = services
   const { groupId } = request
   const results = await forEach(request, async (topicId, { partition, stateEpoch, startOffset }) => {
+    if (isSenderDeposed(metadata.image, request)) return { partition, ...DEPOSED }
     const asked = { stateEpoch, startOffset: Number(startOffset) }
     return { partition, ...(await shareCoordinator.initialize({ groupId, topicId, partition }, asked)) }
   })
@@ -74,9 +78,11 @@ export const writeShareGroupState = handler('WriteShareGroupState', async ({ sha
   return { results }
 })
 
-export const deleteShareGroupState = handler('DeleteShareGroupState', async ({ shareCoordinator }, request) => {
+export const deleteShareGroupState = handler('DeleteShareGroupState', async (services, request) => {
+  const { shareCoordinator, metadata } = services
   const { groupId } = request
   const results = await forEach(request, async (topicId, { partition }) => {
+    if (isSenderDeposed(metadata.image, request)) return { partition, ...DEPOSED }
     return { partition, ...(await shareCoordinator.delete({ groupId, topicId, partition }, ANY_EPOCH)) }
   })
   return { results }

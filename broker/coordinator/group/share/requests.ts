@@ -38,13 +38,16 @@ export async function shareGroupHeartbeat(
       (machine, reply) => shareHeartbeat(machine, { ...withClient, memberEpoch: epoch }, reply),
       (errorCode) => shareHeartbeatError(errorCode),
     )
+  const senderEpoch = shareState.senderEpoch(request.groupId)
   const { response, toInitialize } = await beat(request.memberEpoch)
   if (toInitialize.length === 0) return response
   // Kafka lets the member find out with its next heartbeat, which is five seconds away.
-  if (!(await initialize(groups, shareState, request.groupId, toInitialize))) return response
+  if (!(await initialize(groups, shareState, request.groupId, senderEpoch, toInitialize))) return response
   const second = await beat(response.memberEpoch)
   // A topic was created meanwhile. The next heartbeat delivers its partitions.
-  if (second.toInitialize.length > 0) await initialize(groups, shareState, request.groupId, second.toInitialize)
+  if (second.toInitialize.length > 0) {
+    await initialize(groups, shareState, request.groupId, senderEpoch, second.toInitialize)
+  }
   if (second.response.errorCode !== ErrorCode.NONE) return response
   return { ...second.response, assignment: second.response.assignment ?? response.assignment ?? null }
 }
@@ -54,11 +57,12 @@ async function initialize(
   groups: GroupShards,
   shareState: ShareStateClient,
   groupId: string,
+  senderEpoch: number,
   topics: readonly StatePartitions[],
 ): Promise<boolean> {
   const added = new Set(topics.flatMap(({ topicId, areAdded }) => (areAdded ? topicId : [])))
   const startOf = (topicId: string) => (added.has(topicId) ? 0 : UNDECIDED_OFFSET)
-  const initialized = await initializeState(shareState, groupId, topics, startOf)
+  const initialized = await initializeState(shareState, groupId, senderEpoch, topics, startOf)
   const done = topics.map((topic) => ({
     ...topic,
     partitions: topic.partitions.filter((partition) => initialized(topic.topicId, partition) === ErrorCode.NONE),
@@ -79,6 +83,7 @@ async function initialize(
 export async function initializeState(
   shareState: ShareStateClient,
   groupId: string,
+  senderEpoch: number,
   topics: readonly StatePartitions[],
   startOffsetOf: (topicId: string, partition: number) => number,
 ): Promise<(topicId: string, partition: number) => number> {
@@ -87,7 +92,7 @@ export async function initializeState(
     topics.flatMap(({ topicId, partitions, stateEpoch }) =>
       partitions.map(async (partition) => {
         const asked = { stateEpoch, startOffset: startOffsetOf(topicId, partition) }
-        const { errorCode } = await shareState.initialize({ groupId, topicId, partition }, asked)
+        const { errorCode } = await shareState.initialize({ groupId, topicId, partition }, asked, senderEpoch)
         codes.set(`${topicId}:${partition}`, errorCode)
       }),
     ),

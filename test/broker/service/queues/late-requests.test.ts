@@ -3,7 +3,7 @@
 import t from 'tap'
 import { BROKER } from '../../../../broker/local-client/local-client.ts'
 import { RESOURCE } from '../../../../broker/metadata/image.ts'
-import { CATALOG_TOPIC } from '../../../../broker/metadata/internal-topics.ts'
+import { CATALOG_TOPIC, SHARE_TOPIC } from '../../../../broker/metadata/internal-topics.ts'
 import { type FencingToken, fencedClientId } from '../../../../broker/metadata/sender-fence.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { createReplicated } from '../../encryption/nodes.ts'
@@ -53,12 +53,32 @@ await t.test("a group's start changes nothing when it arrives late, even without
 await t.test('a repeated initialization of the delivery state keeps what was acknowledged since', async (t) => {
   const { queue, group, groupId, topic } = await cluster.createQueue({})
   const key = { groupId, topicId: image().topics.byName(topic)!.id, partition: 0 }
+  const { shareState } = nodes.services(1)
   const initialize = () =>
-    cluster.complete(nodes.services(1).shareState.initialize(key, { stateEpoch: 9, startOffset: 0 }))
+    cluster.complete(shareState.initialize(key, { stateEpoch: 9, startOffset: 0 }, shareState.senderEpoch(groupId)))
   await initialize()
   await cluster.send(queue, [1])
   await cluster.ack(group, await cluster.receive(group))
   await initialize()
+  t.strictSame(await cluster.counters(queue), [[1, 1, 0, 0, 0]])
+})
+
+await t.test("a deposed group coordinator neither deletes nor resets a group's delivery state", async (t) => {
+  const { queue, group, groupId, topic } = await cluster.createQueue({})
+  const key = { groupId, topicId: image().topics.byName(topic)!.id, partition: 0 }
+  await cluster.send(queue, [1])
+  await cluster.ack(group, await cluster.receive(group))
+  const senderEpoch = nodes.services(1).shareState.senderEpoch(groupId) - 1
+  for (const id of [1, 2, 3]) {
+    const { shareState } = nodes.services(id)
+    const deletion = () => cluster.complete(shareState.delete(key, 99, senderEpoch))
+    const reset = () => cluster.complete(shareState.initialize(key, { stateEpoch: 99, startOffset: 0 }, senderEpoch))
+    // A sender that was frozen does not know of its successor.
+    const isRemote = id !== image().topics.partition(SHARE_TOPIC, 0)!.leader
+    if (isRemote) shareState.senderEpoch = () => senderEpoch
+    for (const send of [deletion, reset]) t.equal((await send()).errorCode, ErrorCode.NOT_COORDINATOR)
+    Reflect.deleteProperty(shareState, 'senderEpoch')
+  }
   t.strictSame(await cluster.counters(queue), [[1, 1, 0, 0, 0]])
 })
 
