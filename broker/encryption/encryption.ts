@@ -23,6 +23,7 @@ import { KeyMaintenance } from './key-maintenance.ts'
 import { KeyMarker } from './key-marker.ts'
 import { KeyRing, type KeyRingOptions } from './key-ring.ts'
 import { DATA_KEYS, KeyStore, SECRETS } from './key-store.ts'
+import { KeyWatch } from './key-watch.ts'
 import type { MasterKey } from './master-key.ts'
 import { PartitionCipher, type PartitionCipherOptions } from './partition-cipher.ts'
 import { Secrets } from './secrets.ts'
@@ -54,6 +55,7 @@ interface EncryptedTopic {
 
 export class Encryption implements LogCiphers {
   readonly secrets: Secrets
+  readonly keyWatch: KeyWatch
   readonly #options: EncryptionOptions
   readonly #parts: KeyRingOptions & PartitionCipherOptions
   readonly #maintenance: KeyMaintenance
@@ -71,6 +73,7 @@ export class Encryption implements LogCiphers {
     this.#errors = new LogRateLimiter(host.clock)
     const store = new KeyStore(host, catalog, master, metadata)
     const onFailure = (owner: string, problem: string) => this.#report(owner, problem)
+    this.keyWatch = new KeyWatch({ host, nodeId: options.config.nodeId, metadata, calls, store })
     this.#parts = { host, metadata, catalog, store, nonces: new Nonces(host.random), onFailure }
     this.#maintenance = new KeyMaintenance({ ...options, store })
     const secretKeys = new KeyRing(this.#parts, SECRETS)
@@ -99,6 +102,7 @@ export class Encryption implements LogCiphers {
 
   stop(): void {
     this.#maintenance.stop()
+    this.keyWatch.stop()
   }
 
   of({ topic, topicId, partition, config }: CipherOwner): LogCipher | null {
@@ -146,10 +150,19 @@ export class Encryption implements LogCiphers {
   }
 
   #topic(topicId: string): EncryptedTopic {
-    const known = this.#topics.get(topicId) ?? { ring: new KeyRing(this.#parts, topicId), ciphers: [] }
+    const known = this.#topics.get(topicId) ?? { ring: this.#newRing(topicId), ciphers: [] }
     this.#topics.set(topicId, known)
     this.#marker.write()
     return known
+  }
+
+  #newRing(topicId: string): KeyRing {
+    const onFailure = (_owner: string, problem: string): void => {
+      this.#report(topicId, problem)
+      if (!ring.hasKey) this.keyWatch.onLoadFailed(topicId)
+    }
+    const ring = new KeyRing({ ...this.#parts, onFailure }, topicId)
+    return ring
   }
 
   #report(owner: string, problem: string): void {

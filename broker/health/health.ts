@@ -39,6 +39,7 @@ export interface HealthOptions {
   readonly calls: PrivateCalls
   readonly replicas: ReplicaManager
   readonly space: DiskSpace
+  readonly keys: { readonly problem: string | null }
 }
 
 export class Health {
@@ -110,11 +111,12 @@ export class Health {
   }
 
   #findFaults(nowMs: number): Map<Fault, string> {
-    const { config, metadata, replicas } = this.#options
+    const { config, metadata, replicas, keys } = this.#options
     const { image } = metadata
     const limitMs = config.get('milena.stall.timeout.ms') * Math.min(MAX_SLOWDOWN, this.#starvation.slowdown)
     this.#stalls.beginRound(Math.ceil(limitMs / ROUND_MS))
     const found = new Map(this.#disks.faults(image, nowMs))
+    if (keys.problem !== null) found.set('key_unavailable', keys.problem)
     const { cutOff } = this.#paths
     const stalled = checkFollowers({
       image,

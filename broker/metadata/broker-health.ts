@@ -14,6 +14,7 @@ export const FAULTS = {
   disk_hung: { bit: 2, text: 'a write or an fsync does not return' },
   disk_failing: { bit: 4, text: 'a log cannot be opened or written' },
   unreachable: { bit: 8, text: 'its followers do not get its records' },
+  key_unavailable: { bit: 16, text: 'it cannot get an encryption key that other brokers can' },
 } as const
 
 export type Fault = keyof typeof FAULTS
