@@ -1,5 +1,6 @@
 // The metadata is in etcd, and any node may become the controller. Loaded only if milena.etcd.endpoints is set.
 
+import type { Timer } from '../../host/host.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
 import { etcdEndpoints } from '../config/etcd.ts'
 import { sessionTimeoutMs } from '../config/session-timing.ts'
@@ -11,6 +12,7 @@ import { EtcdSlowdown } from '../etcd/etcd-slowdown.ts'
 import { endOf, Keys } from '../etcd/layout.ts'
 import { CopyWriter } from '../etcd/metadata-copy.ts'
 import { LogStore } from '../etcd/store.ts'
+import { announceSurvivor, survivorIds } from '../etcd/survivors.ts'
 import { hasClusterId } from '../log-dirs/open-log-dirs.ts'
 import { RegistrationError } from '../metadata/broker-lifecycle.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
@@ -32,7 +34,7 @@ export async function etcdHome(node: NodeContext): Promise<MetadataHome> {
   const client = new EtcdClient(host, endpoints, { tls, login: loginOf(node) }, () => slowdown.factor)
   shutdownHooks.push(() => client.close())
   const store = new LogStore(client, config.get('milena.cluster.name'))
-  const join = new EtcdJoin(node, store)
+  const join = new EtcdJoin(node, store, () => survivorIds(client, store.keys))
   return {
     isLocal: hasOwnMetadata(host.disk, config),
     clusterIdForNewDirectories: async () => (hasClusterId(host.disk, config) ? null : join.clusterId()),
@@ -67,6 +69,8 @@ function open(
     problem: (): string | null => election.problem,
   })
   let metadata: MetadataLoader | undefined
+  let announcing: Timer | undefined
+  shutdownHooks.push(() => announcing?.cancel())
   const election = new Election({
     host,
     client,
@@ -84,8 +88,10 @@ function open(
     applied: () => metadata!.mark,
     accepts(state, applied) {
       const loss = lossIn(state, store, clusterId, applied)
-      if (loss !== null) metadata!.halt(`${loss}: ${restoreAdvice(metadata!.mark)}`)
-      return loss === null
+      if (loss === null) return true
+      metadata!.halt(`${loss}: ${restoreAdvice(metadata!.mark)}`)
+      announcing ??= announceSurvivor(host, client, store.keys, nodeId)
+      return false
     },
   })
   const close = (reason: string) => {

@@ -1,7 +1,7 @@
 // What a starting node and etcd must agree on before the node takes part.
 //
 //   log directories      etcd has no cluster          etcd has this cluster           etcd has another
-//   empty                create a cluster             join                            join
+//   empty                create, unless nodes run     join                            join
 //   a single node's      import its metadata log      refuse: two histories           refuse
 //   a member's           refuse, or restore           join; if etcd is behind,        refuse
 //                                                     refuse, or restore
@@ -34,8 +34,10 @@ import { openLocalQuorum } from './local-home.ts'
 import { findMarker, mark, unmark } from './marker.ts'
 
 const RETRY_MS = 250
+const ANNOUNCED_WITHIN_MS = 1500
 const IMPORTED_SUFFIX = '.imported'
 const IMPORT_ADVICE = 'to import it, choose an unused milena.cluster.name and start this node before any other'
+const CONTROLLER_FIRST = "this node was a broker of one controller, so start that controller's node first"
 const RESTORE = 'milena.etcd.restore.offset'
 
 /** Whether the directories are opened as a single node's: they were never a member's, or an import is unfinished. */
@@ -69,9 +71,13 @@ export function restoreAdvice({ endOffset }: LogPosition): string {
 export class EtcdJoin {
   readonly #node: NodeContext
   readonly #store: LogStore
+  readonly #survivorIds: () => Promise<string[]>
   #isStopped = false
+  /** When a step last failed, on the monotonic clock. */
+  #outageMs = Number.NEGATIVE_INFINITY
 
-  constructor(node: NodeContext, store: LogStore) {
+  constructor(node: NodeContext, store: LogStore, survivorIds: () => Promise<string[]>) {
+    this.#survivorIds = survivorIds
     this.#node = node
     this.#store = store
     node.shutdownHooks.push(() => {
@@ -86,6 +92,7 @@ export class EtcdJoin {
     return this.#untilSettled(async ({ cluster, head }) => {
       if (cluster === null) {
         if (head !== null) throw new EtcdError('damaged', `${this.#store.keys.cluster} in etcd is missing`)
+        if (!(await this.#mayCreate())) return null
         await this.#store.create(wanted ?? randomUuid(host.random), randomUuid(host.random), null, null)
         return null
       }
@@ -122,6 +129,7 @@ export class EtcdJoin {
       if (isOvertaken && imported !== undefined && !wasMarked) for (const path of paths) unmark(host.disk, path, 'etcd')
       if (cluster !== null && cluster.clusterId !== clusterId) throw this.#foreign(storage, cluster.clusterId, isImport)
       if (cluster === null && head === null && metadata !== null) {
+        if (!(await this.#mayCreate())) return null
         if (isImport) imported ??= await this.#readOwnLog(storage, endpoints)
         if (isImport) markAll()
         return create(imported ?? null)
@@ -134,7 +142,8 @@ export class EtcdJoin {
       const loss = lossIn(state, store, clusterId, applied)
       if (loss === null) return { result: null }
       if (copy === null || config.get(RESTORE) !== applied.endOffset) {
-        throw new StorageFault(first.path, `belongs to cluster ${clusterId}, but ${loss}: ${restoreAdvice(applied)}`)
+        const advice = copy?.mark.controllers === undefined ? restoreAdvice(applied) : CONTROLLER_FIRST
+        throw new StorageFault(first.path, `belongs to cluster ${clusterId}, but ${loss}: ${advice}`)
       }
       host.logger.warn("writing this node's copy of the metadata to etcd", { endOffset: applied.endOffset })
       return create({ endOffset: applied.endOffset, epoch: applied.epoch, bytes: copy.snapshot })
@@ -146,6 +155,19 @@ export class EtcdJoin {
       host.logger.info('the metadata has moved to etcd', { prefix: store.keys.prefix, old: ownLog + IMPORTED_SUFFIX })
     }
     return copy?.mark ?? null
+  }
+
+  /** False after a pause: running nodes have not had the time to announce themselves in an etcd that is just back. */
+  async #mayCreate(): Promise<boolean> {
+    const { clock, timers } = this.#node.host
+    const ids = await this.#survivorIds()
+    if (ids.length > 0) {
+      const found = `etcd has lost the cluster at ${this.#store.keys.prefix}, whose nodes ${ids.join(', ')} still run`
+      throw new EtcdError('unavailable', `${found}: restore it as "Backup and restore" in docs/ETCD.md says`)
+    }
+    if (clock.monotonic() - this.#outageMs >= ANNOUNCED_WITHIN_MS) return true
+    await pause(timers, RETRY_MS)
+    return false
   }
 
   #foreign({ first, clusterId }: NodeStorage, theirs: string, isImport: boolean): StorageFault {
@@ -194,6 +216,7 @@ export class EtcdJoin {
           if (!(error instanceof EtcdError) || this.#isStopped) throw error
           if (error.reason === 'refused' || error.reason === 'damaged') throw new RegistrationError(error.message)
           outage.failed(error.message)
+          this.#outageMs = host.clock.monotonic()
           await pause(host.timers, RETRY_MS)
         }
       }

@@ -3,6 +3,7 @@
 //   /milena/<name>/cluster                       JSON: layout version and cluster id
 //                 /leader                        JSON: the controller and its address; bound to a lease
 //                 /complaints/<node id>          the writer of a controller that the node cannot reach; with a lease
+//                 /survivors/<node id>           a running node whose metadata etcd has lost; with a lease
 //                 /head                          epoch:endOffset:writer
 //                 /log/<offset>/<epoch>/<part>   the KRaft batches of one append; numbers padded to 20 digits
 //                 /snapshot                      JSON: the newest complete snapshot, and where the log starts
@@ -55,6 +56,7 @@ export class Keys {
   readonly cluster: string
   readonly leader: string
   readonly complaints: string
+  readonly survivors: string
   readonly head: string
   readonly log: string
   readonly snapshot: string
@@ -65,6 +67,7 @@ export class Keys {
     this.cluster = `${this.prefix}cluster`
     this.leader = `${this.prefix}leader`
     this.complaints = `${this.prefix}complaints/`
+    this.survivors = `${this.prefix}survivors/`
     this.head = `${this.prefix}head`
     this.log = `${this.prefix}log/`
     this.snapshot = `${this.prefix}snapshot`

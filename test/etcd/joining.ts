@@ -53,7 +53,7 @@ t.test('a cluster with one controller moves to etcd, the controller first', asyn
   await cluster.create('t', 1, 2)
   await cluster.write('first')
   await cluster.stopAll()
-  await t.rejects(cluster.start(2), /etcd has no cluster .* start a node that has it first/)
+  await t.rejects(cluster.start(2), /etcd has no cluster .* start that controller's node first/)
   for (const id of [1, 2]) await cluster.start(id)
   await cluster.write('second', 2)
   t.strictSame(await cluster.read(2), ['first', 'second'])
@@ -198,6 +198,27 @@ t.test('an etcd that is lost altogether is filled from the copy of a node', asyn
   await cluster.start(newest, { [RESTORE]: String(Math.max(...offsets)) })
   await cluster.startAll(NODES.filter((id) => id !== newest))
   t.strictSame(await cluster.read(), ['first'])
+})
+
+t.test('an empty node creates no second cluster beside the running nodes of an emptied etcd', async (t) => {
+  for (const isWaiting of [false, true]) {
+    const cluster = await EtcdCluster.withTopic()
+    const { clusterId } = cluster.brokers.get(1)!
+    const { network } = cluster.simulation
+    await cluster.simulation.run(1500)
+    const ends = [...NODES, 4].map((id) => network.block(`node${id}`, { host: 'etcd1', port: 2379 }))
+    let starting = isWaiting ? cluster.launch(4) : undefined
+    await cluster.simulation.run(1000)
+    cluster.etcd.store.restore()
+    for (const end of ends) end()
+    await cluster.simulation.run(1000)
+    starting ??= cluster.launch(4)
+    await cluster.simulation.run(10_000)
+    t.equal(cluster.etcd.store.get('/milena/default/cluster'), undefined)
+    for (const id of NODES) cluster.node(id).kill()
+    await cluster.start(1, { [RESTORE]: String(await offsetOfCopy(cluster, 1)) })
+    t.equal((await cluster.simulation.complete(starting)).clusterId, clusterId)
+  }
 })
 
 t.test('a restored log that has grown again to the same offset and epoch is refused', async (t) => {
