@@ -595,8 +595,21 @@ function serve({ shutdownHooks }: Base, { clients }: Ports, { sharedListener }: 
 /** Before the broker is unfenced, when it could be elected. */
 function watchHealth(base: Base, { environment }: Storage, { channel, lifecycle }: Control, services: Services) {
   const { config, metadata, router, replicas, privateCalls: calls } = services
-  const [host, space, keys] = [base.hostOf('lifecycle'), environment.space, services.encryption.keyWatch]
-  const health = new Health({ host, config, metadata, channel, lifecycle, router, calls, replicas, space, keys })
+  const { space, commits } = environment
+  const [host, keys] = [base.hostOf('lifecycle'), services.encryption.keyWatch]
+  const health = new Health({
+    host,
+    config,
+    metadata,
+    channel,
+    lifecycle,
+    router,
+    calls,
+    replicas,
+    space,
+    commits,
+    keys,
+  })
   base.shutdownHooks.push(() => health.stop())
   return health
 }

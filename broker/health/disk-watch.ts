@@ -20,6 +20,8 @@ const TRIAL_SIZE = 1024 * 1024
 
 export interface DiskWatchOptions {
   readonly disk: Disk
+  /** Counts the fsyncs of all logs. */
+  readonly commits: { readonly startedCount: number }
   readonly replicas: Pick<ReplicaManager, 'partitions' | 'placement'>
   readonly space: DiskSpace
   readonly stalls: StallTimer
@@ -35,7 +37,7 @@ export class DiskWatch {
 
   /** Each fault with a text that names the directory or the log. A fault may be listed more than once. */
   *faults(image: MetadataImage, nowMs: number): Generator<readonly [Fault, string]> {
-    const { disk, replicas, space, stalls } = this.#options
+    const { disk, commits, replicas, space, stalls } = this.#options
     const full = space.fullDirectories()
     for (const directory of full) yield ['disk_full', directory]
     const writable = new Map(full.map((directory) => [directory, false]))
@@ -45,7 +47,7 @@ export class DiskWatch {
     }
     for (const partition of replicas.partitions()) {
       const { directory, isOffline, writeFailure } = partition.log
-      const waitingAt = offsetWaitingForDisk(partition.log)
+      const waitingAt = positionWaitingForDisk(partition.log, commits)
       if (waitingAt !== null && stalls.isStalled(partition, waitingAt)) yield ['disk_hung', directory]
       if (!isOffline && writeFailure === null) continue
       // Nothing is gained by moving other partitions if the broken log has no replica that could take over.
@@ -89,8 +91,10 @@ function tryWrite(disk: Disk, directory: string): boolean {
   }
 }
 
-/** The offset that has to move when the disk makes progress; null if the log does not wait for the disk. */
-function offsetWaitingForDisk(log: ReadableLog): number | null {
+/** The position that has to move when the disk makes progress; null if the log does not wait for the disk. */
+function positionWaitingForDisk(log: ReadableLog, { startedCount }: DiskWatchOptions['commits']): number | null {
+  // On a busy disk the queue is long, but it moves. The result is negative so that it equals no offset.
+  if (log.isSyncQueued) return -1 - startedCount
   if (log.isSyncing) return log.durableEndOffset
   return log.writtenEndOffset < log.logEndOffset ? log.writtenEndOffset : null
 }

@@ -6,12 +6,14 @@ import { isHealthy } from '../metadata/broker-health.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { Leader } from '../replication/leader.ts'
 import type { Partition } from '../replication/partition.ts'
+import type { BusyFollowers } from './busy-followers.ts'
 import type { StallTimer } from './stall-timer.ts'
 
 export interface FollowerRound {
   readonly image: MetadataImage
   readonly partitions: Iterable<Partition>
   readonly stalls: StallTimer
+  readonly busy: BusyFollowers
   /** A follower that has not fetched since then is silent. */
   readonly silentBeforeMs: number
   /** False if the operator has said how long a follower may lag. */
@@ -36,9 +38,10 @@ export function checkFollowers(round: FollowerRound): Set<number> {
   return cutOff
 }
 
-function findStalled({ image, partitions, stalls, silentBeforeMs }: FollowerRound): Stalled[] {
+function findStalled({ image, partitions, stalls, busy, silentBeforeMs }: FollowerRound): Stalled[] {
   const stalled: Stalled[] = []
   const advancing = new Set<number>()
+  const silent = new Set<number>()
   for (const partition of partitions) {
     const { leader, log } = partition
     for (const follower of leader?.isr.followers ?? []) {
@@ -46,12 +49,14 @@ function findStalled({ image, partitions, stalls, silentBeforeMs }: FollowerRoun
       const isSilent = lastFetchMs < silentBeforeMs
       const isAwaited = endOffset < log.writtenEndOffset && leader!.isr.members.includes(brokerId)
       if ((!isSilent && !isAwaited) || image.brokers.get(brokerId)?.fenced !== false) continue
+      if (isSilent && isAwaited) silent.add(brokerId)
       if (stalls.hasMoved(follower, endOffset)) advancing.add(brokerId)
       if (stalls.isStalled(follower, endOffset)) stalled.push({ partition, brokerId, isSilent })
     }
   }
+  for (const brokerId of silent) void busy.ask(brokerId)
   // A follower that is behind on many partitions gets records of only some of them in each fetch. It is busy.
-  return stalled.filter(({ brokerId, isSilent }) => isSilent || !advancing.has(brokerId))
+  return stalled.filter(({ brokerId, isSilent }) => !busy.has(brokerId) && (isSilent || !advancing.has(brokerId)))
 }
 
 /** Whether these followers are the majority of the running replicas, and enough to lead and commit by themselves. */

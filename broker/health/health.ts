@@ -14,6 +14,7 @@ import type { MetadataLoader } from '../metadata/loader.ts'
 import type { PrivateCalls } from '../peers/private-calls.ts'
 import type { Router } from '../peers/router.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
+import { BusyFollowers } from './busy-followers.ts'
 import { DiskWatch } from './disk-watch.ts'
 import { checkFollowers } from './follower-watch.ts'
 import { PathChecks } from './path-checks.ts'
@@ -39,6 +40,7 @@ export interface HealthOptions {
   readonly calls: PrivateCalls
   readonly replicas: ReplicaManager
   readonly space: DiskSpace
+  readonly commits: { readonly startedCount: number }
   readonly keys: { readonly problem: string | null }
 }
 
@@ -48,6 +50,7 @@ export class Health {
   readonly #starvation: Starvation
   readonly #disks: DiskWatch
   readonly #paths: PathChecks
+  readonly #busy: BusyFollowers
   readonly #faults = new Map<Fault, { readonly detail: string; readonly seenMs: number }>()
   #holdMs = FIRST_HOLD_MS
   #recoveredMs = Number.NEGATIVE_INFINITY
@@ -59,11 +62,12 @@ export class Health {
 
   /** The first check runs at once, so that a broker that starts on a full disk is not elected. */
   constructor(options: HealthOptions) {
-    const { host, metadata, replicas, space } = options
+    const { host, metadata, commits, replicas, space } = options
     this.#options = options
     this.#starvation = new Starvation(host)
-    this.#disks = new DiskWatch({ disk: host.disk, replicas, space, stalls: this.#stalls })
+    this.#disks = new DiskWatch({ disk: host.disk, commits, replicas, space, stalls: this.#stalls })
     this.#paths = new PathChecks({ ...options, slowdown: () => this.#starvation.slowdown })
+    this.#busy = new BusyFollowers({ ...options, isHealthy: () => this.#faults.size === 0 })
     const startInCluster = ({ brokers }: MetadataImage) => {
       if (this.#timer !== null || this.#isStopped || brokers.size < 2) return
       this.#timer = every(host.timers, ROUND_MS, () => this.#check())
@@ -122,6 +126,7 @@ export class Health {
       image,
       partitions: replicas.partitions(),
       stalls: this.#stalls,
+      busy: this.#busy,
       silentBeforeMs: nowMs - config.get('replica.fetch.wait.max.ms') - ROUND_MS,
       dropsFollowers: !config.staticValues.has('replica.lag.time.max.ms'),
     })

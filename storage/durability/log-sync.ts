@@ -207,6 +207,11 @@ export class LogSync implements Syncable, JournaledLog {
     return !this.#isStopped && this.#wanted > this.#durableEndOffset
   }
 
+  /** The log's fsync has not started, because those of other logs come first. */
+  get isQueued(): boolean {
+    return this.#isQueued && !this.#isJournaling
+  }
+
   /** Schedules the sync that the log needs, if any: see the table in sync-choice.ts. */
   queue(): void {
     if (this.#isStopped) return

@@ -213,6 +213,10 @@ export class Log {
     return !this.isOffline && this.#local.sync.isDue
   }
 
+  get isSyncQueued(): boolean {
+    return this.#local.sync.isQueued
+  }
+
   /** The offset for the recovery-point checkpoint. */
   get recoveryPoint(): number {
     return this.#local.sync.recoveryPoint
