@@ -46,6 +46,18 @@ export const FENCING_MUTATIONS = {
     'this.#attempts.count++',
     'return',
   ),
+  'a late request of a deposed group coordinator is refused': tested(
+    REQUESTS,
+    'broker/coordinator/share/sender-epoch.ts',
+    'bytes?.length === SIZE &&',
+    'false &&',
+  ),
+  'a broker objects only to a log that it has just compared': tested(
+    CONTROLLER,
+    'broker/control-plane/broker-copy.ts',
+    'await new MetadataObserver(this.#channel, mark).verify()',
+    'throw new MetadataLost(mark)',
+  ),
   'a wiped controller yields to the brokers of its former cluster': tested(
     CONTROLLER,
     'broker/control-plane/probation.ts',
