@@ -11,6 +11,8 @@ const NONE = -1
 const MAX_SEQUENCE = 0x7fffffff
 /** Sequences wrap, so only this half of them counts as behind the last one. A batch in the other half follows a gap. */
 export const MAX_STORED_COUNT = 2 ** 30
+/** How much newer than its producer's last batch a retry may be: timestamps need not rise with the sequences. */
+const MAX_RETRY_LEAD_MS = 120_000
 
 export function producerKey(view: DataView, position: number): ProducerKey {
   const id = getInt64(view, position + PRODUCER_ID)
@@ -106,10 +108,11 @@ export function countStored(entry: ProducerEntry, first: number, delta: number):
 
 /**
  * Whether all sequences of a batch were stored before the retained batches. A batch that overlaps the retained ones
- * without matching any is no retry: its producer has given old sequences to other records.
+ * without matching any is no retry: its producer has given old sequences to other records. Nor is a batch that is much
+ * newer than the last one: after metadata was restored from a backup, another producer may have received the same id.
  */
-export function isStoredEarlier(entry: ProducerEntry, first: number, delta: number): boolean {
-  if (first < 0) return false
+export function isStoredEarlier(entry: ProducerEntry, first: number, delta: number, timestamp: number): boolean {
+  if (first < 0 || timestamp > entry.lastTimestamp + MAX_RETRY_LEAD_MS) return false
   const { batches } = entry
   let retainedCount = 0
   for (let index = 0; index < batches.length; index += STRIDE) retainedCount += batches[index + 2]! + 1

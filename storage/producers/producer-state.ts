@@ -234,7 +234,9 @@ export class ProducerState {
         return refuse(verdict, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, entry, text)
       }
     } else if (entry.epoch !== NONE && !follows(lastSequence(entry), firstSequence)) {
-      if (isStoredEarlier(entry, firstSequence, batch.batchLastOffsetDelta(view, position))) return oldDuplicate(entry)
+      const delta = batch.batchLastOffsetDelta(view, position)
+      const timestamp = batch.batchMaxTimestamp(view, position)
+      if (isStoredEarlier(entry, firstSequence, delta, timestamp)) return oldDuplicate(entry)
       const text = `sequence ${firstSequence} does not follow ${lastSequence(entry)}`
       return refuse(verdict, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, entry, text)
     }

@@ -22,6 +22,8 @@ class RetryingProducer extends LastingClient {
   confirmedCount = 0
   sentCount = 0
   oldDuplicateCount = 0
+  /** By the number of the batch: a retry has the same bytes as the original. */
+  readonly #timestamps = new Map<number, number>()
   wantsMore = true
   readonly #setting: ClientSetting
 
@@ -65,8 +67,10 @@ class RetryingProducer extends LastingClient {
 
   /** Resolves to undefined if the connection is lost. */
   async #send(client: Requester, number: number): Promise<number | undefined> {
+    const timestamp = this.#timestamps.get(number) ?? this.host.clock.now()
+    this.#timestamps.set(number, timestamp)
     const records = buildBatch({
-      timestamp: this.host.clock.now(),
+      timestamp,
       records: [{ key: null, value: Buffer.from(String(number)) }],
       producerId: 1_000_000n,
       producerEpoch: 0,

@@ -14,13 +14,13 @@ const SEQUENCE_COUNT = 2 ** 31
 const OUT_OF_ORDER = 'OUT_OF_ORDER_SEQUENCE_NUMBER'
 
 /** Two records. */
-function batch(sequence: number, producerEpoch = 0): Uint8Array {
+function batch(sequence: number, producerEpoch = 0, timestamp = NOW): Uint8Array {
   const records = [0, 1].map(() => ({ key: null, value: null }))
-  return buildBatch({ records, timestamp: NOW, producerId: 1n, producerEpoch, baseSequence: sequence % SEQUENCE_COUNT })
+  return buildBatch({ records, timestamp, producerId: 1n, producerEpoch, baseSequence: sequence % SEQUENCE_COUNT })
 }
 
-function send(log: Log, sequence: number, epoch = 0): string {
-  const { errorCode, duplicate, baseOffset } = log.append(batch(sequence, epoch), 0, 'client')
+function send(log: Log, sequence: number, epoch = 0, timestamp = NOW): string {
+  const { errorCode, duplicate, baseOffset } = log.append(batch(sequence, epoch, timestamp), 0, 'client')
   if (errorCode !== 0) return errorName(errorCode)
   if (!duplicate) return 'appended'
   return baseOffset < 0 ? 'old duplicate' : `duplicate of ${baseOffset}`
@@ -147,4 +147,11 @@ t.test('a snapshot without count entries, as Kafka writes it, is completed from 
   node.restart()
   const again = openLog(node, {}, { cleanShutdown: true, recoveryPoint: 20 })
   t.same([send(again, 8), send(again, 10)], [OUT_OF_ORDER, 'old duplicate'])
+})
+
+t.test('a later producer that was given the same id is not told that its records are stored', async (t) => {
+  const { log } = start()
+  fill(log, 0, 20)
+  t.same([send(log, 0, 0, NOW + 60_000), send(log, 0, 0, NOW + 600_000)], ['old duplicate', OUT_OF_ORDER])
+  t.equal(send(log, 0, 1, NOW + 600_000), 'appended', 'and goes on in a new epoch')
 })
