@@ -1,6 +1,7 @@
 // milena.limit.storage.bytes: the limit for all logs of a broker together. At the limit producers are refused. With the
 // policy `delete` the oldest segments go first. A follower asks its leader to delete them, and then follows as usual,
-// so that all replicas start at the same offset.
+// so that all replicas start at the same offset. Under a leader of Kafka or of an earlier release, which cannot be
+// asked, it deletes its own copy.
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host, Timer } from '../../host/host.ts'
@@ -10,9 +11,10 @@ import { int32, int64, uuid, versions } from '../../protocol/schema.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { delayTargetOf } from '../metadata/derived-topics.ts'
+import { isMilena } from '../metadata/features.ts'
 import { isInternalTopic } from '../metadata/internal-topics.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
-import { type PrivateCalls, privateCall } from '../peers/private-calls.ts'
+import { type PrivateCalls, privateCall, UNKNOWN_CALL } from '../peers/private-calls.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 
 /** Parts of the limit. */
@@ -148,13 +150,17 @@ export class StorageLimit {
   }
 
   async #askLeader(log: Log, endOffset: number): Promise<void> {
-    const { replicas, calls } = this.#options
+    const { replicas, calls, metadata } = this.#options
     if (this.#asked.has(log)) return
-    const { topicId, index, leaderId, leaderEpoch } = replicas.partition(log.topic, log.partition)!.follower!
+    const follower = replicas.partition(log.topic, log.partition)!.follower!
+    const { topicId, index, leaderId, leaderEpoch } = follower
+    const leader = metadata.image.brokers.get(leaderId)
+    const isKafka = leader !== undefined && !isMilena(leader)
     const request = { topicId, index, leaderEpoch, endOffset: BigInt(endOffset) }
     this.#asked.add(log)
-    await calls.toBroker(leaderId, DeleteOldest, request, CALL_TIMEOUT_MS)
+    const response = isKafka ? UNKNOWN_CALL : await calls.attempt(leaderId, DeleteOldest, request, CALL_TIMEOUT_MS)
     this.#asked.delete(log)
+    if (response === UNKNOWN_CALL && !follower.hasEnded) follower.followLogStart(endOffset)
   }
 
   #warn(message: string, fields: Record<string, unknown>): void {

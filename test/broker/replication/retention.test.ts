@@ -1,6 +1,7 @@
 // Only a leader applies retention, and the other replicas follow its log start offset.
 
 import t from 'tap'
+import { PrivateCalls } from '../../../broker/peers/private-calls.ts'
 import { batchOf } from '../harness.ts'
 import { Replicated } from './replicated.ts'
 
@@ -75,6 +76,18 @@ await t.test('a follower at its storage limit has the leader delete the oldest r
   await cluster.start(3, { 'milena.limit.storage.bytes': String(2 * MIB), 'milena.limit.storage.policy': 'delete' })
   await cluster.simulation.run(4000)
   t.strictSame(startsOf(cluster, [2, 3]), [2, 2])
+})
+
+await t.test('a follower at its storage limit deletes its own copy if its leader lacks that call', async (t) => {
+  const { serve } = PrivateCalls.prototype
+  t.capture(PrivateCalls.prototype, 'serve', function (this: PrivateCalls, call, handle) {
+    if (call.name !== 'DeleteOldest') serve.call(this, call, handle)
+  })
+  const cluster = await withRecords([2, 3], 4)
+  cluster.takeDown(3, 'kill')
+  await cluster.start(3, { 'milena.limit.storage.bytes': String(2 * MIB), 'milena.limit.storage.policy': 'delete' })
+  await cluster.simulation.run(4000)
+  t.strictSame(startsOf(cluster, [2, 3]), [0, 2])
 })
 
 await t.test('a follower whose disk is full does not wait for the next check of its leader', async (t) => {
