@@ -447,3 +447,20 @@ t.test('a segment that compaction has emptied does not keep those behind it from
   await world.simulation.run(100)
   t.equal(world.log.logStartOffset, 2)
 })
+
+t.test('a tombstone stays until its time has certainly come, whatever the clock shows', async (t) => {
+  const world = new World({ deleteRetentionMs: HOUR })
+  const { clock } = world.node.host
+  let earliestMs = clock.now()
+  Object.assign(clock, { earliest: () => earliestMs })
+  world.append('a=1 a b=1')
+  await world.clean()
+  world.node.clockSkewMs = 2 * HOUR
+  world.append('c=1')
+  await world.clean()
+  t.same(await world.records(), ['1:a', '2:b=1', '3:c=1'])
+  earliestMs = clock.now()
+  world.append('d=1')
+  await world.clean()
+  t.same(await world.records(), ['2:b=1', '3:c=1', '4:d=1'])
+})

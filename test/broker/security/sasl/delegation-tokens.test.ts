@@ -119,3 +119,15 @@ t.test('there are no tokens without a secret, or for an anonymous client', async
   const open = await World.start(t, { 'delegation.token.secret.key': 'token-secret' })
   t.equal((await create(await open.connect())).errorCode, ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)
 })
+
+t.test('a controller whose clock is ahead removes no token, also while it runs alone', async (t) => {
+  const { cluster, as, withToken } = await start({ 'delegation.token.expiry.check.interval.ms': '500' })
+  const token = await create(await as('alice'))
+  for (const id of [2, 1]) await cluster.stop(id)
+  cluster.node(1).clockSkewMs = 86_400_000
+  for (const id of [1, 2]) {
+    await cluster.start(id)
+    await cluster.simulation.run(2000)
+  }
+  t.equal((await withToken(token)).errorCode, ErrorCode.NONE)
+})
