@@ -16,7 +16,7 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import { isMilena } from '../metadata/features.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
 import { type PrivateCalls, UNKNOWN_CALL } from '../peers/private-calls.ts'
-import { type Doubt, isEligible, logAhead, type OtherLog, waitLimitMs } from './log-comparison.ts'
+import { type BegunCopy, type Doubt, isEligible, logAhead, type OtherLog, waitLimitMs } from './log-comparison.ts'
 import { copyLog, DescribeLogEnds, endOf, serveLogCopies } from './log-copy.ts'
 import type { Partition } from './partition.ts'
 
@@ -46,6 +46,8 @@ interface Doubted {
   readonly doubt: Doubt
   /** As last applied. */
   state: PartitionImage
+  /** It outlasts an election, because so does what the copy has done to the log. */
+  copy: BegunCopy | null
 }
 
 interface Election {
@@ -90,7 +92,7 @@ export class LeaderRecovery {
   /** To be called for each replica that the broker had before this start. */
   onOpened(partition: Partition, state: PartitionImage): void {
     const doubt = state.replicas.length > 1 ? this.#doubtAbout(partition) : null
-    if (doubt !== null) this.#doubted.set(partition, { doubt, state })
+    if (doubt !== null) this.#doubted.set(partition, { doubt, state, copy: null })
   }
 
   #doubtAbout({ topic, index, log }: Partition): Doubt | null {
@@ -237,12 +239,14 @@ export class LeaderRecovery {
 
   async #copy(election: Election, source: OtherLog): Promise<void> {
     const { host, calls } = this.#options
-    const { partition, answers } = election
+    const { partition, doubted, answers } = election
     const { brokerId: sourceId, endOffset } = source
     const fields = { partition: nameOf(partition), sourceId, fromOffset: partition.log.logEndOffset, endOffset }
+    doubted.copy = { source, formerEndOffset: doubted.copy?.formerEndOffset ?? fields.fromOffset }
     election.isCopying = true
     this.#copyCount++
-    const failure = await copyLog(calls, partition.beginCopy(sourceId), endOffset).catch((error: unknown) => {
+    const onMixed = () => host.logger.warn('a damaged replica is copied in part: deleted keys may return', fields)
+    const failure = await copyLog(calls, partition.beginCopy(sourceId), endOffset, onMixed).catch((error: unknown) => {
       if (!(error instanceof DiskError)) throw error
       return { reason: error.message, isFinal: false }
     })

@@ -58,10 +58,18 @@ export function logAhead(state: PartitionImage, own: LogEnd, doubt: Doubt, other
   return others.filter(isAhead).sort((left, right) => rank(right) - rank(left) || compareEnds(right, left))[0]
 }
 
+/** A copy that this replica has begun. It may have discarded its own records for it. */
+export interface BegunCopy {
+  readonly source: OtherLog
+  /** Where the own log ended before the first copy. */
+  readonly formerEndOffset: number
+}
+
 export interface Inquiry {
   readonly state: PartitionImage
   readonly own: LogEnd
   readonly doubt: Doubt
+  readonly copy: BegunCopy | null
   readonly answers: readonly OtherLog[]
   /** The replicas that have not responded. */
   readonly silent: readonly { readonly brokerId: number; readonly isFenced: boolean }[]
@@ -80,14 +88,22 @@ export function waitLimitMs(inquiry: Inquiry): number {
   const graceMs = Math.min(GRACE_MS, maxWaitMs)
   const forRunningMs = silent.some(({ isFenced }) => !isFenced) ? graceMs : 0
   // It would take two damaged replicas to hide a committed record.
-  if (inquiry.acceptsLoss || answers.some((other) => isWitness(state, other))) return forRunningMs
-  if (doubt === 'lost') return Number.POSITIVE_INFINITY
+  if (answers.some((other) => isWitness(state, other))) return forRunningMs
+  if (doubt === 'lost' && !inquiry.acceptsLoss) return Number.POSITIVE_INFINITY
+  if (needsSource(inquiry)) return maxWaitMs
+  if (inquiry.acceptsLoss) return forRunningMs
   // The controller elects a crashed replica only when it has given up waiting for the ELR.
   const isAwaited = (id: number) => (doubt === 'changed' ? isEligible(state, id) : state.lastKnownElr.includes(id))
   if (silent.some(({ brokerId }) => isAwaited(brokerId))) return maxWaitMs
   const isConfirmed = answers.some((other) => other.isSuperset && other.endOffset >= own.endOffset)
   if (inquiry.isControllerKafka || (doubt !== 'crashed' && !isConfirmed)) return Math.min(SHORT_WAIT_MS, maxWaitMs)
   return isConfirmed ? forRunningMs : graceMs
+}
+
+/** Whether the source of an unfinished copy is silent, and has records that are committed or were discarded here. */
+function needsSource({ copy, own, silent, acceptsLoss }: Inquiry): boolean {
+  if (copy === null || !silent.some(({ brokerId }) => brokerId === copy.source.brokerId)) return false
+  return own.endOffset < Math.max(copy.formerEndOffset, acceptsLoss ? 0 : copy.source.highWatermark)
 }
 
 function isWitness(state: PartitionImage, other: OtherLog): boolean {

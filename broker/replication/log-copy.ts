@@ -4,6 +4,8 @@
 import { DiskError } from '../../host/disk.ts'
 import { releaseAll } from '../../host/memory/slab.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
+import { viewOf } from '../../protocol/records/batch.ts'
+import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { endOfGaps, NO_GAP } from '../../protocol/records/gaps.ts'
 import { array, bool, bytes, float64, int16, int32, uuid, versions } from '../../protocol/schema.ts'
 import { type Body, type PrivateCalls, privateCall } from '../peers/private-calls.ts'
@@ -117,14 +119,23 @@ export interface CopyFailure {
   readonly isFinal: boolean
 }
 
+function failure(reason: string, isFinal = false): CopyFailure {
+  return { reason, isFinal }
+}
+
 /**
  * Makes the follower's log equal to that of its source, up to `endOffset`, and fsyncs it. Resolves to null once it is,
- * or when the follower has ended. Rejects with DiskError.
+ * or when the follower has ended. Calls `onMixed` if the follower keeps records that it should have discarded, because
+ * the source's copies of them are damaged. Rejects with DiskError.
  */
-export async function copyLog(calls: PrivateCalls, follower: Follower, endOffset: number): Promise<CopyFailure | null> {
+export async function copyLog(
+  calls: PrivateCalls,
+  follower: Follower,
+  endOffset: number,
+  onMixed: () => void,
+): Promise<CopyFailure | null> {
   const { topicId, index, leaderId: sourceId } = follower
-  const failure = (reason: string, isFinal = false) => ({ reason, isFinal })
-  let isCopyingAll = follower.fetchOffset === follower.logStartOffset
+  let mayCrossGaps = follower.fetchOffset === follower.logStartOffset
   for (;;) {
     const isSettled = await new Promise<boolean>((resolve) => follower.whenSettled(resolve))
     if (follower.hasEnded) return null
@@ -139,11 +150,18 @@ export async function copyLog(calls: PrivateCalls, follower: Follower, endOffset
     if (errorCode !== ErrorCode.NONE) return failure(errorName(errorCode), errorCode === ErrorCode.CORRUPT_MESSAGE)
     // The log may hold records whose tombstones the source has removed: see gap-guard.ts.
     const gapsEnd = endOfGaps(batches, fetchOffset)
-    const mayMissTombstones = gapsEnd !== NO_GAP && fetchOffset < response.purgedOffset && !isCopyingAll
+    const mayMissTombstones = gapsEnd !== NO_GAP && fetchOffset < response.purgedOffset && !mayCrossGaps
     if (divergingEndOffset !== NONE) {
       await follower.truncateTo(follower.truncationPoint(follower.commonEnd(divergingEpoch, divergingEndOffset)))
     } else if (fetchOffset < logStartOffset || mayMissTombstones) {
-      isCopyingAll = true
+      mayCrossGaps = true
+      const unreadable = await checkSource(calls, follower, logStartOffset)
+      if (follower.hasEnded) return null
+      if (unreadable?.isFinal) {
+        onMixed()
+        continue
+      }
+      if (unreadable !== null) return unreadable
       await follower.restartAt(logStartOffset)
       if (follower.fetchOffset === logStartOffset) continue
     } else if (fetchOffset >= endOffset) {
@@ -159,4 +177,23 @@ export async function copyLog(calls: PrivateCalls, follower: Follower, endOffset
     }
     if (follower.fetchOffset === fetchOffset) return failure('the copy does not advance')
   }
+}
+
+/** Reads the source's batches up to the follower's end, before the follower discards its own. null: all are sound. */
+async function checkSource(calls: PrivateCalls, follower: Follower, fromOffset: number): Promise<CopyFailure | null> {
+  const { topicId, index, leaderId: sourceId, fetchOffset } = follower
+  const cursor = new BatchCursor()
+  for (let offset = fromOffset; offset < fetchOffset && !follower.hasEnded; ) {
+    const asked = { topicId, index, lastEpoch: NONE, endOffset: offset }
+    const response = await calls.toBroker(sourceId, ReadLogEnd, asked, READ_TIMEOUT_MS)
+    if (response === null) return failure('no response')
+    const { errorCode, batches } = response
+    if (errorCode !== ErrorCode.NONE) return failure(errorName(errorCode), errorCode === ErrorCode.CORRUPT_MESSAGE)
+    cursor.reset(batches, viewOf(batches), 0, batches.length)
+    for (; offset < fetchOffset && cursor.next(); offset = cursor.lastOffset + 1) {
+      if (!cursor.verifyCrc()) return failure(`the batch at offset ${offset} is damaged`, true)
+    }
+    if (offset <= asked.endOffset) return failure('the copy does not advance')
+  }
+  return null
 }

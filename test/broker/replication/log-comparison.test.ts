@@ -26,7 +26,7 @@ await t.test('the log to copy', async (t) => {
 
 const limitOf = (silentIds, more = {}) => {
   const silent = silentIds.map((brokerId) => ({ brokerId, isFenced: true }))
-  const given = { isControllerKafka: false, acceptsLoss: false, maxWaitMs: MAX_WAIT_MS }
+  const given = { copy: null, isControllerKafka: false, acceptsLoss: false, maxWaitMs: MAX_WAIT_MS }
   return waitLimitMs({ state, own, doubt: 'crashed', answers: [], silent, ...given, ...more })
 }
 
@@ -37,6 +37,11 @@ await t.test('the wait for replicas that do not respond', async (t) => {
   t.equal(limitOf([2, 3], { acceptsLoss: true }), 0, 'an unclean election does not wait')
   t.equal(limitOf([2, 3], { state: inElr }), 2000, 'the controller has waited for the ELR')
   t.equal(limitOf([2, 3], { state: inElr, doubt: 'changed' }), MAX_WAIT_MS, 'but not after a clean stop')
+  const copy = { source: log(3, 1, 20, { highWatermark: 20 }), formerEndOffset: 10 }
+  const unclean = { state: inElr, acceptsLoss: true }
+  t.equal(limitOf([3], { state: inElr, copy }), MAX_WAIT_MS, 'the source of a copy has committed records')
+  t.equal(limitOf([3], { ...unclean, copy }), 0, 'an unclean election gives those up')
+  t.equal(limitOf([3], { ...unclean, copy: { ...copy, formerEndOffset: 11 } }), MAX_WAIT_MS, 'but not discarded ones')
   const underKafka = { state: inElr, isControllerKafka: true }
   t.equal(limitOf([2, 3], underKafka), 12_000, "under Kafka's controllers any replica may have been eligible")
   t.equal(limitOf([2], { ...underKafka, doubt: 'lost' }), Number.POSITIVE_INFINITY, 'a known loss is never served')
