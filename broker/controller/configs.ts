@@ -8,6 +8,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { brokerConfigRow } from '../config/broker-configs.ts'
 import { type ConfigRow, changedList } from '../config/config-row.ts'
 import { topicConfigRow } from '../config/log-configs.ts'
+import { NOTES } from '../metadata/controller-notes.ts'
 import { RESOURCE } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { ELR_VERSION } from './bootstrap.ts'
@@ -152,6 +153,10 @@ function incrementalChanges(state: ControllerState, resource: Resource): Changes
 const MAX_VALUE_SIZE = 32_767
 
 function changesError(state: ControllerState, type: number, name: string, changes: Changes): ApiError | null {
+  // A broker's configs may have any name. A topic's notes are protected as a fixed config.
+  if (type === RESOURCE.broker && changes.has(NOTES)) {
+    return apiError(ErrorCode.INVALID_CONFIG, `Only the controller can change ${NOTES}.`)
+  }
   for (const value of changes.values()) {
     if (value === null || Buffer.byteLength(value) <= MAX_VALUE_SIZE) continue
     const what = `it exceeds the maximum value size of ${MAX_VALUE_SIZE} bytes.`

@@ -1,7 +1,6 @@
 // What the controller remembers about a topic, a broker or the cluster beyond Kafka's own records. The notes are JSON
 // in a config of their subject, so they are written in the same batch as the change that they describe, and reach the
-// next controller. No client can set them on a topic, and DescribeConfigs shows them only when they are asked for by
-// name.
+// next controller. No client can change them, and DescribeConfigs shows them only when they are asked for by name.
 
 import { type ConfigsImage, RESOURCE } from './image.ts'
 
@@ -36,7 +35,7 @@ export interface Notes {
 
 const NO_NOTES: Notes = {}
 
-/** Notes of another format count as none. So does other text, which a client can store in a broker's configs. */
+/** Notes of another format count as none. So does other text, which Kafka's controller lets a client store. */
 export function parseNotes(text: string | null | undefined): Notes {
   if (text === null || text === undefined) return NO_NOTES
   try {

@@ -141,3 +141,12 @@ t.test('a target whose disk fills up is given up, and metrics count what is left
   await cluster.reaches(gauges, [0, 0])
   t.strictSame(await cluster.replicas('t'), [[1, 2, 5]])
 })
+
+t.test("no client can change the controller's notes", async (t) => {
+  const cluster = await Balanced.with(2)
+  await cluster.create('t', [[1]])
+  for (const subject of ['t', 2, '']) {
+    const forged = cluster.configure(subject, { [NOTES]: '{"format":1,"isDrained":true}' })
+    await t.rejects(forged, { message: new RegExp(NOTES) }, `of '${subject}'`)
+  }
+})
