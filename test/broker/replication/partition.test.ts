@@ -29,6 +29,7 @@ class Produce extends DelayedProduce {
 
   wait(partition: Partition, endOffset: number): void {
     const produced = new ProducedPartition(0, this)
+    produced.baseOffset = endOffset - 1
     this.#produced.push(produced)
     this.awaitAppend(partition, endOffset, -1, produced)
   }

@@ -146,12 +146,15 @@ t.test('a broker joins its controller with client credentials', async (t) => {
   const shared = {
     ...idp.properties,
     'sasl.mechanism.controller.protocol': 'OAUTHBEARER',
-    'sasl.mechanism.inter.broker.protocol': 'OAUTHBEARER',
+    // Brokers call each other by themselves, and each would need a token for that listener too.
+    'inter.broker.listener.name': 'PEERS',
+    'listener.security.protocol.map': 'CLIENT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT,PEERS:PLAINTEXT',
+    listeners: 'CLIENT://127.0.0.1:0,PEERS://127.0.0.1:0',
     'sasl.oauthbearer.token.endpoint.url': `${idp.url}/token`,
     'sasl.login.callback.handler.class': `${OAUTH}.OAuthBearerLoginCallbackHandler`,
     'sasl.jaas.config': `${OAUTH}.OAuthBearerLoginModule required clientId=broker clientSecret=broker-secret;`,
   }
-  const { broker } = await start(t, { ...shared, listeners: 'CLIENT://127.0.0.1:0,CONTROLLER://127.0.0.1:0' })
+  const { broker } = await start(t, { ...shared, listeners: `${shared.listeners},CONTROLLER://127.0.0.1:0` })
   const sasl = oauthBearerClient(async () => idp.keys[0]!.token('admin'))
   const client = new PeerClient(realHost(), broker.listeners[0]!.address, 'test', { sasl })
   t.teardown(() => client.close())
