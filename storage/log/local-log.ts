@@ -49,7 +49,7 @@ const NO_SEGMENTS: readonly PendingSegment[] = []
 
 export interface SyncOwner extends Pick<SyncedLog, 'onSynced' | 'onSyncFailed'> {
   readonly config: LogConfig
-  readonly cleanedOffset: number | null
+  cleanedOffset: number | null
   onDamaged(): void
 }
 
@@ -155,6 +155,11 @@ export class LocalLog implements SyncedLog {
   /** Compaction may have left gaps between the log's offsets. */
   get mayHaveGaps(): boolean {
     return this.#owner.cleanedOffset !== null || this.config.cleanupPolicy.includes('compact')
+  }
+
+  /** Makes `mayHaveGaps` true, without marking any segment as compacted. */
+  onCompactionFound(): void {
+    this.#owner.cleanedOffset ??= this.segments[0]!.baseOffset
   }
 
   get cleanedOffset(): number | null {

@@ -22,12 +22,7 @@
 // There may be a gigabyte to scan, so recovery is a coroutine that frees the event loop while the thread pool reads.
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
-import {
-  batchLastOffsetDelta,
-  batchLeaderEpoch,
-  batchMaxTimestamp,
-  batchRecordCount,
-} from '../../protocol/records/batch.ts'
+import { batchLeaderEpoch, batchMaxTimestamp } from '../../protocol/records/batch.ts'
 import type { JournalEntry } from '../durability/journal/journal-contents.ts'
 import { batchesBehind, crcOf, firstOffset, holdsOffset, type LogEnd } from '../durability/journal/journal-replay.ts'
 import type { StorageEnvironment } from '../environment.ts'
@@ -41,12 +36,11 @@ import {
 } from '../file-names.ts'
 import { ProducerSnapshots } from '../producers/producer-snapshots.ts'
 import type { ProducerState } from '../producers/producer-state.ts'
-import { type Boundary, findSound, scanSound } from '../segment/batch-checks.ts'
+import { type Boundary, findSound, scanSound, showsCompaction } from '../segment/batch-checks.ts'
 import { type CheckedScan, checkTail } from '../segment/index-checks.ts'
 import { Segment } from '../segment/segment.ts'
 import { reportDamage } from '../segment/segment-damage.ts'
 import { newSegment, removeSegments } from '../segment/segment-files.ts'
-import type { SegmentScanner } from '../segment/segment-scanner.ts'
 import { checkEpochs } from './epoch-check.ts'
 import { LeaderEpochCache } from './leader-epoch-cache.ts'
 import type { LogConfig } from './log-config.ts'
@@ -503,7 +497,7 @@ function* recoverSegment(
   let isSparse = false
   for (;;) {
     const end = yield* scanSound(segment, { from, endPosition: size, endOffset, reachedOffset }, (batch) => {
-      isSparse ||= batch.magic === 2 && (batch.baseOffset > next || lacksRecords(batch))
+      isSparse ||= showsCompaction(batch, next)
       noteRecovered(batch, segment, options, producers)
       if (batch.magic === 2) lastCrc = crcOf(batch)
       next = batch.lastOffset + 1
@@ -532,11 +526,6 @@ function* recoverSegment(
     next = resume.offset
     lastCrc = null
   }
-}
-
-/** Whether compaction has removed some of the batch's records. */
-function lacksRecords({ view, at }: SegmentScanner): boolean {
-  return batchRecordCount(view, at) !== batchLastOffsetDelta(view, at) + 1
 }
 
 interface RecoveredBatch {

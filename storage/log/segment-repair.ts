@@ -9,7 +9,7 @@ import { LEADER_EPOCH } from '../../protocol/records/layout.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
 import type { ProducerSnapshots } from '../producers/producer-snapshots.ts'
 import type { ProducerState } from '../producers/producer-state.ts'
-import { type Boundary, findSound, scanSound } from '../segment/batch-checks.ts'
+import { type Boundary, findSound, scanSound, showsCompaction } from '../segment/batch-checks.ts'
 import { checkMaxTimestamp } from '../segment/index-checks.ts'
 import type { Segment } from '../segment/segment.ts'
 import { type Damage, hole, isSameDamage, isUnreadable, reportDamage } from '../segment/segment-damage.ts'
@@ -34,6 +34,7 @@ export interface RepairedLog extends SegmentedLog {
   readonly mayHaveGaps: boolean
   readonly writtenEndOffset: number
   onDamaged(): void
+  onCompactionFound(): void
 }
 
 interface IndexEntry {
@@ -48,6 +49,8 @@ interface SegmentScan {
   readonly damage: Damage[]
   readonly epochs: EpochScan
   readonly producers: ProducerState
+  /** The batches show compaction, of which the log has no record. */
+  revealsCompaction: boolean
   latest: TimeEntry
   end: Boundary
 }
@@ -117,6 +120,7 @@ function* scanSegment(
     damage: [],
     epochs: new EpochScan(log.epochs.entries),
     producers,
+    revealsCompaction: false,
     latest: { timestamp: NO_TIMESTAMP, offset: baseOffset },
     end: { position: 0, offset: baseOffset },
   }
@@ -127,6 +131,8 @@ function* scanSegment(
     if (isRest) runBlocking(scanOn(log, segment, scan))
     else yield* scanOn(log, segment, scan)
   }
+  // A replica that Kafka created after its topic had ceased to be compacted has gaps, and no cleaner checkpoint.
+  if (scan.revealsCompaction && scan.damage.length === 0) log.onCompactionFound()
   if (segment.unwrittenSize === 0 && endFault(log, segment, scan.end.offset) !== null) {
     scan.damage.push(hole(scan.end, segmentAfter(log.segments, segment)!.baseOffset))
   }
@@ -160,7 +166,7 @@ function* scanOn(log: RepairedLog, segment: Segment, scan: SegmentScan): Corouti
   scan.end = sound ?? segmentEnd
 }
 
-function note({ config }: RepairedLog, scan: SegmentScan, batch: SegmentScanner): true {
+function note({ config, mayHaveGaps }: RepairedLog, scan: SegmentScan, batch: SegmentScanner): true {
   const { lastOffset, maxTimestamp, position } = batch
   if (maxTimestamp > scan.latest.timestamp) scan.latest = { timestamp: maxTimestamp, offset: lastOffset }
   if (position - (scan.entries.at(-1)?.position ?? 0) > config.indexIntervalBytes) {
@@ -169,6 +175,7 @@ function note({ config }: RepairedLog, scan: SegmentScan, batch: SegmentScanner)
   const aborted = batch.magic === 2 ? scan.producers.apply(batch.bytes, batch.view, batch.at) : null
   if (aborted !== null) scan.aborted.push(aborted)
   scan.epochs.note(batch)
+  scan.revealsCompaction ||= !mayHaveGaps && showsCompaction(batch, scan.end.offset)
   scan.end = { position: position + batch.size, offset: lastOffset + 1 }
   return true
 }
@@ -195,7 +202,7 @@ function install(log: RepairedLog, segment: Segment, scan: SegmentScan, reason: 
     reportDamage(host.logger, path, damage)
   }
   if (found.length > 0) log.onDamaged()
-  else if (reason !== null && reason !== EPOCH_MISMATCH) {
+  else if (reason !== null && reason !== EPOCH_MISMATCH && !scan.revealsCompaction) {
     counts.noteCorrected()
     host.logger.warn('the indexes of a segment are rebuilt', { path, reason })
   }

@@ -9,7 +9,13 @@
 //                    │ 612–621 │ 110–119 │       damaged: the next batch begins in the gap
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
-import { batchBaseOffset, batchSize, viewOf } from '../../protocol/records/batch.ts'
+import {
+  batchBaseOffset,
+  batchLastOffsetDelta,
+  batchRecordCount,
+  batchSize,
+  viewOf,
+} from '../../protocol/records/batch.ts'
 import { MAGIC, RECORDS } from '../../protocol/records/layout.ts'
 import type { Segment } from './segment.ts'
 import { reading, SegmentScanner } from './segment-scanner.ts'
@@ -48,6 +54,11 @@ export function orderFault(offset: number, lastOffset: number, expected: number)
 /** Whether the batch that begins at offset `following` proves that the gap before its predecessor is damage. */
 export function beginsInGap(following: number, expected: number, lastOffset: number): boolean {
   return following > expected && following <= lastOffset
+}
+
+/** Whether records were removed from this batch, or between it and `expected`, the end of the batch before it. */
+export function showsCompaction({ magic, baseOffset, view, at }: SegmentScanner, expected: number): boolean {
+  return magic === 2 && (baseOffset > expected || batchRecordCount(view, at) !== batchLastOffsetDelta(view, at) + 1)
 }
 
 export function gapFault(offset: number, expected: number): string {

@@ -4,6 +4,7 @@ import t from 'tap'
 import { SeededRandom } from '../../host/simulated/random.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { LEADER_EPOCH, RECORDS } from '../../protocol/records/layout.ts'
+import { writeFile } from '../../storage/checkpoint.ts'
 import { Scrubber, type ScrubSettings } from '../../storage/scrub/scrubber.ts'
 import { storedBatches } from '../sim/cluster/stored-logs.ts'
 import { DamagedLog, LOG_START_OFFSET, PARTITION, STOPS } from './damaged-log.ts'
@@ -106,6 +107,22 @@ await t.test('missing records are reported, fail their reads, and do not expire 
       t.strictSame(damageOf(world), [], 'deleting the records ends the alarm')
     }
   }
+})
+
+await t.test('gaps are no loss in a copy of a topic that was once compacted', async (t) => {
+  const world = await DamagedLog.filled(SEED)
+  const [bases, first, second] = [basesOf(world), pathOf(world, 1), pathOf(world, 2)]
+  await world.stop('clean stop')
+  const { disk } = world.node
+  const [bytes, [, removed]] = [disk.bytes(first), storedBatches(disk.bytes(first))]
+  const kept = Buffer.concat([bytes.subarray(0, removed.position), bytes.subarray(removed.position + removed.size)])
+  for (const suffix of ['.index', '.timeindex']) disk.unlink(first.replace('.log', suffix))
+  disk.unlink(second)
+  writeFile(world.node.restart().disk, first, kept, true)
+  await world.start()
+  await scrub(world)
+  t.strictSame(damageOf(world), [])
+  t.equal(await readError(world, bases[2]!), ErrorCode.NONE)
 })
 
 for (const type of ['abort', 'commit']) {
