@@ -600,6 +600,7 @@ function watchHealth(base: Base, { environment }: Storage, { channel, lifecycle 
   const health = new Health({
     host,
     config,
+    starvation: base.starvation,
     metadata,
     channel,
     lifecycle,

@@ -3,7 +3,7 @@
 
 import type { Host, Timer } from '../../host/host.ts'
 import { every } from '../../host/scheduling/every.ts'
-import { Starvation } from '../../host/scheduling/starvation.ts'
+import type { Starvation } from '../../host/scheduling/starvation.ts'
 import type { DiskSpace } from '../../storage/limits/disk-space.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { bitsOf, FAULTS, type Fault, recordedBits } from '../metadata/broker-health.ts'
@@ -40,6 +40,7 @@ export interface HealthOptions {
   readonly calls: PrivateCalls
   readonly replicas: ReplicaManager
   readonly space: DiskSpace
+  readonly starvation: Starvation
   readonly commits: { readonly startedCount: number }
   readonly keys: { readonly problem: string | null }
 }
@@ -47,7 +48,6 @@ export interface HealthOptions {
 export class Health {
   readonly #options: HealthOptions
   readonly #stalls = new StallTimer()
-  readonly #starvation: Starvation
   readonly #disks: DiskWatch
   readonly #paths: PathChecks
   readonly #busy: BusyFollowers
@@ -64,9 +64,8 @@ export class Health {
   constructor(options: HealthOptions) {
     const { host, metadata, commits, replicas, space } = options
     this.#options = options
-    this.#starvation = new Starvation(host)
     this.#disks = new DiskWatch({ disk: host.disk, commits, replicas, space, stalls: this.#stalls })
-    this.#paths = new PathChecks({ ...options, slowdown: () => this.#starvation.slowdown })
+    this.#paths = new PathChecks({ ...options, slowdown: () => options.starvation.slowdown })
     this.#busy = new BusyFollowers({ ...options, isHealthy: () => this.#faults.size === 0 })
     const startInCluster = ({ brokers }: MetadataImage) => {
       if (this.#timer !== null || this.#isStopped || brokers.size < 2) return
@@ -89,7 +88,6 @@ export class Health {
   stop(): void {
     this.#isStopped = true
     this.#timer?.cancel()
-    this.#starvation.stop()
   }
 
   #check(): void {
@@ -117,7 +115,7 @@ export class Health {
   #findFaults(nowMs: number): Map<Fault, string> {
     const { config, metadata, replicas, keys } = this.#options
     const { image } = metadata
-    const limitMs = config.get('milena.stall.timeout.ms') * Math.min(MAX_SLOWDOWN, this.#starvation.slowdown)
+    const limitMs = config.get('milena.stall.timeout.ms') * Math.min(MAX_SLOWDOWN, this.#options.starvation.slowdown)
     this.#stalls.beginRound(Math.ceil(limitMs / ROUND_MS))
     const found = new Map(this.#disks.faults(image, nowMs))
     if (keys.problem !== null) found.set('key_unavailable', keys.problem)
