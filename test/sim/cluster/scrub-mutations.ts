@@ -1,7 +1,7 @@
 // The safety rules of the scrub and of repairs, for mutations.ts.
 
 const inTest = (test: string) => ({ workloads: [], faults: [], test })
-const CLUSTER_TEST = inTest('test/broker/replication/scrub.test.ts')
+const CLUSTER_TEST = inTest('test/broker/replication/scrub.slow.ts')
 const STORAGE_TEST = inTest('test/storage/scrub.test.ts')
 
 export const SCRUB_MUTATIONS = {

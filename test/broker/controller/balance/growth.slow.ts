@@ -1,3 +1,5 @@
+// A cluster that gains nodes ends with the replication of a new one.
+
 import t from 'tap'
 import { replicationDefaults } from '../../../../broker/config/local-cluster.ts'
 import { BROKER } from '../../../../broker/local-client/local-client.ts'

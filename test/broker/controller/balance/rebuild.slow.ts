@@ -1,3 +1,5 @@
+// The controller rebuilds the replicas of a node that stays down, and fills new nodes.
+
 import t from 'tap'
 import { NOTES } from '../../../../broker/metadata/controller-notes.ts'
 import { describeAutomaticMoves } from '../../../../client/admin/automatic-moves.ts'
