@@ -85,7 +85,9 @@ export function* scanSound(
       if (!segment.canHold(lastOffset)) return end(`offset ${lastOffset} is out of the segment's range`)
       if (offset > expected && scanner.magic === 2) {
         const following = yield* scanner.followingOffset()
-        const isMisplaced = following === null ? lastOffset >= endOffset : beginsInGap(following, expected, lastOffset)
+        // What follows may be a torn write, whose zeros neither confirm the gap nor disprove it.
+        const isLast = following === null || following <= expected
+        const isMisplaced = isLast ? lastOffset >= endOffset : beginsInGap(following, expected, lastOffset)
         if (isMisplaced || (expected < reachedOffset && reachedOffset < offset)) return end(gapFault(offset, expected))
       }
       expected = lastOffset + 1

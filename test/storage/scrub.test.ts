@@ -109,6 +109,19 @@ await t.test('missing records are reported, fail their reads, and do not expire 
   }
 })
 
+await t.test('a raised base offset is no gap because a torn batch follows it', async (t) => {
+  const world = await DamagedLog.filled(SEED)
+  const [path, { logEndOffset }] = [pathOf(world, -1), world.log]
+  await world.stop('kill')
+  const { disk } = world.node
+  const bytes = disk.bytes(path)
+  disk.flipBit(path, storedBatches(bytes).at(-1)!.position + 5, 3)
+  disk.file(path).truncate(bytes.length + 100)
+  await world.start()
+  t.equal(world.log.logEndOffset, logEndOffset)
+  t.strictSame(await world.read(), world.records)
+})
+
 await t.test('gaps are no loss in a copy of a topic that was once compacted', async (t) => {
   const world = await DamagedLog.filled(SEED)
   const [bases, first, second] = [basesOf(world), pathOf(world, 1), pathOf(world, 2)]
