@@ -82,8 +82,12 @@ export class Follower implements LogListener {
 
   get isSettled(): boolean {
     const { log } = this.#replica
-    const end = log.config.flushOnAcksAll ? log.durableEndOffset : log.writtenEndOffset
-    return !log.isOffline && end >= log.logEndOffset
+    return !log.isOffline && this.#settledEndOffset >= log.logEndOffset
+  }
+
+  get #settledEndOffset(): number {
+    const { log } = this.#replica
+    return log.config.flushOnAcksAll ? log.durableEndOffset : log.writtenEndOffset
   }
 
   /** Calls `done` once: with true when the follower is settled, with false when a write fails or the follower ends. */
@@ -211,11 +215,11 @@ export class Follower implements LogListener {
   }
 
   onWritten(): void {
-    this.#raiseHighWatermark()
     this.onDurable()
   }
 
   onDurable(): void {
+    this.#raiseHighWatermark()
     if (this.isSettled) this.#settle(true)
   }
 
@@ -229,8 +233,9 @@ export class Follower implements LogListener {
     this.#settle(false)
   }
 
+  /** The high watermark is checkpointed, and a log that ends below it after a crash counts as having lost records. */
   #raiseHighWatermark(): void {
-    this.#replica.raiseHighWatermark(Math.min(this.#leaderHighWatermark, this.#replica.log.writtenEndOffset))
+    this.#replica.raiseHighWatermark(Math.min(this.#leaderHighWatermark, this.#settledEndOffset))
   }
 
   #settle(isSettled: boolean): void {
