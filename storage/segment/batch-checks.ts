@@ -57,8 +57,9 @@ export function beginsInGap(following: number, expected: number, lastOffset: num
 }
 
 /** Whether records were removed from this batch, or between it and `expected`, the end of the batch before it. */
-export function showsCompaction({ magic, baseOffset, view, at }: SegmentScanner, expected: number): boolean {
-  return magic === 2 && (baseOffset > expected || batchRecordCount(view, at) !== batchLastOffsetDelta(view, at) + 1)
+export function showsCompaction({ magic, view, at }: SegmentScanner, expected: number): boolean {
+  if (magic !== 2) return false
+  return batchBaseOffset(view, at) > expected || batchRecordCount(view, at) !== batchLastOffsetDelta(view, at) + 1
 }
 
 export function gapFault(offset: number, expected: number): string {
