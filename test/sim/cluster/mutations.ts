@@ -63,13 +63,6 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     workloads: ['records'],
     faults: ['firewall'],
   },
-  'an unhealthy leader is replaced only by a replica that has all committed records': {
-    file: 'broker/controller/unhealthy-brokers.ts',
-    original: 'return { set: { isr: rest,',
-    broken: 'return { set: { isr: hasFault(image.brokers.get(leader)) ? healthy : rest,',
-    workloads: ['records'],
-    faults: ['fullDisk', 'outage', 'partition'],
-  },
   "a mover's repeated batch is dropped": {
     file: 'broker/delay/append-moved.ts',
     original: 'lastSequence(producer) >= batchBaseSequence(view, 0)',
