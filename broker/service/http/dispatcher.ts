@@ -1,6 +1,8 @@
 // Takes a request through the steps that all routes share:
 //
 //   route ─▶ authenticate, check the role ─▶ read the body ─▶ validate ─▶ audit ─▶ handler ─▶ count
+//
+// Credentials can end while a request waits, so they and the role are checked again after each step that waits.
 
 import { ClientError } from '../../../client/errors.ts'
 import { DiskError } from '../../../host/disk.ts'
@@ -18,6 +20,7 @@ import {
   type Caller,
   DEFAULT_MAX_BODY_SIZE,
   DOMAIN_ACCESS,
+  type Guest,
   includesRole,
   isDomainAccess,
   type Role,
@@ -33,14 +36,15 @@ const ROLE_DENIALS: readonly number[] = [DMS_ERROR.otherProject, DMS_ERROR.readO
 export interface Authentication {
   /**
    * `projectId` is that of the path. If the caller that this node knows is not `isSufficient`, the node catches up
-   * with the others first. Rejects with ApiFailure.
+   * with the others first. Rejects with ApiFailure. The result returns the caller as it is at the time of its call,
+   * and throws ApiFailure once the credentials have ended.
    */
   authenticate(
     request: HttpRequest,
     projectId: string | undefined,
     readBody: () => Promise<Uint8Array>,
     isSufficient: (caller: Caller) => boolean,
-  ): Promise<Caller>
+  ): Promise<() => Caller>
 }
 
 export class Dispatcher {
@@ -64,18 +68,24 @@ export class Dispatcher {
     let response: HttpResponse
     try {
       const match = this.#router.find(request.method, request.path)
-      const { access } = match.route
+      const { route, params } = match
       let body: Promise<Uint8Array> | undefined
-      const readOnce = () => (body ??= this.#readBody(request, match.route, caller !== null))
-      const authenticate = async (): Promise<void> => {
-        if (access === 'public') return
-        const isSufficient = (known: Caller) => denialOf(known, match) === null
-        caller = await this.#authentication.authenticate(request, match.params['project_id'], readOnce, isSufficient)
-        const denial = denialOf(caller, match)
+      const readOnce = () => (body ??= this.#readBody(request, route, caller !== null))
+      const isSufficient = (known: Caller) => denialOf(known, match) === null
+      const currentCaller =
+        route.access === 'public'
+          ? null
+          : await this.#authentication.authenticate(request, params['project_id'], readOnce, isSufficient)
+      const guest = route.authenticate === undefined ? null : await route.authenticate(request, params, readOnce)
+      const confirm = (): Caller | null => {
+        guest?.confirm()
+        caller = currentCaller?.() ?? null
+        const denial = caller && denialOf(caller, match)
         if (denial !== null) throw denial
+        return caller
       }
-      await authenticate()
-      response = await this.#run(match.route, validCall(match, request, caller, await readOnce(), authenticate))
+      confirm()
+      response = await this.#run(route, validCall(match, request, guest, await readOnce(), confirm))
     } catch (error) {
       const failure = this.#failureOf(error, request)
       if (caller !== null && ROLE_DENIALS.includes(failure.code)) this.#auditDenial(caller, request, failure)
@@ -101,7 +111,8 @@ export class Dispatcher {
     const resources = route.audit.resources(call)
     const attempt = async () => {
       try {
-        return await route.handle(call)
+        // The audit record has been written meanwhile.
+        return await route.handle({ ...call, caller: call.confirm() })
       } catch (error) {
         return this.#failureOf(error, call.request)
       }
@@ -168,15 +179,16 @@ function roleDenial(held: Role | null, needed: Role, where: string): ApiFailure 
 function validCall(
   { route, params }: Match,
   request: HttpRequest,
-  caller: Caller | null,
+  guest: Guest | null,
   rawBody: Uint8Array,
-  reauthenticate: Call['reauthenticate'],
+  confirm: Call['confirm'],
 ): Call {
+  const caller = confirm()
   if (route.params !== undefined) checkParams(route.params, params)
   const query = route.query && parseQuery(route.query, request.query)
   const body = route.body && parseBody(route.body, rawBody)
   const source = new JsonSource(body?.text ?? '')
-  return { caller, params, query, body: body?.value, source, rawBody, request, reauthenticate }
+  return { caller, guest, params, query, body: body?.value, source, rawBody, request, confirm }
 }
 
 function outcomeOf(result: HttpResponse | ApiFailure): Outcome {

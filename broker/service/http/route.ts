@@ -70,8 +70,20 @@ type CallerOf<Access extends RouteAccess> = Access extends 'public'
     ? Caller
     : ProjectCaller
 
-export interface Call<Who = Caller | null, Params = unknown, Query = unknown, Body = unknown> {
+/** Somebody who is no user of the service, and whom a public route has authenticated by credentials of its own. */
+export interface Guest {
+  /** The project whose resource the guest uses. */
+  readonly projectId: string
+  /** Unique among all guests. */
+  readonly id: string
+  /** Throws ApiFailure if the credentials have ended. */
+  confirm(): void
+}
+
+export interface Call<Who = Caller | null, Params = unknown, Query = unknown, Body = unknown, Visitor = unknown> {
   readonly caller: Who
+  /** What the route's `authenticate` has returned. */
+  readonly guest: Visitor
   /** Percent-decoded. */
   readonly params: Params
   readonly query: Query
@@ -81,16 +93,21 @@ export interface Call<Who = Caller | null, Params = unknown, Query = unknown, Bo
   readonly rawBody: Uint8Array
   /** Headers, the peer, and `signal`, which aborts when the client is gone or the node stops. */
   readonly request: HttpRequest
-  /** Checks the credentials and the role again, for a handler that has waited. Rejects with ApiFailure. */
-  reauthenticate(): Promise<unknown>
+  /**
+   * Checks the credentials and the role again, for a handler that has waited, and returns the caller with its present
+   * roles. It only looks at this node's memory, so it can be called at each step. Throws ApiFailure.
+   */
+  confirm(): Who
 }
 
-interface RouteOf<Access, Params, Query, Body, TypedCall> {
+interface RouteOf<Access, Params, Query, Body, Visitor, TypedCall> {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
   /** With parameters as `{name}`. A final `*` matches the rest of the path, as the parameter `*`. */
   readonly paths: readonly string[]
   readonly summary: string
   readonly access: Access
+  /** For a public route with credentials of its own. Nothing has been validated yet. Rejects with ApiFailure. */
+  authenticate?(request: HttpRequest, params: RawParams, readBody: () => Promise<Uint8Array>): Promise<Visitor>
   /** All strings. Without a schema the parameters are not validated, and have no type. */
   readonly params?: Params
   /** Strings, numbers, booleans in any letter case, and arrays for repeated names. An empty value counts as absent. */
@@ -112,7 +129,9 @@ interface RouteOf<Access, Params, Query, Body, TypedCall> {
   handle(call: TypedCall): HttpResponse | Promise<HttpResponse>
 }
 
-export type Route = RouteOf<RouteAccess, TObject, TObject, TSchema, Call>
+export type RawParams = Readonly<Record<string, string | undefined>>
+
+export type Route = RouteOf<RouteAccess, TObject, TObject, TSchema, Guest | null, Call>
 
 type ValueOf<Schema> = Schema extends TSchema ? Static<Schema> : unknown
 
@@ -121,13 +140,15 @@ export function route<
   Params extends TObject | undefined = undefined,
   Query extends TObject | undefined = undefined,
   Body extends TSchema | undefined = undefined,
+  Visitor extends Guest | null = null,
 >(
   row: RouteOf<
     Access,
     Params,
     Query,
     Body,
-    NoInfer<Call<CallerOf<Access>, ValueOf<Params>, ValueOf<Query>, ValueOf<Body>>>
+    Visitor,
+    NoInfer<Call<CallerOf<Access>, ValueOf<Params>, ValueOf<Query>, ValueOf<Body>, Visitor>>
   >,
 ): Route {
   // The dispatcher validates each call against the row's schemas, which is what the erased types stood for.

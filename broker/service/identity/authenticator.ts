@@ -42,7 +42,7 @@ export class Authenticator implements Authentication {
     projectId: string | undefined,
     readBody: () => Promise<Uint8Array>,
     isSufficient: (caller: Caller) => boolean,
-  ): Promise<Caller> {
+  ): Promise<() => Caller> {
     const { 'x-auth-token': token, authorization } = request.headers
     if (!token && !authorization) {
       const message = 'The request has no X-Auth-Token and no signature; POST /v3/auth/tokens gives a token.'
@@ -50,22 +50,30 @@ export class Authenticator implements Authentication {
     }
     await this.#identity.ready()
     const signature = token ? null : parseAuthorization(authorization ?? '')
-    try {
-      const scope = projectId ?? (request.headers['x-project-id'] || DOMAIN.id)
-      const lookUp = token ? this.#byToken(token) : await this.#bySignature(signature, request, scope, readBody)
-      const known = callerOf(lookUp(), request, projectId)
-      if (known !== null && isSufficient(known)) return known
-      // The user or the role may have been created at another node a moment ago.
-      await this.#identity.sync()
-      const caller = callerOf(lookUp(), request, projectId)
-      if (caller === null) throw token ? invalid('The token is no longer valid.') : wrongSignature()
-      return caller
-    } catch (error) {
+    const audited = (error: unknown): unknown => {
       if (error instanceof ApiFailure && error.status === 401) {
         const mechanism = token ? 'token' : 'signature'
         auditFailedLogin(this.#identity.services, request, mechanism, signature?.accessKey ?? null, error)
       }
-      throw error
+      return error
+    }
+    try {
+      const scope = projectId ?? (request.headers['x-project-id'] || DOMAIN.id)
+      const lookUp = token ? this.#byToken(token) : await this.#bySignature(signature, request, scope, readBody)
+      const known = callerOf(lookUp(), request, projectId)
+      // The user or the role may have been created at another node a moment ago.
+      if (known === null || !isSufficient(known)) await this.#identity.sync()
+      return () => {
+        try {
+          const caller = callerOf(lookUp(), request, projectId)
+          if (caller === null) throw token ? invalid('The token is no longer valid.') : wrongSignature()
+          return caller
+        } catch (error) {
+          throw audited(error)
+        }
+      }
+    } catch (error) {
+      throw audited(error)
     }
   }
 
@@ -102,8 +110,10 @@ export class Authenticator implements Authentication {
   #byToken(token: string): () => Session | null {
     const claims = this.tokens.verify(token)
     if (claims === null) throw invalid('The token is invalid.')
-    if (this.#hasExpired(claims)) throw new ApiFailure(401, DMS_ERROR.expiredToken, 'The token has expired.')
-    return () => this.sessionOf(claims)
+    return () => {
+      if (this.#hasExpired(claims)) throw new ApiFailure(401, DMS_ERROR.expiredToken, 'The token has expired.')
+      return this.sessionOf(claims)
+    }
   }
 
   async #bySignature(

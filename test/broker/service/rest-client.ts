@@ -28,6 +28,8 @@ export interface CallOptions {
   readonly headers?: Readonly<Record<string, string>>
   readonly from?: string
   readonly signal?: AbortSignal
+  /** The body arrives when this resolves. */
+  readonly arrival?: Promise<unknown>
 }
 
 export const loginBody = (name: string, password: string, scope?: unknown) => ({
@@ -68,6 +70,7 @@ export class RestClient {
   async send(method: string, target: string, body?: unknown, options: CallOptions = {}): Promise<RestResponse> {
     const http = this.nodes.node(this.nodeId).host.http as SimulatedHttp
     const json = typeof body === 'string' ? body : (JSON.stringify(body) ?? '')
+    const bytes = body instanceof Uint8Array ? body : Buffer.from(json)
     const response = await http.call(SERVICE_PORT, {
       method,
       target,
@@ -78,7 +81,7 @@ export class RestClient {
         'x-auth-token': this.token,
         ...options.headers,
       },
-      body: body instanceof Uint8Array ? body : Buffer.from(json),
+      body: options.arrival?.then(() => bytes) ?? bytes,
       peer: { host: options.from ?? '10.0.0.1', port: 50_000 },
       signal: options.signal,
     })

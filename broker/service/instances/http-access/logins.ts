@@ -4,6 +4,7 @@
 import type { HttpRequest } from '../../../../host/http.ts'
 import { networkOf } from '../../http/client-network.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
+import type { Guest } from '../../http/route.ts'
 import { LoginFailures } from '../../identity/login-failures.ts'
 import { auditFailedLogin } from '../../identity/password-checks.ts'
 import { isSignedBy, parseAuthorization, type Signature, signingTimeMs } from '../../identity/signatures.ts'
@@ -12,13 +13,15 @@ import type { InstanceContext } from '../context.ts'
 import { type Instance, type InstanceUser, userSecretContext } from '../definition.ts'
 
 const MAX_CLOCK_SKEW_MS = 15 * 60_000
-/** No user has a longer name. It bounds what a failure keeps in memory. */
+/** No user or instance has a longer name. It bounds what a failure keeps in memory. */
 const MAX_NAME_LENGTH = 64
 
-export interface Login {
+export interface Login extends Guest {
   readonly instance: Instance
   readonly user: InstanceUser
   readonly password: string
+  /** False once the user has been deleted or has another password. */
+  isValid(): boolean
 }
 
 const unauthorized = (code: number, message: string) => new ApiFailure(401, code, message)
@@ -38,7 +41,7 @@ export class Logins {
   }
 
   /** Rejects with a 401 or a 429. */
-  async authenticate(instanceId: string, request: HttpRequest, body: Uint8Array): Promise<Login> {
+  async authenticate(instanceId: string, request: HttpRequest, readBody: () => Promise<Uint8Array>): Promise<Login> {
     const { services } = this.#context
     const signature = parseAuthorization(request.headers['authorization'] ?? '')
     if (signature === null) {
@@ -49,6 +52,7 @@ export class Logins {
     if (!(Math.abs(services.host.clock.now() - signingTimeMs(request)) <= MAX_CLOCK_SKEW_MS)) {
       throw unauthorized(DMS_ERROR.expiredToken, "X-Sdk-Date must be within 15 minutes of the server's time.")
     }
+    const body = await readBody()
     try {
       return await this.#verify(instanceId, signature, request, body)
     } catch (error) {
@@ -62,7 +66,7 @@ export class Logins {
   /** No `await` lies between an admission and the count that follows it, so parallel guesses gain nothing. */
   async #verify(instanceId: string, signature: Signature, request: HttpRequest, body: Uint8Array): Promise<Login> {
     const network = networkOf(request.peer.host)
-    const subject = `${instanceId}/${signature.accessKey.slice(0, MAX_NAME_LENGTH)}`
+    const subject = `${instanceId.slice(0, MAX_NAME_LENGTH)}/${signature.accessKey.slice(0, MAX_NAME_LENGTH)}`
     const known = await this.#find(instanceId, signature.accessKey)
     this.#failures.admit(network, subject)
     const pendingCount = this.#pendingCounts.get(network) ?? 0
@@ -88,9 +92,17 @@ export class Logins {
     const instance = store.get(instanceId)
     const user = instance?.users.find(({ name }) => name === userName)
     if (instance === undefined || user === undefined) return null
+    const isValid = () =>
+      store.get(instanceId)?.users.some(({ name, secret }) => name === userName && secret === user.secret) === true
     return {
+      id: `${instanceId}/${userName}`,
+      projectId: instance.projectId,
       instance,
       user,
+      isValid,
+      confirm() {
+        if (!isValid()) throw wrongCredentials()
+      },
       password: await readSecret(services, user.secret, userSecretContext(instanceId, userName)),
     }
   }

@@ -4,12 +4,12 @@
 import { Type } from 'typebox'
 import { describeTopic, type TopicDescription } from '../../../../client/admin/topics.ts'
 import { ClientError, hasCode } from '../../../../client/errors.ts'
-import type { HttpResponse } from '../../../../host/http.ts'
+import type { HttpRequest, HttpResponse } from '../../../../host/http.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { OUTCOME } from '../../../leases/calls.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse } from '../../http/json-response.ts'
-import { type Call, failsWith, type Route, route } from '../../http/route.ts'
+import { type Call, failsWith, type RawParams, type Route, route } from '../../http/route.ts'
 import { QUEUE_ERROR } from '../../queues/errors.ts'
 import { decodeHandle, encodeHandle } from '../../queues/handles.ts'
 import { oneOf } from '../../queues/routes/schemas.ts'
@@ -20,7 +20,7 @@ import { GroupId, integer, notFound, TopicParams } from '../routes/kafka/common.
 import { INSTANCE } from '../routes/schemas.ts'
 import { toContent, toRecord } from './content.ts'
 import { Delivery } from './delivery.ts'
-import { wrongCredentials } from './logins.ts'
+import { type Login, Logins, wrongCredentials } from './logins.ts'
 import { type Session, Sessions } from './sessions.ts'
 
 const TOPIC = `${INSTANCE}/v1/topic/{topic}`
@@ -70,13 +70,16 @@ const Acknowledgements = Type.Object({
 export function httpAccessRoutes(context: InstanceContext): Route[] {
   const sessions = new Sessions(context)
   const delivery = new Delivery(context)
+  const logins = new Logins(context)
+  const authenticate = (request: HttpRequest, params: RawParams, readBody: () => Promise<Uint8Array>) =>
+    logins.authenticate(params['instance_id']!, request, readBody)
 
   function asUser(
-    call: Call<null, { readonly instance_id: string; readonly topic: string }>,
+    call: Call<null, { readonly topic: string }, unknown, unknown, Login>,
     work: (session: Session, topic: TopicDescription) => Promise<HttpResponse>,
   ): Promise<HttpResponse> {
-    const { instance_id: id, topic: name } = call.params
-    return sessions.run(id, call, async (session) => {
+    const { topic: name } = call.params
+    return sessions.run(call.guest, async (session) => {
       try {
         const topic = await describeTopic(session.client, name)
         if (topic.isInternal) throw notFound(`topic ${name}`)
@@ -93,6 +96,7 @@ export function httpAccessRoutes(context: InstanceContext): Route[] {
       paths: [`${TOPIC}/messages`],
       summary: "Sends messages to a topic, signed by one of the instance's users",
       access: 'public',
+      authenticate,
       params: TopicParams,
       body: Messages,
       maxBodySize: MAX_REQUEST_SIZE,
@@ -116,6 +120,7 @@ export function httpAccessRoutes(context: InstanceContext): Route[] {
       paths: [GROUP_MESSAGES],
       summary: "Receives messages from a topic, signed by one of the instance's users",
       access: 'public',
+      authenticate,
       params: GroupParams,
       query: PollQuery,
       responses: { 200: Type.Array(Received) },
@@ -147,6 +152,7 @@ export function httpAccessRoutes(context: InstanceContext): Route[] {
       paths: [GROUP_MESSAGES],
       summary: "Acknowledges messages, signed by one of the instance's users",
       access: 'public',
+      authenticate,
       params: GroupParams,
       body: Acknowledgements,
       responses: { 200: Type.Object({ success: Type.Integer(), fail: Type.Integer() }) },

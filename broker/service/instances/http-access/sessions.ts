@@ -3,13 +3,12 @@
 
 import { createHmac } from 'node:crypto'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
-import type { HttpRequest } from '../../../../host/http.ts'
 import { unavailable } from '../../http/failure.ts'
 import { readSecret } from '../../identity/stored-secrets.ts'
 import { HANDLE_KEY } from '../../queues/handles.ts'
 import type { InstanceContext } from '../context.ts'
 import { type Instance, serviceSecretContext } from '../definition.ts'
-import { type Login, Logins } from './logins.ts'
+import type { Login } from './logins.ts'
 
 /** A login is repeated this often, so that a password which a Kafka client has changed or deleted stops working. */
 const SESSION_MS = 60_000
@@ -36,45 +35,37 @@ export class Sessions {
   readonly #context: InstanceContext
   /** By instance, user and stored password. */
   readonly #connections = new Map<string, Connection>()
-  readonly #logins: Logins
 
   constructor(context: InstanceContext) {
     this.#context = context
-    this.#logins = new Logins(context)
     context.shutdownHooks.push(() => {
       for (const connection of this.#connections.values()) connection.expire()
     })
   }
 
-  /** Rejects with a 401 or a 429 unless a user of the instance has signed the request. */
-  async run<Result>(
-    instanceId: string,
-    { request, rawBody }: { readonly request: HttpRequest; readonly rawBody: Uint8Array },
-    work: (session: Session) => Promise<Result>,
-  ): Promise<Result> {
-    const login = await this.#logins.authenticate(instanceId, request, rawBody)
+  async run<Result>(login: Login, work: (session: Session) => Promise<Result>): Promise<Result> {
     const { instance } = login
     const secret = await readSecret(this.#context.services, instance.serviceSecret, serviceSecretContext(instance.id))
     const handleKey = createHmac('sha256', secret).update(HANDLE_KEY).digest()
     const connection = this.#connect(login)
     connection.holderCount++
     try {
-      return await work({ instance, client: await connection.client, handleKey, isValid: connection.isValid })
+      const client = await connection.client
+      login.confirm()
+      return await work({ instance, client, handleKey, isValid: connection.isValid })
     } finally {
       release(connection)
     }
   }
 
-  #connect({ instance, user: { name, secret }, password }: Login): Connection {
+  #connect({ instance, user: { name, secret }, password, isValid }: Login): Connection {
     const key = JSON.stringify([instance.id, name, secret])
     const known = this.#connections.get(key)
     if (known !== undefined) return known
     // Otherwise one project could take all sessions by changing a password again and again.
     for (const other of this.#connections.values()) if (!other.isValid()) other.expire()
     if (this.#connections.size >= MAX_SESSIONS) throw unavailable('Too many users are connected; try again.')
-    const { clients, services, store } = this.#context
-    const isValid = () =>
-      store.get(instance.id)?.users.some((one) => one.name === name && one.secret === secret) === true
+    const { clients, services } = this.#context
     const expire = (): void => {
       if (this.#connections.get(key) !== connection) return
       timer.cancel()

@@ -99,14 +99,13 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     query: ReceiveQuery,
     responses: { 200: Type.Array(Consumed) },
     audit: null,
-    handle: async ({ caller, params, query, request, reauthenticate }) => {
-      const authorize = () => context.access.group(caller, 'ConsumeMessages', params)
+    handle: async ({ caller, params, query, request, confirm }) => {
+      const authorize = async () => context.access.group(confirm(), 'ConsumeMessages', params)
       const found = await authorize()
       const groupId = receiverId(found.group, query.client_id)
       await useLabelRule(context, found, labelRuleOf(query.tag ?? [], query.tag_type ?? 'or'))
       const subscription = { ...messagesOf(context, found), groupId }
-      const recheck = () => reauthenticate().then(authorize)
-      const records = await receive(context, subscription, pollOptions(caller, query, request.signal), recheck)
+      const records = await receive(context, subscription, pollOptions(caller, query, request.signal), authorize)
       return jsonResponse(
         200,
         records.map((record) => consumed(context, subscription, record)),
@@ -123,13 +122,12 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     query: PollQuery,
     responses: { 200: Type.Array(DeadLetter) },
     audit: null,
-    handle: async ({ caller, params, query, request, reauthenticate }) => {
-      const authorize = () => context.access.group(caller, 'ConsumeDeadLetters', params)
+    handle: async ({ caller, params, query, request, confirm }) => {
+      const authorize = async () => context.access.group(confirm(), 'ConsumeDeadLetters', params)
       const found = await authorize()
       await context.access.whenReady(found.queue, found.group)
       const subscription = deadLettersOf(context, found)
-      const recheck = () => reauthenticate().then(authorize)
-      const records = await receive(context, subscription, pollOptions(caller, query, request.signal), recheck)
+      const records = await receive(context, subscription, pollOptions(caller, query, request.signal), authorize)
       const letters = records.map((record) => ({
         ...consumed(context, subscription, record),
         origin: originOf(record),
