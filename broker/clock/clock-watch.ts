@@ -7,7 +7,7 @@ import { float64, versions } from '../../protocol/schema.ts'
 import { isMilena } from '../metadata/features.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
 import { type PrivateCalls, privateCall } from '../peers/private-calls.ts'
-import { areClose, CLOCK_TOLERANCE_MS, type ClusterClock, type Reading, UNVERIFIED_GRACE_MS } from './cluster-clock.ts'
+import { areClose, CLOCK_TOLERANCE_MS, type ClusterClock, type Reading } from './cluster-clock.ts'
 import { TimeSaver } from './saved-time.ts'
 
 const NOT_AGREED = -1
@@ -32,6 +32,8 @@ const MAX_DOUBTFUL_INTERVAL_MS = 2000
 const SAVE_INTERVAL_MS = 5000
 /** When all clocks are set together, one of them is the first. */
 const ALARM_AFTER_MS = 2000
+/** After every restart the clock is ahead of the saved time, until another node runs. */
+const UNVERIFIED_ALARM_AFTER_MS = 60_000
 const REPEAT_ALARM_MS = 600_000
 
 const ALARMS = {
@@ -205,8 +207,7 @@ export class ClockWatch {
       return
     }
     this.#offSinceMs ??= nowMs
-    // After every restart the clock is ahead of the saved time, until another node runs.
-    const graceMs = state === 'unverified' && offsetMs > 0 ? UNVERIFIED_GRACE_MS : ALARM_AFTER_MS
+    const graceMs = state === 'unverified' && offsetMs > 0 ? UNVERIFIED_ALARM_AFTER_MS : ALARM_AFTER_MS
     const dueMs = this.#alarmedMs === null ? this.#offSinceMs + graceMs : this.#alarmedMs + REPEAT_ALARM_MS
     if (nowMs < dueMs) return
     this.#alarmedMs = nowMs

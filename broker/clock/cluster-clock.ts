@@ -15,11 +15,6 @@ import type { Clock } from '../../host/host.ts'
 
 /** Clocks that are closer than this agree. Twice the error that clock-watch.ts accepts in a reading. */
 export const CLOCK_TOLERANCE_MS = 2000
-/**
- * After this long without another clock, the earliest time runs at twice the speed until it meets the machine's clock.
- * A node whose peers never return thus makes up for its downtime, and a clock that is days ahead needs days to do harm.
- */
-export const UNVERIFIED_GRACE_MS = 60_000
 
 export type ClockState = 'alone' | 'agreed' | 'unverified' | 'disputed'
 
@@ -37,8 +32,6 @@ export class ClusterClock implements Clock {
   #state: ClockState = 'alone'
   #nowBase = 0
   #earliestBase = 0
-  /** On the monotonic clock: when #earliestBase was last set. */
-  #earliestSetMs = 0
   /** From the time that an earlier process has saved. The true time is not before it. */
   #savedBase: number | null = null
 
@@ -124,7 +117,6 @@ export class ClusterClock implements Clock {
     this.#state = state
     this.#nowBase = nowBase
     this.#earliestBase = earliestBase
-    this.#earliestSetMs = this.monotonic()
   }
 
   #nowAt(machineMs: number): number {
@@ -142,12 +134,9 @@ export class ClusterClock implements Clock {
     return latestMs <= boundMs + CLOCK_TOLERANCE_MS ? latestMs : boundMs
   }
 
+  /** The bound never catches up with the machine's clock, because downtime looks exactly like a clock that is ahead. */
   #earliestBound(): number {
-    const monotonicMs = this.monotonic()
-    const boundMs = this.#earliestBase + monotonicMs
-    const gainMs = Math.max(0, monotonicMs - this.#earliestSetMs - UNVERIFIED_GRACE_MS)
-    const lagMs = Math.max(0, this.#machine.now() - boundMs)
-    return Math.floor(boundMs + Math.min(gainMs, lagMs))
+    return Math.floor(this.#earliestBase + this.monotonic())
   }
 }
 

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { ClusterClock, UNVERIFIED_GRACE_MS } from '../../../broker/clock/cluster-clock.ts'
+import { ClusterClock } from '../../../broker/clock/cluster-clock.ts'
 
 const START_MS = 1_767_225_600_000
 const DAY_MS = 86_400_000
@@ -83,18 +83,14 @@ t.test('a node that starts without the others stamps by the later time, and expi
   t.strictSame(clockWith(-DAY_MS, -5000).errors(), ['unverified', -5000, -DAY_MS])
 })
 
-t.test('a node whose peers never return makes up for its downtime', async (t) => {
-  const { clock, machine, judge, errors } = clockWith(0, -30_000)
-  for (const [elapsedMs, lagMs] of [
-    [0, 30_000],
-    [10_000, 20_000],
-    [DAY_MS, 0],
-  ] as const) {
-    machine.elapsedMs = UNVERIFIED_GRACE_MS + elapsedMs
+t.test('a node that stays alone never expires by a clock that no other node has confirmed', async (t) => {
+  const { clock, machine, judge, errors } = clockWith(3 * DAY_MS, -30_000)
+  for (const elapsedMs of [0, DAY_MS, 30 * DAY_MS]) {
+    machine.elapsedMs = elapsedMs
     judge()
-    t.strictSame(errors(), ['unverified', 0, 0 - lagMs])
+    t.strictSame(errors(), ['unverified', 3 * DAY_MS, -30_000])
     t.equal(clock.timeToSave, clock.earliest())
   }
-  machine.errorMs = DAY_MS
-  t.strictSame(errors(), ['unverified', DAY_MS, 0], 'and a later step counts as a new one')
+  judge(0, 0)
+  t.strictSame(errors(), ['agreed', 0, 0], 'and makes up for its downtime when the others return')
 })
