@@ -8,15 +8,18 @@ import { crc32c } from '../../protocol/records/crc32c.ts'
 import { readFile } from '../../storage/checkpoint.ts'
 import { METADATA_COPY } from '../../storage/file-names.ts'
 import { encodeSnapshot, writeSnapshotFile } from '../controller/snapshot-file.ts'
-import type { MetadataImage } from '../metadata/image.ts'
+import { MetadataImage } from '../metadata/image.ts'
 import type { LogMark } from '../metadata/observer.ts'
 import { OutageLog } from '../metadata/outage-log.ts'
+import { newRecord } from '../metadata/records.ts'
 
 const MAX_FILE_SIZE = 1024 * 1024 * 1024
 const CRC_SIZE = 4
 /** The delay between a change and its write. It grows with the copy, which bounds the share of CPU and disk. */
 const MIN_DELAY_MS = 1000
 const BYTES_PER_MS = 200
+/** A thousand blocks, which is far more than the brokers of a cluster can take while a copy is out of date. */
+const SKIPPED_PRODUCER_IDS = 1_000_000n
 
 export interface CopyMark extends LogMark {
   /** Both are set by the brokers of one controller. `controllers` has the addresses from which the copy came. */
@@ -47,6 +50,18 @@ function decode(bytes: Buffer): StoredCopy | null {
   if (end <= 0 || bytes.readUInt32BE(end) !== crc32c(bytes, 0, end) >>> 0) return null
   const lineEnd = bytes.indexOf('\n')
   return { mark: JSON.parse(bytes.toString('utf8', 0, lineEnd)), snapshot: bytes.subarray(lineEnd + 1, end) }
+}
+
+/**
+ * A copy may lack the latest blocks of producer ids. If a cluster that is restored from it gave one of those ids to a
+ * second producer, a partition could take that producer's batches for duplicates and drop them.
+ */
+function withSkippedProducerIds(image: MetadataImage): MetadataImage {
+  const producerIds = newRecord('ProducerIdsRecord', image.metadataVersion, {
+    ...(image.producerIds?.value ?? { brokerId: -1, brokerEpoch: -1n }),
+    nextProducerId: image.nextProducerId + SKIPPED_PRODUCER_IDS,
+  })
+  return new MetadataImage({ ...image, producerIds })
 }
 
 export class CopyWriter {
@@ -84,7 +99,7 @@ export class CopyWriter {
     const unwritten = this.#unwritten
     if (unwritten === null) return
     const host = this.#host
-    const batches = await encodeSnapshot(host, unwritten.image, null)
+    const batches = await encodeSnapshot(host, withSkippedProducerIds(unwritten.image), null)
     const bytes = Buffer.concat([
       Buffer.from(`${JSON.stringify(unwritten.mark)}\n`),
       ...batches,

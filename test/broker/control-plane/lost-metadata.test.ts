@@ -90,6 +90,24 @@ await t.test('running brokers follow a restored controller without a restart', a
   t.match(await readyz(cluster, 2), /^200/)
 })
 
+await t.test('a restored controller gives out no producer id that its copy has missed', async (t) => {
+  const cluster = await startCluster()
+  const newProducerId = async () => {
+    const client = await cluster.connect(1)
+    const request = { transactionalId: null, transactionTimeoutMs: 0, producerId: -1n, producerEpoch: -1 }
+    return (await client.request('InitProducerId', 4, request)).producerId
+  }
+  const copy = cluster.node(2).disk.bytes(`/data/${COPY}`).slice()
+  const missedId = await newProducerId()
+  for (const id of [2, 3]) cluster.node(id).kill()
+  const { disk } = cluster.node(1).restart()
+  disk.makeDirectory('/restored')
+  write(disk, `/restored/${COPY}`, copy)
+  await cluster.start(1, { 'log.dirs': '/restored' })
+  t.ok(missedId >= 0n)
+  t.ok((await newProducerId()) > missedId)
+})
+
 await t.test('a lost metadata log beside intact partitions stops the start, and is restored from a copy', async (t) => {
   const cluster = await startCluster()
   cluster.node(1).restart().disk.rename('/data/__cluster_metadata-0', '/gone')
