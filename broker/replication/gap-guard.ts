@@ -9,7 +9,7 @@
 // follower's end. Otherwise it copies the log anew. Kafka and older releases confirm nothing. No rule uses a clock.
 //
 // A follower in the ISR or the ELR has all committed records, and only those are compacted, so it meets a gap
-// only in a damaged batch, which Kafka serves unchecked. A member of the ISR therefore never discards its log.
+// only in a damaged batch, which Kafka serves unchecked. Such a follower therefore never discards its log.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { endOfGaps, NO_GAP } from '../../protocol/records/gaps.ts'
@@ -44,7 +44,7 @@ export class GapGuard {
     const { verdict } = this.#decision
     // This replica may lead later, and cannot tell what the gaps held.
     if (verdict === 'append') log.purgedOffset = Math.max(log.purgedOffset, gapsEnd)
-    return verdict === 'copy anew' && broker.isInIsr(this.#replica) ? 'wait' : verdict
+    return verdict === 'copy anew' && broker.isElectable(this.#replica) ? 'wait' : verdict
   }
 
   /** The follower has caught up or is truncated, so the leader may remove tombstones, or may have removed some. */

@@ -94,8 +94,10 @@ export class ReplicaManager {
       },
       purgedOffsetAt: options.purgedOffsetAt,
       earlierProducersAt: options.earlierProducersAt,
-      isInIsr: ({ topicId, index }) =>
-        metadata.image.topics.byId(topicId)?.partitions[index]?.isr.includes(nodeId) === true,
+      isElectable: ({ topicId, index }) => {
+        const state = metadata.image.topics.byId(topicId)?.partitions[index]
+        return state !== undefined && (state.isr.includes(nodeId) || state.eligibleLeaderReplicas.includes(nodeId))
+      },
       submit: (proposer) => isrChanges.submit(proposer),
       beforeTruncation: ({ topicId, index }) => placement.moves.restart(this.partitionById(topicId, index)!),
       onDamaged: ({ topicId, index }) => {

@@ -39,8 +39,8 @@ export interface ReplicaContext {
   eligibleEpoch(brokerId: number, isr: readonly number[], minInsyncReplicas: number): bigint | null
   readonly purgedOffsetAt: PurgedOffsetAt
   readonly earlierProducersAt: EarlierProducersAt
-  /** Whether this broker's latest metadata has the replica in the ISR. */
-  isInIsr(replica: Replica): boolean
+  /** Whether this broker's latest metadata has the replica in the ISR or the ELR. */
+  isElectable(replica: Replica): boolean
   /** Sends the proposal to the controller until it is decided. */
   submit(proposer: IsrProposer): void
   /** A copy of the log that is being made in another log directory is void from here on. */

@@ -26,11 +26,15 @@ const purgedTo = (offset: number) => ({ errorCode: ErrorCode.NONE, purgedOffset:
 /** The verdict on a gap after the end of a log of the offsets 0 to 9, once the leader has responded. */
 async function verdictOn(
   response: object | null,
-  { isInIsr = false, logStartOffset = 0, firstUnstable = Infinity } = {},
+  { isElectable = false, logStartOffset = 0, firstUnstable = Infinity } = {},
 ) {
   const producers = { state: { firstUnstableOffset: () => firstUnstable } }
   const log = { logStartOffset, logEndOffset: 10, purgedOffset: 0, producers }
-  const guard = new GapGuard({ log, broker: { purgedOffsetAt: async () => response, isInIsr: () => isInIsr } }, 1, 0)
+  const guard = new GapGuard(
+    { log, broker: { purgedOffsetAt: async () => response, isElectable: () => isElectable } },
+    1,
+    0,
+  )
   guard.judge(batchAt(20))
   await Promise.resolve()
   return [guard.judge(batchAt(20)), log.purgedOffset]
@@ -48,6 +52,6 @@ t.test('an empty log needs no tombstone, but an open transaction needs its marke
   t.strictSame(await verdictOn(null, { logStartOffset: 10, firstUnstable: 5 }), ['copy anew', 0])
 })
 
-t.test('a member of the ISR does not discard its log', async (t) => {
-  t.strictSame(await verdictOn(null, { isInIsr: true }), ['wait', 0])
+t.test('a replica that may be elected does not discard its log', async (t) => {
+  t.strictSame(await verdictOn(null, { isElectable: true }), ['wait', 0])
 })
