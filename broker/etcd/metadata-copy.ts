@@ -61,6 +61,7 @@ function withSkippedProducerIds(image: MetadataImage): MetadataImage {
     ...(image.producerIds?.value ?? { brokerId: -1, brokerEpoch: -1n }),
     nextProducerId: image.nextProducerId + SKIPPED_PRODUCER_IDS,
   })
+  if (producerIds.type !== 'ProducerIdsRecord') throw new Error('assertion: the type of a new record is known')
   return new MetadataImage({ ...image, producerIds })
 }
 

@@ -16,7 +16,16 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import { isMilena } from '../metadata/features.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
 import { type PrivateCalls, UNKNOWN_CALL } from '../peers/private-calls.ts'
-import { type BegunCopy, type Doubt, isEligible, logAhead, type OtherLog, waitLimitMs } from './log-comparison.ts'
+import {
+  type BegunCopy,
+  beginCopy,
+  type Doubt,
+  isEligible,
+  logAhead,
+  neededEndOffset,
+  type OtherLog,
+  waitLimitMs,
+} from './log-comparison.ts'
 import { copyLog, DescribeLogEnds, endOf, serveLogCopies } from './log-copy.ts'
 import type { Partition } from './partition.ts'
 
@@ -46,7 +55,7 @@ interface Doubted {
   readonly doubt: Doubt
   /** As last applied. */
   state: PartitionImage
-  /** It outlasts an election, because so does what the copy has done to the log. */
+  /** It outlasts an election and a restart, because so does what the copy has done to the log. */
   copy: BegunCopy | null
 }
 
@@ -92,12 +101,28 @@ export class LeaderRecovery {
   /** To be called for each replica that the broker had before this start. */
   onOpened(partition: Partition, state: PartitionImage): void {
     const doubt = state.replicas.length > 1 ? this.#doubtAbout(partition) : null
-    if (doubt !== null) this.#doubted.set(partition, { doubt, state, copy: null })
+    if (doubt === null) {
+      this.#storeCopyEnd(partition, 0)
+      return
+    }
+    const formerEndOffset = this.#directoryOf(partition)?.unfinishedCopyEnd(partition.topic, partition.index) ?? 0
+    const copy = formerEndOffset > 0 ? { formerEndOffset, committedEndOffset: 0 } : null
+    this.#doubted.set(partition, { doubt, state, copy })
   }
 
-  #doubtAbout({ topic, index, log }: Partition): Doubt | null {
-    const directory = this.#options.directories.find((one) => one.log(topic, index) === log)
+  #directoryOf({ topic, index, log }: Partition): LogDirectory | undefined {
+    return this.#options.directories.find((one) => one.log(topic, index) === log)
+  }
+
+  #storeCopyEnd(partition: Partition, endOffset: number): void {
+    this.#directoryOf(partition)?.setUnfinishedCopyEnd(partition.topic, partition.index, endOffset)
+  }
+
+  #doubtAbout(partition: Partition): Doubt | null {
+    const { topic, index, log } = partition
+    const directory = this.#directoryOf(partition)
     if (directory?.hasLostRecords(topic, index)) return 'lost'
+    if (directory !== undefined && directory.unfinishedCopyEnd(topic, index) > 0) return 'cut'
     const isCut = (log.recoveryReport?.reason ?? null) !== null
     if (!this.wasCleanRestart) return isCut || log.logEndOffset === 0 ? 'cut' : 'crashed'
     const hasChanged = isCut || log.recoveryReport?.hasChangedSinceStop || directory?.isUnaccounted(topic, index)
@@ -110,7 +135,7 @@ export class LeaderRecovery {
     if (doubted === undefined) return true
     const { nodeId } = this.#options
     const { leader, leaderEpoch, replicas } = state
-    if (replicas.length === 1 || hasJoinedIsr(nodeId, doubted.state, state)) this.#doubted.delete(partition)
+    if (replicas.length === 1 || hasJoinedIsr(nodeId, doubted.state, state)) this.#trust(partition)
     doubted.state = state
     if (leader !== nodeId || !this.#doubted.has(partition)) {
       this.#elections.delete(partition)
@@ -128,6 +153,11 @@ export class LeaderRecovery {
   forget(partition: Partition): void {
     this.#doubted.delete(partition)
     this.#elections.delete(partition)
+  }
+
+  #trust(partition: Partition): void {
+    this.forget(partition)
+    this.#storeCopyEnd(partition, 0)
   }
 
   stop(): void {
@@ -213,17 +243,14 @@ export class LeaderRecovery {
   #mustWait(election: Election, nowMs: number): boolean {
     const { host, config } = this.#options
     const { partition, doubted } = election
-    const isControllerKafka = this.#options.isControllerKafka()
-    // Kafka's controllers call the election of the last known leader unclean too.
-    const isUnclean = doubted.state.leaderRecoveryState === RECOVERING && !isControllerKafka
     const silent = this.#silentOf(election)
     const limitMs = waitLimitMs({
       ...doubted,
       own: endOf(partition.log),
       answers: [...election.answers.values()],
       silent,
-      isControllerKafka,
-      acceptsLoss: isUnclean || partition.log.config.uncleanLeaderElectionEnable,
+      isControllerKafka: this.#options.isControllerKafka(),
+      acceptsLoss: this.#acceptsLoss(election),
       maxWaitMs: config.get('milena.replica.recovery.wait.ms'),
     })
     election.sinceMs ??= nowMs
@@ -237,12 +264,20 @@ export class LeaderRecovery {
     return !isOver
   }
 
+  #acceptsLoss({ partition, doubted }: Election): boolean {
+    // Kafka's controllers call the election of the last known leader unclean too.
+    const isUnclean = doubted.state.leaderRecoveryState === RECOVERING && !this.#options.isControllerKafka()
+    return isUnclean || partition.log.config.uncleanLeaderElectionEnable
+  }
+
   async #copy(election: Election, source: OtherLog): Promise<void> {
     const { host, calls } = this.#options
     const { partition, doubted, answers } = election
     const { brokerId: sourceId, endOffset } = source
     const fields = { partition: nameOf(partition), sourceId, fromOffset: partition.log.logEndOffset, endOffset }
-    doubted.copy = { source, formerEndOffset: doubted.copy?.formerEndOffset ?? fields.fromOffset }
+    doubted.copy = beginCopy(doubted.copy, fields.fromOffset, source)
+    // The offset is durable before the first response can change the log.
+    this.#storeCopyEnd(partition, neededEndOffset(doubted.copy, this.#acceptsLoss(election)))
     election.isCopying = true
     this.#copyCount++
     const onMixed = () => host.logger.warn('a damaged replica is copied in part: deleted keys may return', fields)
@@ -269,7 +304,7 @@ export class LeaderRecovery {
   }
 
   #finish({ partition, doubted }: Election): void {
-    this.forget(partition)
+    this.#trust(partition)
     this.onRecovered(partition, doubted.state)
   }
 

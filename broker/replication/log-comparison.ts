@@ -60,9 +60,20 @@ export function logAhead(state: PartitionImage, own: LogEnd, doubt: Doubt, other
 
 /** A copy that this replica has begun. It may have discarded its own records for it. */
 export interface BegunCopy {
-  readonly source: OtherLog
-  /** Where the own log ended before the first copy. */
+  /** The high watermark of the source. */
+  readonly committedEndOffset: number
+  /** Where the own log ended before the first copy, or where the source's ends if that is earlier. */
   readonly formerEndOffset: number
+}
+
+export function beginCopy(earlier: BegunCopy | null, ownEndOffset: number, source: OtherLog): BegunCopy {
+  const formerEndOffset = Math.min(earlier?.formerEndOffset ?? ownEndOffset, source.endOffset)
+  return { committedEndOffset: Math.min(source.highWatermark, source.endOffset), formerEndOffset }
+}
+
+/** The log lacks committed records, or some that it has discarded, until it reaches this offset. */
+export function neededEndOffset(copy: BegunCopy, acceptsLoss: boolean): number {
+  return Math.max(copy.formerEndOffset, acceptsLoss ? 0 : copy.committedEndOffset)
 }
 
 export interface Inquiry {
@@ -100,10 +111,9 @@ export function waitLimitMs(inquiry: Inquiry): number {
   return isConfirmed ? forRunningMs : graceMs
 }
 
-/** Whether the source of an unfinished copy is silent, and has records that are committed or were discarded here. */
-function needsSource({ copy, own, silent, acceptsLoss }: Inquiry): boolean {
-  if (copy === null || !silent.some(({ brokerId }) => brokerId === copy.source.brokerId)) return false
-  return own.endOffset < Math.max(copy.formerEndOffset, acceptsLoss ? 0 : copy.source.highWatermark)
+/** Whether an unfinished copy needs records that none of the responding replicas has. */
+function needsSource({ copy, own, answers, acceptsLoss }: Inquiry): boolean {
+  return copy !== null && [own, ...answers].every(({ endOffset }) => endOffset < neededEndOffset(copy, acceptsLoss))
 }
 
 function isWitness(state: PartitionImage, other: OtherLog): boolean {

@@ -12,7 +12,7 @@ import {
 import type { Log } from '../log/log.ts'
 import type { LogOptions } from '../log/log-options.ts'
 import { DirectoryCheckpoint } from './directory-checkpoint.ts'
-import { LostRecords } from './lost-records.ts'
+import { EndOffsetList } from './end-offset-list.ts'
 
 type CheckpointedLog = Pick<
   LogOptions,
@@ -25,7 +25,13 @@ export class LogCheckpoints {
   readonly highWatermarks: DirectoryCheckpoint
   readonly cleanedOffsets: DirectoryCheckpoint
   readonly all: readonly DirectoryCheckpoint[]
-  readonly lost: LostRecords
+  /**
+   * The logs that lack records which they once had on disk. The checkpoints that prove a loss are soon rewritten, so
+   * without this list a second restart would let the replica pass for complete before the controller knows of the loss.
+   */
+  readonly lost: EndOffsetList
+  /** The logs of elected replicas that are copying what they lack, and may have discarded records for that. */
+  readonly unfinishedCopies: EndOffsetList
   /** False if the recovery points were missing or damaged at startup: a log that has lost its end then passes. */
   readonly areEndsKnown: boolean
 
@@ -38,7 +44,8 @@ export class LogCheckpoints {
     this.highWatermarks = checkpoint(REPLICATION_OFFSET_CHECKPOINT, (log) => log.highWatermarkToCheckpoint)
     this.cleanedOffsets = checkpoint(CLEANER_OFFSET_CHECKPOINT, (log) => log.cleanedOffset)
     this.all = [this.logStartOffsets, this.recoveryPoints, this.highWatermarks, this.cleanedOffsets]
-    this.lost = new LostRecords(host, directory)
+    this.lost = new EndOffsetList(host, directory, '.milena-lost-records')
+    this.unfinishedCopies = new EndOffsetList(host, directory, '.milena-unfinished-copies')
     this.areEndsKnown = this.recoveryPoints.entries().next().done !== true
     if (wasCleanShutdown) this.#checkLogStartOffsets(host, directory)
   }
@@ -70,8 +77,10 @@ export class LogCheckpoints {
 
   /** Startup has opened all logs: a later log with the name of one that is not here belongs to a new topic. */
   forgetLost(isHere: (name: string) => boolean): void {
-    for (const name of this.lost.names) if (!isHere(name)) this.lost.delete(name)
-    this.lost.write()
+    for (const list of [this.lost, this.unfinishedCopies]) {
+      for (const name of list.names) if (!isHere(name)) list.delete(name)
+      list.write()
+    }
   }
 
   of(topic: string, partition: number): CheckpointedLog {
@@ -103,7 +112,7 @@ export class LogCheckpoints {
 
   forget(topic: string, partition: number): void {
     for (const each of this.all) each.forget(topic, partition)
-    this.lost.delete(partitionDirectoryName(topic, partition))
+    for (const list of [this.lost, this.unfinishedCopies]) list.delete(partitionDirectoryName(topic, partition))
   }
 
   /** Afterwards no background write is in flight, and none will replace the files. */

@@ -8,6 +8,7 @@
 //   replication-offset-checkpoint     high watermarks
 //   cleaner-offset-checkpoint         how far each log is compacted
 //   .milena-lost-records              logs that have lost records, until the controller knows
+//   .milena-unfinished-copies         logs that an elected replica is copying from another one
 //   <topic>-<partition>/              logs
 //
 // A log is opened when the metadata assigns it to this broker, so that its configuration is known; a partition that is
@@ -28,6 +29,7 @@ import { DirectoryRetention } from './directory-retention.ts'
 import { shutDown } from './directory-shutdown.ts'
 import { DirectoryState } from './directory-state.ts'
 import { startTimers } from './directory-timers.ts'
+import type { EndOffsetList } from './end-offset-list.ts'
 import { FutureLogs } from './future-logs.ts'
 import { promoteFuture } from './future-promotion.ts'
 import { intervalsOf, type LogDirectoryOptions } from './log-directory-options.ts'
@@ -166,10 +168,31 @@ export class LogDirectory {
   }
 
   forgetLostRecords(topic: string, partition: number): void {
+    const { lost } = this.#state.checkpoints
+    lost.delete(partitionDirectoryName(topic, partition))
+    this.#writeAfterTurn(lost)
+  }
+
+  /** The offset that an unfinished copy into the log has to reach; 0 if there is none. It outlasts a restart. */
+  unfinishedCopyEnd(topic: string, partition: number): number {
+    return this.#state.checkpoints.unfinishedCopies.endOffsetOf(partitionDirectoryName(topic, partition))
+  }
+
+  /** Durable at the end of this event-loop turn. The offset 0 ends the copy. */
+  setUnfinishedCopyEnd(topic: string, partition: number, endOffset: number): void {
+    if (endOffset === this.unfinishedCopyEnd(topic, partition)) return
+    const { unfinishedCopies } = this.#state.checkpoints
+    const name = partitionDirectoryName(topic, partition)
+    unfinishedCopies.delete(name)
+    unfinishedCopies.add(name, endOffset)
+    this.#writeAfterTurn(unfinishedCopies)
+  }
+
+  /** One write covers all changes of an event-loop turn. */
+  #writeAfterTurn(list: EndOffsetList): void {
     const state = this.#state
-    state.checkpoints.lost.delete(partitionDirectoryName(topic, partition))
     state.environment.host.timers.endOfTurn(() => {
-      if (!state.isClosed) state.checkpoints.lost.write()
+      if (!state.isClosed) list.write()
     })
   }
 

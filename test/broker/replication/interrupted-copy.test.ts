@@ -57,23 +57,32 @@ async function keysAt(cluster: Replicated, id: number): Promise<string[]> {
   return [...keys]
 }
 
-await t.test('a replica that has discarded its log waits for the source of its copy', async (t) => {
-  const cluster = await withOldLeader()
-  await cluster.startAll([3])
-  cluster.beginStart(2)
-  const { disk } = cluster.node(2)
-  const isDiscarded = () => {
-    const path = `${FOLDER}/00000000000000000000.log`
-    return !cluster.node(2).host.disk.exists(path) || disk.bytes(path).length === 0
-  }
-  await cluster.runUntil(isDiscarded)
-  cluster.takeDown(3, 'kill')
-  await cluster.simulation.run(30_000)
-  await cluster.startAll()
-  await cluster.until(({ isr }) => isr.length === 2)
-  await cluster.simulation.run(1000)
-  for (const id of [2, 3]) t.strictSame(await keysAt(cluster, id), ['a', 'b', 'c', 'd'])
-})
+for (const outage of [null, 'crash', 'kill', 'stop'] as const) {
+  const name = outage === null ? '' : `, also after a ${outage}`
+  await t.test(`a replica that has discarded its log waits for the source of its copy${name}`, async (t) => {
+    const cluster = await withOldLeader()
+    await cluster.startAll([3])
+    cluster.beginStart(2)
+    const { disk } = cluster.node(2)
+    const isDiscarded = () => {
+      const path = `${FOLDER}/00000000000000000000.log`
+      return !cluster.node(2).host.disk.exists(path) || disk.bytes(path).length === 0
+    }
+    await cluster.runUntil(isDiscarded)
+    cluster.takeDown(3, 'kill')
+    if (outage !== null) {
+      cluster.takeDown(2, outage)
+      await cluster.runUntil(() => cluster.stateOf(2) === 'down')
+      cluster.beginStart(2)
+    }
+    await cluster.simulation.run(30_000)
+    await cluster.startAll()
+    await cluster.until(({ isr }) => isr.length === 2)
+    await cluster.simulation.run(1000)
+    for (const id of [2, 3]) t.strictSame(await keysAt(cluster, id), ['a', 'b', 'c', 'd'])
+    t.notOk(cluster.node(2).host.disk.exists('/data/.milena-unfinished-copies'))
+  })
+}
 
 await t.test('a replica keeps its log if the source has damage where that log would be replaced', async (t) => {
   const cluster = await withOldLeader()

@@ -37,9 +37,10 @@ await t.test('the wait for replicas that do not respond', async (t) => {
   t.equal(limitOf([2, 3], { acceptsLoss: true }), 0, 'an unclean election does not wait')
   t.equal(limitOf([2, 3], { state: inElr }), 2000, 'the controller has waited for the ELR')
   t.equal(limitOf([2, 3], { state: inElr, doubt: 'changed' }), MAX_WAIT_MS, 'but not after a clean stop')
-  const copy = { source: log(3, 1, 20, { highWatermark: 20 }), formerEndOffset: 10 }
+  const copy = { committedEndOffset: 20, formerEndOffset: 10 }
   const unclean = { state: inElr, acceptsLoss: true }
   t.equal(limitOf([3], { state: inElr, copy }), MAX_WAIT_MS, 'the source of a copy has committed records')
+  t.equal(limitOf([2], { state: inElr, copy, answers: [log(3, 1, 20)] }), 2000, 'another replica can supply them')
   t.equal(limitOf([3], { ...unclean, copy }), 0, 'an unclean election gives those up')
   t.equal(limitOf([3], { ...unclean, copy: { ...copy, formerEndOffset: 11 } }), MAX_WAIT_MS, 'but not discarded ones')
   const underKafka = { state: inElr, isControllerKafka: true }

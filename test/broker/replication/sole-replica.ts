@@ -16,7 +16,7 @@ export function soleReplica(clock: Clock, log: Log, leaderEpoch: number): Partit
     eligibleEpoch: () => null,
     purgedOffsetAt: unexpected,
     earlierProducersAt: unexpected,
-    isInIsr: unexpected,
+    isElectable: unexpected,
     submit: unexpected,
     beforeTruncation: unexpected,
     onDamaged() {},

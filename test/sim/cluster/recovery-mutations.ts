@@ -15,6 +15,14 @@ export const RECOVERY_MUTATIONS = {
     workloads: ['records'],
     faults: ['damagedTail', 'deletedFolders'],
   },
+  'an unfinished copy outlasts a restart': {
+    file: 'broker/replication/leader-recovery.ts',
+    original: 'const copy = formerEndOffset > 0 ?',
+    broken: 'const copy = false ?',
+    workloads: [],
+    faults: [],
+    test: 'test/broker/replication/interrupted-copy.test.ts',
+  },
   'a replicated log checks its leader epochs when it is opened': {
     file: 'storage/log/recovery.ts',
     original: 'if (leaderEpoch === undefined) return null',

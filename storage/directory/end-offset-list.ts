@@ -1,6 +1,5 @@
-// The logs of a directory that lack records which they once had on disk, each with the end offset that it had reached.
-// The checkpoints that prove a loss are soon rewritten, so it is kept in a file until the controller knows of it:
-// otherwise a second restart would let the replica pass for complete. The file exists only meanwhile.
+// A file that lists some logs of a directory, each with an end offset that the log has to reach again. The file has the
+// format of a checkpoint, and exists only while it has entries.
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
@@ -8,20 +7,20 @@ import { checkpointText, readCheckpoint, replaceFile } from '../checkpoint.ts'
 import { join } from '../file-names.ts'
 import { StorageFault } from '../storage-fault.ts'
 
-const FILE_NAME = '.milena-lost-records'
-
-export class LostRecords {
+export class EndOffsetList {
   readonly #host: Host
   readonly #directory: string
+  readonly #fileName: string
   /** By the name of the log's directory. */
   readonly #endOffsets = new Map<string, number>()
   #hasChanged = false
 
-  constructor(host: Host, directory: string) {
+  constructor(host: Host, directory: string, fileName: string) {
     this.#host = host
     this.#directory = directory
+    this.#fileName = fileName
     try {
-      for (const line of readCheckpoint(host.disk, join(directory, FILE_NAME)) ?? []) {
+      for (const line of readCheckpoint(host.disk, join(directory, fileName)) ?? []) {
         const [name = '', offset] = line.split(' ')
         if (Number.isSafeInteger(Number(offset))) this.#endOffsets.set(name, Number(offset))
       }
@@ -35,7 +34,7 @@ export class LostRecords {
     return [...this.#endOffsets.keys()]
   }
 
-  /** 0 if the log has lost nothing. */
+  /** 0 if the log is not listed. */
   endOffsetOf(name: string): number {
     return this.#endOffsets.get(name) ?? 0
   }
@@ -56,15 +55,15 @@ export class LostRecords {
     const { disk, logger } = this.#host
     const lines = Array.from(this.#endOffsets, ([name, offset]) => `${name} ${offset}`)
     try {
-      if (lines.length > 0) replaceFile(disk, this.#directory, FILE_NAME, checkpointText(lines))
+      if (lines.length > 0) replaceFile(disk, this.#directory, this.#fileName, checkpointText(lines))
       else {
-        disk.remove(join(this.#directory, FILE_NAME))
+        disk.remove(join(this.#directory, this.#fileName))
         disk.syncDirectory(this.#directory)
       }
       this.#hasChanged = false
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
-      logger.warn('the list of logs that have lost records cannot be written', { error: error.message })
+      logger.warn('a list of incomplete logs cannot be written', { file: this.#fileName, error: error.message })
     }
   }
 }
