@@ -184,6 +184,19 @@ await t.test('a leader that has already dropped its followers hands over to an e
   t.same((await cluster.state()).isr.toSorted(), [3, 4])
 })
 
+await t.test('a leader does not hand over to a replica that lacks committed records', async (t) => {
+  const cluster = await start({}, { 'min.insync.replicas': '1' })
+  for (const id of [3, 4]) await cluster.stop(id)
+  await write(cluster, 'only on 2')
+  cut(cluster, [2, 3], [2, 4])
+  DISK_FAULTS['a full disk'][1](cluster, 2)
+  await cluster.startAll([3, 4])
+  await tryWrite(cluster)
+  await cluster.simulation.run(BOUND_MS)
+  t.match(await get(cluster, 2, '/readyz'), /disk/)
+  t.has(await cluster.state(), { leaderId: 2, isr: [2] })
+})
+
 await t.test('an idle leader that nobody can reach hands over too', async (t) => {
   const cluster = await start()
   NETWORK_FAULTS['a firewall in front of it'][1](cluster)

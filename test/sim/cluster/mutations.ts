@@ -63,6 +63,14 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     workloads: ['records'],
     faults: ['firewall'],
   },
+  'an unhealthy leader is replaced only by a replica that has all committed records': {
+    file: 'broker/controller/unhealthy-brokers.ts',
+    original: 'const successors = healthy.filter((id) => isr.includes(id))',
+    broken: 'if (healthy.length > 0) return { set: { isr: healthy, leader: healthy[0]! } }; const successors = healthy',
+    workloads: [],
+    faults: [],
+    test: 'test/broker/health/hand-over.slow.ts',
+  },
   "a mover's repeated batch is dropped": {
     file: 'broker/delay/append-moved.ts',
     original: 'lastSequence(producer) >= batchBaseSequence(view, 0)',
