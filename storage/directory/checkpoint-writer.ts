@@ -73,9 +73,10 @@ export class CheckpointWriter {
   }
 
   /** A partition that returns after a crash would take the lines of its deleted log for proof of lost records. */
-  dropDeletedEndOffsets(): void {
+  async dropDeletedEndOffsets(): Promise<void> {
     const { recoveryPoints, highWatermarks } = this.#state.checkpoints
-    for (const checkpoint of [recoveryPoints, highWatermarks]) void this.#persistAfterTurn(checkpoint)
+    const outdated = [recoveryPoints, highWatermarks].filter(({ hasDeletedLines }) => hasDeletedLines)
+    await Promise.all(outdated.map((checkpoint) => this.#persistAfterTurn(checkpoint)))
   }
 
   persistRecoveryPoints(): Promise<DiskError | null> {

@@ -92,6 +92,11 @@ export class DirectoryCheckpoint {
     return isFileBehind || this.offset(topic, partition) > offset
   }
 
+  /** Whether the file may still have lines of logs that are gone. */
+  get hasDeletedLines(): boolean {
+    return this.#deleted.size > 0
+  }
+
   *entries(): Generator<[topic: string, partition: number, offset: number]> {
     for (const [topic, partitions] of this.#offsets) {
       for (const [partition, offset] of partitions) yield [topic, partition, offset]

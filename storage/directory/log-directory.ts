@@ -73,7 +73,7 @@ export class LogDirectory {
       this.previousBrokerEpoch = epoch ?? -1
       const onOffline = (error: DiskError): void => this.onOffline?.(this, error)
       this.#state = new DirectoryState(environment, path, this.wasCleanShutdown, onOffline)
-      this.#directories = new PartitionDirectories(this.#state)
+      this.#directories = new PartitionDirectories(this.#state, () => this.#checkpointWriter.dropDeletedEndOffsets())
       this.#directories.scan(this.futures)
       if (this.wasCleanShutdown) removeCleanShutdown(host.disk, path)
     } catch (error) {
@@ -208,7 +208,7 @@ export class LogDirectory {
    */
   deleteLog(log: Log, mayReturn = false): void {
     this.#directories.delete(log, mayReturn)
-    if (mayReturn) this.#checkpointWriter.dropDeletedEndOffsets()
+    if (mayReturn) void this.#checkpointWriter.dropDeletedEndOffsets()
   }
 
   /** For a deleted log that had to stay complete until its deletion was durable, and whose partition may return. */

@@ -19,10 +19,12 @@ import { randomHex } from './meta-properties.ts'
 
 export class PartitionDirectories {
   readonly #state: DirectoryState
+  readonly #dropDeletedEndOffsets: () => Promise<void>
   #isSyncScheduled = false
 
-  constructor(state: DirectoryState) {
+  constructor(state: DirectoryState, dropDeletedEndOffsets: () => Promise<void>) {
     this.#state = state
+    this.#dropDeletedEndOffsets = dropDeletedEndOffsets
   }
 
   /** Registers the partitions and future logs on disk, and resumes the removal of deleted partitions. */
@@ -124,7 +126,10 @@ export class PartitionDirectories {
     const { host, removals } = this.#state.environment
     const isWanted = (): boolean => !this.#state.isClosed
     const removal = { path, isDirectory: true, what: 'a deleted partition', isWanted }
-    host.timers.after(delayMs, () => removals.add(removal))
+    // Until the checkpoints are rewritten, only this directory tells the next start that the log was not lost.
+    host.timers.after(delayMs, () => {
+      if (isWanted()) void this.#dropDeletedEndOffsets().then(() => removals.add(removal))
+    })
     this.#state.journal.eraseLater(delayMs)
   }
 }

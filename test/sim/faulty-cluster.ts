@@ -41,8 +41,6 @@ export class FaultyCluster extends SimulatedCluster {
   readonly #states = new Map<number, 'starting' | 'running' | 'stopping' | 'down'>()
   readonly #failures: unknown[] = []
   readonly #log: LogEntry[] = []
-  /** By node id: the logs deleted since its last complete start. A crash may have left their checkpoint lines. */
-  readonly #deletedLogs = new Map<number, string[]>()
   readonly #expectedErrors = new Map<number, RegExp>()
 
   get nodeIds(): number[] {
@@ -88,7 +86,6 @@ export class FaultyCluster extends SimulatedCluster {
     const onStarted = (broker: Broker) => {
       this.brokers.set(id, broker)
       this.#states.set(id, 'running')
-      this.#deletedLogs.delete(id)
       void broker.failure.then(this.#fail)
     }
     this.node(id).logger.onEvent = (event) => this.#onLogged(id, event)
@@ -169,12 +166,6 @@ export class FaultyCluster extends SimulatedCluster {
   #onLogged(id: number, event: LogEvent): void {
     const entry = { source: `node${id}`, event: { ...event, timeMs: this.simulation.nowMs } }
     this.#log.push(entry)
-    const { message, fields } = event
-    const deleted = this.#deletedLogs.get(id) ?? []
-    if (message.startsWith('replica reassigned to another broker')) {
-      this.#deletedLogs.set(id, [...deleted, `/data/${fields['topic']}-${fields['index']}`])
-    }
-    if (message.startsWith('records are missing from the end') && deleted.includes(String(fields['log']))) return
     if (event.level !== 'error' && !event.message.startsWith('log truncated below its high watermark')) return
     const line = lineOf(entry)
     if (EXPLAINED.some((pattern) => pattern.test(line)) || this.#expectedErrors.get(id)?.test(line)) return
