@@ -31,7 +31,7 @@ const users = [await domainUser('read-only'), await domainUser('user'), await do
 const stranger = await admin.addUser('stranger', 'full', 'elsewhere')
 
 t.test('every cluster-wide route refuses no token, no scope, a project user and a lower role', async (t) => {
-  const { paths } = await get(admin, '/openapi.json')
+  const { paths } = await get(admin, '/openapi.json?flat=true')
   const login = await admin.expect(201, 'POST', '/v3/auth/tokens', loginBody('admin', ADMIN_PASSWORD, 'unscoped'))
   const unscoped = new RestClient(nodes, 1, { token: login.headers['X-Subject-Token']! })
   const rows = Object.entries<Record<string, { 'x-access': string }>>(paths)

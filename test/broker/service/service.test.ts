@@ -301,7 +301,7 @@ t.test('source text is kept exactly', async (t) => {
 
 t.test('requests generated from the OpenAPI document never get a 500', async (t) => {
   const { nodes, admin } = await start()
-  const { paths } = (await admin.expect(200, 'GET', '/openapi.json')).body
+  const { paths } = (await admin.expect(200, 'GET', '/openapi.json?flat=true')).body
   const { userId } = await admin.addUser('ada', 'user')
   const { project } = (await admin.expect(201, 'POST', '/v3/projects', { project: { name: 'spare' } })).body
   const { credential } = (await admin.expect(201, 'POST', KEYS, { credential: {} })).body

@@ -31,7 +31,12 @@ const MAX_USERS = 10_000
 const settable = { ...describable, password: Type.Optional(NewPassword), default_project_id: Type.Optional(Text) }
 const UserChange = Type.Object({ name: Type.Optional(Name), ...settable })
 type UserChange = Type.Static<typeof UserChange>
-const UserView = Type.Object({ id: Type.String(), name: Type.String(), ...describable })
+const UserView = Type.Object({
+  id: Type.String(),
+  name: Type.String(),
+  ...describable,
+  default_project_id: Type.Optional(Type.String()),
+})
 const OneUser = Type.Object({ user: UserView })
 
 const viewOf = ({ key: id, value }: Entry<User>) => ({
