@@ -27,6 +27,8 @@ export interface OutgoingRequest {
 
 export interface HttpReply {
   readonly status: number
+  /** The header Location. */
+  readonly location?: string | undefined
   readonly body: Uint8Array
 }
 
@@ -78,6 +80,8 @@ export interface HttpRequest {
   /** By name in lower case. Each character of a value stands for one byte. */
   readonly headers: Readonly<Record<string, string | undefined>>
   readonly peer: Address
+  /** This machine's end of the connection. */
+  readonly local: Address
   readonly usesTls: boolean
   /** Aborts if the connection is lost before the response is sent. */
   readonly signal: AbortSignal

@@ -12,6 +12,8 @@ import { readSmallFile } from './small-file.ts'
 export const TRANSIT_URL = 'milena.encryption.transit.url'
 const TOKEN_FILE = 'milena.encryption.transit.token.file'
 
+/** A standby server that cannot forward a request sends the client to the active one. */
+const TEMPORARY_REDIRECT = 307
 const TIMEOUT_MS = 5_000
 const MAX_RESPONSE_SIZE = 64 * 1024
 const MAX_QUOTED_LENGTH = 200
@@ -58,18 +60,29 @@ export class Transit {
     const mount = this.#config.get('milena.encryption.transit.mount')
     const url = `${this.#url}/v1/${mount}/${operation}/${this.#config.get('milena.encryption.transit.key')}`
     const failure = (reason: string) => new KeyUnavailable(`the transit request to ${url} failed: ${reason}`)
-    const response = await this.#host.http
-      .send({
-        method: 'POST',
-        url,
-        headers: { 'Content-Type': 'application/json', 'X-Vault-Token': this.#token(), 'X-Vault-Request': 'true' },
-        body: JSON.stringify(body),
-        timeoutMs: TIMEOUT_MS,
-        maxSize: MAX_RESPONSE_SIZE,
-      })
-      .catch((error: unknown) => {
-        throw failure(error instanceof Error ? error.message : String(error))
-      })
+    const send = (target: string) =>
+      this.#host.http
+        .send({
+          method: 'POST',
+          url: target,
+          headers: { 'Content-Type': 'application/json', 'X-Vault-Token': this.#token(), 'X-Vault-Request': 'true' },
+          body: JSON.stringify(body),
+          timeoutMs: TIMEOUT_MS,
+          maxSize: MAX_RESPONSE_SIZE,
+        })
+        .catch((error: unknown) => {
+          const reason = error instanceof Error ? error.message : String(error)
+          throw failure(target === url ? reason : `after a redirect to ${new URL(target).origin}: ${reason}`)
+        })
+    let response = await send(url)
+    if (response.status === TEMPORARY_REDIRECT && response.location !== undefined) {
+      const active = URL.parse(response.location, url)
+      if (active === null || !isSafeRedirect(new URL(url), active)) {
+        const advice = 'give the active server an https api_addr, or let the standby forward requests'
+        throw failure(`the token does not follow a redirect to ${active?.origin ?? 'an invalid URL'}; ${advice}`)
+      }
+      response = await send(active.href)
+    }
     const { data, errors } = parsed(Buffer.from(response.body).toString())
     const value = data?.[field]
     if (response.status === 200 && typeof value === 'string') return value
@@ -84,6 +97,16 @@ export class Transit {
     if (!/^[!-~]+$/.test(token)) throw new KeyUnavailable(`${TOKEN_FILE}: ${tokenFile} does not hold one token`)
     return token
   }
+}
+
+/** The request holds the token and a key, so it goes only to the same operation, and to no other host in the clear. */
+function isSafeRedirect(from: URL, to: URL): boolean {
+  const operation = ({ pathname }: URL) => pathname.slice(pathname.lastIndexOf('/v1/'))
+  if (operation(to) !== operation(from) || to.username !== '' || to.password !== '') return false
+  if (to.protocol === 'https:') return true
+  const isLoopback = ({ hostname }: URL) => /^(127\.[\d.]+|localhost|\[::1\])$/.test(hostname)
+  const isSameMachine = to.hostname === from.hostname || (isLoopback(from) && isLoopback(to))
+  return from.protocol === 'http:' && to.protocol === 'http:' && isSameMachine
 }
 
 /** A proxy may respond with anything; the caller then reports the status. */

@@ -17,7 +17,11 @@ export async function sendHttp(request: OutgoingRequest): Promise<HttpReply> {
       if (size > maxSize) throw new NetworkError('EMSGSIZE', `the response has more than ${maxSize} bytes`)
       chunks.push(chunk)
     }
-    return { status: response.status, body: Buffer.concat(chunks) }
+    return {
+      status: response.status,
+      location: response.headers.get('location') ?? undefined,
+      body: Buffer.concat(chunks),
+    }
   } catch (error) {
     if (error instanceof NetworkError || !(error instanceof Error)) throw error
     if (error.name === 'TimeoutError') throw new NetworkError('ETIMEDOUT', `no response within ${timeoutMs} ms`)

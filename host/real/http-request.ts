@@ -3,6 +3,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { BodyProblem, HttpRequest } from '../http.ts'
 import type { Address } from '../network.ts'
+import { addressOf } from './socket-facts.ts'
 
 export interface BodyMemory {
   freeSize: number
@@ -56,6 +57,10 @@ export class RealHttpRequest implements HttpRequest {
     this.#message = message
     this.#response = response
     this.#owner = owner
+  }
+
+  get local(): Address {
+    return addressOf(this.#message.socket.localAddress, this.#message.socket.localPort)
   }
 
   get signal(): AbortSignal {

@@ -63,6 +63,7 @@ export class SimulatedHttp implements Http {
         Object.entries(request.headers ?? {}).map(([name, value]) => [name.toLowerCase(), value]),
       ),
       peer,
+      local: { host: '127.0.0.1', port },
       usesTls: server.usesTls,
       signal: AbortSignal.any([server.closed, ...(request.signal ? [request.signal] : [])]),
       readBody: async (maxSize) => ((await body).length > maxSize ? 'too-large' : body),
