@@ -1,6 +1,8 @@
 // The entry of the web console (docs/CONSOLE.md). views/areas.ts says how to add a view.
 
 import { render } from 'preact'
+import { renderVisibleText } from './core/visible-text.ts'
 import { App } from './frame/app.tsx'
 
+renderVisibleText()
 render(<App />, document.getElementById('app')!)

@@ -4,6 +4,7 @@
 //   └──────────── hashed, with a closing brace in place of the last field ──────────────────┘
 
 import { createHash } from 'node:crypto'
+import { printable } from '../../host/logging/log-line.ts'
 
 export const AUDIT_VERSION = 1
 
@@ -22,16 +23,14 @@ export interface Link {
 /** Names come from clients, and may have 32,767 bytes. */
 const MAX_TEXT_LENGTH = 1000
 const HASH_FIELD = /,"hash":"([0-9a-f]{64})"\}$/
-/** JSON allows these unescaped, but terminals and line readers act on them. */
-const CONTROLS = /[\u007f-\u009f\u2028\u2029]/g
 
 const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex')
 
-/** JSON on one line, with long texts cut. */
+/** JSON on one line, with long texts cut, and with escapes for what terminals and viewers act on or hide. */
 export function toJson(value: object): string {
   const cut = (_key: string, field: unknown) =>
     typeof field === 'string' && field.length > MAX_TEXT_LENGTH ? `${field.slice(0, MAX_TEXT_LENGTH)}…` : field
-  return JSON.stringify(value, cut).replace(CONTROLS, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`)
+  return printable(JSON.stringify(value, cut))
 }
 
 export function formatRecord(place: Omit<Link, 'hash'>, fields: object): { line: string; link: Link } {

@@ -1,7 +1,7 @@
 // Makes users' text safe to show: a control character could move the cursor, retitle the window or forge a row.
 
-/** C0 and C1 controls, line and paragraph separators, and the characters that override the direction of text. */
-const UNSAFE = /[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu
+/** C0 and C1 controls, line and paragraph separators, and the characters that change the direction of text. */
+const UNSAFE = /[\p{Cc}\u2028\u2029\p{Bidi_Control}]/gu
 const NAMED: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }
 
 const escaped = (one: string): string => NAMED[one] ?? `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`

@@ -3,6 +3,7 @@
 import { download } from '../../core/download.ts'
 import { formatCount } from '../../core/format.ts'
 import type { Query } from '../../core/http.ts'
+import { visibleText } from '../../core/visible-text.ts'
 import { Button } from '../../ui/button.tsx'
 import { Dialog } from '../../ui/dialog.tsx'
 import { Progress } from '../../ui/display.tsx'
@@ -35,7 +36,7 @@ const CSV_MEMBERS = [
 function csvCell(value: unknown): string {
   const text = typeof value === 'object' && value !== null ? JSON.stringify(value) : String(value ?? '')
   const inert = typeof value === 'number' ? text : text.replace(/(?<=^|[;\t\r\n])(?=[ "]*[=+@-])|^(?=[\t\r\n])/g, "'")
-  return `"${inert.replaceAll('"', '""')}"`
+  return `"${visibleText(inert).replaceAll('"', '""')}"`
 }
 
 function saveCsv(events: readonly AuditEvent[]): void {
@@ -50,7 +51,7 @@ function saveCsv(events: readonly AuditEvent[]): void {
 function saveJsonLines(events: readonly AuditEvent[]): void {
   download(
     'audit.jsonl',
-    events.map((event) => `${JSON.stringify(event)}\n`),
+    events.map((event) => `${visibleText(JSON.stringify(event))}\n`),
   )
 }
 
