@@ -8,7 +8,9 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import type { Disk, DiskLock } from '../host/disk.ts'
+import type { Host } from '../host/host.ts'
 import { replaceFile } from '../storage/checkpoint.ts'
+import { makePrivate } from '../storage/directory/private-directory.ts'
 import { isMetadataKind, type MetadataKind, UsageError } from './arguments.ts'
 
 const FILE = 'cluster.properties'
@@ -19,7 +21,7 @@ export class ClusterDirectory {
   readonly #lock: DiskLock
 
   /** Creates and locks the directory. Throws UsageError or DiskError. */
-  constructor(disk: Disk, path: string) {
+  constructor({ disk, logger }: Host, path: string) {
     this.path = resolve(path)
     this.#disk = disk
     if (this.path.includes(',')) throw new UsageError(`--data ${this.path}: write one directory, without a comma`)
@@ -29,6 +31,7 @@ export class ClusterDirectory {
     }
     disk.makeDirectory(this.path)
     this.#lock = disk.lock(join(this.path, '.lock'))
+    makePrivate({ disk, logger }, this.path, ({ name }) => /^(etcd|node\d+(-instances)?)$/.test(name))
   }
 
   get etcdPath(): string {

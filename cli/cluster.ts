@@ -11,6 +11,7 @@ import { ClusterDirectory } from './cluster-directory.ts'
 import { addressProperties, checkPorts, freePorts } from './cluster-nodes.ts'
 import { loadConfiguration } from './configuration.ts'
 import { findEtcd, LocalEtcd } from './local-etcd.ts'
+import { hideSecretArguments, splitSecrets } from './secret-arguments.ts'
 import { onStopSignals } from './signals.ts'
 import { Supervised } from './supervised.ts'
 import { version } from './version.ts'
@@ -22,6 +23,7 @@ const printError = (line: string) => process.stderr.write(`${line}\n`)
 
 /** Resolves to the exit code once every process has ended. */
 export async function cluster(command: ClusterCommand): Promise<number> {
+  hideSecretArguments()
   // The reader of the output, such as tee, may exit on the same Ctrl-C.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
   const { properties } = loadConfiguration(command.serve, process.env)
@@ -30,7 +32,7 @@ export async function cluster(command: ClusterCommand): Promise<number> {
     throw new UsageError(`milena cluster sets ${reserved.join(', ')} for each node: leave it out, or use milena serve`)
   }
   try {
-    const directory = new ClusterDirectory(realHost().disk, command.directory)
+    const directory = new ClusterDirectory(realHost(), command.directory)
     return await new LocalCluster(command, properties, directory).run().finally(() => directory.release())
   } catch (error) {
     throw error instanceof DiskError ? new UsageError(printable(error.message)) : error
@@ -149,22 +151,20 @@ class LocalCluster {
     ]
     const label = (line: string) =>
       line.replace(/^(\{(?="))?/, (json) => (json ? `{"node":${nodeId},` : `[node ${nodeId}] `))
+    const { shown, env } = splitSecrets({ ...given, ...own })
     return new Promise((resolve, reject) => {
       let isUp = false
-      const node = new Supervised(
-        process.execPath,
-        [...process.execArgv, process.argv[1]!, ...serve({ ...given, ...own })],
-        {
-          onErrorOutput: (line) => printError(label(line)),
-          onOutput: (line) => {
-            const [, address, clusterId] = READY_LINE.exec(line) ?? []
-            if (address === undefined || clusterId === undefined) return
-            isUp = true
-            print(`node ${nodeId}: ${address} (pid ${node.pid})`)
-            resolve({ address, clusterId })
-          },
+      const node = new Supervised(process.execPath, [...process.execArgv, process.argv[1]!, ...serve(shown)], {
+        env,
+        onErrorOutput: (line) => printError(label(line)),
+        onOutput: (line) => {
+          const [, address, clusterId] = READY_LINE.exec(line) ?? []
+          if (address === undefined || clusterId === undefined) return
+          isUp = true
+          print(`node ${nodeId}: ${address} (pid ${node.pid})`)
+          resolve({ address, clusterId })
         },
-      )
+      })
       this.#nodes.push(node)
       void node.ended.then((status) => {
         if (!isUp) return reject(new UsageError(`node ${nodeId} did not start (${describe(status)})`))

@@ -13,6 +13,7 @@ import { enableSse42Crc } from '../protocol/records/crc32c-package.ts'
 import { StorageFault } from '../storage/storage-fault.ts'
 import { type ServeCommand, UsageError } from './arguments.ts'
 import { loadConfiguration, withDefaultService } from './configuration.ts'
+import { hideSecretArguments, withSecrets } from './secret-arguments.ts'
 import { onStopSignals } from './signals.ts'
 import { version } from './version.ts'
 
@@ -21,11 +22,12 @@ const START_GRACE_MS = 3_000
 
 /** Resolves to the exit code once the broker has stopped. `whenUp` is called when it accepts requests. */
 export async function serve(command: ServeCommand, whenUp: () => void): Promise<number> {
+  hideSecretArguments()
   ignoreOutputErrors()
   enableSse42Crc(readCpuInfo)
   const parent = process.env[SUPERVISED_VARIABLE] ? await (await import('./parent.ts')).connectParent() : undefined
   if (parent === null) return 0
-  const configuration = loadConfiguration(command, process.env)
+  const configuration = loadConfiguration(withSecrets(command), process.env)
   const { warnings, variables } = configuration
   const properties = { ...withDefaultService(command, configuration), ...parent?.properties }
   const host = realHost({ logFormat: properties['milena.log.format']?.trim() === 'json' ? 'json' : 'text' })

@@ -4,14 +4,20 @@
 // DiskError. Those that may wait for the device (an fsync, a cold read, a large write, a removal) take a callback and
 // run in the thread pool; the callback never runs within the call itself. Written data is durable only after an fsync
 // of the file, and a created, renamed or removed entry only after an fsync of its directory.
+//
+// New files and directories are for their owner only, because the metadata, the catalog and the journal hold secrets.
 
 export interface Disk {
-  /** `read`: must exist. `write`: read and write, created when missing. `private`: the same, with mode 0600. */
-  open(path: string, mode: 'read' | 'write' | 'private'): DiskFile
+  /** `read`: must exist. `write`: read and write, created when missing. */
+  open(path: string, mode: 'read' | 'write'): DiskFile
   /** Also true when an I/O or permission error leaves it unknown: using the path then fails with that error. */
   exists(path: string): boolean
   /** Creates missing parents too; no error when it exists. */
   makeDirectory(path: string): void
+  /** Whether only the owner has any permission on the file or directory. True where permissions are not modes. */
+  isPrivate(path: string): boolean
+  /** Leaves only the owner's permissions. Throws DiskError 'denied' for what is not this user's alone. */
+  restrict(path: string): void
   /** The entries of a directory, sorted by name. Throws DiskError 'missing' if the directory does not exist. */
   list(path: string): DirectoryEntry[]
   /** Replaces `to` atomically. The file must not be open, because Windows would refuse. */

@@ -1,6 +1,7 @@
 // Files of the operating system, through node:fs. Calls with a callback run in libuv's pool.
 
 import {
+  chmodSync,
   close,
   closeSync,
   constants,
@@ -46,6 +47,11 @@ import { lockFile } from './lock.ts'
 
 /** IOV_MAX of Linux and macOS: one writev takes no more buffers. */
 const maxChunksPerWrite = 1024
+
+const FILE_MODE = 0o600
+const DIRECTORY_MODE = 0o700
+const GROUP_AND_OTHERS = 0o077
+const STICKY = 0o1000
 
 const reasons: Readonly<Record<string, DiskErrorReason>> = {
   ENOENT: 'missing',
@@ -115,10 +121,10 @@ export class RealDisk implements Disk {
     this.#failedCloses = new FailedCloses(logger)
   }
 
-  open(path: string, mode: 'read' | 'write' | 'private'): DiskFile {
+  open(path: string, mode: 'read' | 'write'): DiskFile {
     // None of Node's flag strings opens for reading and writing, creates, and neither truncates nor appends.
     const flags = mode === 'read' ? constants.O_RDONLY : constants.O_RDWR | constants.O_CREAT
-    const descriptor = attemptOpening(path, () => openSync(path, flags, mode === 'private' ? 0o600 : 0o666))
+    const descriptor = attemptOpening(path, () => openSync(path, flags, FILE_MODE))
     descriptors.opened('file')
     try {
       return new RealFile(path, descriptor, this.#failedCloses)
@@ -141,6 +147,19 @@ export class RealDisk implements Disk {
 
   makeDirectory(path: string): void {
     attempt(path, () => makeWithParents(path))
+  }
+
+  isPrivate(path: string): boolean {
+    return process.platform === 'win32' || (attempt(path, () => statSync(path)).mode & GROUP_AND_OTHERS) === 0
+  }
+
+  restrict(path: string): void {
+    if (this.isPrivate(path)) return
+    const { mode, uid } = attempt(path, () => statSync(path))
+    // Root could change these too, and would lock out those for whom a mount point or /tmp is meant.
+    if (uid !== process.geteuid?.()) throw new DiskError('denied', path, `belongs to another user (uid ${uid})`)
+    if (mode & STICKY) throw new DiskError('denied', path, 'is shared between users, as its sticky bit says')
+    attempt(path, () => chmodSync(path, mode & 0o7777 & ~GROUP_AND_OTHERS))
   }
 
   list(path: string): DirectoryEntry[] {
@@ -231,7 +250,7 @@ export class RealDisk implements Disk {
  */
 function makeWithParents(path: string): void {
   try {
-    mkdirSync(path)
+    mkdirSync(path, DIRECTORY_MODE)
     return
   } catch (error) {
     const { reason } = diskError(path, error)
@@ -242,7 +261,7 @@ function makeWithParents(path: string): void {
   if (found !== undefined) throw new DiskError('exists', path, 'is a file, and a directory is needed there')
   const parent = dirname(path)
   if (parent !== path) makeWithParents(parent)
-  mkdirSync(path)
+  mkdirSync(path, DIRECTORY_MODE)
 }
 
 class RealFile implements DiskFile {

@@ -30,6 +30,8 @@ const maxPathSize = 504
 export function lockFile(path: string): DiskLock {
   // SQLite opens an unwritable file read-only, and then takes no exclusive lock.
   if (existsSync(path)) accessSync(path, constants.R_OK | constants.W_OK)
+  // SQLite would let every user read the file, and a reader can hold a lock that keeps the broker from starting.
+  else closeSync(openSync(path, 'a', 0o600))
   const { DatabaseSync } = loadSqlite()
   let database: InstanceType<typeof DatabaseSync> | null = null
   try {

@@ -48,7 +48,7 @@ export class Session implements Disk, FileSession {
     this.#hasEnded = true
   }
 
-  open(path: string, mode: 'read' | 'write' | 'private'): DiskFile {
+  open(path: string, mode: 'read' | 'write'): DiskFile {
     this.check('open', path)
     const node = find(this.#root, path)
     if (node instanceof Directory) throw diskError('denied', path)
@@ -80,6 +80,13 @@ export class Session implements Disk, FileSession {
       directory = child
     }
   }
+
+  /** A simulated machine has one user. */
+  isPrivate(): boolean {
+    return true
+  }
+
+  restrict(): void {}
 
   list(path: string): DirectoryEntry[] {
     this.check(null, path)

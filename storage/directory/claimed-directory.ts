@@ -15,6 +15,7 @@ import {
 } from '../file-names.ts'
 import { StorageFault } from '../storage-fault.ts'
 import { type MetaProperties, readOrFormat, type WantedProperties } from './meta-properties.ts'
+import { makePrivate } from './private-directory.ts'
 
 export interface ClaimedDirectory {
   readonly lock: DiskLock
@@ -60,7 +61,9 @@ export function claimDirectory(host: Host, path: string, wanted: WantedPropertie
   refuseUnformattedData(disk, path)
   const lock = disk.lock(join(path, LOCK))
   try {
-    return { lock, properties: readOrFormat(host, path, wanted) }
+    const properties = readOrFormat(host, path, wanted)
+    makePrivate(host, path)
+    return { lock, properties }
   } catch (error) {
     lock.release()
     throw error

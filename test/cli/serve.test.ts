@@ -1,7 +1,7 @@
 // The command as an operator runs it: built, in a process of its own, on a free port.
 
 import { type ChildProcess, spawn } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -192,4 +192,14 @@ t.test('a signal while a log is compacted ends it cleanly, too', async (t) => {
   command.process.kill('SIGTERM')
   t.equal(await command.ended, 0)
   t.match(command.errors, /^(\S+ INFO .*\n)*$/)
+})
+
+t.test('a secret among the arguments leaves the process list', { skip: process.platform !== 'linux' }, async (t) => {
+  const secrets = ['ssl.key.password=hunter2', '--override=listener.name.a.plain.sasl.jaas.config=hunter2']
+  const command = new Command('serve', '--listen', '127.0.0.1:0', '--data', 'titled', ...secrets, 'num.partitions=2')
+  t.teardown(() => void command.process.kill('SIGKILL'))
+  await command.ready()
+  const shown = readFileSync(`/proc/${command.process.pid}/cmdline`, 'utf8')
+  t.match(shown, /--data titled ssl\.key\.password=\* --override=\S+=\* num\.partitions=2/)
+  t.notMatch(shown, 'hunter2')
 })

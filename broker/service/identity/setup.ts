@@ -101,7 +101,7 @@ export class Setup {
   #newPassword(): string {
     const { disk } = this.#services.host
     const password = this.#pendingPassword() ?? this.#randomHex(24)
-    const file = disk.open(this.#pendingPath, 'private')
+    const file = disk.open(this.#pendingPath, 'write')
     try {
       const line = Buffer.from(`${password}\n`)
       file.writeSync([line], 0)

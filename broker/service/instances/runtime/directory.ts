@@ -9,10 +9,12 @@ import { readConfigFile } from '../../../../host/config-file.ts'
 import { type Disk, DiskError, type DiskFile } from '../../../../host/disk.ts'
 import type { Host } from '../../../../host/host.ts'
 import { LogRateLimiter } from '../../../../host/logging/log-rate-limiter.ts'
+import { makePrivate } from '../../../../storage/directory/private-directory.ts'
 import type { InstanceNode } from './node.ts'
 
 const MAX_LOG_SIZE = 4 * 1024 * 1024
 const MAX_OFFSET_FILE_SIZE = 64
+const INSTANCE_ID = /^[0-9a-f-]{32,36}$/
 
 export class InstanceDirectory {
   readonly path: string
@@ -67,6 +69,7 @@ export class InstanceDirectory {
   /** Throws DiskError. */
   create(): void {
     const { disk } = this.#host
+    if (disk.exists(this.#root)) makePrivate(this.#host, this.#root, ({ name }) => INSTANCE_ID.test(name))
     if (this.exists) return
     disk.makeDirectory(this.dataPath)
     // The broker syncs only what lies in its own directory.
@@ -77,7 +80,7 @@ export class InstanceDirectory {
   appendToLog(line: string): void {
     const { disk, logger } = this.#host
     try {
-      this.#log ??= disk.open(this.logPath, 'private')
+      this.#log ??= disk.open(this.logPath, 'write')
       this.#log.writeSync([Buffer.from(`${line}\n`)], this.#log.size())
       if (this.#log.size() < MAX_LOG_SIZE) return
       this.closeLog()
