@@ -68,7 +68,9 @@ import { Authorizer } from './security/acl/authorizer.ts'
 import { Logins } from './security/logins.ts'
 import { openTls } from './security/tls/open-tls.ts'
 import { runInstancesOnDemand } from './service/instances/runtime/on-demand.ts'
+import { ClosedQueues } from './service/queues/closed-queues.ts'
 import { reconcileOnDemand } from './service/queues/reconcile/on-demand.ts'
+import { StorageQuota } from './service/queues/storage-quota.ts'
 import type { ControlServices, Services } from './services.ts'
 import { createSharePartitions } from './share/share-services.ts'
 import { ClientTelemetry } from './telemetry/client-telemetry.ts'
@@ -139,6 +141,7 @@ export async function assemble(
   if (audit !== null) base.shutdownHooks.push(audit.ship({ ...services, createTopics: data.createTopics }))
   const localClient = new LocalClient(services)
   serveNodeReports(services)
+  authorizeClosedQueues(base, services)
   serve(base, ports, control, services)
   await clockWatch.check()
   const health = watchHealth(base, storage, control, services)
@@ -545,7 +548,12 @@ function createServices(
   const { replicas, router, coordinators, createTopics } = data
   const { shareState, verifier } = coordinators
   const { requests: requestMemory, responses: consumerMemory } = base.budgets
-  const producing = { replicas, router, verifier, requestMemory, validations: new ValidationQueue(host, requestMemory) }
+  const { catalog, privateCalls: calls } = cataloged
+  const { nodeId } = controlServices
+  const queueStorage = new StorageQuota({ host: hostOf('service'), nodeId, config, metadata, replicas, catalog, calls })
+  shutdownHooks.push(() => queueStorage.stop())
+  const validations = new ValidationQueue(host, requestMemory)
+  const producing = { replicas, router, verifier, requestMemory, validations, queueStorage }
   const shares = createSharePartitions({
     ...producing,
     host: hostOf('shares'),
@@ -557,8 +565,6 @@ function createServices(
   })
   const followerMemory = new MemoryBudget(FOLLOWER_FETCH_MEMORY)
   shutdownHooks.push(() => shares.close())
-  const calls = cataloged.privateCalls
-  const { nodeId } = controlServices
   const leases = new Leases({ host, nodeId, metadata, replicas, responseMemory: consumerMemory, calls, shares })
   shutdownHooks.push(() => leases.close())
   const { producerIds } = coordinators
@@ -584,6 +590,14 @@ function createServices(
     delay,
     storageLimit,
   }
+}
+
+/** On every node, with or without a REST listener. */
+function authorizeClosedQueues({ shutdownHooks }: Base, services: Services): void {
+  if (!services.authorizer.isEnabled) return
+  const closedQueues = new ClosedQueues(services)
+  services.authorizer.source = closedQueues
+  shutdownHooks.push(() => closedQueues.stop())
 }
 
 /** The listeners open last and close first, so that no request meets a part that is stopping. */

@@ -97,6 +97,12 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
       else slot.reply({ close: `unsupported version ${apiVersion} of ${api.name}` })
       return
     }
+    const isForClients = api.name !== 'ApiVersions' && !route.row.isExemptFromQuotas
+    if (isForClients && this.#services.authorizer.isTooEarlyFor(session.principal, peer.host)) {
+      // Clients retry after a disconnection, and give up after a denial.
+      slot.reply({ close: 'the policies of queues are not loaded yet' })
+      return
+    }
     const reader = this.#reader
     reader.reset(frame)
     const header = RequestHeader.decode(reader, api.requestHeaderVersion(apiVersion))

@@ -28,6 +28,7 @@ import type { RequestMetrics } from './metrics/request-metrics.ts'
 import type { PrivateCalls } from './peers/private-calls.ts'
 import type { Router } from './peers/router.ts'
 import type { BrokerProducer } from './produce/broker-producer.ts'
+import type { TopicQuota } from './produce/produce.ts'
 import type { StorageLimit } from './produce/storage-limit.ts'
 import type { ValidationQueue } from './produce/validation-queue.ts'
 import type { Quotas } from './quotas/quotas.ts'
@@ -67,6 +68,8 @@ export interface Services {
   readonly encryption: Encryption
   readonly validations: ValidationQueue
   readonly storageLimit: StorageLimit
+  /** The quota of bytes for each project's queues. */
+  readonly queueStorage: TopicQuota & { usedBy(projectId: string): Promise<number> }
   readonly fetches: FetchService
   readonly fetchSessions: FetchSessions
   /** The budget for records that consumers' fetches read from disk, or that wait for slow clients. */

@@ -41,6 +41,9 @@ export const WILDCARD = '*'
 /** The name of the only resource of the type `cluster`. */
 export const CLUSTER_NAME = 'kafka-cluster'
 
+/** In an ACL, this principal matches all others. */
+export const EVERY_USER = 'User:*'
+
 /** The broker itself, in its own requests. No login yields it, since those have the type `User`. */
 export const BROKER_PRINCIPAL = 'Broker:milena'
 

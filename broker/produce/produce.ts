@@ -25,11 +25,18 @@ import { isCompressed, producedBatch, requestError } from './produced-records.ts
 import type { StorageLimit } from './storage-limit.ts'
 import type { ValidationQueue } from './validation-queue.ts'
 
+export interface TopicQuota {
+  /** Charges a batch to the owner of the topic, if it has one. Returns why the batch is refused, or null. */
+  admit(topic: string, size: number): string | null
+}
+
 export interface ProduceContext extends TransactionalProduceContext {
   readonly host: Host
   readonly validations: ValidationQueue
   /** Absent for the broker's own writes, which are not refused. */
   readonly storageLimit?: StorageLimit
+  /** Also for the broker's own writes, among which are the messages that arrive over REST. */
+  readonly queueStorage?: TopicQuota
 }
 
 /** The topics of a request that are refused before anything else is done, with their error codes. */
@@ -111,7 +118,8 @@ export abstract class Produce extends DelayedProduce {
       produced.errorCode = batch
       return
     }
-    const overLimit = this.#context.storageLimit?.admit(batch.length) ?? null
+    const { storageLimit, queueStorage } = this.#context
+    const overLimit = queueStorage?.admit(partition.topic, batch.length) ?? storageLimit?.admit(batch.length) ?? null
     if (overLimit !== null) {
       produced.errorCode = ErrorCode.POLICY_VIOLATION
       produced.errorMessage = overLimit

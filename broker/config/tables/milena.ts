@@ -115,6 +115,16 @@ export const milenaConfigs = {
     doc: 'Limit for the audit records that wait in a local file while the audit topic is unavailable.',
   }),
   'milena.queues.max.per.project': int(30, { min: 0, max: 500, doc: 'Queues that one project may have.' }),
+  // 256 GiB hold a megabyte per second for the 72 hours that a queue retains.
+  'milena.queues.max.bytes.per.project': long(274_877_906_944, {
+    min: 0,
+    dynamic: 'cluster',
+    doc: "Bytes that one project's queues may store, with delayed messages and dead letters, counting one replica.",
+  }),
+  'milena.queues.max.acls': int(1000, {
+    min: 100,
+    doc: "ACLs that are stored for one queue. Beyond them nodes decide by its policies, and Kafka's brokers deny.",
+  }),
   'milena.queues.max.groups': int(3, { min: 1, max: 10, doc: 'Consumer groups that one queue may have.' }),
   'milena.queues.partitions': int(3, { min: 1, max: 100, doc: 'Partitions of a new queue, unless it is FIFO.' }),
   'milena.log.levels': list('', {

@@ -11,6 +11,8 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import {
   type Acl,
   BROKER_PRINCIPAL,
+  CLUSTER_NAME,
+  EVERY_USER,
   OPERATION,
   type Operation,
   PATTERN_TYPE,
@@ -45,12 +47,19 @@ export interface AccessDecision {
   readonly acl: Acl | null
 }
 
+/** Has the ACLs of the patterns for which the metadata holds only a denial of `User:*`, to save room. */
+export interface AclSource {
+  /** It is about to know ACLs that it does not know yet. */
+  readonly isLoading: boolean
+  /** The principal's ACLs for the pattern that has `forEverybody`; null if those in the metadata apply. */
+  replace(forEverybody: readonly Acl[], principal: string): readonly Acl[] | null
+}
+
 const NO_AUTHORIZER: AccessDecision = { isAllowed: true, reason: 'no authorizer', acl: null }
 const SUPER_USER: AccessDecision = { isAllowed: true, reason: 'super user', acl: null }
 const NO_MATCH: AccessDecision = { isAllowed: false, reason: 'no matching ACL', acl: null }
 const NOT_LOADED: AccessDecision = { isAllowed: false, reason: 'ACLs not loaded', acl: null }
 
-const EVERY_USER = 'User:*'
 const NO_ACLS: readonly Acl[] = []
 const IMPLY_DESCRIBE: ReadonlySet<number> = new Set([
   OPERATION.read,
@@ -64,6 +73,7 @@ const MAX_CACHED_NAME_LENGTH = 249
 
 export class Authorizer {
   readonly isEnabled: boolean
+  source: AclSource | null = null
   readonly #metadata: { readonly image: MetadataImage }
   readonly #hasTenants: boolean
   readonly #superUsers: ReadonlySet<string>
@@ -91,6 +101,12 @@ export class Authorizer {
     return this.#hasTenants && principal !== BROKER_PRINCIPAL
   }
 
+  /** Whether a client could be denied only because the node has just started. Other brokers must not wait for that. */
+  isTooEarlyFor(principal: string, clientHost: string): boolean {
+    if (this.source?.isLoading !== true) return false
+    return !this.decide({ principal, clientHost }, 'clusterAction', 'cluster', CLUSTER_NAME).isAllowed
+  }
+
   decide({ principal, clientHost }: Identity, operation: Operation, type: ResourceType, name: string): AccessDecision {
     if (!this.isEnabled) return NO_AUTHORIZER
     if (this.#superUsers.has(principal)) return SUPER_USER
@@ -102,9 +118,11 @@ export class Authorizer {
     const code = OPERATION[operation]
     let allowing: Acl | null = null
     for (const pattern of patterns) {
-      const own = decidingAcl(pattern.get(principal) ?? NO_ACLS, code, clientHost)
+      const forEverybody = pattern.get(EVERY_USER)
+      const replaced = forEverybody && this.source?.replace(forEverybody, principal)
+      const own = decidingAcl(replaced ?? pattern.get(principal) ?? NO_ACLS, code, clientHost)
       if (own?.permissionType === PERMISSION.deny) return { isAllowed: false, reason: 'ACL', acl: own }
-      const common = decidingAcl(pattern.get(EVERY_USER) ?? NO_ACLS, code, clientHost)
+      const common = replaced ? null : decidingAcl(forEverybody ?? NO_ACLS, code, clientHost)
       if (common?.permissionType === PERMISSION.deny) return { isAllowed: false, reason: 'ACL', acl: common }
       allowing ??= own ?? common
     }

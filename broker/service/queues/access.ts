@@ -8,7 +8,7 @@ import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
 import type { ProjectCaller } from '../http/route.ts'
 import { type Group, type Queue, topicOf } from './definition.ts'
 import { badRequest, QUEUE_ERROR, unknownGroup, unknownQueue } from './errors.ts'
-import { ACTIONS, type Action, effectOf, isVisibleTo, type Resource } from './policies.ts'
+import { ACTIONS, type Action, effectOf, isVisibleTo, kafkaResource } from './policies.ts'
 import type { QueueStore } from './store.ts'
 
 const SYNC_TIMEOUT_MS = 3000
@@ -105,10 +105,3 @@ export class QueueAccess {
 }
 
 const actorOf = ({ user, project }: ProjectCaller) => ({ userId: user.id, projectId: project.id })
-
-/** null if the resource belongs to a group and none is given, or to dead letters and there are none. */
-export function kafkaResource(resource: Resource, queue: Queue, group: Group | undefined) {
-  const resourceName = resource === 'topic' ? topicOf(queue) : resource === 'group' ? group?.id : group?.deadLetters
-  const resourceType = resource === 'topic' || resource === 'deadLetterTopic' ? ('topic' as const) : ('group' as const)
-  return resourceName == null ? null : { resourceType, resourceName }
-}

@@ -49,7 +49,7 @@ export const unknownGroup = (id: string): ApiFailure =>
   new ApiFailure(404, QUEUE_ERROR.unknownGroup, `The consumer group ${id} does not exist in this queue.`)
 
 /** `what` begins the message, as in "The messages cannot be stored". */
-export function kafkaFailure(what: string, errorCode: number): ApiFailure {
+export function kafkaFailure(what: string, errorCode: number, reason: string | null = null): ApiFailure {
   if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR) {
     const message = `${what}: the disk is full or has failed, or an encryption key is unavailable.`
     return new ApiFailure(507, QUEUE_ERROR.storage, message)
@@ -58,7 +58,7 @@ export function kafkaFailure(what: string, errorCode: number): ApiFailure {
     return badRequest(DMS_ERROR.tooLarge, `${what}: the limit max.message.bytes of the topic is exceeded.`)
   }
   if (errorCode === ErrorCode.POLICY_VIOLATION) {
-    return badRequest(DMS_ERROR.quotaExceeded, `${what}: the queue's delayed messages exceed milena.delay.max.bytes.`)
+    return badRequest(DMS_ERROR.quotaExceeded, `${what}: ${reason ?? 'a limit on storage is reached'}.`)
   }
   if (errorCode === ErrorCode.THROTTLING_QUOTA_EXCEEDED) {
     return new ApiFailure(429, DMS_ERROR.flowControl, `${what}: too many are waiting.`, { 'Retry-After': '1' })

@@ -3,7 +3,7 @@
 
 import type { Operation } from '../../metadata/acl.ts'
 import type { Role } from '../http/route.ts'
-import type { Policy, Queue } from './definition.ts'
+import { type Group, type Policy, type Queue, topicOf } from './definition.ts'
 
 export type Resource = 'topic' | 'group' | 'deadLetterTopic' | 'deadLetterGroup'
 export type KafkaRight = readonly [Operation, Resource]
@@ -79,4 +79,11 @@ export function isVisibleTo(queue: Queue, actor: Actor): boolean {
 
 function namesActor({ subjects }: Policy, { userId, projectId }: Actor): boolean {
   return subjects.some((one) => one === EVERYBODY || one === `user:${userId}` || one === `project:${projectId}`)
+}
+
+/** null if the resource belongs to a group and none is given, or to dead letters and there are none. */
+export function kafkaResource(resource: Resource, queue: Queue, group: Group | undefined) {
+  const resourceName = resource === 'topic' ? topicOf(queue) : resource === 'group' ? group?.id : group?.deadLetters
+  const resourceType = resource === 'topic' || resource === 'deadLetterTopic' ? ('topic' as const) : ('group' as const)
+  return resourceName == null ? null : { resourceType, resourceName }
 }

@@ -40,9 +40,10 @@ export async function append(
   records: readonly MessageRecord[],
 ): Promise<ApiFailure | null> {
   if (records.length === 0) return null
-  const { errorCode, mayBeAppended } = await services.producer.send(topic, index, records)
+  const { errorCode, errorMessage, mayBeAppended } = await services.producer.send(topic, index, records)
   if (errorCode === ErrorCode.NONE) return null
-  return kafkaFailure(mayBeAppended ? 'The messages may not be stored' : 'The messages cannot be stored', errorCode)
+  const what = mayBeAppended ? 'The messages may not be stored' : 'The messages cannot be stored'
+  return kafkaFailure(what, errorCode, errorMessage)
 }
 
 /** The partition whose turn it is, or the next one that has a leader. */

@@ -1,11 +1,16 @@
 // The ACLs that give Kafka clients the rights which a queue's project and policies give over REST. The reconciler owns
 // the prefixed patterns whose prefix is the whole name of one of the queue's resources; it leaves all others alone.
+//
+// Their number is that of the users times that of the groups, so a queue has a limit. A queue beyond it is closed: each
+// right is denied to `User:*`, and nodes derive a user's ACLs when they need them (closed-queues.ts). A broker that
+// cannot do that, such as Kafka's, obeys the denial, so the limit never lets anybody in.
 
 import type { Catalog } from '../../../catalog/catalog.ts'
 import type { Entry } from '../../../catalog/entries.ts'
 import {
   type AclBinding,
   BROKER_PRINCIPAL,
+  EVERY_USER,
   OPERATION,
   PATTERN_TYPE,
   PERMISSION,
@@ -14,9 +19,8 @@ import {
 } from '../../../metadata/acl.ts'
 import { includesRole } from '../../http/route.ts'
 import { DOMAIN, PROJECTS, principalOf, roleOf, USERS, type User } from '../../identity/directory.ts'
-import { kafkaResource } from '../access.ts'
 import type { Group, Queue } from '../definition.ts'
-import { ACTIONS, type Action, actionsOfScope, effectOf, type Resource } from '../policies.ts'
+import { ACTIONS, type Action, actionsOfScope, effectOf, kafkaResource, type Resource } from '../policies.ts'
 
 export type Pattern = Pick<AclBinding, 'resourceType' | 'resourceName' | 'patternType'>
 
@@ -47,24 +51,35 @@ export const queuePatterns = (queue: Queue): Pattern[] => [
   ...groupPatterns(queue, [...queue.groups, ...queue.deletedGroups]),
 ]
 
-export function wantedAcls(catalog: Catalog, queue: Queue): AclBinding[] {
-  const acl = (pattern: Pattern, principal: string, operation: number, permissionType: number): AclBinding => {
-    return { ...pattern, principal, host: WILDCARD, operation, permissionType }
-  }
+function acl(pattern: Pattern, principal: string, operation: number, permissionType: number): AclBinding {
+  return { ...pattern, principal, host: WILDCARD, operation, permissionType }
+}
+
+/** If the users' ACLs would bring the queue to more than `maxCount`, it is closed instead. */
+export function wantedAcls(catalog: Catalog, queue: Queue, maxCount: number): AclBinding[] {
   // A resource without any ACL would be open under allow.everyone.if.no.acl.found.
-  const acls = queuePatterns(queue).map((pattern) => acl(pattern, BROKER_PRINCIPAL, OPERATION.all, PERMISSION.allow))
-  if (queue.isDeleted) return acls
+  const own = queuePatterns(queue).map((pattern) => acl(pattern, BROKER_PRINCIPAL, OPERATION.all, PERMISSION.allow))
+  if (queue.isDeleted) return own
+  const acls = [...own]
   for (const user of catalog.list(USERS)) {
-    const projectIds = user.value.isEnabled ? projectsOf(catalog, user.value, queue) : []
-    for (const { right, actions } of projectIds.length === 0 ? [] : WIRE_RIGHTS) {
-      const permission = permissionOf(queue, user, projectIds, actions)
-      if (permission === null) continue
-      for (const pattern of patternsOf(right[1], queue, queue.groups)) {
-        acls.push(acl(pattern, principalOf(user.value), OPERATION[right[0]], permission))
-      }
-    }
+    acls.push(...userAcls(catalog, queue, user))
+    if (acls.length > maxCount) return [...own, ...aclsOf(queue, EVERY_USER, () => PERMISSION.deny)]
   }
   return acls
+}
+
+export function userAcls(catalog: Catalog, queue: Queue, user: Entry<User>): AclBinding[] {
+  const projectIds = user.value.isEnabled && !queue.isDeleted ? projectsOf(catalog, user.value, queue) : []
+  if (projectIds.length === 0) return []
+  return aclsOf(queue, principalOf(user.value), (actions) => permissionOf(queue, user, projectIds, actions))
+}
+
+function aclsOf(queue: Queue, principal: string, permissionFor: (actions: readonly Action[]) => number | null) {
+  return WIRE_RIGHTS.flatMap(({ right: [operation, resource], actions }) => {
+    const permission = permissionFor(actions)
+    if (permission === null) return []
+    return patternsOf(resource, queue, queue.groups).map((one) => acl(one, principal, OPERATION[operation], permission))
+  })
 }
 
 /** The enabled projects in which the user's role can matter to the queue. */

@@ -132,21 +132,28 @@ export class Admin {
   }
 
   /** Makes `wanted` the only ACLs of these patterns. Does nothing without an authorizer. */
-  async setAcls(patterns: readonly Pattern[], wanted: () => readonly AclBinding[]): Promise<void> {
+  async setAcls(patterns: readonly Pattern[], wanted: (presentCount: number) => readonly AclBinding[]): Promise<void> {
     const { authorizer, metadata } = this.#services
     if (!authorizer.isEnabled) return
     const present = patterns.flatMap(({ resourceType, patternType, resourceName }) =>
       [...(metadata.image.acls.ofPattern(resourceType, patternType, resourceName)?.values() ?? [])].flat(),
     )
-    const bindings = wanted()
-    const surplus = without(present, bindings)
-    // Rights are revoked first and denials lifted last, so that a failure in between grants nothing.
-    await this.#deleteAcls(surplus.filter(({ permissionType }) => permissionType === PERMISSION.allow))
-    for (const missing of chunksOf(without(bindings, present))) {
-      const creations = missing.map((acl) => ({ ...acl, resourcePatternType: acl.patternType }))
+    const bindings = wanted(present.length)
+    const [missing, surplus] = [without(bindings, present), without(present, bindings)]
+    const denies = ({ permissionType }: AclBinding) => permissionType === PERMISSION.deny
+    // Denials are made first and lifted last, so that a failure in between grants nothing. A queue that is being closed
+    // or opened thus has its denial of `User:*`, which stands for all its ACLs, for as long as they are incomplete.
+    await this.#createAcls(missing.filter(denies))
+    await this.#deleteAcls(surplus.filter((acl) => !denies(acl)))
+    await this.#createAcls(missing.filter((acl) => !denies(acl)))
+    await this.#deleteAcls(surplus.filter(denies))
+  }
+
+  async #createAcls(acls: readonly AclBinding[]): Promise<void> {
+    for (const chunk of chunksOf(acls)) {
+      const creations = chunk.map((acl) => ({ ...acl, resourcePatternType: acl.patternType }))
       this.#expect('creating ACLs', (await this.#client.send(this.#caller(), 'CreateAcls', { creations }))?.results)
     }
-    await this.#deleteAcls(surplus.filter(({ permissionType }) => permissionType === PERMISSION.deny))
   }
 
   async #deleteAcls(acls: readonly AclBinding[]): Promise<void> {

@@ -2,7 +2,9 @@
 // those of a topic's messages under /milena/v1, so the console shows both with one browser.
 
 import { type Static, Type } from 'typebox'
+import { hasCode } from '../../../../client/errors.ts'
 import type { ConsumedRecord, OutgoingRecord, RecordHeader } from '../../../../client/records/record.ts'
+import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ONLY_GROUP_HEADER } from '../../../../protocol/records/queue-headers.ts'
 import { BROKER } from '../../../local-client/local-client.ts'
 import { ImportQuery, importLines } from '../../admin/messages/import.ts'
@@ -10,10 +12,13 @@ import { lenientText, previewOf } from '../../admin/messages/present.ts'
 import { exportResponse, messageResponse } from '../../admin/messages/read.ts'
 import { scan } from '../../admin/messages/scan.ts'
 import { ExportResponse, Message, messageParams, ScanRequest, ScanResponse } from '../../admin/messages/schemas.ts'
+import { clientFailure } from '../../http/client-failure.ts'
+import { DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse } from '../../http/json-response.ts'
 import { type ProjectCaller, type Route, route } from '../../http/route.ts'
 import type { QueueContext } from '../context.ts'
 import { type Queue, topicOf } from '../definition.ts'
+import { badRequest } from '../errors.ts'
 import {
   allMessages,
   backlog,
@@ -120,8 +125,13 @@ export function browseRoutes(context: QueueContext): Route[] {
       handle: async ({ caller, params, query, rawBody }) => {
         const queue = await readyQueue(caller, 'ProduceMessages', params.queue_id)
         const adapt = (record: OutgoingRecord) => withoutForeignGroup(queue, record)
-        const count = await importLines(services, localClient.as(BROKER), topicOf(queue), rawBody, query, adapt)
-        return jsonResponse(200, { count })
+        try {
+          const count = await importLines(services, localClient.as(BROKER), topicOf(queue), rawBody, query, adapt)
+          return jsonResponse(200, { count })
+        } catch (error) {
+          if (!hasCode(error, ErrorCode.POLICY_VIOLATION)) throw error
+          throw badRequest(DMS_ERROR.quotaExceeded, clientFailure(error).message)
+        }
       },
     }),
   ]

@@ -20,10 +20,13 @@ import {
 } from '../definition.ts'
 import { MAX_PAYLOAD_SIZE } from '../delivery.ts'
 import { badRequest, QUEUE_ERROR } from '../errors.ts'
+import { STORAGE_QUOTA } from '../storage-quota.ts'
 import { auditedQueue, Counter, name, oneOf, ownPaths, paths, QUEUE, QueueParams } from './schemas.ts'
 
 const MAX_QUOTA = 500
 const MAX_CONSUME_COUNT = 100
+const MIB = 1024 * 1024
+const MAX_INT32 = 2 ** 31 - 1
 
 const QueueChange = Type.Object({
   description: Type.Optional(
@@ -171,12 +174,12 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
   route({
     method: 'GET',
     paths: ['/v1.0/{project_id}/quotas/dms', '/v2/{project_id}/quotas'],
-    summary: "Shows the project's quotas of queues and instances",
+    summary: "Shows the project's quotas of queues, instances and queue storage",
     access: 'read-only',
     responses: { 200: Type.Object({ quotas: Type.Object({ resources: Type.Array(Quota) }) }) },
     audit: null,
     handle: async ({ caller }) => {
-      const { catalog, config } = context.services
+      const { catalog, config, queueStorage } = context.services
       await catalog.sync()
       const { id } = caller.project
       const resource = (type: string, quota: number, { length: used }: readonly unknown[]) => ({
@@ -190,11 +193,18 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
       const resources = [
         resource('queue', config.get('milena.queues.max.per.project'), context.store.ofProject(id)),
         resource('kafkaInstance', config.get('milena.instances.max.per.project'), instances),
+        storageQuota(config.get(STORAGE_QUOTA), await queueStorage.usedBy(id)),
       ]
       return jsonResponse(200, { quotas: { resources } })
     },
   }),
 ]
+
+/** In MiB, because the SDKs read these numbers as 32-bit integers. */
+function storageQuota(quotaSize: number, usedSize: number): Static<typeof Quota> {
+  const inMib = (size: number) => Math.min(MAX_INT32, Math.ceil(size / MIB))
+  return { type: 'queueStorageMiB', quota: inMib(quotaSize), used: inMib(usedSize), min: 0, max: MAX_INT32 }
+}
 
 function define({ services }: QueueContext, projectId: string, body: Static<typeof NewQueue>): Queue {
   const { host, config } = services

@@ -1,0 +1,127 @@
+import t from 'tap'
+import { Authorizer } from '../../../../broker/security/acl/authorizer.ts'
+import { QueueCluster } from './queue-cluster.ts'
+
+const LIMIT = 100
+const PROPERTIES = {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'allow.everyone.if.no.acl.found': 'true',
+  'super.users': 'User:ANONYMOUS',
+  'milena.queues.max.acls': String(LIMIT),
+}
+const REDRIVE = { redrive_policy: 'enable', max_consume_count: 1 }
+const TOPIC = 2
+const [LITERAL, ALL, ALLOW] = [3, 2, 3]
+const NOTHING = [false, false, false, false, false]
+
+await t.test('the ACLs of a queue are bounded, and its policies keep their meaning', async (t) => {
+  const cluster = await QueueCluster.start(1, PROPERTIES)
+  const { nodes, admin } = cluster
+  await cluster.startNode(2, { 'milena.service.listeners': '' })
+  const { queue, topic, groupId } = await cluster.createQueue(REDRIVE)
+  const storedAcls = () =>
+    [...nodes.services(1).metadata.image.acls.patterns()].flatMap((one) => [...one.values()].flat())
+  const rightsBy = (authorizer: Authorizer, name: string) =>
+    (
+      [
+        ['describe', 'topic', topic],
+        ['write', 'topic', topic],
+        ['read', 'topic', topic],
+        ['read', 'group', groupId],
+        ['read', 'topic', `dlq.${groupId}`],
+      ] as const
+    ).map(([operation, type, resource]) => {
+      return authorizer.decide({ principal: `User:${name}`, clientHost: '::1' }, operation, type, resource).isAllowed
+    })
+  const NAMES = ['admin', 'viewer', 'stranger', 'intern', 'nobody']
+  const table = (node = 2) => NAMES.map((name) => rightsBy(nodes.services(node).authorizer, name))
+  const settle = () => nodes.simulation.run(500)
+  const addUsers = async (prefix: string, count: number) => {
+    for (let at = 0; at < count; at++) await admin.addUser(`${prefix}${at}`, 'user', 'other')
+    await settle()
+  }
+
+  await admin.addUser('viewer', 'read-only')
+  const stranger = await admin.addUser('stranger', 'user', 'other')
+  const intern = await admin.addUser('intern', 'user')
+  const policies = [
+    { users: ['*'], actions: ['DMS:*'] },
+    { effect: 'Deny', users: ['intern'], actions: ['DMS:*'] },
+    { effect: 'Deny', users: ['project:other'], actions: ['DMS:ProduceMessages'] },
+  ]
+  await cluster.ok('PUT', `${queue}/policies`, { policies })
+  const everyTopic = { resourceType: TOPIC, resourceName: '*', resourcePatternType: LITERAL, host: '*' }
+  const creations = [{ ...everyTopic, principal: 'User:intern', operation: ALL, permissionType: ALLOW }]
+  await (await nodes.connect(1)).request('CreateAcls', 3, { creations })
+  await settle()
+  const expected = [
+    [true, true, true, true, true],
+    [true, false, false, false, false],
+    [true, false, true, true, true],
+    NOTHING,
+    NOTHING,
+  ]
+  t.strictSame(table(), expected, 'by stored ACLs')
+
+  await t.test('users and groups that are added later add no ACLs beyond the limit', async (t) => {
+    const seen = new Set<string>()
+    nodes.services(2).metadata.subscribe(() => void seen.add(JSON.stringify(table())))
+    await addUsers('user', 14)
+    await cluster.ok('POST', `${queue}/groups`, { groups: [{ name: 'b' }, { name: 'c' }] })
+    await settle()
+    t.equal(storedAcls().length, 1 + 10 + 15, "the operator's, the broker's, and a denial of each right")
+    t.strictSame([...seen], [JSON.stringify(expected)], 'no right changes at any step')
+    t.strictSame(table(1), expected)
+    t.strictSame(rightsBy(nodes.services(2).authorizer, 'user13'), expected[2])
+    t.ok(nodes.services(2).authorizer.mayWriteSomeTopic({ principal: 'User:admin', clientHost: '::1' }))
+    const send = { messages: [{ body: 1 }] }
+    t.equal((await cluster.call('POST', `${queue}/messages`, send)).status, 201)
+    t.equal((await cluster.call('POST', `${queue}/messages`, send, { as: intern })).status, 403)
+    t.equal((await cluster.call('GET', queue, undefined, { as: stranger })).status, 200)
+  })
+
+  await t.test('a broker that knows only the metadata denies everybody', async (t) => {
+    const { config, metadata } = nodes.services(1)
+    const plain = new Authorizer(config, metadata)
+    for (const name of NAMES) t.strictSame(rightsBy(plain, name), NOTHING, name)
+  })
+
+  await t.test('a disabled user loses the rights', async (t) => {
+    for (const enabled of [false, true]) {
+      await admin.expect(200, 'PATCH', `/v3/users/${stranger.userId}`, { user: { enabled } })
+      await settle()
+      t.strictSame(table()[2], enabled ? expected[2] : NOTHING)
+    }
+  })
+
+  await t.test('a node without the catalog disconnects clients for a while, and then denies them', async (t) => {
+    const { resourceName: _name, ...rest } = creations[0]!
+    const onCluster = { ...rest, resourceType: 4, resourceName: 'kafka-cluster', principal: 'User:operator' }
+    await (await nodes.connect(1)).request('CreateAcls', 3, { creations: [onCluster] })
+    await cluster.startNode(2, { 'milena.service.listeners': '' })
+    const { authorizer, catalog } = nodes.services(2)
+    await nodes.simulation.runUntil(() => catalog.isLoaded)
+    t.notOk(authorizer.isTooEarlyFor('User:admin', '::1'))
+    t.strictSame(table(), expected)
+    Object.defineProperty(catalog, 'isLoaded', { value: false, configurable: true })
+    t.ok(authorizer.isTooEarlyFor('User:admin', '::1'))
+    t.notOk(authorizer.isTooEarlyFor('User:operator', '::1'), 'a principal that may act as a broker')
+    await nodes.simulation.run(15_000)
+    t.notOk(authorizer.isTooEarlyFor('User:admin', '::1'))
+    Reflect.deleteProperty(catalog, 'isLoaded')
+  })
+
+  await t.test('ACLs are stored again when they fit, and stay under a lower limit until more are needed', async (t) => {
+    await cluster.startNode(1, { 'milena.queues.max.acls': '1000' })
+    await nodes.simulation.runUntil(() => storedAcls().length > 2 * LIMIT)
+    await settle()
+    const { length } = storedAcls()
+    t.strictSame(table(1), expected)
+    await cluster.startNode(1)
+    await nodes.simulation.run(6000)
+    t.equal(storedAcls().length, length)
+    await addUsers('late', 1)
+    t.equal(storedAcls().length, 2 + 10 + 15)
+    t.strictSame(table(1), expected)
+  })
+})
