@@ -2,6 +2,7 @@
 
 import type { KafkaClient } from '../client/kafka-client.ts'
 import type { Host } from '../host/host.ts'
+import type { Surroundings } from './connection/client-file.ts'
 import { type CommonOptions, resolveSettings } from './connection/resolve-settings.ts'
 import type { Settings } from './connection/settings.ts'
 import { CommandFailure, ExitCode } from './failure.ts'
@@ -22,6 +23,10 @@ export class Context {
 
   get isDryRun(): boolean {
     return this.options.dryRun === true
+  }
+
+  get surroundings(): Surroundings {
+    return { environment: process.env, warn: (text) => this.output.warn(text) }
   }
 
   /** From options, environment variables and the profile, without defaults. Rejects with UsageError. */
@@ -70,6 +75,6 @@ export class Context {
       import('./connection/kafka-target.ts'),
       import('../client/wire-client.ts'),
     ])
-    return new WireClient(host, await kafkaTarget(host, settings))
+    return new WireClient(host, await kafkaTarget(host, settings, this.surroundings))
   }
 }

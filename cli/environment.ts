@@ -10,6 +10,7 @@
 
 import { printable } from '../broker/config/properties.ts'
 import { intendedProperty, isBrokerProperty } from '../broker/config/unknown-keys.ts'
+import { readVariableValue } from './variable-escapes.ts'
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
@@ -30,11 +31,13 @@ export function readEnvironment(environment: Environment): { variables: Variable
     .filter((name) => name.startsWith('KAFKA_'))
     .sort()
   for (const variable of [...names.filter(isBitnami), ...names.filter((name) => !isBitnami(name))]) {
-    const value = environment[variable]
-    if (value === undefined) continue
+    const written = environment[variable]
+    if (written === undefined) continue
     const property = propertyOf(variable)
     if (isBrokerProperty(property)) {
+      const { value, doubt } = readVariableValue(property, written)
       variables.push({ variable, property, value })
+      if (doubt !== undefined) warnings.push(`Environment variable ${printable(variable)} ${doubt}`)
       continue
     }
     const advice = adviceFor(property) ?? (isBitnami(variable) ? `${property} is not a broker property` : null)
@@ -42,15 +45,21 @@ export function readEnvironment(environment: Environment): { variables: Variable
   }
   const clusterId = environment['CLUSTER_ID']
   if (clusterId) variables.push({ variable: 'CLUSTER_ID', property: 'milena.cluster.id', value: clusterId })
-  const jaasFile = jaasFileOf(environment['KAFKA_OPTS'] ?? '')
+  const jaasFile = jaasFileOf(environment)
   if (jaasFile) variables.push({ variable: 'KAFKA_OPTS', property: 'milena.sasl.jaas.file', value: jaasFile })
   return { variables, warnings }
 }
 
-/** As in Java, the last option counts, and its value may begin with a second `=` or with `file:`. */
-function jaasFileOf(javaOptions: string): string | undefined {
-  const options = javaOptions.matchAll(/(?:^|\s)-Djava\.security\.auth\.login\.config==?(?:file:(?:\/\/)?)?(\S+)/g)
-  return [...options].at(-1)?.[1]
+/** As in Java, the value may begin with a second `=` or with `file:`. */
+export function jaasFileOf(environment: Environment): string | undefined {
+  return systemProperty(environment, 'java.security.auth.login.config')?.replace(/^=?(file:(\/\/)?)?/, '')
+}
+
+/** The value of the last `-Dname=value` in KAFKA_OPTS. */
+export function systemProperty(environment: Environment, name: string): string | undefined {
+  const prefix = `-D${name}=`
+  const options = (environment['KAFKA_OPTS'] ?? '').split(/\s+/)
+  return options.findLast((option) => option.startsWith(prefix))?.slice(prefix.length)
 }
 
 function propertyOf(variable: string): string {

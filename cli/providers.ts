@@ -37,26 +37,51 @@ const PROVIDERS: ReadonlyMap<string, (lookup: Lookup) => string> = new Map([
   [`${PACKAGE}DirectoryConfigProvider`, fromDirectory],
 ])
 
-/** A resolved value is not searched for placeholders again. Throws UsageError. */
+export interface Placeholder {
+  /** As it is written. */
+  readonly text: string
+  readonly alias: string
+  readonly path: string
+  readonly key: string
+}
+
+/** Resolves the properties of a broker. Throws UsageError. */
 export function resolvePlaceholders(properties: Properties, environment: Environment) {
   const warnings: string[] = []
   const resolve = (name: string, value: string): string =>
-    value.replace(PLACEHOLDER, (placeholder, alias: string, path: string | undefined, key: string) => {
-      const parameter = (suffix: string) => properties[`config.providers.${alias}.param.${suffix}`]?.trim()
+    fillPlaceholders(value, (placeholder) => {
       try {
-        return providerOf(properties, alias)({ path: path ?? '', key, environment, parameter })
+        return providerValue(placeholder, properties, environment)
       } catch (error) {
         if (!(error instanceof UsageError)) throw error
-        const message = printable(`${name}: cannot resolve ${placeholder}: ${error.message}`)
+        const message = printable(`${name}: ${error.message}`)
         if (brokerConfigRow(name)?.doc !== undefined) throw new UsageError(message)
         warnings.push(message)
-        return placeholder
+        return placeholder.text
       }
     })
   const entries = Object.entries(properties).map(
     ([name, value]) => [name, isProviderKey(name) ? value : resolve(name, value)] as const,
   )
   return { properties: Object.fromEntries(entries), warnings }
+}
+
+/** What `fill` returns is not searched for placeholders again. */
+export function fillPlaceholders(value: string, fill: (placeholder: Placeholder) => string): string {
+  return value.replace(PLACEHOLDER, (text, alias: string, path: string | undefined, key: string) =>
+    fill({ text, alias, path: path ?? '', key }),
+  )
+}
+
+/** Asks the provider that `properties` declare. Throws UsageError. */
+export function providerValue(placeholder: Placeholder, properties: Properties, environment: Environment): string {
+  const { text, alias, path, key } = placeholder
+  const parameter = (suffix: string) => properties[`config.providers.${alias}.param.${suffix}`]?.trim()
+  try {
+    return providerOf(properties, alias)({ path, key, environment, parameter })
+  } catch (error) {
+    throw error instanceof UsageError ? new UsageError(`cannot resolve ${text}: ${error.message}`) : error
+  }
 }
 
 function providerOf(properties: Properties, alias: string): (lookup: Lookup) => string {

@@ -30,12 +30,25 @@ export function readSmallFile(path: string): Buffer {
 }
 
 /** `encoding` applies unless the file begins with the byte order mark of UTF-16. Throws UsageError. */
-export function decodeProperties(path: string, bytes: Buffer, encoding: 'latin1' | 'utf8'): PropertyEntry[] {
+export function decodeText(path: string, bytes: Buffer, encoding: 'latin1' | 'utf8'): string {
   const text = decode(bytes, encoding)
-  if (text === null || text.includes('\0')) {
-    const what = 'is binary, UTF-32, UTF-16 without a byte order mark, or a mix of encodings'
-    throw new UsageError(`${path}: the file ${what}; save it as UTF-8`)
-  }
+  if (text !== null && !text.includes('\0')) return text
+  const what = 'is binary, UTF-32, UTF-16 without a byte order mark, or a mix of encodings'
+  throw new UsageError(`${path}: the file ${what}; save it as UTF-8`)
+}
+
+/** An empty file is refused too: a failed download leaves one, and it would count as not given. Throws UsageError. */
+export function readPemFile(path: string, content: 'certificate' | 'private key'): string {
+  const text = (decode(readSmallFile(path), 'utf8') ?? '').replaceAll('\ufeff', '')
+  if (text.includes(`${content.toUpperCase()}-----`)) return text
+  const reason =
+    text.trim() === '' ? 'the file is empty' : 'it must be PEM text, with a line that begins with -----BEGIN'
+  throw new UsageError(`${path} has no ${content}: ${reason}`)
+}
+
+/** Decodes as `decodeText` does. Throws UsageError. */
+export function decodeProperties(path: string, bytes: Buffer, encoding: 'latin1' | 'utf8'): PropertyEntry[] {
+  const text = decodeText(path, bytes, encoding)
   try {
     // Concatenated files have byte order marks at the start of later lines too. DOS tools end a file with Ctrl-Z.
     return parseEntries(text.replace(/^(\ufeff|\u00ef\u00bb\u00bf)+/gm, '').replace(/\cZ$/, ''))

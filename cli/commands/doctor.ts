@@ -55,7 +55,7 @@ async function* examineAll(options: Options, context: Context): AsyncGenerator<F
   const [host, settings] = await Promise.all([context.host(), context.settings()])
   // With only a remote REST API in the settings, the doctor still goes on to examine that.
   const { service: given, ...kafkaSettings } = settings
-  const { bootstrap, security } = await kafkaTarget(host, kafkaSettings)
+  const { bootstrap, security } = await kafkaTarget(host, kafkaSettings, context.surroundings)
   const examiner = { host, security, timeoutMs: Math.min(options.timeout || TIMEOUT_MS, MAX_TIMEOUT_MS) }
   const results = await Promise.all(
     bootstrap.map(async (address) => ({ address, ...(await examine(address, examiner)) })),

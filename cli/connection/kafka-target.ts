@@ -5,6 +5,7 @@ import type { Host } from '../../host/host.ts'
 import type { Address } from '../../host/network.ts'
 import type { TlsClientOptions } from '../../host/tls.ts'
 import { UsageError } from '../arguments.ts'
+import { ClientFile, type Surroundings } from './client-file.ts'
 import { checkSetting, DEFAULT_BOOTSTRAP, parseBootstrap, type Settings } from './settings.ts'
 
 export interface KafkaTarget {
@@ -15,21 +16,39 @@ export interface KafkaTarget {
 const PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL']
 
 /** Settings override the properties of the file `command-config`. Throws UsageError. */
-export async function kafkaTarget(host: Host, settings: Settings): Promise<KafkaTarget> {
-  const file = settings['command-config']
-  const properties = file === undefined ? new Map<string, string>() : await readClientProperties(file)
-  const protocol = properties.get('security.protocol')?.toUpperCase() ?? 'PLAINTEXT'
-  if (!PROTOCOLS.includes(protocol)) {
-    throw new UsageError(`${file}: security.protocol must be one of ${PROTOCOLS.join(', ')}`)
-  }
-  const servers = settings.bootstrap ?? properties.get('bootstrap.servers') ?? defaultBootstrap(settings)
-  const bootstrap = parseBootstrap(checkSetting('bootstrap', servers, `${file}: bootstrap.servers`))!
+export async function kafkaTarget(host: Host, settings: Settings, surroundings: Surroundings): Promise<KafkaTarget> {
+  const file = new ClientFile(settings['command-config'], surroundings)
+  const protocol = protocolOf(file, settings)
+  const listed =
+    settings.bootstrap ??
+    file
+      .get('bootstrap.servers')
+      ?.match(/[^\s,]+/g)
+      ?.join()
+  const source = `${file.path}: ${file.keyOf('bootstrap.servers')}`
+  const servers = listed ?? file.get('bootstrap.servers') ?? defaultBootstrap(settings)
+  const bootstrap = parseBootstrap(checkSetting('bootstrap', servers, source))!
   const impliesTls = protocol.endsWith('SSL') || (settings.ca ?? settings.cert ?? settings.key) !== undefined
   const usesTls = settings.tls === undefined ? impliesTls : settings.tls === 'true'
   const usesSasl = settings.mechanism !== undefined || protocol.startsWith('SASL')
-  const tls = usesTls ? await (await import('./tls.ts')).tlsOptions(host, settings, properties) : undefined
-  const sasl = usesSasl ? (await import('./sasl.ts')).saslClient(host, settings, properties) : undefined
+  const tls = usesTls ? await (await import('./tls.ts')).tlsOptions(host, settings, file) : undefined
+  const sasl = usesSasl ? (await import('./sasl.ts')).saslClient(host, settings, file) : undefined
   return { bootstrap, security: { tls, sasl } }
+}
+
+/** Warns if the file was evidently meant to secure the connection, and does not. */
+function protocolOf(file: ClientFile, { tls, ca, cert, mechanism }: Settings): string {
+  const named = file.get('security.protocol')?.toUpperCase()
+  if (named !== undefined) {
+    if (PROTOCOLS.includes(named)) return named
+    throw new UsageError(`${file.path}: security.protocol must be one of ${PROTOCOLS.join(', ')}`)
+  }
+  if (file.path !== undefined && file.keys.length === 0) file.warn('the file sets no properties')
+  const unused = file.keys.find((key) => /security.protocol\W*$|^(ssl|sasl)\./i.test(key))
+  if (unused !== undefined && (tls ?? ca ?? cert ?? mechanism) === undefined) {
+    file.warn(`${unused} has no effect, because no key is named security.protocol; connecting without TLS and SASL`)
+  }
+  return 'PLAINTEXT'
 }
 
 /** Throws UsageError if only the REST API of another machine is given: the local broker is not its cluster. */
@@ -37,11 +56,4 @@ function defaultBootstrap({ service }: Settings): string {
   if (service === undefined || /^(127\.[\d.]+|localhost|\[::1\])$/.test(new URL(service).hostname))
     return DEFAULT_BOOTSTRAP
   throw new UsageError(`this command uses the Kafka protocol; give a broker of ${service} with --bootstrap HOST:PORT`)
-}
-
-async function readClientProperties(path: string): Promise<Map<string, string>> {
-  const { decodeProperties, readSmallFile } = await import('../text-file.ts')
-  // Kafka's tools read the file as ISO-8859-1.
-  const entries = decodeProperties(path, readSmallFile(path), 'latin1')
-  return new Map(entries.map(({ key, value }) => [key, value.trim()]))
 }

@@ -4,7 +4,7 @@ import type { Agent, IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import { buffer } from 'node:stream/consumers'
 import type { Settings } from '../connection/settings.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
-import { readSmallFile } from '../text-file.ts'
+import { readPemFile } from '../text-file.ts'
 
 const CONNECT_TIMEOUT_MS = 10_000
 /** Longer than a long poll, and than a resend with its last append. */
@@ -88,8 +88,9 @@ export class HttpService {
   #tlsFiles() {
     const { ca, cert, key = cert } = this.#settings
     return {
-      ...(ca !== undefined && { ca: readSmallFile(ca) }),
-      ...(cert !== undefined && key !== undefined && { cert: readSmallFile(cert), key: readSmallFile(key) }),
+      ...(ca !== undefined && { ca: readPemFile(ca, 'certificate') }),
+      ...(cert !== undefined &&
+        key !== undefined && { cert: readPemFile(cert, 'certificate'), key: readPemFile(key, 'private key') }),
     }
   }
 

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import { parseArguments } from '../../cli/arguments.ts'
 import { loadConfiguration, withDefaultService } from '../../cli/configuration.ts'
-import type { Environment } from '../../cli/environment.ts'
+import { type Environment, readEnvironment } from '../../cli/environment.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'milena-configuration-'))
 t.teardown(() => rmSync(directory, { recursive: true, force: true }))
@@ -122,6 +122,36 @@ t.test('variables of container images set broker properties, and no others', asy
   ])
   t.throws(() => load(null, { KAFKA_NUM_PARTITIONS: '"3"' }), refusal(/quotes.*variable KAFKA_NUM_PARTITIONS/))
   t.throws(() => load(null, { CLUSTER_ID: 'a b' }), refusal(/variable CLUSTER_ID/))
+})
+
+t.test("backslashes in a variable are escapes, as in Kafka's images, unless they can only be literal", async (t) => {
+  const [rules, password, jaas] = ['ssl.principal.mapping.rules', 'ssl.key.password', 'sasl.jaas.config']
+  const pem = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n'
+  const [escapes, kept] = ['read as escapes', 'is kept']
+  const cases: [property: string, written: string, value: string, warning?: string][] = [
+    [jaas, 'a.B required \\\n  user="ida" \\\r\n  password="x";\n', 'a.B required user="ida" password="x";\n'],
+    [jaas, 'a.B required\n  user="ida";', 'a.B required\n  user="ida";'],
+    [jaas, 'a.B required user=\\"ida\\";', 'a.B required user="ida";', escapes],
+    [jaas, 'a.B required \\\n password="a\\"b";', 'a.B required password="a\\"b";', kept],
+    [rules, 'RULE:^CN=(\\\\w+)\\\\.apps$/$1/', 'RULE:^CN=(\\w+)\\.apps$/$1/', escapes],
+    [rules, 'RULE:^CN=(\\\\w+)\\.apps$/$1/', 'RULE:^CN=(\\w+).apps$/$1/', escapes],
+    [rules, 'RULE:^CN=(\\w+)\\.apps$/$1/', 'RULE:^CN=(\\w+)\\.apps$/$1/', kept],
+    ['super.users', 'User\\:CN\\=Doe\\\\, J\\u00f6rg', 'User:CN=Doe\\, Jörg', escapes],
+    ['ssl.truststore.certificates', pem, pem],
+    ['ssl.truststore.certificates', pem.replaceAll('\n', '\\n'), pem],
+    [password, 'se\\\\cret', 'se\\cret', escapes],
+    ...['se\\cret', 'secret\\', 'secre\\t', 'secret\\user'].map((text): [string, string, string, string] => {
+      return [password, text, text, kept]
+    }),
+  ]
+  for (const [property, written, value, warning] of cases) {
+    const { variables, warnings } = readEnvironment({
+      [`KAFKA_${property.toUpperCase().replaceAll('.', '_')}`]: written,
+    })
+    t.equal(variables[0]?.value, value, written)
+    t.equal(/read as escapes|is kept/.exec(warnings.join())?.[0], warning, written)
+    t.notMatch(warnings.join(), /cre/)
+  }
 })
 
 t.test('the file and the arguments win over variables, under any name of the setting', async (t) => {

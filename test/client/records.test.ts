@@ -167,8 +167,9 @@ t.test('times and durations are parsed strictly, and tables align wide and escap
 
 await t.test('settings for a remote cluster never fall back to the local broker', async (t) => {
   const host = realHost({ logLevel: 'error' })
-  await t.rejects(kafkaTarget(host, { service: 'https://milena.example' }), /--bootstrap/)
-  t.strictSame((await kafkaTarget(host, { service: 'http://127.0.0.1:1' })).bootstrap, [
+  const surroundings = { environment: {}, warn: t.fail }
+  await t.rejects(kafkaTarget(host, { service: 'https://milena.example' }, surroundings), /--bootstrap/)
+  t.strictSame((await kafkaTarget(host, { service: 'http://127.0.0.1:1' }, surroundings)).bootstrap, [
     { host: '127.0.0.1', port: 9092 },
   ])
   t.throws(() => httpService({ 'command-config': 'client.properties' }), /--service/)
