@@ -15,6 +15,8 @@ const { rawJSON } = JSON as JSON & { rawJSON(text: string): unknown }
 export interface HttpCall {
   /** A successful response of this media type is returned as text. */
   readonly textType?: string | undefined
+  /** Gets the parsed body of a successful response with its JSON text, and returns the result. */
+  readonly revive?: ((body: unknown, text: string) => unknown) | undefined
   readonly method: string
   /** Percent-encoded, with its query. */
   readonly path: string
@@ -64,7 +66,7 @@ export class HttpService {
     const isText = call.textType !== undefined && headers['content-type'] === call.textType
     const body = isText ? text : parseLosslessly(text)
     const isSuccess = status >= 200 && status < 300
-    if (isSuccess && body !== undefined) return { headers, body }
+    if (isSuccess && body !== undefined) return { headers, body: call.revive?.(body, text) ?? body }
     if (typeof body?.error_msg === 'string') throw new RestFailure(status, body.error_msg)
     const message = `${this.url} responded with the status ${status}, but not as Milena's REST API does`
     throw new CommandFailure(message, ExitCode.UNREACHABLE, 'Check the URL of --service, and any proxy before it.')

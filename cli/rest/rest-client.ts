@@ -23,6 +23,7 @@ export interface RestOptions {
   readonly signal?: AbortSignal
   /** A response of this media type is returned as text. */
   readonly textType?: string
+  readonly revive?: HttpCall['revive']
 }
 
 export async function restClient(context: Context): Promise<RestClient> {
