@@ -380,6 +380,8 @@ function createControlServices(
     maxSize: () => config.get('telemetry.max.bytes'),
     areMetricsServed: (config.get('milena.http.listeners') ?? []).length > 0,
   })
+  const limitCpu = (percent: number | null) => quotas.limitCpu(base.host, percent, base.listeners.interBroker)
+  base.shutdownHooks.push(() => limitCpu(null))
   // The first subscriber, so that all others find the image's settings in force.
   metadata.subscribe((image, delta) => {
     const cordoned = config.text('cordoned.log.dirs')
@@ -390,6 +392,7 @@ function createControlServices(
     environment.options.producerIdExpirationMs = config.get('producer.id.expiration.ms')
     if (delta.quotasChanged) quotas.apply(image)
     quotas.limitBandwidth(config.get('milena.limit.bytes.per.second'))
+    limitCpu(config.get('milena.limit.cpu.percent'))
     telemetry.apply(image, delta.changedConfigs)
   })
   return {
@@ -659,6 +662,7 @@ function runInstances(base: Base, { listeners }: Ports, control: Control, servic
     listeners,
     interBrokerListener: base.listeners.interBroker,
     logDir,
+    starvation: base.starvation,
     removeEtcdCluster: control.removeEtcdCluster,
   })
   base.shutdownHooks.push(stop)

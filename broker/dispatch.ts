@@ -59,6 +59,10 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     return frame.length >= 2 && frame[0] === 0 && frame[1] === apis.Produce.key
   }
 
+  pauseMs(peer: Peer): number {
+    return this.#services.quotas.cpuPauseMs(peer.listener)
+  }
+
   forget(peer: Peer): void {
     const session = this.#sessions.get(peer.connectionId)
     this.#sessions.delete(peer.connectionId)

@@ -2,8 +2,9 @@
 
 import { createInterface } from 'node:readline'
 import type { Properties } from '../broker/config/properties.ts'
+import { sendPulses } from './pulse.ts'
 
-/** Nobody is left to kill a process whose parent has died, and it would keep its ports and its directory. */
+/** A shutdown that takes longer is given up. If the event loop hangs, pulse.ts ends the process. */
 const EXIT_AFTER_MS = 30_000
 
 export interface Parent {
@@ -18,6 +19,7 @@ export async function connectParent(): Promise<Parent | null> {
   const gone = new Promise<void>((resolve) => lines.once('close', resolve))
   const line = await Promise.race([new Promise<string>((resolve) => lines.once('line', resolve)), gone])
   if (line === undefined) return null
+  sendPulses()
   void gone.then(() => setTimeout(() => process.exit(1), EXIT_AFTER_MS).unref())
   // The open pipe must not keep a process alive whose start has failed.
   process.stdin.unref()

@@ -5,10 +5,28 @@ export interface BrokerProcessOptions {
   readonly directory: string
   /** They reach the process through a pipe, so they may hold secrets. */
   readonly properties: Readonly<Record<string, string>>
+  /** A program and its arguments, which gets the broker's command as further arguments; empty for none. */
+  readonly wrapper: readonly string[]
+  /** The limit for V8's old generation, in bytes. */
+  readonly heapSize: number
   readonly onLine: (line: string) => void
+  readonly onPulse: (pulse: Pulse) => void
   /** Called once, when the broker accepts requests. */
   readonly onReady: () => void
 }
+
+/** What the process reports in each interval, also while its event loop is held up. */
+export interface Pulse {
+  /** Changes as long as the event loop turns. */
+  readonly turnCount: number
+  /** Of all threads, since the start. */
+  readonly cpuMs: number
+  readonly residentSize: number
+}
+
+export const PULSE_INTERVAL_MS = 1000
+/** A pulse is a line of the standard output: this prefix and the three numbers. */
+export const PULSE_PREFIX = 'milena pulse '
 
 export interface BrokerProcess {
   /** Resolves, to the reason, when the process has ended or could not be started. */

@@ -204,6 +204,11 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
 
   #mayStart(slot: Slot): boolean {
     if (!this.#queue.allowsStart(slot)) return false
+    const pauseMs = this.#options.dispatcher.pauseMs?.(this.peer) ?? 0
+    if (pauseMs > 0) {
+      this.mute(pauseMs)
+      return false
+    }
     if (slot.frameSize < LARGE_REQUEST_SIZE || slot.overlaps) return true
     return this.#options.largeRequests.admits(this, slot.frameSize)
   }

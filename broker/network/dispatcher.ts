@@ -46,6 +46,8 @@ export interface Peer {
 export interface Dispatcher {
   /** Whether a frame's request may start while earlier requests that may also overlap await their responses. */
   mayOverlap(frame: Uint8Array): boolean
+  /** How long the peer's next request has to wait before it may start; 0 if it may start now. */
+  pauseMs?(peer: Peer): number
   /** Handles one request. The connection releases the frame afterwards, so a handler must retain what it keeps. */
   dispatch(frame: Uint8Array, peer: Peer, slot: ResponseSlot): void
   /** The connection has closed. */

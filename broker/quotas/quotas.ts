@@ -7,6 +7,7 @@ import { BandwidthLimit } from './bandwidth-limit.ts'
 import { Bounds } from './bounds.ts'
 import { ClientQuota } from './client-quota.ts'
 import { ConnectionRates } from './connection-rates.ts'
+import { type CpuHost, CpuLimit } from './cpu-limit.ts'
 import { MutationQuota } from './mutation-quota.ts'
 import { QUOTA } from './names.ts'
 import type { Windows } from './rate.ts'
@@ -27,6 +28,7 @@ export class Quotas {
   isActive = false
   /** The limits for all clients together. If they are set, `produce` and `fetch` are these. */
   bandwidth: { readonly produce: BandwidthLimit; readonly fetch: BandwidthLimit } | null = null
+  #cpu: { readonly limit: CpuLimit; readonly exemptListener: string } | null = null
   #ownProduce: ClientQuota | null = null
   #ownFetch: ClientQuota | null = null
   readonly #clock: Clock
@@ -74,6 +76,21 @@ export class Quotas {
     })
     this.bandwidth = bytesPerSecond === null ? null : limitsOf(bytesPerSecond)
     this.#combine()
+  }
+
+  /** milena.limit.cpu.percent. null also stops its measurement. */
+  limitCpu(host: CpuHost, percent: number | null, exemptListener: string): void {
+    if (percent === null) {
+      this.#cpu?.limit.stop()
+      this.#cpu = null
+    } else if (this.#cpu === null) this.#cpu = { limit: new CpuLimit(host, percent), exemptListener }
+    else this.#cpu.limit.percent = percent
+  }
+
+  /** How long the next request on this listener has to wait for CPU time. */
+  cpuPauseMs(listener: string): number {
+    const cpu = this.#cpu
+    return cpu === null || listener === cpu.exemptListener ? 0 : cpu.limit.pauseMs
   }
 
   #combine(): void {

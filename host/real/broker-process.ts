@@ -1,12 +1,12 @@
 // Runs `milena serve` of this installation. The operating system closes the child's standard input however this process
 // ends, and the child then shuts down (cli/parent.ts).
 
-import { spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
-import { type BrokerProcess, type BrokerProcessOptions, SUPERVISED_VARIABLE } from '../broker-process.ts'
+import { type BrokerProcess, type BrokerProcessOptions, PULSE_PREFIX, SUPERVISED_VARIABLE } from '../broker-process.ts'
+import { readLines } from './bounded-lines.ts'
 import { realTimers } from './time.ts'
 
 /** A broker hands over its partitions for at most 5 s, and then flushes its logs. */
@@ -14,17 +14,34 @@ const STOP_TIMEOUT_MS = 30_000
 /** All other variables stay behind: KAFKA_* would configure the child, and others may hold the node's secrets. */
 const INHERITED =
   /^(PATH|HOME|TZ|LANG|TMPDIR|TEMP|TMP|SYSTEMROOT|LD_LIBRARY_PATH|NODE_(EXTRA_CA_CERTS|COMPILE_CACHE))$/i
+/** With these, `systemd-run --user` finds its manager. */
+const INHERITED_BY_WRAPPER = /^(XDG_RUNTIME_DIR|DBUS_SESSION_BUS_ADDRESS)$/
 const READY = /^milena .* ready in \d+ ms$/
 const FATAL = 'milena: '
+const HEAP_IS_FULL = /^FATAL ERROR: .*JavaScript heap out of memory/
+/** The reason is stored in the catalog. */
+const MAX_REASON_LENGTH = 1000
+const MEBIBYTE = 1024 * 1024
 
-export function startBrokerProcess({ directory, properties, onLine, onReady }: BrokerProcessOptions): BrokerProcess {
+export function startBrokerProcess(options: BrokerProcessOptions): BrokerProcess {
+  const { directory, properties, wrapper, onLine, onPulse, onReady } = options
   const command = commandPath()
   if (!existsSync(command)) {
     const ended = Promise.resolve(`${command} is missing: instances need the milena package as it is installed`)
     return { ended, stop: () => {}, kill: () => {} }
   }
-  const inherited = Object.entries(process.env).filter(([name]) => INHERITED.test(name))
-  const child = spawn(process.execPath, [command, 'serve', `--data=${directory}`], {
+  const isInherited = (name: string) => INHERITED.test(name) || (wrapper.length > 0 && INHERITED_BY_WRAPPER.test(name))
+  const inherited = Object.entries(process.env).filter(([name]) => isInherited(name))
+  const heapMb = Math.floor(options.heapSize / MEBIBYTE)
+  const words = [
+    ...wrapper,
+    process.execPath,
+    `--max-old-space-size=${heapMb}`,
+    command,
+    'serve',
+    `--data=${directory}`,
+  ]
+  const child = spawn(words[0]!, words.slice(1), {
     env: { ...Object.fromEntries(inherited), [SUPERVISED_VARIABLE]: '1' },
     // In a process group of its own, so that Ctrl-C reaches only the node, which stops it in order.
     detached: process.platform !== 'win32',
@@ -34,19 +51,31 @@ export function startBrokerProcess({ directory, properties, onLine, onReady }: B
     child.on('error', (error) => resolve(`its process cannot be started: ${error.message}`))
     child.on('close', (code, signal) => resolve(fatal ?? `its process ended with ${signal ?? `exit code ${code}`}`))
   })
-  const kill = (): void => void child.kill('SIGKILL')
   // Without a pid the process was not created, and it may have no pipes.
   if (child.pid === undefined) return { ended, stop: () => {}, kill: () => {} }
+  let hasClosed = false
+  child.on('close', () => {
+    hasClosed = true
+  })
+  const kill = (): void => {
+    if (!hasClosed) killGroup(child)
+  }
   // A child that has ended makes the write fail, and `ended` says why.
   child.stdin.on('error', () => {})
   child.stdin.write(`${JSON.stringify(properties)}\n`)
-  createInterface({ input: child.stdout }).on('line', (line) => {
+  readLines(child.stdout, (line) => {
+    if (line.startsWith(PULSE_PREFIX)) {
+      const [turnCount = 0, cpuMs = 0, residentSize = 0] = line.slice(PULSE_PREFIX.length).split(' ').map(Number)
+      onPulse({ turnCount, cpuMs, residentSize })
+      return
+    }
     onLine(line)
     if (READY.test(line)) onReady()
   })
-  createInterface({ input: child.stderr }).on('line', (line) => {
+  readLines(child.stderr, (line) => {
     onLine(line)
-    if (line.startsWith(FATAL)) fatal ??= line.slice(FATAL.length)
+    if (line.startsWith(FATAL)) fatal ??= line.slice(FATAL.length, MAX_REASON_LENGTH)
+    if (HEAP_IS_FULL.test(line)) fatal ??= `its heap of ${heapMb} MiB was full`
   })
   const stop = (): void => {
     child.stdin.end()
@@ -54,6 +83,19 @@ export function startBrokerProcess({ directory, properties, onLine, onReady }: B
     void ended.then(() => timer.cancel())
   }
   return { ended, stop, kill }
+}
+
+/** A wrapper may have started the broker as a child of its own. */
+function killGroup(child: ChildProcess): void {
+  child.kill('SIGKILL')
+  if (process.platform === 'win32') return
+  try {
+    process.kill(-child.pid!, 'SIGKILL')
+  } catch (error) {
+    // The group is empty, or the wrapper has changed its user. The closed pipes then end the broker (cli/pulse.ts).
+    if (!['ESRCH', 'EPERM'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
+  }
+  for (const pipe of child.stdio) pipe?.destroy()
 }
 
 /** Every built file lies in a folder beside that of the command. In the CommonJS build the module's URL is a path. */

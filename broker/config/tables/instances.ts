@@ -20,6 +20,17 @@ export const instanceConfigs = {
   }),
   'milena.instances.max.per.project': int(10, { min: 0, max: 500, doc: 'Instances that one project may have.' }),
   'milena.instances.max.per.node': int(20, { min: 0, max: 500, doc: 'Brokers of instances that one node may run.' }),
+  'milena.instances.max.cpu.percent': int(null, {
+    min: 10,
+    doc: "Upper bound for the CPU time of an instance's broker, in percent of one core, whatever its product allows.",
+  }),
+  'milena.instances.max.memory.bytes': long(null, {
+    min: 268_435_456,
+    doc: "Upper bound for the resident memory of an instance's broker, whatever its product allows.",
+  }),
+  'milena.instances.wrapper': string(null, {
+    doc: "Command for instances' brokers, split at spaces. It may use {instance}, {cpu.percent} and {memory.bytes}.",
+  }),
   'milena.instances.ssl.keystore.location': string(null, {
     nonEmpty: true,
     doc: "Key store for instances' clients; by default a certificate from the service's own authority.",
@@ -39,6 +50,11 @@ export const instanceConfigs = {
     min: 1024,
     dynamic: 'cluster',
     doc: 'Limit for what all clients together produce to this broker, and separately for what they fetch.',
+  }),
+  'milena.limit.cpu.percent': int(null, {
+    min: 10,
+    dynamic: 'cluster',
+    doc: 'Percent of one core beyond which requests wait, except on the inter-broker listener.',
   }),
   'milena.limit.metadata.bytes': long(null, {
     min: 1024,

@@ -1,6 +1,7 @@
 // What running instances needs to know about this node.
 
 import type { Address } from '../../../../host/network.ts'
+import type { Starvation } from '../../../../host/scheduling/starvation.ts'
 import type { Services } from '../../../services.ts'
 
 export interface NodeListener {
@@ -15,6 +16,7 @@ export interface InstanceNode {
   readonly interBrokerListener: string
   /** The first log directory, as an absolute path. */
   readonly logDir: string
+  readonly starvation: Pick<Starvation, 'slowdown'>
   /** Deletes the keys of another cluster from this node's etcd. Absent without etcd. */
   readonly removeEtcdCluster: ((name: string) => Promise<void>) | undefined
 }

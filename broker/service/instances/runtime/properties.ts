@@ -2,6 +2,7 @@
 // that come from one are validated numbers, choices and the initial user's name.
 
 import { STANDARD_AUTHORIZER } from '../../../config/authorizer-settings.ts'
+import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { segmentSizeWithin } from '../../../config/limited-log-config.ts'
 import { MIN_ITERATIONS, SALT_SIZE, SCRAM_HASHES, saltPassword } from '../../../security/scram-keys.ts'
 import type { Issued } from '../../../security/tls/issue.ts'
@@ -17,7 +18,7 @@ import {
   userSecretContext,
 } from '../definition.ts'
 import { masterKeyOf } from '../disk-key.ts'
-import { limitProperties, storagePerBroker } from '../limits.ts'
+import { limitProperties, resourcesPerBroker, storagePerBroker } from '../limits.ts'
 import type { InstanceNode, NodeListener } from './node.ts'
 
 type Properties = Record<string, string>
@@ -37,10 +38,15 @@ const LOOPBACK: Hosts = { bound: '127.0.0.1', advertised: '127.0.0.1' }
 const CLIENT = 'listener.name.client.'
 const INTERNAL = 'listener.name.internal.'
 const PLAIN_MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule'
+const MEBIBYTE = 1024 * 1024
 const MAX_REPLICAS = 3
 /** Enough for about 70,000 ACLs. A hundred full instances fit in etcd's default quota of 2 GiB. */
-const MAX_METADATA_SIZE = 8 * 1024 * 1024
-const MAX_SEGMENT_SIZE = 1024 * 1024 * 1024
+const MAX_METADATA_SIZE = 8 * MEBIBYTE
+const MAX_SEGMENT_SIZE = 1024 * MEBIBYTE
+/** The memory that is set aside for each connection, with its TLS buffers. */
+const CONNECTION_SIZE = 64 * 1024
+/** Per second. A TLS handshake takes up to 2 ms, and comes before any request that the CPU limit could hold back. */
+const CONNECTIONS_PER_CPU_PERCENT = 5
 
 /** The internal listener's password crosses a network only under TLS. */
 export function brokerHosts(node: InstanceNode, instance: Instance): BrokerHosts {
@@ -79,6 +85,7 @@ export async function brokerProperties(
     'milena.limit.metadata.bytes': String(MAX_METADATA_SIZE),
     ...replicationAndTenantProperties(instance),
     ...limitProperties(config, instance),
+    ...budgetProperties(config, instance),
     ...listenerProperties(instance, broker, hosts),
     ...(await loginProperties(services, instance)),
     ...(hosts.isInternalTls && (await tlsProperties(services, authority, instance, hosts))),
@@ -87,6 +94,23 @@ export async function brokerProperties(
       'milena.encryption.enable': 'true',
       'milena.encryption.key': await masterKeyOf(services, instance, diskKey),
     }),
+  }
+}
+
+/** The buffers and files whose default sizes are too large for a small product (docs/LIMITS.md). */
+function budgetProperties(config: BrokerConfig, instance: Instance): Properties {
+  const { cpuPercent, memorySize } = resourcesPerBroker(config, instance)
+  const partOf = (size: number, divisor: number, mostMb: number) =>
+    String(MEBIBYTE * Math.min(mostMb, Math.ceil(size / divisor / MEBIBYTE)))
+  return {
+    'queued.max.request.bytes': partOf(memorySize, 8, 256),
+    'socket.request.max.bytes': partOf(memorySize, 8, 100),
+    'milena.queued.max.response.bytes': partOf(memorySize, 8, 256),
+    'log.cleaner.dedupe.buffer.size': partOf(memorySize, 32, 128),
+    [`${CLIENT}max.connections`]: String(Math.floor(memorySize / CONNECTION_SIZE)),
+    [`${CLIENT}max.connection.creation.rate`]: String(cpuPercent * CONNECTIONS_PER_CPU_PERCENT),
+    'milena.journal.size': partOf(Math.max(64 * MEBIBYTE, storagePerBroker(config, instance)), 16, 64),
+    'metadata.log.segment.bytes': String(MAX_METADATA_SIZE * 2),
   }
 }
 

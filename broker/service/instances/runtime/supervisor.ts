@@ -1,8 +1,9 @@
-// Keeps this node's broker of one instance as the definition says: started, restarted after a crash or in its turn, or
-// removed with its directory. It reports the broker's state in the catalog.
+// Keeps this node's broker of one instance as the definition says: started, restarted after a crash, a hang or in its
+// turn, or removed with its directory. It reports the broker's state in the catalog.
 
-import type { BrokerProcess } from '../../../../host/broker-process.ts'
+import { type BrokerProcess, PULSE_INTERVAL_MS } from '../../../../host/broker-process.ts'
 import { NetworkError } from '../../../../host/network.ts'
+import { every } from '../../../../host/scheduling/every.ts'
 import { ANY_REVISION, CatalogUnavailable, check, put } from '../../../catalog/entries.ts'
 import type { Authority } from '../authority.ts'
 import {
@@ -14,6 +15,7 @@ import {
   isEnding,
   reportKey,
 } from '../definition.ts'
+import { heapSizeWithin, resourcesPerBroker, wrapperOf } from '../limits.ts'
 import { freePorts } from '../placement.ts'
 import { hasSettled } from '../status.ts'
 import type { BrokerView, InstanceStore } from '../store.ts'
@@ -21,12 +23,15 @@ import { InstanceDirectory } from './directory.ts'
 import type { InstanceNode } from './node.ts'
 import { failCreation } from './progress.ts'
 import { type BrokerHosts, brokerHosts, brokerProperties } from './properties.ts'
+import { type Finding, Vitals } from './vitals.ts'
 import { Worker } from './worker.ts'
 
 const FIRST_BACKOFF_MS = 100
 /** A broker that has run for this long starts again from the first back-off. */
 const MAX_BACKOFF_MS = 30_000
 const LOCK_POLL_MS = 100
+/** The broker of an earlier process of the node ends within 30 s, unless it is stopped. */
+const MAX_LOCK_POLLS = 400
 /** A port may be taken between its check and its use, so one failure does not fail a creation. */
 const MAX_CREATION_ATTEMPTS = 3
 
@@ -36,6 +41,8 @@ interface Child {
   readonly startedAtMs: number
   isReady: boolean
   isStopping: boolean
+  /** What is wrong with the process while it exists. */
+  finding: Finding | null
 }
 
 export class Supervisor {
@@ -54,6 +61,7 @@ export class Supervisor {
   /** Why the broker has last failed; null once it serves again. */
   #problem: string | null = null
   #failureCount = 0
+  #lockPollCount = 0
   #retryAtMs = 0
   #isStopped = false
 
@@ -97,8 +105,13 @@ export class Supervisor {
       await failCreation(this.#store, this.#id, `broker ${broker.id} on node ${broker.nodeId}: ${this.#problem}`)
       return null
     }
-    await this.#report(this.#child?.isReady ? 'running' : this.#problem === null ? 'starting' : 'down')
+    const isRunning = this.#child?.isReady === true && this.#child.finding === null
+    await this.#report(isRunning ? 'running' : this.#currentProblem === null ? 'starting' : 'down')
     return this.#child === null ? Math.max(1, this.#retryAtMs - clock.monotonic()) : null
+  }
+
+  get #currentProblem(): string | null {
+    return this.#child?.finding?.problem ?? this.#problem
   }
 
   #isItsTurn(instance: Instance, { id }: InstanceBroker): boolean {
@@ -108,8 +121,11 @@ export class Supervisor {
   async #attemptStart(instance: Instance, broker: InstanceBroker): Promise<void> {
     this.#generation = instance.generation
     try {
-      if (this.#directory.isLocked) this.#retryAtMs = this.#node.services.host.clock.monotonic() + LOCK_POLL_MS
-      else await this.#start(instance, broker)
+      this.#lockPollCount = this.#directory.isLocked ? this.#lockPollCount + 1 : 0
+      if (this.#lockPollCount === 0) await this.#start(instance, broker)
+      else if (this.#lockPollCount > MAX_LOCK_POLLS)
+        throw new Error(`another process holds ${this.#directory.dataPath}`)
+      else this.#retryAtMs = this.#node.services.host.clock.monotonic() + LOCK_POLL_MS
     } catch (error) {
       if (error instanceof CatalogUnavailable) throw error
       this.#onFailure(error instanceof Error ? error.message : String(error))
@@ -117,7 +133,8 @@ export class Supervisor {
   }
 
   async #start(instance: Instance, broker: InstanceBroker): Promise<void> {
-    const { startBroker, clock } = this.#node.services.host
+    const { config, host } = this.#node.services
+    const { startBroker, clock, timers } = host
     const directory = this.#directory
     if (startBroker === undefined) throw new Error('the node keeps its data in memory, and cannot run instances')
     if (this.#hasServed && instance.brokers.length === 1 && !directory.hasData) {
@@ -140,12 +157,35 @@ export class Supervisor {
       this.#problem = null
       this.worker.wake()
     }
-    const onLine = (line: string) => directory.appendToLog(line)
-    const started = await startBroker({ directory: directory.dataPath, properties, onLine, onReady })
-    const child: Child = { handle: started, hosts, startedAtMs: clock.monotonic(), isReady: false, isStopping: false }
+    const resources = resourcesPerBroker(config, instance)
+    const vitals = new Vitals(resources.memorySize, () => this.#node.starvation.slowdown)
+    const handle = await startBroker({
+      directory: directory.dataPath,
+      properties,
+      wrapper: wrapperOf(config, instance),
+      heapSize: heapSizeWithin(resources.memorySize),
+      onLine: (line) => directory.appendToLog(line),
+      onPulse: (pulse) => vitals.onPulse(pulse),
+      onReady,
+    })
+    const startedAtMs = clock.monotonic()
+    const child: Child = { handle, hosts, startedAtMs, isReady: false, isStopping: false, finding: null }
     this.#child = child
-    void started.ended.then((reason) => this.#onEnded(child, reason))
+    // On a timer of its own, because a step can wait long for the catalog.
+    const checks = every(timers, PULSE_INTERVAL_MS, () => this.#onFinding(child, vitals.check(child.isReady)))
+    void handle.ended.then((reason) => {
+      checks.cancel()
+      this.#onEnded(child, child.finding?.isFatal ? child.finding.problem : reason)
+    })
     if (this.#isStopped) await this.#end('stop')
+  }
+
+  #onFinding(child: Child, finding: Finding | null): void {
+    if (child.finding?.isFatal) return
+    const hasChanged = finding?.problem !== child.finding?.problem
+    child.finding = finding
+    if (finding?.isFatal) child.handle.kill()
+    if (hasChanged) this.worker.wake()
   }
 
   #onEnded(child: Child, reason: string): void {
@@ -221,7 +261,7 @@ export class Supervisor {
     const { client, internal, isInternalTls } = this.#child?.hosts ?? brokerHosts(this.#node, instance)
     const report: BrokerReport = {
       state,
-      problem: state === 'down' ? this.#problem : null,
+      problem: state === 'down' ? this.#currentProblem : null,
       generation: this.#generation,
       incarnationId,
       hasServed: this.#hasServed,
