@@ -42,13 +42,18 @@ export interface HttpService {
   readonly limits: HttpLimits
   /** Must not reject. A HEAD request is handled like a GET; the host leaves the body out. */
   handle(request: HttpRequest): Promise<HttpResponse>
+  /** The client that a connection counts for until a request is attributed; by default the address itself. */
+  clientAt?(address: string): string
   /** The host has closed or failed to accept a connection. `from` is null when the peer is not known. */
   onDropped(from: Address | null, reason: string): void
 }
 
 /** The limits of one listener. */
 export interface HttpLimits {
-  /** One more connection replaces the oldest that has no complete request, or else is closed. */
+  /**
+   * One more connection replaces one that is idle, or that waits for its client and is not protected: the oldest of the
+   * client that has most of them. If there is none, the new connection is closed.
+   */
   readonly maxConnections: number
   /** Bytes of the request line and the headers. */
   readonly maxHeaderSize: number
@@ -65,12 +70,12 @@ export interface KeepAliveLimits {
   readonly idleTimeoutMs: number
   /** For a request's body to arrive, and again for a response to be read. */
   readonly transferTimeoutMs: number
-  /** Bytes of request bodies over all connections, and again bytes of responses that wait for their clients. */
-  readonly maxBufferedSize: number
+  /** Bytes of responses that wait for their clients. Beyond it, the client with most of them loses its oldest. */
+  readonly maxUnsentSize: number
 }
 
-/** `busy`: the listener's memory for bodies is used up. `aborted`: the connection is lost. */
-export type BodyProblem = 'too-large' | 'busy' | 'aborted'
+/** `aborted`: the connection is lost. */
+export type BodyProblem = 'too-large' | 'aborted'
 
 export interface HttpRequest {
   readonly method: string
@@ -86,10 +91,14 @@ export interface HttpRequest {
   /** Aborts if the connection is lost before the response is sent. */
   readonly signal: AbortSignal
   /**
-   * At most once. A body that is not read is discarded. Half of the listener's memory for bodies is reserved for
-   * senders that are trusted.
+   * At most once. A body that is not read is discarded. `onGrow` is called before the body's memory grows to `size`
+   * bytes; if it throws, the result rejects with that error.
    */
-  readBody(maxSize: number, isTrusted: boolean): Promise<Uint8Array | BodyProblem>
+  readBody(maxSize: number, onGrow: (size: number) => void): Promise<Uint8Array | BodyProblem>
+  /** From now on, the connection counts for this client. */
+  attribute(client: string): void
+  /** No new connection replaces this one until the response is sent. */
+  protect(): void
   /** Resolves when the response is sent or the connection is lost: the response's memory is then released. */
   readonly finished: Promise<void>
 }

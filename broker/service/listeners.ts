@@ -9,7 +9,9 @@ import type { NodeTls } from '../security/tls/node-tls.ts'
 import type { Services } from '../services.ts'
 import { consoleFileOf, isCrossSiteChange } from './console/browsers.ts'
 import type { ConsoleFiles } from './console/files.ts'
+import { networkOf } from './http/client-network.ts'
 import { ApiFailure, DMS_ERROR, failureResponse, unavailable } from './http/failure.ts'
+import { maxConnectionsOf } from './shares/shares.ts'
 
 /** In audit records, and in `listener.name.service.ssl.…`. */
 export const LISTENER_NAME = 'SERVICE'
@@ -20,7 +22,7 @@ const LIMITS = {
   // Twice the longest long poll.
   responseTimeoutMs: 120_000,
   // The idle time is above the 60 s of common load balancers, so that they are the ones who close.
-  keepAlive: { idleTimeoutMs: 75_000, transferTimeoutMs: 30_000, maxBufferedSize: 64 * 1024 * 1024 },
+  keepAlive: { idleTimeoutMs: 75_000, transferTimeoutMs: 30_000, maxUnsentSize: 64 * 1024 * 1024 },
 }
 
 const CROSS_SITE =
@@ -30,6 +32,7 @@ type Handler = Pick<HttpService, 'handle'>
 
 export class ServiceListeners implements HttpService {
   readonly limits: HttpLimits
+  readonly clientAt = networkOf
   /** With the ports that are bound. */
   readonly urls: string[] = []
   readonly #services: Services
@@ -44,7 +47,7 @@ export class ServiceListeners implements HttpService {
   constructor(services: Services) {
     this.#services = services
     this.#log = new RateLimitedLog(services.host.logger, services.host.timers)
-    this.limits = { ...LIMITS, maxConnections: services.config.get('milena.service.max.connections') }
+    this.limits = { ...LIMITS, maxConnections: maxConnectionsOf(services) }
   }
 
   /** Requests wait until `serve` is called. Rejects with NetworkError or TlsConfigError. */

@@ -4,11 +4,13 @@ import type { LocalClient } from '../local-client/local-client.ts'
 import type { Family } from '../metrics/exposition.ts'
 import type { Services } from '../services.ts'
 import type { Directory } from './identity/directory.ts'
+import type { Shares } from './shares/shares.ts'
 
 export interface ServiceParts {
   readonly services: Services
   readonly localClient: LocalClient
   readonly directory: Directory
+  readonly shares: Shares
   /**
    * A secret MAC key that is the same on every node, and different for each purpose. It is available in the handler of
    * any authenticated call, and cached.

@@ -46,9 +46,8 @@ export interface RunningParts {
 }
 
 export function createDispatcher({ identity, counts, keys, queues }: RunningParts): Dispatcher {
-  const { services, passwords } = identity
   const authenticator = new Authenticator(identity)
-  const context = { identity, authenticator, passwordChecks: new PasswordChecks(services, passwords) }
+  const context = { identity, authenticator, passwordChecks: new PasswordChecks(identity, queues.shares) }
   const admin: AdminContext = queues
   const instances = createInstanceContext(admin)
   const routes = [
@@ -78,5 +77,5 @@ export function createDispatcher({ identity, counts, keys, queues }: RunningPart
     ...keyRoutes(identity, keys),
     ...dataKeyRoutes(identity, keys),
   ]
-  return new Dispatcher(services, withOpenApi(routes), authenticator, counts)
+  return new Dispatcher(queues, withOpenApi(routes), authenticator, counts)
 }

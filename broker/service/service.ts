@@ -14,8 +14,9 @@ import { startKeyPurge } from './kms/purge.ts'
 import { ServiceListeners } from './listeners.ts'
 import type { ServiceParts } from './parts.ts'
 import { startQueues } from './queues/queues.ts'
+import { Shares } from './shares/shares.ts'
 
-export interface ServiceOptions extends Omit<ServiceParts, 'directory' | 'signingKey'> {
+export interface ServiceOptions extends Omit<ServiceParts, 'directory' | 'shares' | 'signingKey'> {
   /** Where a generated password is written. */
   readonly logDir: string
   readonly isSingleNode: boolean
@@ -37,7 +38,8 @@ export async function openService(options: ServiceOptions): Promise<readonly str
   const identity = new Identity(services, options.logDir)
   shutdownHooks.push(() => identity.close())
   const counts = new CallCounts()
-  metrics.push(counts.family())
+  const shares = new Shares(services)
+  metrics.push(counts.family(), shares.family())
   catalog.subscribe(PROJECTS, (id, project) => {
     if (project === undefined) counts.forget(id)
   })
@@ -45,7 +47,7 @@ export async function openService(options: ServiceOptions): Promise<readonly str
   const keys = new Keys(services)
   guardInstances(catalog, identity.directory, keys)
   shutdownHooks.push(startKeyPurge(services, keys))
-  const queues = startQueues({ ...options, directory: identity.directory, signingKey: identity.signingKey })
+  const queues = startQueues({ ...options, shares, directory: identity.directory, signingKey: identity.signingKey })
   shutdownHooks.push(sampleOnDemand(queues))
   listeners.serve(async () => (await import('./route-table.ts')).createDispatcher({ identity, counts, keys, queues }))
   // Again, so that the listeners close before the parts that requests use.

@@ -7,7 +7,7 @@ import type { Socket } from 'node:net'
 import type { Timer } from '../host.ts'
 import { bodySize, type HttpResponse, type HttpService, parseTarget, textResponse } from '../http.ts'
 import type { Address } from '../network.ts'
-import { type BodyMemory, RealHttpRequest, type RequestOwner } from './http-request.ts'
+import { RealHttpRequest, type RequestOwner } from './http-request.ts'
 import { realClock, realTimers } from './time.ts'
 
 /** Node parses pipelined requests without a limit while the first has no response. */
@@ -17,7 +17,8 @@ const NOT_READ = 'the response was not read in time'
 export interface ConnectionOwner {
   readonly service: HttpService
   readonly usesTls: boolean
-  readonly bodyMemory: BodyMemory
+  /** Whether a new connection may take the place of this one. */
+  onReplaceable(connection: HttpConnection, isReplaceable: boolean): void
   /** The connection holds `size` bytes of a response until its client has read them; 0 once it has. */
   onUnsent(connection: HttpConnection, size: number): void
   onClosed(socket: Socket): void
@@ -26,7 +27,7 @@ export interface ConnectionOwner {
 export class HttpConnection implements RequestOwner {
   readonly peer: Address
   readonly usesTls: boolean
-  readonly bodyMemory: BodyMemory
+  client: string
   readonly #socket: Socket
   readonly #owner: ConnectionOwner
   /** The first is being served. */
@@ -43,15 +44,11 @@ export class HttpConnection implements RequestOwner {
   constructor(socket: Socket, owner: ConnectionOwner) {
     this.peer = { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 }
     this.usesTls = owner.usesTls
-    this.bodyMemory = owner.bodyMemory
+    this.client = owner.service.clientAt?.(this.peer.host) ?? this.peer.host
     this.#socket = socket
     this.#owner = owner
     this.#closeAfter(owner.service.limits.requestTimeoutMs, 'no complete request arrived in time')
     socket.on('close', () => this.close(null))
-  }
-
-  get hasCompleteRequest(): boolean {
-    return this.#exchanges[0]?.[0].complete === true
   }
 
   onRequest(message: IncomingMessage, response: ServerResponse): void {
@@ -64,6 +61,7 @@ export class HttpConnection implements RequestOwner {
     const { keepAlive, requestTimeoutMs, responseTimeoutMs } = this.#owner.service.limits
     if (isWaiting) this.#closeAfter(keepAlive?.transferTimeoutMs ?? requestTimeoutMs, 'the body did not arrive in time')
     else this.#closeAfter(responseTimeoutMs, NOT_READ)
+    this.#setWaitsForClient(isWaiting)
   }
 
   /** Idempotent. A reason is reported to the service. */
@@ -73,6 +71,7 @@ export class HttpConnection implements RequestOwner {
     if (reason !== null) this.#owner.service.onDropped(this.peer, reason)
     this.#timer?.cancel()
     this.#owner.onUnsent(this, 0)
+    this.#owner.onReplaceable(this, false)
     this.#owner.onClosed(this.#socket)
     this.#socket.destroy()
     this.#request?.end('lost')
@@ -81,8 +80,9 @@ export class HttpConnection implements RequestOwner {
   async #serve(message: IncomingMessage, to: ServerResponse): Promise<void> {
     const { keepAlive, responseTimeoutMs } = this.#owner.service.limits
     this.#closeAfter(responseTimeoutMs, NOT_READ)
+    this.#setWaitsForClient(false)
     const response = await this.#respondTo(message, to)
-    this.#request?.releaseBody()
+    this.#request?.discardBody()
     if (this.#isClosed) return
     const size = bodySize(response)
     to.writeHead(response.status, {
@@ -97,6 +97,7 @@ export class HttpConnection implements RequestOwner {
     to.on('finish', () => this.#onSent(keepAlive.idleTimeoutMs))
     if (to.writableLength === 0) return
     this.#closeAfter(keepAlive.transferTimeoutMs, NOT_READ)
+    this.#setWaitsForClient(true)
     this.#owner.onUnsent(this, size)
   }
 
@@ -116,8 +117,13 @@ export class HttpConnection implements RequestOwner {
     this.#request = null
     this.#exchanges.shift()
     const [next] = this.#exchanges
+    this.#setWaitsForClient(true)
     if (next === undefined) this.#closeAfter(idleTimeoutMs, null)
     else void this.#serve(...next)
+  }
+
+  #setWaitsForClient(isWaiting: boolean): void {
+    if (!this.#isClosed) this.#owner.onReplaceable(this, isWaiting && this.#request?.isProtected !== true)
   }
 
   #closeAfter(delayMs: number, reason: string | null): void {

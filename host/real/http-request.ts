@@ -1,22 +1,16 @@
-// One request of an HTTP listener. Its body is charged to the listener's memory as the bytes arrive.
+// One request of an HTTP listener. The memory for its body grows as the bytes arrive.
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { BodyProblem, HttpRequest } from '../http.ts'
 import type { Address } from '../network.ts'
 import { addressOf } from './socket-facts.ts'
 
-export interface BodyMemory {
-  freeSize: number
-  /** For trusted senders only. */
-  readonly reservedSize: number
-}
-
-/** What a request needs of its connection and its listener. */
+/** What a request needs of its connection. */
 export interface RequestOwner {
   readonly peer: Address
   readonly usesTls: boolean
-  /** Shared by all requests of the listener. */
-  readonly bodyMemory: BodyMemory
+  /** Whom the connection counts for. */
+  client: string
   /** Called with true when the wait for a body begins, and with false when that wait ends. */
   onBodyWait(isWaiting: boolean): void
 }
@@ -30,11 +24,11 @@ export class RealHttpRequest implements HttpRequest {
   readonly headers: HttpRequest['headers']
   readonly peer: Address
   readonly usesTls: boolean
+  isProtected = false
   readonly #message: IncomingMessage
   readonly #response: ServerResponse
   readonly #owner: RequestOwner
   #state: 'open' | 'sent' | 'lost' = 'open'
-  #chargedSize = 0
   // Most requests use neither, so both are created on demand.
   #abort: AbortController | null = null
   #finished: PromiseWithResolvers<void> | null = null
@@ -75,30 +69,36 @@ export class RealHttpRequest implements HttpRequest {
     return this.#finished.promise
   }
 
-  readBody(maxSize: number, isTrusted: boolean): Promise<Uint8Array | BodyProblem> {
+  readBody(maxSize: number, onGrow: (size: number) => void): Promise<Uint8Array | BodyProblem> {
     const announcedSize = Number(this.headers['content-length'] ?? 0)
     if (this.#state === 'lost') return Promise.resolve('aborted')
     if (announcedSize > maxSize) return Promise.resolve('too-large')
     if (announcedSize === 0 && this.headers['transfer-encoding'] === undefined) return Promise.resolve(EMPTY)
     if (this.headers['expect'] !== undefined) this.#response.writeContinue()
     this.#owner.onBodyWait(true)
-    return new Promise((resolve) => {
+    return new Promise((resolve, reject) => {
       let buffer: Uint8Array = EMPTY
       let size = 0
-      const end = (result: Uint8Array | BodyProblem): void => {
+      const stop = (): void => {
         this.#message.off('data', onData).off('end', onEnd)
         this.#endBodyWait = null
         if (this.#state === 'open') this.#owner.onBodyWait(false)
+      }
+      const end = (result: Uint8Array | BodyProblem): void => {
+        stop()
         resolve(result)
       }
       const onData = (chunk: Buffer): void => {
-        const needed = size + chunk.length
-        const larger = needed > maxSize ? 'too-large' : this.#grown(buffer, needed, announcedSize || maxSize, isTrusted)
-        if (typeof larger === 'string') end(larger)
-        else {
-          larger.set(chunk, size)
-          buffer = larger
-          size = needed
+        try {
+          if (size + chunk.length > maxSize) end('too-large')
+          else {
+            buffer = grown(buffer, size + chunk.length, announcedSize || maxSize, onGrow)
+            buffer.set(chunk, size)
+            size += chunk.length
+          }
+        } catch (error) {
+          stop()
+          reject(error)
         }
       }
       const onEnd = (): void => end(buffer.subarray(0, size))
@@ -115,23 +115,26 @@ export class RealHttpRequest implements HttpRequest {
     this.#finished?.resolve()
   }
 
-  /** Called when the handler has returned, since it holds the body until then even if the connection is lost. */
-  releaseBody(): void {
-    this.#endBodyWait?.('aborted')
-    this.#owner.bodyMemory.freeSize += this.#chargedSize
-    this.#chargedSize = 0
+  attribute(client: string): void {
+    this.#owner.client = client
   }
 
-  /** Chunks are copied into one buffer: kept as objects, a body that arrives byte by byte would cost far more. */
-  #grown(buffer: Uint8Array, neededSize: number, maxSize: number, isTrusted: boolean): Uint8Array | 'busy' {
-    if (neededSize <= buffer.length) return buffer
-    const size = Math.max(neededSize, Math.min(maxSize, 2 * buffer.length))
-    const memory = this.#owner.bodyMemory
-    if (size - buffer.length > memory.freeSize - (isTrusted ? 0 : memory.reservedSize)) return 'busy'
-    memory.freeSize -= size - buffer.length
-    this.#chargedSize = size
-    const larger = Buffer.allocUnsafe(size)
-    larger.set(buffer)
-    return larger
+  protect(): void {
+    this.isProtected = true
   }
+
+  /** Called when the handler has returned. */
+  discardBody(): void {
+    this.#endBodyWait?.('aborted')
+  }
+}
+
+/** Chunks are copied into one buffer: kept as objects, a body that arrives byte by byte would cost far more. */
+function grown(buffer: Uint8Array, neededSize: number, maxSize: number, onGrow: (size: number) => void): Uint8Array {
+  if (neededSize <= buffer.length) return buffer
+  const size = Math.max(neededSize, Math.min(maxSize, 2 * buffer.length))
+  onGrow(size)
+  const larger = Buffer.allocUnsafe(size)
+  larger.set(buffer)
+  return larger
 }

@@ -5,9 +5,9 @@ import type { AddressInfo, Socket } from 'node:net'
 import type { Http, HttpListener, HttpService } from '../http.ts'
 import { type Address, NetworkError } from '../network.ts'
 import { descriptors } from './descriptors.ts'
+import { Holdings } from './holdings.ts'
 import { sendHttp } from './http-client.ts'
 import { type ConnectionOwner, HttpConnection } from './http-connection.ts'
-import type { BodyMemory } from './http-request.ts'
 import { hostToBind } from './network.ts'
 
 export const realHttp: Http = {
@@ -31,21 +31,18 @@ class RealHttpListener implements HttpListener, ConnectionOwner {
   address: Address
   readonly service: HttpService
   readonly usesTls: boolean
-  readonly bodyMemory: BodyMemory
   readonly #server: Server
-  /** By TCP socket, oldest first. */
+  /** By TCP socket. */
   readonly #connections = new Map<Socket, HttpConnection>()
-  /** The sizes of the responses that wait for their clients, oldest first. */
-  readonly #unsent = new Map<HttpConnection, number>()
-  #unsentSize = 0
+  readonly #replaceable = new Holdings<HttpConnection>()
+  /** The sizes of the responses that wait for their clients. */
+  readonly #unsent = new Holdings<HttpConnection>()
 
   constructor(address: Address, service: HttpService, server: Server, usesTls: boolean) {
     const { keepAlive } = service.limits
     this.address = address
     this.service = service
     this.usesTls = usesTls
-    const freeSize = keepAlive?.maxBufferedSize ?? 0
-    this.bodyMemory = { freeSize, reservedSize: freeSize / 2 }
     this.#server = server
     if (keepAlive === undefined) {
       server.maxRequestsPerSocket = 1
@@ -86,18 +83,17 @@ class RealHttpListener implements HttpListener, ConnectionOwner {
     })
   }
 
+  onReplaceable(connection: HttpConnection, isReplaceable: boolean): void {
+    this.#replaceable.set(connection, connection.client, isReplaceable ? 1 : 0)
+  }
+
   onUnsent(connection: HttpConnection, size: number): void {
-    this.#unsentSize += size - (this.#unsent.get(connection) ?? 0)
-    if (size === 0) {
-      this.#unsent.delete(connection)
-      return
+    this.#unsent.set(connection, connection.client, size)
+    const maxSize = this.service.limits.keepAlive?.maxUnsentSize ?? Number.POSITIVE_INFINITY
+    // A single response may exceed the limit.
+    while (size > 0 && this.#unsent.total > Math.max(maxSize, size)) {
+      this.#unsent.firstToGo()!.close(`more than ${maxSize} bytes of responses wait for their clients`)
     }
-    const maxSize = this.service.limits.keepAlive?.maxBufferedSize ?? Number.POSITIVE_INFINITY
-    for (const slowest of this.#unsent.keys()) {
-      if (this.#unsentSize <= maxSize) break
-      slowest.close(`more than ${maxSize} bytes of responses wait for their clients`)
-    }
-    this.#unsent.set(connection, size)
   }
 
   onClosed(socket: Socket): void {
@@ -112,17 +108,10 @@ class RealHttpListener implements HttpListener, ConnectionOwner {
     const use = keepAlive === undefined ? 'probe' : 'connection'
     descriptors.opened(use)
     socket.on('close', () => descriptors.closed(use))
-    if (use === 'connection' && descriptors.hasTooManyConnections) this.#makeRoom('too many files are open')
-    else if (this.#connections.size > maxConnections) this.#makeRoom(`more than ${maxConnections} connections are open`)
-  }
-
-  /** Closes the new connection itself when all others have a request. */
-  #makeRoom(reason: string): void {
-    for (const connection of this.#connections.values()) {
-      if (connection.hasCompleteRequest) continue
-      connection.close(reason)
-      return
-    }
+    const makeRoom = (reason: string) => (this.#replaceable.firstToGo() ?? connection).close(reason)
+    if (use === 'connection' && descriptors.hasTooManyConnections) makeRoom('too many files are open')
+    else if (this.#connections.size > maxConnections) makeRoom(`more than ${maxConnections} connections are open`)
+    if (this.#connections.has(socket)) this.onReplaceable(connection, true)
   }
 
   #onRequest(request: IncomingMessage, response: ServerResponse): void {

@@ -66,7 +66,14 @@ export class SimulatedHttp implements Http {
       local: { host: '127.0.0.1', port },
       usesTls: server.usesTls,
       signal: AbortSignal.any([server.closed, ...(request.signal ? [request.signal] : [])]),
-      readBody: async (maxSize) => ((await body).length > maxSize ? 'too-large' : body),
+      async readBody(maxSize, onGrow) {
+        const { length } = await body
+        if (length > maxSize) return 'too-large'
+        onGrow(length)
+        return body
+      },
+      attribute() {},
+      protect() {},
       finished: request.finished ?? Promise.resolve(),
     })
     return method === 'HEAD' ? { ...response, body: [] } : response

@@ -35,7 +35,15 @@ export const serviceConfigs = {
   }),
   'milena.service.max.connections': int(10_000, {
     min: 1,
-    doc: 'Limit for the connections of each REST listener.',
+    doc: 'Limit for the connections of each REST listener, from which the shares of users and projects are derived.',
+  }),
+  'milena.service.max.request.rate.per.user': int(0, {
+    min: 0,
+    doc: 'REST requests per second that a node accepts from each user who is no administrator; 0 for no limit.',
+  }),
+  'milena.service.max.request.rate.per.project': int(0, {
+    min: 0,
+    doc: 'REST requests per second that a node accepts from each project, apart from administrators; 0 for no limit.',
   }),
   'milena.service.admin.password': password(null, {
     check: (text) => (text.length >= 8 && text.length <= 256 ? null : 'Must be 8 to 256 characters'),

@@ -1,6 +1,6 @@
 // Takes a request through the steps that all routes share:
 //
-//   route ─▶ authenticate, check the role ─▶ read the body ─▶ validate ─▶ audit ─▶ handler ─▶ count
+//   route ─▶ authenticate, check the role ─▶ admit ─▶ read the body ─▶ await a turn ─▶ validate ─▶ audit ─▶ handler
 //
 // Credentials can end while a request waits, so they and the role are checked again after each step that waits.
 
@@ -11,23 +11,28 @@ import { KeyUnavailable } from '../../../storage/log-cipher.ts'
 import type { Outcome } from '../../audit/audit.ts'
 import { CatalogUnavailable } from '../../catalog/entries.ts'
 import type { Services } from '../../services.ts'
+import type { ServiceParts } from '../parts.ts'
+import { ShareExceeded } from '../shares/pool.ts'
+import type { Shares } from '../shares/shares.ts'
+import { Admission, guestHolder, holderOf } from './admission.ts'
 import type { CallCounts } from './call-counts.ts'
 import { clientFailure } from './client-failure.ts'
-import { ApiFailure, DMS_ERROR, failureResponse, unavailable } from './failure.ts'
+import { ApiFailure, DMS_ERROR, failureResponse, shareFailure, unavailable } from './failure.ts'
 import { JsonSource } from './json-source.ts'
 import {
   type Call,
   type Caller,
+  type Claimant,
   DEFAULT_MAX_BODY_SIZE,
   DOMAIN_ACCESS,
   type Guest,
   includesRole,
   isDomainAccess,
+  type ReadBody,
   type Role,
   type Route,
 } from './route.ts'
 import { type Match, Router } from './router.ts'
-import { UntrustedBodies } from './untrusted-bodies.ts'
 import { checkParams, parseBody, parseQuery } from './validation.ts'
 
 /** Denials with these codes are decided by roles. Those by ACLs are audited where they are decided. */
@@ -42,7 +47,7 @@ export interface Authentication {
   authenticate(
     request: HttpRequest,
     projectId: string | undefined,
-    readBody: () => Promise<Uint8Array>,
+    readBody: ReadBody,
     isSufficient: (caller: Caller) => boolean,
   ): Promise<() => Caller>
 }
@@ -52,13 +57,19 @@ export class Dispatcher {
   readonly #router: Router
   readonly #authentication: Authentication
   readonly #counts: CallCounts
-  readonly #untrustedBodies = new UntrustedBodies()
+  readonly #shares: Shares
 
-  constructor(services: Services, routes: readonly Route[], authentication: Authentication, counts: CallCounts) {
+  constructor(
+    { services, shares }: Pick<ServiceParts, 'services' | 'shares'>,
+    routes: readonly Route[],
+    authentication: Authentication,
+    counts: CallCounts,
+  ) {
     this.#services = services
     this.#router = new Router(routes)
     this.#authentication = authentication
     this.#counts = counts
+    this.#shares = shares
   }
 
   /** Never rejects. */
@@ -66,11 +77,12 @@ export class Dispatcher {
     // Assigned in a closure, which type narrowing does not follow.
     let caller = null as Caller | null
     let response: HttpResponse
+    const admission = new Admission(this.#shares, request)
     try {
       const match = this.#router.find(request.method, request.path)
       const { route, params } = match
       let body: Promise<Uint8Array> | undefined
-      const readOnce = () => (body ??= this.#readBody(request, route, caller !== null))
+      const readOnce = (claimant?: Claimant) => (body ??= readBody(admission, route, claimant))
       const isSufficient = (known: Caller) => denialOf(known, match) === null
       const currentCaller =
         route.access === 'public'
@@ -84,26 +96,22 @@ export class Dispatcher {
         if (denial !== null) throw denial
         return caller
       }
-      confirm()
-      response = await this.#run(route, validCall(match, request, guest, await readOnce(), confirm))
+      const sender = confirm()
+      if (sender !== null) admission.admit(holderOf(sender))
+      else if (guest !== null) admission.admit(guestHolder(guest))
+      const rawBody = await readOnce()
+      await admission.turn()
+      const call = validCall(match, request, guest, rawBody, confirm)
+      admission.start(route.pool)
+      response = await this.#run(route, call)
     } catch (error) {
       const failure = this.#failureOf(error, request)
       if (caller !== null && ROLE_DENIALS.includes(failure.code)) this.#auditDenial(caller, request, failure)
       response = failureResponse(failure, request.path)
     }
+    admission.end(response)
     this.#counts.add(caller?.project ?? null, response.status)
     return response
-  }
-
-  async #readBody(request: HttpRequest, route: Route, isTrusted: boolean): Promise<Uint8Array> {
-    if (route.access === 'public' && route.body === undefined) return new Uint8Array(0)
-    const maxSize = route.maxBodySize ?? DEFAULT_MAX_BODY_SIZE
-    const body = await (isTrusted ? request.readBody(maxSize, true) : this.#untrustedBodies.read(request, maxSize))
-    if (body === 'too-large')
-      throw new ApiFailure(400, DMS_ERROR.tooLarge, `The request body exceeds ${maxSize} bytes.`)
-    if (body === 'busy') throw unavailable('The node has no memory left for request bodies; try again.')
-    if (body === 'aborted') throw clientGone()
-    return body
   }
 
   async #run(route: Route, call: Call): Promise<HttpResponse> {
@@ -126,6 +134,7 @@ export class Dispatcher {
 
   #failureOf(error: unknown, { method, path, signal }: HttpRequest): ApiFailure {
     if (error instanceof ApiFailure) return error
+    if (error instanceof ShareExceeded) return shareFailure(error)
     if (error instanceof ClientError) return clientFailure(error)
     if (error instanceof CatalogUnavailable) return unavailable(`Try again: ${error.message}.`)
     if (signal.aborted && error === signal.reason) return clientGone()
@@ -149,6 +158,15 @@ export class Dispatcher {
       acl: null,
     })
   }
+}
+
+async function readBody(admission: Admission, route: Route, claimant: Claimant | undefined): Promise<Uint8Array> {
+  if (route.access === 'public' && route.body === undefined) return new Uint8Array(0)
+  const maxSize = route.maxBodySize ?? DEFAULT_MAX_BODY_SIZE
+  const body = await admission.readBody(maxSize, claimant)
+  if (body === 'too-large') throw new ApiFailure(400, DMS_ERROR.tooLarge, `The request body exceeds ${maxSize} bytes.`)
+  if (body === 'aborted') throw clientGone()
+  return body
 }
 
 /** Nobody receives this response; it is only counted. */

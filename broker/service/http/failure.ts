@@ -1,5 +1,6 @@
 // The errors of the REST API, and their response bodies.
 
+import type { ShareExceeded } from '../shares/pool.ts'
 import { jsonResponse } from './json-response.ts'
 
 /** The DMS error codes that do not belong to one resource. */
@@ -43,6 +44,13 @@ export class ApiFailure extends Error {
 /** For a condition that passes, such as a leader election. */
 export const unavailable = (message: string): ApiFailure =>
   new ApiFailure(503, DMS_ERROR.unavailable, message, { 'Retry-After': '1' })
+
+/** X-Milena-Share tells a client that the request has had no effect, which is not true of every 429. */
+export function shareFailure({ pool, message, retryAfterMs }: ShareExceeded): ApiFailure {
+  const seconds = String(Math.ceil(retryAfterMs / 1000))
+  const headers = { 'Retry-After': seconds, 'X-Milena-Share': pool }
+  return new ApiFailure(429, DMS_ERROR.flowControl, `${message}; try again in ${seconds} s.`, headers)
+}
 
 const TITLES: Readonly<Record<number, string>> = {
   400: 'Bad Request',

@@ -14,6 +14,7 @@
 import type { Static, TObject, TSchema } from 'typebox'
 import type { HttpRequest, HttpResponse } from '../../../host/http.ts'
 import type { Caller as AuditCaller, AuditedResource } from '../../audit/audit.ts'
+import type { PoolName } from '../shares/shares.ts'
 import type { JsonSource } from './json-source.ts'
 
 /** Each role includes those before it. `admin` exists only for the whole service, not for one project. */
@@ -80,6 +81,15 @@ export interface Guest {
   confirm(): void
 }
 
+/** Whom a signature names, before it has been verified. */
+export interface Claimant {
+  readonly id: string
+  readonly isAdmin: boolean
+}
+
+/** For a signature, which covers the body. Rejects with ApiFailure or ShareExceeded. */
+export type ReadBody = (claimant: Claimant) => Promise<Uint8Array>
+
 export interface Call<Who = Caller | null, Params = unknown, Query = unknown, Body = unknown, Visitor = unknown> {
   readonly caller: Who
   /** What the route's `authenticate` has returned. */
@@ -107,7 +117,7 @@ interface RouteOf<Access, Params, Query, Body, Visitor, TypedCall> {
   readonly summary: string
   readonly access: Access
   /** For a public route with credentials of its own. Nothing has been validated yet. Rejects with ApiFailure. */
-  authenticate?(request: HttpRequest, params: RawParams, readBody: () => Promise<Uint8Array>): Promise<Visitor>
+  authenticate?(request: HttpRequest, params: RawParams, readBody: ReadBody): Promise<Visitor>
   /** All strings. Without a schema the parameters are not validated, and have no type. */
   readonly params?: Params
   /** Strings, numbers, booleans in any letter case, and arrays for repeated names. An empty value counts as absent. */
@@ -116,6 +126,8 @@ interface RouteOf<Access, Params, Query, Body, Visitor, TypedCall> {
   readonly body?: Body
   /** Bytes; 64 KiB by default. */
   readonly maxBodySize?: number
+  /** For a handler that waits or needs much memory: the pool of which it takes one slot. */
+  readonly pool?: PoolName
   /** The successful responses by status: a JSON schema, the name of another media type, or null for no body. */
   readonly responses: Readonly<Record<number, TSchema | string | null>>
   /** How the audit log records a management operation; null for reads and for messages. Must name no secret. */
@@ -125,7 +137,10 @@ interface RouteOf<Access, Params, Query, Body, Visitor, TypedCall> {
   } | null
   /** For OpenAPI: `audit` is null because the handler, or the Kafka API that it calls, writes the record. */
   readonly isAuditedByHandler?: true
-  /** Throws ApiFailure or ClientError. CatalogUnavailable and KeyUnavailable become a 503; anything else is a 500. */
+  /**
+   * Throws ApiFailure or ClientError. ShareExceeded becomes a 429, CatalogUnavailable and KeyUnavailable a 503, and
+   * anything else a 500.
+   */
   handle(call: TypedCall): HttpResponse | Promise<HttpResponse>
 }
 

@@ -5,7 +5,7 @@ import type { HttpRequest } from '../../../host/http.ts'
 import type { Entry } from '../../catalog/entries.ts'
 import type { Authentication } from '../http/dispatcher.ts'
 import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
-import type { Caller, Named, Role } from '../http/route.ts'
+import type { Caller, Named, ReadBody, Role } from '../http/route.ts'
 import { LISTENER_NAME } from '../listeners.ts'
 import { ACCESS_KEYS, DOMAIN, principalOf, roleOf, type User } from './directory.ts'
 import type { Identity } from './identity.ts'
@@ -40,7 +40,7 @@ export class Authenticator implements Authentication {
   async authenticate(
     request: HttpRequest,
     projectId: string | undefined,
-    readBody: () => Promise<Uint8Array>,
+    readBody: ReadBody,
     isSufficient: (caller: Caller) => boolean,
   ): Promise<() => Caller> {
     const { 'x-auth-token': token, authorization } = request.headers
@@ -120,7 +120,7 @@ export class Authenticator implements Authentication {
     signature: Signature | null,
     request: HttpRequest,
     scope: string,
-    readBody: () => Promise<Uint8Array>,
+    readBody: ReadBody,
   ): Promise<() => Session | null> {
     const { services } = this.#identity
     if (signature === null) throw invalid('The Authorization header is not an SDK-HMAC-SHA256 signature.')
@@ -137,7 +137,9 @@ export class Authenticator implements Authentication {
     const key = activeKey()
     if (key === null) throw wrongSignature()
     const secret = await readSecret(services, key.secret, accessKeyContext(signature.accessKey))
-    if (!isSignedBy(secret, signature, request, await readBody())) throw wrongSignature()
+    const user = this.#identity.directory.user(key.userId)?.value
+    const body = await readBody({ id: key.userId, isAdmin: user !== undefined && roleOf(user, null) === 'admin' })
+    if (!isSignedBy(secret, signature, request, body)) throw wrongSignature()
     return () => activeKey() && this.#session(key.userId, scope)
   }
 }

@@ -1,5 +1,6 @@
 // Limits failed logins by client network. Nothing is counted by user alone, so a stranger cannot lock a user out from
-// another address.
+// another address. Many users can share an address, as behind a proxy. The limit for a whole address therefore spares
+// administrators, and users who have logged in from it before; the limit for each user applies to them too.
 
 import type { Clock } from '../../../host/host.ts'
 import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
@@ -7,46 +8,62 @@ import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
 const WINDOW_MS = 60_000
 const MAX_FAILURES_PER_USER = 5
 const MAX_FAILURES_PER_ADDRESS = 30
-/** Bounds the memory. Beyond it, the oldest networks are forgotten. */
+/** These two bound the memory. Beyond them, the oldest entries are forgotten. */
 const MAX_TRACKED_ADDRESSES = 10_000
+const MAX_FAMILIAR = 20_000
 
 interface Failures {
   readonly untilMs: number
-  readonly userNames: string[]
+  count: number
+  readonly byUser: Map<string, number>
 }
 
 export class LoginFailures {
   readonly #clock: Clock
   /** By network, oldest first. */
   readonly #failures = new Map<string, Failures>()
+  /** The networks and users of successful logins, oldest first. */
+  readonly #familiar = new Set<string>()
 
   constructor(clock: Clock) {
     this.#clock = clock
   }
 
-  /** Throws a 429 if the network has used up its attempts. */
-  admit(network: string, userName: string): void {
-    const { untilMs = 0, userNames = [] } = this.#failures.get(network) ?? {}
-    const leftMs = untilMs - this.#clock.monotonic()
-    const ofUser = userNames.filter((name) => name === userName)
-    const isExceeded = ofUser.length >= MAX_FAILURES_PER_USER || userNames.length >= MAX_FAILURES_PER_ADDRESS
-    if (leftMs > 0 && isExceeded) throw tooMany('logins have failed', leftMs)
+  isFamiliar(network: string, userName: string): boolean {
+    return this.#familiar.has(`${network} ${userName}`)
   }
 
-  count(network: string, userName: string): void {
+  /** Throws a 429 if the network has used up its attempts. */
+  admit(network: string, userName: string, isAdmin = false): void {
+    const failures = this.#failures.get(network)
+    if (failures === undefined || failures.untilMs <= this.#clock.monotonic()) return
+    const isBlocked = failures.count >= MAX_FAILURES_PER_ADDRESS && !isAdmin && !this.isFamiliar(network, userName)
+    if (isBlocked || (failures.byUser.get(userName) ?? 0) >= MAX_FAILURES_PER_USER) throw this.#tooMany(failures)
+  }
+
+  succeed(network: string, userName: string): void {
+    const key = `${network} ${userName}`
+    this.#familiar.delete(key)
+    this.#familiar.add(key)
+    if (this.#familiar.size > MAX_FAMILIAR) this.#familiar.delete(this.#familiar.values().next().value!)
+  }
+
+  /** Throws the 429 that other names get from a blocked network, so that the response does not show who is spared. */
+  fail(network: string, userName: string): void {
     const nowMs = this.#clock.monotonic()
     for (const [oldest, { untilMs }] of this.#failures) {
       if (untilMs > nowMs && this.#failures.size < MAX_TRACKED_ADDRESSES) break
       this.#failures.delete(oldest)
     }
-    const failures = this.#failures.get(network) ?? { untilMs: nowMs + WINDOW_MS, userNames: [] }
-    failures.userNames.push(userName)
+    const failures = this.#failures.get(network) ?? { untilMs: nowMs + WINDOW_MS, count: 0, byUser: new Map() }
     this.#failures.set(network, failures)
+    failures.byUser.set(userName, (failures.byUser.get(userName) ?? 0) + 1)
+    if (++failures.count > MAX_FAILURES_PER_ADDRESS) throw this.#tooMany(failures)
   }
-}
 
-export function tooMany(what: string, waitMs: number): ApiFailure {
-  const seconds = String(Math.ceil(waitMs / 1000))
-  const message = `Too many ${what} from this address; try again in ${seconds} s.`
-  return new ApiFailure(429, DMS_ERROR.flowControl, message, { 'Retry-After': seconds })
+  #tooMany({ untilMs }: Failures): ApiFailure {
+    const seconds = String(Math.ceil((untilMs - this.#clock.monotonic()) / 1000))
+    const message = `Too many logins have failed from this address; try again in ${seconds} s.`
+    return new ApiFailure(429, DMS_ERROR.flowControl, message, { 'Retry-After': seconds })
+  }
 }

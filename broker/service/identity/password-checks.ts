@@ -5,47 +5,52 @@ import type { Services } from '../../services.ts'
 import { networkOf } from '../http/client-network.ts'
 import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
 import { LISTENER_NAME } from '../listeners.ts'
-import { LoginFailures, tooMany } from './login-failures.ts'
-import type { Passwords } from './passwords.ts'
-
-/** So that one address cannot fill the queue of hashes. */
-const MAX_PENDING_PER_ADDRESS = 64
+import { type Pool, ShareExceeded } from '../shares/pool.ts'
+import type { Shares } from '../shares/shares.ts'
+import { roleOf } from './directory.ts'
+import type { Identity } from './identity.ts'
+import { LoginFailures } from './login-failures.ts'
 
 export class PasswordChecks {
-  readonly #services: Pick<Services, 'host' | 'audit'>
-  readonly #passwords: Passwords
+  readonly #identity: Identity
   readonly #failures: LoginFailures
-  readonly #pendingCounts = new Map<string, number>()
+  readonly #pool: Pool
 
-  constructor(services: Pick<Services, 'host' | 'audit'>, passwords: Passwords) {
-    this.#services = services
-    this.#passwords = passwords
-    this.#failures = new LoginFailures(services.host.clock)
+  constructor(identity: Identity, shares: Shares) {
+    this.#identity = identity
+    this.#failures = new LoginFailures(identity.services.host.clock)
+    this.#pool = shares.pool('password_checks')
   }
 
-  /** `hash` is null for a user who cannot log in. Rejects with ApiFailure, and audits that. */
+  /** `hash` is null for a user who cannot log in. Rejects with ApiFailure or ShareExceeded, and audits that. */
   async check(request: HttpRequest, userName: string, password: string, hash: string | null): Promise<void> {
-    const network = networkOf(request.peer.host)
-    const pendingCount = this.#pendingCounts.get(network) ?? 0
-    this.#pendingCounts.set(network, pendingCount + 1)
     try {
-      if (pendingCount >= MAX_PENDING_PER_ADDRESS) throw tooMany('logins are in progress', 1000)
-      this.#failures.admit(network, userName)
-      await this.#passwords.inTurn(async () => {
-        // Again, since the attempts that were ahead in the queue may have failed.
-        this.#failures.admit(network, userName)
-        if (await this.#passwords.matches(password, hash)) return
-        this.#failures.count(network, userName)
-        throw new ApiFailure(401, DMS_ERROR.invalidToken, 'The user name or the password is wrong.')
-      })
+      await this.#check(networkOf(request.peer.host), userName, password, hash)
     } catch (error) {
-      if (error instanceof ApiFailure) auditFailedLogin(this.#services, request, 'password', userName, error)
+      if (error instanceof ApiFailure || error instanceof ShareExceeded) {
+        auditFailedLogin(this.#identity.services, request, 'password', userName, error)
+      }
       throw error
-    } finally {
-      const leftCount = this.#pendingCounts.get(network)! - 1
-      if (leftCount === 0) this.#pendingCounts.delete(network)
-      else this.#pendingCounts.set(network, leftCount)
     }
+  }
+
+  async #check(network: string, userName: string, password: string, hash: string | null): Promise<void> {
+    const { directory, passwords } = this.#identity
+    const claimed = directory.userNamed(userName)?.value
+    const isAdmin = claimed !== undefined && roleOf(claimed, null) === 'admin'
+    this.#failures.admit(network, userName, isAdmin)
+    // Names cost a stranger nothing, so those that are new at an address have one share together.
+    const user = `${network} ${userName}`
+    const holder = { user, project: isAdmin || this.#failures.isFamiliar(network, userName) ? user : network, isAdmin }
+    const verify = async () => {
+      // Again, since the attempts that were ahead in the queue may have failed.
+      this.#failures.admit(network, userName, isAdmin)
+      if (await passwords.matches(password, hash)) return this.#failures.succeed(network, userName)
+      this.#failures.fail(network, userName)
+      throw new ApiFailure(401, DMS_ERROR.invalidToken, 'The user name or the password is wrong.')
+    }
+    const release = this.#pool.take(holder)
+    await passwords.inTurn(verify, () => this.#pool.heldBy(holder)).finally(release)
   }
 }
 
@@ -54,7 +59,7 @@ export function auditFailedLogin(
   { peer }: HttpRequest,
   mechanism: string,
   user: string | null,
-  { message: reason }: ApiFailure,
+  { message: reason }: Error,
 ): void {
   audit.loginFailed({ user, clientHost: peer.host, clientPort: peer.port, listener: LISTENER_NAME, mechanism, reason })
 }

@@ -4,11 +4,9 @@
 
 import { scrypt, scryptSync, timingSafeEqual } from 'node:crypto'
 import type { Host } from '../../../host/host.ts'
-import { unavailable } from '../http/failure.ts'
 
 /** The thread pool has four threads, and fsyncs need it too. A hash takes 32 MiB at the default cost. */
 const MAX_CONCURRENT = 2
-const MAX_WAITING = 256
 const SALT_SIZE = 16
 const KEY_SIZE = 32
 
@@ -17,7 +15,8 @@ const toBase64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('bas
 export class Passwords {
   readonly #host: Host
   readonly #cost: number
-  readonly #waiting: (() => void)[] = []
+  /** The pool of password checks bounds it, because only an administrator sets a password without a check. */
+  readonly #waiting = new Set<{ readonly rank: () => number; readonly start: () => void }>()
   #runningCount = 0
 
   /** `cost` is the binary logarithm of scrypt's N. */
@@ -39,18 +38,22 @@ export class Passwords {
     return hash !== null && timingSafeEqual(key, Buffer.from(expected, 'base64'))
   }
 
-  /** Runs `work` when fewer than MAX_CONCURRENT others run. Rejects with ApiFailure if too many wait. */
-  async inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
-    if (this.#waiting.length >= MAX_WAITING) throw unavailable('Too many logins are in progress; try again.')
+  /** Runs `work` when fewer than MAX_CONCURRENT others run. The oldest of the lowest rank is next. */
+  async inTurn<Result>(work: () => Promise<Result>, rank = () => 0): Promise<Result> {
     if (this.#runningCount < MAX_CONCURRENT) this.#runningCount++
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve))
+    else await new Promise<void>((start) => this.#waiting.add({ rank, start }))
     try {
       return await work()
     } finally {
-      const next = this.#waiting.shift()
-      if (next === undefined) this.#runningCount--
-      else next()
+      if (this.#waiting.size === 0) this.#runningCount--
+      else this.#startNext()
     }
+  }
+
+  #startNext(): void {
+    const next = [...this.#waiting].reduce((best, other) => (other.rank() < best.rank() ? other : best))
+    this.#waiting.delete(next)
+    next.start()
   }
 
   #derive(password: string, salt: Uint8Array, cost: number): Promise<Buffer> {

@@ -11,7 +11,7 @@ import { parseTarget } from '../../../host/http.ts'
 import type { SimulatedHttp } from '../../../host/simulated/http.ts'
 import { Nodes, WITH_KEY } from '../encryption/nodes.ts'
 import { type Operation, RequestGenerator } from './generated-requests.ts'
-import { ADMIN_PASSWORD, loginBody, RestClient, type RestResponse, SERVICE, SERVICE_PORT } from './rest-client.ts'
+import { ADMIN_PASSWORD, loginBody, RestClient, type RestResponse, SERVICE } from './rest-client.ts'
 import { SIGNED_REQUESTS, SIGNING_SECRET } from './signed-requests.ts'
 
 const TOKENS = '/v3/auth/tokens'
@@ -206,21 +206,6 @@ t.test('failed logins are limited by address, also when they arrive together', a
   await nodes.simulation.run(60_000)
   t.equal(outcome(await logIn(nodes, 'admin', ADMIN_PASSWORD, '10.6.6.6')), '201')
   t.strictSame(['1:2:3:4:5:6:7:8', '1::8', '::ffff:1.2.3.4'].map(networkOf), ['1:2:3:4', '1:0:0:0', '::ffff:1.2.3.4'])
-})
-
-t.test('slow bodies of one address do not block the logins of another', async (t) => {
-  const { nodes } = await start()
-  const http = nodes.node(1).host.http as SimulatedHttp
-  const { promise: body, resolve: finishUploads } = Promise.withResolvers<Uint8Array>()
-  const headers = { 'transfer-encoding': 'chunked' }
-  const slow = { method: 'POST', target: TOKENS, headers, body, peer: { host: '10.6.6.6', port: 50_000 } }
-  const uploads = Array.from({ length: 1024 }, () => http.call(SERVICE_PORT, slow))
-  const logInFrom = async (from: string) =>
-    outcome(await new RestClient(nodes).call('POST', TOKENS, loginBody('admin', ADMIN_PASSWORD), { from, headers }))
-  t.strictSame([await logInFrom('10.6.6.6'), await logInFrom('10.0.0.2')], ['429 DMS.10240407', '201'])
-  finishUploads(new Uint8Array(0))
-  await nodes.simulation.complete(Promise.all(uploads))
-  t.equal(await logInFrom('10.6.6.6'), '201')
 })
 
 t.test('the signatures of real clients verify, and no longer after any change', async (t) => {

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
+import { buffer, text } from 'node:stream/consumers'
 import { connect as connectTls } from 'node:tls'
 import t, { type Test } from 'tap'
 import { Broker } from '../../../broker/broker.ts'
@@ -24,12 +24,18 @@ const post = (path: string, size: number, headers = '') =>
 const bodiesOf = (responses: string) => Array.from(responses.matchAll(/<(.*?)>/g), ([, body]) => body)
 
 async function echo(request: HttpRequest): Promise<HttpResponse> {
-  const body = await request.readBody(1000, request.path === '/trusted')
+  const { client, protect } = Object.fromEntries(request.query)
+  if (client !== undefined) request.attribute(client)
+  if (protect !== undefined) request.protect()
+  const onGrow = (size: number) => {
+    if (request.path === '/small' && size > 100) throw new Error('refused')
+  }
+  const body = await request.readBody(1000, onGrow).catch((error: Error) => error.message)
   return textResponse(200, `<${typeof body === 'string' ? body : `${request.path} ${body.length}`}>`)
 }
 
 async function serve(t: Test, own: Partial<KeepAliveLimits> = {}, handle = echo, tls?: () => TlsServerOptions) {
-  const keepAlive = { idleTimeoutMs: NEVER_MS, transferTimeoutMs: NEVER_MS, maxBufferedSize: 2000, ...own }
+  const keepAlive = { idleTimeoutMs: NEVER_MS, transferTimeoutMs: NEVER_MS, maxUnsentSize: 2000, ...own }
   const timeouts = { requestTimeoutMs: NEVER_MS, responseTimeoutMs: NEVER_MS }
   const limits = { maxConnections: 4, maxHeaderSize: 1024, ...timeouts, keepAlive }
   const dropped = Promise.withResolvers<string>()
@@ -61,20 +67,44 @@ t.test('a body is asked for only if it will be read', async (t) => {
   t.match(await first(5000), /^HTTP\/1.1 200 /)
 })
 
-t.test('untrusted senders leave half of the memory for bodies, and a lost connection frees its part', async (t) => {
-  const [arrived, ended] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
-  const { send, ask } = await serve(t, {}, (request) => {
-    if (request.path !== '/slow') return echo(request)
-    arrived.resolve()
-    return echo(request).finally(ended.resolve)
+t.test('a body that may not grow is discarded, and the connection goes on', async (t) => {
+  const { ask } = await serve(t)
+  const upload = (size: number) => post('/small', size) + 'x'.repeat(size)
+  t.strictSame(await ask(upload(500) + upload(100) + get('/a', CLOSE)), ['refused', '/small 100', '/a 0'])
+})
+
+t.test('a new connection replaces one of the client that has most, and never a protected one', async (t) => {
+  const { send, ask } = await serve(t)
+  const open = async (request: string) => {
+    const socket = send(request)
+    await once(socket, 'data')
+    return socket
+  }
+  const upload = await open(post('/upload?client=greedy&protect', 1, `Expect: 100-continue\r\n${CLOSE}`))
+  const modest = await open(get('/a?client=modest'))
+  const greedy = [await open(get('/a?client=greedy')), await open(get('/a?client=greedy'))]
+  const closed = once(greedy[0]!, 'close')
+  t.strictSame(await ask(get('/new', CLOSE)), ['/new 0'])
+  await closed
+  const responses = [upload, modest, greedy[1]!].map(async (socket) => {
+    socket.write(socket === upload ? 'x' : get('/again', CLOSE))
+    return bodiesOf(await text(socket))
   })
-  const slow = send(post('/slow', 1000) + 'x'.repeat(999))
-  await arrived.promise
-  const upload = (path: string) => ask(post(path, 500, CLOSE) + 'x'.repeat(500))
-  t.strictSame([await upload('/a'), await upload('/trusted')], [['busy'], ['/trusted 500']])
-  slow.destroy()
-  await ended.promise
-  t.strictSame(await upload('/a'), ['/a 500'])
+  t.strictSame(await Promise.all(responses), [['/upload 1'], ['/again 0'], ['/again 0']])
+})
+
+t.test('the client with most unread responses loses one, although that of another is older', async (t) => {
+  const size = 32 * 1024 * 1024
+  const body = [new Uint8Array(size)]
+  const { send, dropped } = await serve(t, { maxUnsentSize: 2.5 * size }, async (request) => {
+    request.attribute(request.path)
+    return { status: 200, headers: {}, body }
+  })
+  const modest = send(get('/modest', CLOSE))
+  await once(modest, 'readable')
+  for (const _ of [1, 2]) send(get('/greedy'))
+  t.match(await dropped, 'bytes of responses wait')
+  t.ok((await buffer(modest)).length > size)
 })
 
 t.test('slow and greedy clients are dropped', async (t) => {

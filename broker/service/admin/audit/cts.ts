@@ -86,6 +86,7 @@ export const ctsRoutes = (context: AdminContext): Route[] => [
     summary: "Lists the project's management calls and denials, the newest first",
     access: 'read-only',
     query: Query,
+    pool: 'audit_searches',
     responses: {
       200: Type.Object({
         traces: Type.Array(Trace),

@@ -70,6 +70,7 @@ export const auditRoutes = (context: AdminContext): Route[] => [
     summary: `Lists audit events, the newest first, from up to ${MAX_RECORDS} records; go on at the cursor`,
     access: 'admin',
     query: Query,
+    pool: 'audit_searches',
     responses: { 200: Events },
     audit: null,
     handle: async ({ caller, query, request: { signal } }) => {

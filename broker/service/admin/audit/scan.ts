@@ -2,7 +2,6 @@
 
 import { isTrailMissing, type Scan, type ScanOptions, scanAudit } from '../../../../client/audit/trail.ts'
 import type { Caller } from '../../../audit/audit.ts'
-import { concurrencyLimit } from '../concurrency-limit.ts'
 import type { AdminContext } from '../context.ts'
 
 /** Of one event in a response. An operation can name 4 MiB of them. */
@@ -10,13 +9,11 @@ export const MAX_SHOWN_RESOURCES = 100
 
 const EMPTY: Scan = { events: [], next: null, remaining: 0n, endOffset: 0n }
 
-const limited = concurrencyLimit(8, 'searches of the audit trail')
-
 /** The trail is empty until a node has written its first record. */
 export async function scan({ localClient }: AdminContext, reader: Caller, options: ScanOptions): Promise<Scan> {
   const kafka = localClient.as(reader)
   try {
-    return await limited(kafka.host, () => scanAudit(kafka, options))
+    return await scanAudit(kafka, options)
   } catch (error) {
     if (isTrailMissing(error)) return EMPTY
     throw error

@@ -29,6 +29,7 @@ export function messageRoutes(context: AdminContext): Route[] {
       params: TopicParams,
       body: ScanRequest,
       maxBodySize: MAX_SCAN_BODY_SIZE,
+      pool: 'searches',
       responses: { 200: ScanResponse },
       audit: null,
       handle: async ({ caller, params: { topic }, body, request: { signal } }) =>
@@ -42,6 +43,7 @@ export function messageRoutes(context: AdminContext): Route[] {
       params: TopicParams,
       body: ScanRequest,
       maxBodySize: MAX_SCAN_BODY_SIZE,
+      pool: 'searches',
       responses: { 200: ExportResponse },
       audit: null,
       handle: async ({ caller, params: { topic }, body, request: { signal } }) =>
@@ -53,6 +55,7 @@ export function messageRoutes(context: AdminContext): Route[] {
       summary: 'Reads one whole message',
       access: 'domain:user',
       params: Type.Object({ topic: TopicName, ...messageParams }),
+      pool: 'searches',
       responses: { 200: Message },
       audit: null,
       handle: async ({ caller, params, request: { signal } }) =>

@@ -6,7 +6,6 @@
 
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import type { ConsumedRecord } from '../../../../client/records/record.ts'
-import { concurrencyLimit } from '../concurrency-limit.ts'
 import { type Cursor, formatCursor, type Range } from './cursor.ts'
 import { matcherOf } from './filter.ts'
 import { positionOf } from './ranges.ts'
@@ -34,8 +33,6 @@ export interface ScanStep<Shown> {
 const MAX_STEP_COST = 8 * 1024 * 1024
 const MAX_STEP_MS = 500
 
-const limited = concurrencyLimit(16, 'searches')
-
 /** A step can return fewer messages than `limit`, or none, while its cursor is not null. The caller authorizes. */
 export async function scan<Shown>(
   kafka: KafkaClient,
@@ -48,7 +45,7 @@ export async function scan<Shown>(
   const reading = { kafka, topic, signal, limit: request.limit ?? DEFAULT_PAGE_SIZE, isMatch, present }
   const { cursor, tailCursor } = await positionOf(kafka, topic, request, signal)
   const before = offsetCount(cursor.ranges)
-  const messages = await limited(kafka.host, () => advance(reading, cursor, isByPartition))
+  const messages = await advance(reading, cursor, isByPartition)
   const ranges = cursor.ranges.filter(isUnfinished)
   const remaining = offsetCount(ranges)
   const next = ranges.length === 0 ? null : formatCursor({ ...cursor, ranges })

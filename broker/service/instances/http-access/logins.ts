@@ -4,7 +4,7 @@
 import type { HttpRequest } from '../../../../host/http.ts'
 import { networkOf } from '../../http/client-network.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
-import type { Guest } from '../../http/route.ts'
+import type { Guest, ReadBody } from '../../http/route.ts'
 import { LoginFailures } from '../../identity/login-failures.ts'
 import { auditFailedLogin } from '../../identity/password-checks.ts'
 import { isSignedBy, parseAuthorization, type Signature, signingTimeMs } from '../../identity/signatures.ts'
@@ -41,7 +41,7 @@ export class Logins {
   }
 
   /** Rejects with a 401 or a 429. */
-  async authenticate(instanceId: string, request: HttpRequest, readBody: () => Promise<Uint8Array>): Promise<Login> {
+  async authenticate(instanceId: string, request: HttpRequest, readBody: ReadBody): Promise<Login> {
     const { services } = this.#context
     const signature = parseAuthorization(request.headers['authorization'] ?? '')
     if (signature === null) {
@@ -52,7 +52,7 @@ export class Logins {
     if (!(Math.abs(services.host.clock.now() - signingTimeMs(request)) <= MAX_CLOCK_SKEW_MS)) {
       throw unauthorized(DMS_ERROR.expiredToken, "X-Sdk-Date must be within 15 minutes of the server's time.")
     }
-    const body = await readBody()
+    const body = await readBody({ id: this.#context.store.get(instanceId)?.projectId ?? '', isAdmin: false })
     try {
       return await this.#verify(instanceId, signature, request, body)
     } catch (error) {
@@ -70,15 +70,20 @@ export class Logins {
     const known = await this.#find(instanceId, signature.accessKey)
     this.#failures.admit(network, subject)
     const pendingCount = this.#pendingCounts.get(network) ?? 0
-    if (pendingCount === 0 && known !== null && isSignedBy(known.password, signature, request, body)) return known
+    const isSigner = (login: Login | null): login is Login => {
+      if (login === null || !isSignedBy(login.password, signature, request, body)) return false
+      this.#failures.succeed(network, subject)
+      return true
+    }
+    if (pendingCount === 0 && isSigner(known)) return known
     this.#pendingCounts.set(network, pendingCount + 1)
     try {
       // The user or the password may have been set at another node a moment ago.
       await this.#context.services.catalog.sync()
       const current = await this.#find(instanceId, signature.accessKey)
       this.#failures.admit(network, subject)
-      if (current !== null && isSignedBy(current.password, signature, request, body)) return current
-      this.#failures.count(network, subject)
+      if (isSigner(current)) return current
+      this.#failures.fail(network, subject)
       throw wrongCredentials()
     } finally {
       const leftCount = this.#pendingCounts.get(network)! - 1

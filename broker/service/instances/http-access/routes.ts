@@ -9,7 +9,7 @@ import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { OUTCOME } from '../../../leases/calls.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse } from '../../http/json-response.ts'
-import { type Call, failsWith, type RawParams, type Route, route } from '../../http/route.ts'
+import { type Call, failsWith, type RawParams, type ReadBody, type Route, route } from '../../http/route.ts'
 import { QUEUE_ERROR } from '../../queues/errors.ts'
 import { decodeHandle, encodeHandle } from '../../queues/handles.ts'
 import { oneOf } from '../../queues/routes/schemas.ts'
@@ -71,7 +71,7 @@ export function httpAccessRoutes(context: InstanceContext): Route[] {
   const sessions = new Sessions(context)
   const delivery = new Delivery(context)
   const logins = new Logins(context)
-  const authenticate = (request: HttpRequest, params: RawParams, readBody: () => Promise<Uint8Array>) =>
+  const authenticate = (request: HttpRequest, params: RawParams, readBody: ReadBody) =>
     logins.authenticate(params['instance_id']!, request, readBody)
 
   function asUser(
@@ -123,6 +123,7 @@ export function httpAccessRoutes(context: InstanceContext): Route[] {
       authenticate,
       params: GroupParams,
       query: PollQuery,
+      pool: 'instance_polls',
       responses: { 200: Type.Array(Received) },
       audit: null,
       handle: (call) => {

@@ -3,7 +3,7 @@
 
 import { createHmac } from 'node:crypto'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
-import { unavailable } from '../../http/failure.ts'
+import { guestHolder } from '../../http/admission.ts'
 import { readSecret } from '../../identity/stored-secrets.ts'
 import { HANDLE_KEY } from '../../queues/handles.ts'
 import type { InstanceContext } from '../context.ts'
@@ -12,7 +12,6 @@ import type { Login } from './logins.ts'
 
 /** A login is repeated this often, so that a password which a Kafka client has changed or deleted stops working. */
 const SESSION_MS = 60_000
-const MAX_SESSIONS = 1000
 
 export interface Session {
   readonly instance: Instance
@@ -58,18 +57,21 @@ export class Sessions {
     }
   }
 
-  #connect({ instance, user: { name, secret }, password, isValid }: Login): Connection {
+  #connect(login: Login): Connection {
+    const { instance, password, isValid } = login
+    const { name, secret } = login.user
     const key = JSON.stringify([instance.id, name, secret])
     const known = this.#connections.get(key)
     if (known !== undefined) return known
-    // Otherwise one project could take all sessions by changing a password again and again.
+    // Otherwise one project would use up its share by changing a password again and again.
     for (const other of this.#connections.values()) if (!other.isValid()) other.expire()
-    if (this.#connections.size >= MAX_SESSIONS) throw unavailable('Too many users are connected; try again.')
-    const { clients, services } = this.#context
+    const { clients, services, shares } = this.#context
+    const releaseShare = shares.pool('instance_sessions').take(guestHolder(login))
     const expire = (): void => {
       if (this.#connections.get(key) !== connection) return
       timer.cancel()
       this.#connections.delete(key)
+      releaseShare()
       release(connection)
     }
     const connection = { client: clients.connect(instance, { user: name, password }), holderCount: 1, isValid, expire }

@@ -154,6 +154,7 @@ function readRoutes({ localClient }: QueueContext, { path, noun, params, open }:
       access: 'user',
       params,
       body: SearchRequest,
+      pool: 'searches',
       responses: { 200: SearchResponse },
       audit: null,
       handle: async ({ caller, params, body, request: { signal } }) => {
@@ -171,6 +172,7 @@ function readRoutes({ localClient }: QueueContext, { path, noun, params, open }:
       access: 'user',
       params,
       body: Type.Object({ ...ScanRequest.properties, cause: SearchRequest.properties.cause }),
+      pool: 'searches',
       responses: { 200: ExportResponse },
       audit: null,
       handle: async ({ caller, params, body, request: { signal } }) => {
@@ -184,6 +186,7 @@ function readRoutes({ localClient }: QueueContext, { path, noun, params, open }:
       summary: `Reads one of ${noun} whole, for as long as it is retained`,
       access: 'user',
       params: Type.Object({ ...params.properties, ...messageParams }),
+      pool: 'searches',
       responses: { 200: Message },
       audit: null,
       handle: async ({ caller, params, request: { signal } }) =>

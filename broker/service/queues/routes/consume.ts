@@ -97,6 +97,7 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     access: 'user',
     params: GroupParams,
     query: ReceiveQuery,
+    pool: 'polls',
     responses: { 200: Type.Array(Consumed) },
     audit: null,
     handle: async ({ caller, params, query, request, confirm }) => {
@@ -120,6 +121,7 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     access: 'user',
     params: GroupParams,
     query: PollQuery,
+    pool: 'polls',
     responses: { 200: Type.Array(DeadLetter) },
     audit: null,
     handle: async ({ caller, params, query, request, confirm }) => {
@@ -143,6 +145,7 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     access: 'user',
     params: GroupParams,
     body: ResendRequest,
+    pool: 'dead_letter_changes',
     responses: { 200: Type.Object({ resent: Type.Integer(), complete: Type.Boolean() }) },
     audit: { name: 'resendDeadLetters', resources: auditedGroup },
     handle: async ({ caller, params, body, request: { signal } }) => {
@@ -158,6 +161,7 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     access: 'user',
     params: GroupParams,
     body: DiscardRequest,
+    pool: 'dead_letter_changes',
     responses: { 200: Type.Object({ discarded: Type.Integer(), complete: Type.Boolean() }) },
     audit: { name: 'discardDeadLetters', resources: auditedGroup },
     handle: async ({ caller, params, body, request: { signal } }) => {

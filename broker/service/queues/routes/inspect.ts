@@ -97,6 +97,7 @@ export const inspectionRoutes = (context: QueueContext): Route[] => [
     summary: "Counts a group's dead letters by cause",
     access: 'read-only',
     params: GroupParams,
+    pool: 'searches',
     responses: { 200: Causes },
     audit: null,
     handle: async ({ caller, params }) => {
@@ -124,6 +125,7 @@ export const inspectionRoutes = (context: QueueContext): Route[] => [
     summary: 'Shows a message, and what has become of it in each group',
     access: 'user',
     params: Type.Object({ ...QueueParams.properties, ...messageParams }),
+    pool: 'searches',
     responses: { 200: MessageFate },
     audit: null,
     handle: async ({ caller, params: { queue_id: id, partition, offset }, request: { signal } }) => {

@@ -66,9 +66,9 @@ export const groupRoutes = (context: InstanceContext, turns: Turns): Route[] => 
     body: NewGroup,
     responses: { 200: Type.Object({ group_id: Type.String() }) },
     audit: { name: 'Kafka_create_group', resources: ({ params, body }) => audited(params, 'group', [body.group_name]) },
-    handle: async ({ caller, params, body: { group_name: id, group_desc: description = '' } }) => {
+    handle: async ({ caller, confirm, params, body: { group_name: id, group_desc: description = '' } }) => {
       const { instance, client } = await openInstance(context, caller, params.instance_id)
-      await turns.run(instance.id, async () => {
+      await turns.run(instance.id, confirm, async () => {
         if ((await findAnyGroup(client, id)) !== null) throw invalidParameter(`The group ${id} exists already.`)
         await checkRoomFor(client, id)
         await declareGroup(client, id, { description, createdAtMs: client.host.clock.now() })
@@ -85,9 +85,9 @@ export const groupRoutes = (context: InstanceContext, turns: Turns): Route[] => 
     body: Type.Object({ group_desc: ShortDescription }),
     responses: { 204: null },
     audit: { name: 'Kafka_update_group', resources: auditedGroup },
-    handle: async ({ caller, params, body: { group_desc: description = '' } }) => {
+    handle: async ({ caller, confirm, params, body: { group_desc: description = '' } }) => {
       const { instance, client } = await openInstance(context, caller, params.instance_id)
-      await turns.run(instance.id, async () => {
+      await turns.run(instance.id, confirm, async () => {
         const { id, annotations } = await requireGroup(client, params.group)
         await checkRoomFor(client, id)
         await declareGroup(client, id, { ...annotations, description })

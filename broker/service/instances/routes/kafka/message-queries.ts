@@ -86,6 +86,7 @@ export function messageQueryRoutes(context: InstanceContext): Route[] {
       access: 'user',
       params: InstanceParams,
       query: MessageQuery,
+      pool: 'instance_queries',
       responses: {
         200: Type.Object({
           messages: Type.Array(Message),
@@ -108,6 +109,7 @@ export function messageQueryRoutes(context: InstanceContext): Route[] {
       access: 'read-only',
       params: TopicParams,
       query: ByTime,
+      pool: 'instance_queries',
       responses: {
         200: Type.Object({
           messages: Type.Array(Place),
@@ -137,6 +139,7 @@ export function messageQueryRoutes(context: InstanceContext): Route[] {
       access: 'user',
       params: PartitionParams,
       query: Type.Object({ message_offset: Offset }),
+      pool: 'instance_queries',
       responses: { 200: Type.Object({ message: Type.Array(Message) }) },
       audit: null,
       handle: async ({ caller, params: { instance_id, topic, partition }, query, request }) => {
@@ -208,6 +211,7 @@ function edgeRoute(context: InstanceContext, queries: Queries, edge: 'beginning'
     summary: `Shows the offset and the time of a partition's ${isFirst ? 'first' : 'last'} message`,
     access: 'read-only',
     params: PartitionParams,
+    pool: 'instance_queries',
     responses: {
       200: Type.Object({
         topic: Type.String(),

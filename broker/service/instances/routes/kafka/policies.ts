@@ -48,10 +48,10 @@ export const policyRoutes = (context: InstanceContext, turns: Turns): Route[] =>
       name: 'updateUserPoliciesTask',
       resources: ({ params, body }) => audited(params, 'topic', namesOf(body.topics)),
     },
-    handle: async ({ caller, params, body: { topics } }) => {
+    handle: async ({ caller, confirm, params, body: { topics } }) => {
       const { instance, client, accessUser } = await openSecured(context, caller, params.instance_id)
       checkDistinct(namesOf(topics), 'topic')
-      await turns.run(instance.id, async () => {
+      await turns.run(instance.id, confirm, async () => {
         await requireTopics(client, namesOf(topics))
         const users = await userNames(client)
         for (const { policies } of topics) checkPolicies(policies, users, accessUser)

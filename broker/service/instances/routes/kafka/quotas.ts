@@ -65,11 +65,11 @@ export const quotaRoutes = (context: InstanceContext, turns: Turns): Route[] => 
       body: ClientQuota,
       responses: { 200: Type.Object({ job_id: Type.String() }) },
       audit: { name: `Kafka_${CHANGES[method]}_client_quota`, resources: auditedInstance },
-      handle: async ({ caller, params, body }) => {
+      handle: async ({ caller, confirm, params, body }) => {
         const { instance, client } = await openInstance(context, caller, params.instance_id)
         const entity = entityOf(body)
         if (entity.user !== undefined && instance.accessUser === null) throw needsSasl()
-        await turns.run(instance.id, () => changeQuota(client, CHANGES[method], entity, body))
+        await turns.run(instance.id, confirm, () => changeQuota(client, CHANGES[method], entity, body))
         const task = { action: CHANGES[method], quota: describeEntity(entity) }
         return jsonResponse(200, {
           job_id: await recordFinishedTask(context, caller, instance.id, 'kafkaUserClientQuota', task),

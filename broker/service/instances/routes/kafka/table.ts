@@ -17,7 +17,7 @@ import { Turns } from './turns.ts'
 import { userRoutes } from './users.ts'
 
 export function kafkaRoutes(context: InstanceContext): Route[] {
-  const turns = new Turns()
+  const turns = new Turns(context.shares)
   return [
     ...topicRoutes(context, turns),
     ...topicDetailRoutes(context),

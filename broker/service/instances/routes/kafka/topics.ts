@@ -94,9 +94,9 @@ export const topicRoutes = (context: InstanceContext, turns: Turns): Route[] => 
       name: 'Kafka_alter_topics',
       resources: ({ params, body }) => audited(params, 'topic', idsOf(body.topics)),
     },
-    handle: async ({ caller, params, body }) => {
+    handle: async ({ caller, confirm, params, body }) => {
       const { instance, client } = await openInstance(context, caller, params.instance_id)
-      await turns.run(instance.id, () => changeTopics(client, instance, body.topics))
+      await turns.run(instance.id, confirm, () => changeTopics(client, instance, body.topics))
       return NO_CONTENT
     },
   }),
@@ -109,9 +109,11 @@ export const topicRoutes = (context: InstanceContext, turns: Turns): Route[] => 
     body: Type.Object({ topics: Type.Array(TopicName, SOME) }),
     responses: { 200: Type.Object({ topics: Type.Array(Deletion) }) },
     audit: { name: 'Kafka_delete_topics', resources: ({ params, body }) => audited(params, 'topic', body.topics) },
-    handle: async ({ caller, params, body }) => {
+    handle: async ({ caller, confirm, params, body }) => {
       const { instance, client } = await openInstance(context, caller, params.instance_id)
-      const topics = await turns.run(instance.id, () => deleteTopics(client, instance, [...new Set(body.topics)]))
+      const topics = await turns.run(instance.id, confirm, () =>
+        deleteTopics(client, instance, [...new Set(body.topics)]),
+      )
       // gophertelekomcloud's v2 client reads the result for its one topic at the top level.
       return jsonResponse(200, { ...(topics.length === 1 && topics[0]), topics })
     },

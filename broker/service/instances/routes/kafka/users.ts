@@ -84,12 +84,13 @@ export const userRoutes = (context: InstanceContext, turns: Turns): Route[] => [
     audit: { name: 'createUser', resources: ({ params, body }) => audited(params, 'user', [body.user_name]) },
     handle: async ({
       caller,
+      confirm,
       params,
       body: { user_name: name, user_passwd: password, user_desc: description = '' },
     }) => {
       const { instance, client, accessUser } = await openSecured(context, caller, params.instance_id)
       checkUserPassword(name, password)
-      await turns.run(instance.id, async () => {
+      await turns.run(instance.id, confirm, async () => {
         const existing = await userNames(client)
         if (name === accessUser || existing.includes(name)) {
           throw badRequest(INSTANCE_ERROR.userName, `The user ${name} exists already.`)
@@ -112,10 +113,10 @@ export const userRoutes = (context: InstanceContext, turns: Turns): Route[] => [
     body: Type.Object({ new_password: Type.Optional(Password), user_desc: ShortDescription }),
     responses: { 204: null },
     audit: { name: 'updateUser', resources: ({ params }) => audited(params, 'user', [params.user_name]) },
-    handle: async ({ caller, params, body }) => {
+    handle: async ({ caller, confirm, params, body }) => {
       const { instance, client } = await openSecured(context, caller, params.instance_id)
       const change = { name: params.user_name, password: body.new_password, description: body.user_desc }
-      await turns.run(instance.id, () => changeUser(context, client, instance, change))
+      await turns.run(instance.id, confirm, () => changeUser(context, client, instance, change))
       return NO_CONTENT
     },
   }),
@@ -131,13 +132,13 @@ export const userRoutes = (context: InstanceContext, turns: Turns): Route[] => [
     }),
     responses: { 204: null },
     audit: { name: 'deleteUser', resources: ({ params, body }) => audited(params, 'user', body.users) },
-    handle: async ({ caller, params, body }) => {
+    handle: async ({ caller, confirm, params, body }) => {
       const { instance, client, accessUser } = await openSecured(context, caller, params.instance_id)
       const names = [...new Set(body.users)]
       if (names.includes(accessUser)) {
         throw badRequest(INSTANCE_ERROR.userName, `${accessUser} is the initial user, which cannot be deleted.`)
       }
-      await turns.run(instance.id, async () => {
+      await turns.run(instance.id, confirm, async () => {
         const existing = await userNames(client)
         const isKnown = (name: string) => existing.includes(name) || instance.users.some((user) => user.name === name)
         const unknown = names.find((name) => !isKnown(name))
