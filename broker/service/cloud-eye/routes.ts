@@ -3,8 +3,8 @@
 import { type Static, Type } from 'typebox'
 import { invalid } from '../admin/invalid.ts'
 import { jsonResponse } from '../http/json-response.ts'
-import { type Route, route } from '../http/route.ts'
-import type { ServiceParts } from '../parts.ts'
+import { type ProjectCaller, type Route, route } from '../http/route.ts'
+import type { QueueContext } from '../queues/context.ts'
 import { oneOf } from '../queues/routes/schemas.ts'
 import { isMetricName, METRICS, NAMESPACE } from './metrics.ts'
 import { listSeries, type NamedSeries, readSeries } from './series.ts'
@@ -74,7 +74,7 @@ const MetricData = Type.Object({
   ),
 })
 
-export const cloudEyeRoutes = ({ services }: ServiceParts): Route[] => [
+export const cloudEyeRoutes = (context: QueueContext): Route[] => [
   route({
     method: 'GET',
     paths: ['/V1.0/{project_id}/metrics'],
@@ -91,7 +91,10 @@ export const cloudEyeRoutes = ({ services }: ServiceParts): Route[] => [
         [...wanted].every(([name, value]) =>
           dimensionsOf(series).some((one) => one.name === name && one.value === value),
         )
-      return jsonResponse(200, pageOf((await listSeries(services, caller.project.id)).filter(matches), query))
+      const all = await listSeries(context.services, caller.project.id)
+      await context.services.catalog.sync()
+      const isShown = shownTo(context, caller)
+      return jsonResponse(200, pageOf(all.filter(isShown).filter(matches), query))
     },
   }),
   route({
@@ -108,7 +111,9 @@ export const cloudEyeRoutes = ({ services }: ServiceParts): Route[] => [
       if (from > to) throw invalid('from must not be after to.')
       const series = seriesIn(query)
       const periodOf = (timeMs: number) => (period === 1 ? timeMs : timeMs - (timeMs % (period * 1000)))
-      const points = await readSeries(services, caller.project.id, series)
+      const measured = await readSeries(context.services, caller.project.id, series)
+      await context.services.catalog.sync()
+      const points = shownTo(context, caller)(series) ? measured : []
       const inRange = points.filter(({ timeMs }) => timeMs >= periodOf(from) && timeMs <= to)
       const byPeriod = Map.groupBy(inRange, ({ timeMs }) => periodOf(timeMs))
       const datapoints = Array.from(byPeriod, ([timestamp, own]) => ({
@@ -120,6 +125,16 @@ export const cloudEyeRoutes = ({ services }: ServiceParts): Route[] => [
     },
   }),
 ]
+
+/** The series of a deleted group do not name its queue, so they are only for callers from whom nothing is hidden. */
+function shownTo({ store, access }: QueueContext, caller: ProjectCaller): (series: NamedSeries) => boolean {
+  const hidden = access.hiddenFrom(caller)
+  const queues = store.ofProject(caller.project.id)
+  const present = new Set(queues.flatMap(({ id, groups }) => [id, ...groups.map((group) => group.id)]))
+  if (hidden.size === 0) return () => true
+  return ({ metric, labels: [id = ''] }) =>
+    METRICS[metric].dimensions[0] === 'kafka_instance_id' || (present.has(id) && !hidden.has(id))
+}
 
 const dimensionsOf = ({ metric, labels }: NamedSeries) =>
   METRICS[metric].dimensions.map((name: string, index) => ({ name, value: labels[index] ?? '' }))

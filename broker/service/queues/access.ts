@@ -34,6 +34,23 @@ export class QueueAccess {
     return this.#denial(caller, action, queue, group) === null
   }
 
+  /**
+   * For what refers to queues elsewhere, such as metrics and traces: the ids and the names of the Kafka resources of
+   * the project's queues and groups that the caller may not see. A group is hidden with its queue.
+   */
+  hiddenFrom(caller: ProjectCaller): ReadonlySet<string> {
+    const hidden = new Set<string>()
+    for (const queue of this.#store.ofProject(caller.project.id)) {
+      const isShown = this.allows(caller, 'GetQueue', queue)
+      if (!isShown) hidden.add(queue.id).add(topicOf(queue))
+      for (const group of queue.groups) {
+        if (isShown && this.allows(caller, 'GetGroups', queue, group)) continue
+        hidden.add(group.id).add(group.deadLetters ?? group.id)
+      }
+    }
+    return hidden
+  }
+
   async queue(caller: ProjectCaller, action: Action, queueId: string): Promise<Queue> {
     const known = this.#store.get(queueId)
     if (known !== undefined && this.allows(caller, action, known)) return known

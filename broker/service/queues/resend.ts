@@ -31,6 +31,8 @@ export interface Choice {
   /** Offsets in the dead letters. */
   readonly offsets: readonly number[] | undefined
   readonly cause: Cause | undefined
+  /** Letters from this offset on are left out, such as those that have arrived since a user looked. */
+  readonly endOffset?: number | undefined
 }
 
 export interface ResendOptions {
@@ -87,30 +89,34 @@ export async function discard(context: QueueContext, target: QueueGroup, choice:
   return { discarded, complete: false }
 }
 
-async function sourceOf(context: QueueContext, target: QueueGroup, { offsets, cause }: Choice): Promise<Source> {
+async function sourceOf(context: QueueContext, target: QueueGroup, choice: Choice): Promise<Source> {
+  const { offsets, cause, endOffset = Number.POSITIVE_INFINITY } = choice
   const letters = deadLettersOf(context, target)
-  if (offsets !== undefined) return chosenLetters(context, letters, offsets)
-  if (cause === undefined) return allLetters(context, letters)
+  const chosen = (all: readonly number[]) =>
+    chosenLetters(
+      context,
+      letters,
+      all.filter((offset) => offset < endOffset),
+    )
+  if (offsets !== undefined) return chosen(offsets)
+  if (cause === undefined) return allLetters(context, letters, endOffset)
   const steps = listLetters(context, target, cause)
-  let current = chosenLetters(context, letters, [])
+  let current = chosen([])
   return async (maxRecords) => {
     const records = await current(maxRecords)
     if (records !== null) return records
     const step = await steps.next()
     if (step.done) return null
-    current = chosenLetters(
-      context,
-      letters,
-      step.value.letters.map(({ offset }) => offset),
-    )
+    current = chosen(step.value.letters.map(({ offset }) => offset))
     return []
   }
 }
 
 /** Stops at the present end, or a message that fails again would go round for ever. */
-async function allLetters(context: QueueContext, letters: Subscription): Promise<Source> {
+async function allLetters(context: QueueContext, letters: Subscription, endOffset: number): Promise<Source> {
   const { leases } = context.services
-  const [end = 0] = await offsetsAt(context, topicImage(context, letters.groupId), END)
+  const [logEnd = 0] = await offsetsAt(context, topicImage(context, letters.groupId), END)
+  const end = Math.min(logEnd, endOffset)
   return async (maxRecords) => {
     const limits = { maxRecords, maxPayloadSize: MAX_PAYLOAD_SIZE, lockDurationMs: LOCK_DURATION_MS, waitMs: WAIT_MS }
     const { errorCode, records } = await leases.receive(letters, limits)

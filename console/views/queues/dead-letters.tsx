@@ -66,6 +66,12 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
   const [keys, setKeys] = useState<ReadonlySet<string>>(new Set())
   const [changeCount, setChangeCount] = useState(0)
   const [confirming, setConfirming] = useState<'redrive' | 'discard' | null>(null)
+  // Letters that arrive while a dialog is open are not those that the user has decided on.
+  const [endOffset, setEndOffset] = useState<number | undefined>(undefined)
+  const confirm = (operation: 'redrive' | 'discard') => {
+    setEndOffset(group.produced_deadletters)
+    setConfirming(operation)
+  }
   const causes = useResource((signal) => api<Causes>('GET', `${url}/causes`, { signal }), [url, total, changeCount])
   // New letters appear by themselves, except while the user is choosing among those that are shown.
   const [shownTotal, setShownTotal] = useState(total)
@@ -80,7 +86,7 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
   /** `chosen` are keys of rows; null means all letters of the chosen cause. */
   const apply = async (operation: 'resend' | 'discard', chosen: readonly string[] | null) => {
     const messages = chosen?.map((key) => ({ message_offset: Number(key.split(':')[1]) }))
-    const body = messages ? { messages } : cause === '' ? { all: true } : { cause }
+    const body = messages ? { messages } : { ...(cause === '' ? { all: true } : { cause }), before_offset: endOffset }
     try {
       const outcome = await api<Outcome>('POST', `${url}/${operation}`, { body })
       report(outcome, chosen?.length ?? counted)
@@ -98,14 +104,14 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
       : `all dead letters${cause && ` with the cause “${labelOf(cause)}”`}`
   const actions = canUse && (
     <>
-      <Button icon="trash" disabled={counted + keys.size === 0} onClick={() => setConfirming('discard')}>
+      <Button icon="trash" disabled={counted + keys.size === 0} onClick={() => confirm('discard')}>
         {keys.size > 0 ? `Discard ${keys.size} selected` : 'Discard all'}
       </Button>
       <Button
         icon="undo"
         busy={redrive.isBusy}
         disabled={counted + keys.size === 0}
-        onClick={() => (keys.size > 0 ? redrive.run([...keys]) : setConfirming('redrive'))}
+        onClick={() => (keys.size > 0 ? redrive.run([...keys]) : confirm('redrive'))}
       >
         {keys.size > 0 ? `Redrive ${keys.size} selected` : 'Redrive all'}
       </Button>

@@ -49,6 +49,8 @@ export interface Group {
   readonly tag_type?: 'or' | 'and'
   readonly consumed_messages?: number
   readonly available_messages?: number
+  /** The offset that the next dead letter gets. */
+  readonly produced_deadletters?: number
   readonly available_deadletters?: number
 }
 

@@ -18,6 +18,7 @@ import type { Caller } from '../../http/route.ts'
 import { type AdminContext, Decimal, nullable } from '../context.ts'
 import { contains, type Paging, pageOf } from '../paging.ts'
 import { Ownership, OwningQueue } from '../topics/ownership.ts'
+import { Visibility } from '../visibility.ts'
 import { knownGroups } from './listing.ts'
 
 export const SORT_KEYS = ['id', 'type', 'state', 'lag'] as const
@@ -82,13 +83,16 @@ export async function groupPage({ services, localClient }: AdminContext, caller:
   const kafka = localClient.as(caller)
   const ownership = new Ownership(services)
   const { groups, unavailableBrokers } = await knownGroups(services, kafka)
+  const visibility = new Visibility(services, caller, ownership)
   const named = groups.filter((group) => {
     const queue = ownership.queueOf('group', group.id)
     const isNamed = contains(group.id, search) || (queue !== undefined && contains(queue.name, search))
-    return isNamed && (type === undefined || group.type === type)
+    return isNamed && (type === undefined || group.type === type) && !visibility.isDeniedByPolicy('group', group.id)
   })
+  const chosen = topic === undefined || visibility.isDeniedByPolicy('topic', topic) ? [] : [topic]
+  const topics = topic === undefined ? visibility.topicsOfOffsets() : new Set(chosen)
   const lagsOf = async (wanted: readonly GroupListing[]): Promise<Map<string, GroupLag>> => {
-    const lags = await groupLags(kafka, wanted, { topics: topic === undefined ? undefined : new Set([topic]) })
+    const lags = await groupLags(kafka, wanted, { topics })
     return new Map(lags.map((lag) => [lag.id, lag]))
   }
   const allLags = topic !== undefined || query.sort === 'lag' ? await lagsOf(named) : null
@@ -128,6 +132,7 @@ export async function groupDetails({ services, localClient }: AdminContext, call
   const access = new Access(services, caller, 'REST')
   const group = await describeGroup(kafka, id)
   const { lag, lagSeconds, partitions } = await groupLag(kafka, group, {
+    topics: new Visibility(services, caller).topicsOfOffsets(),
     inSeconds: (topic) => access.allows('read', 'topic', topic),
     maxTimedPartitions: MAX_TIMED_PARTITIONS,
   })

@@ -4,10 +4,11 @@ import { Type } from 'typebox'
 import { deleteGroup, GROUP_TYPES } from '../../../../client/admin/groups.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { type Route, route } from '../../http/route.ts'
-import { type AdminContext, authorize } from '../context.ts'
+import type { AdminContext } from '../context.ts'
 import { pageSchema, pagingQuery } from '../paging.ts'
 import { authorizeUnmanaged } from '../topics/ownership.ts'
 import { TopicName } from '../topics/schemas.ts'
+import { authorizeLook } from '../visibility.ts'
 import { GroupDetails, groupDetails, groupPage, ListedGroup, SORT_KEYS } from './describe.ts'
 import { ResetRequest, ResetResponse, reset } from './reset.ts'
 
@@ -47,7 +48,7 @@ export function groupRoutes(context: AdminContext): Route[] {
       responses: { 200: GroupDetails },
       audit: null,
       async handle({ caller, params: { group } }) {
-        authorize(context, caller, 'describe', 'group', group)
+        await authorizeLook(context, caller, 'describe', 'group', group)
         return jsonResponse(200, await groupDetails(context, caller, group))
       },
     }),

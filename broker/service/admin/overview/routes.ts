@@ -3,12 +3,12 @@
 import type { Static } from 'typebox'
 import { formatAddress } from '../../../../client/wire-client.ts'
 import { owningGroup } from '../../../coordinator/share/subscribers.ts'
-import { Access } from '../../../security/acl/access.ts'
 import { jsonResponse } from '../../http/json-response.ts'
 import { type Caller, type ProjectCaller, type Route, route } from '../../http/route.ts'
 import type { QueueContext } from '../../queues/context.ts'
 import { topicOf } from '../../queues/definition.ts'
 import { authorize } from '../context.ts'
+import { Visibility } from '../visibility.ts'
 import { Monitor, type Observation } from './monitor.ts'
 import { brokerFindings, groupFindings, isStalled, partitionFindings, problemsOf } from './problems.ts'
 import { type GroupSample, isDeadLetterName, isUserTopic, type Sample } from './sample.ts'
@@ -58,8 +58,8 @@ function clusterOverview(
 ): Static<typeof ClusterOverview> {
   const { services, store } = context
   const { image } = services.metadata
-  const access = new Access(services, caller, 'REST')
-  const isVisible = (topic: string) => access.allows('describe', 'topic', topic)
+  const visibility = new Visibility(services, caller)
+  const isVisible = (topic: string) => visibility.shows('topic', topic)
   const queues = store.all()
   const subjects = new Subjects(context, queues)
   const brokers = [...image.brokers.values()]
@@ -67,7 +67,7 @@ function clusterOverview(
   const topics = topicIndexOf(image).userTopics.filter(
     ({ name }) => subjects.topic(name).type === 'topic' && isVisible(name),
   )
-  const groups = [...latest.groups.values()].filter(({ id }) => access.allows('describe', 'group', id))
+  const groups = [...latest.groups.values()].filter(({ id }) => visibility.shows('group', id))
   return {
     cluster_id: services.clusterId,
     bootstrap_servers: live.flatMap(({ endPoints }) => endPoints.slice(0, 1).map(formatAddress)),
@@ -77,7 +77,7 @@ function clusterOverview(
       topics: topics.length,
       partitions: topics.reduce((sum, { partitions }) => sum + partitions.length, 0),
       groups: groups.filter(({ id }) => subjects.group(id).type === 'group').length,
-      queues: queues.length,
+      queues: queues.filter((queue) => !visibility.isDeniedByPolicy('topic', topicOf(queue))).length,
     },
     problems: problemsOf([
       ...brokerFindings(image, latest),

@@ -8,6 +8,7 @@ import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { type Caller, type Route, route } from '../../http/route.ts'
 import { type AdminContext, authorize, nullable } from '../context.ts'
 import { invalid } from '../invalid.ts'
+import { authorizeLook } from '../visibility.ts'
 import { managedFailure, Ownership } from './ownership.ts'
 import { TOPIC, TopicParams } from './schemas.ts'
 
@@ -53,7 +54,7 @@ export function configRoutes(context: AdminContext): Route[] {
       responses: { 200: Type.Object({ configs: Type.Array(Config) }) },
       audit: null,
       async handle({ caller, params: { topic } }) {
-        authorize(context, caller, 'describeConfigs', 'topic', topic)
+        await authorizeLook(context, caller, 'describeConfigs', 'topic', topic)
         return jsonResponse(200, { configs: await configsOf(context, caller, topic) })
       },
     }),

@@ -21,6 +21,7 @@ import type { Caller } from '../../http/route.ts'
 import type { AdminContext } from '../context.ts'
 import { knownGroups } from '../groups/listing.ts'
 import { contains, type Paging, pageOf } from '../paging.ts'
+import { Visibility } from '../visibility.ts'
 import { Ownership } from './ownership.ts'
 
 export const SORT_KEYS = ['name', 'partition_count', 'replication_factor', 'size'] as const
@@ -40,12 +41,12 @@ export async function topicPage(context: AdminContext, caller: Caller, query: To
   const { search, internal = false, counts = true } = query
   const kafka = localClient.as(caller)
   const ownership = new Ownership(services)
-  const access = new Access(services, caller, 'REST')
+  const visibility = new Visibility(services, caller, ownership)
   // The page is chosen in the image, because encoding and decoding a Metadata response of all topics stalls the broker.
   const matches = [...services.metadata.image.topics.values()].filter(({ name }) => {
     const queue = ownership.queueOf('topic', name)
     const isNamed = contains(name, search) || (queue !== undefined && contains(queue.name, search))
-    return isNamed && (internal || !isInternalTopic(name)) && access.allows('describe', 'topic', name)
+    return isNamed && (internal || !isInternalTopic(name)) && visibility.shows('topic', name)
   })
   const allSizes = query.sort === 'size' ? await sizesOf(context, caller) : null
   const sortable = matches.map(({ name, partitions }) => ({
@@ -63,7 +64,7 @@ export async function topicPage(context: AdminContext, caller: Caller, query: To
   const [sizes, ranges, lags] = await Promise.all([
     allSizes ?? sizesOf(context, caller, partitions),
     rangesOf(kafka, counted),
-    lagsOf(services, kafka, counted),
+    lagsOf(services, kafka, visibility, counted),
   ])
   const rows = topics.map((topic) => {
     const ofGroups = lags === null ? null : (lags.get(topic.name) ?? [])
@@ -149,12 +150,18 @@ async function rangesOf(kafka: KafkaClient, topics: readonly TopicDescription[])
 }
 
 /** By topic, the lag of each group that has offsets in it. null if not all groups are known. */
-async function lagsOf(services: Services, kafka: KafkaClient, topics: readonly TopicDescription[]) {
+async function lagsOf(
+  services: Services,
+  kafka: KafkaClient,
+  visibility: Visibility,
+  topics: readonly TopicDescription[],
+) {
   if (topics.length === 0) return null
   const { groups, unavailableBrokers } = await knownGroups(services, kafka)
   if (groups.length > MAX_GROUPS_FOR_LAG || unavailableBrokers.length > 0) return null
+  const shown = groups.filter(({ id }) => !visibility.isDeniedByPolicy('group', id))
   const lags = new Map<string, (bigint | null)[]>()
-  for (const { partitions } of await groupLags(kafka, groups, { topics: new Set(topics.map(({ name }) => name)) })) {
+  for (const { partitions } of await groupLags(kafka, shown, { topics: new Set(topics.map(({ name }) => name)) })) {
     for (const [topic, own] of byTopic(partitions)) lags.set(topic, [...(lags.get(topic) ?? []), totalLag(own).lag])
   }
   return lags

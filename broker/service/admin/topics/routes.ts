@@ -8,6 +8,7 @@ import { type Route, route } from '../../http/route.ts'
 import { type AdminContext, authorize } from '../context.ts'
 import { invalid } from '../invalid.ts'
 import { pageSchema, pagingQuery } from '../paging.ts'
+import { authorizeLook } from '../visibility.ts'
 import { byName, ConfigName, ConfigValue, configRoutes, MAX_CONFIGS } from './configs.ts'
 import { SORT_KEYS, topicDetails, topicPage } from './describe.ts'
 import { authorizeUnmanaged, Ownership } from './ownership.ts'
@@ -80,7 +81,7 @@ export function topicRoutes(context: AdminContext): Route[] {
       responses: { 200: TopicDetails },
       audit: null,
       async handle({ caller, params: { topic } }) {
-        authorize(context, caller, 'describe', 'topic', topic)
+        await authorizeLook(context, caller, 'describe', 'topic', topic)
         return jsonResponse(200, await topicDetails(context, caller, topic))
       },
     }),

@@ -3,7 +3,7 @@
 import { Type } from 'typebox'
 import { DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
-import { type Route, route } from '../../http/route.ts'
+import { includesRole, type Route, route } from '../../http/route.ts'
 import type { Directory } from '../../identity/directory.ts'
 import { applied, type QueueContext } from '../context.ts'
 import { badRequest } from '../errors.ts'
@@ -41,6 +41,8 @@ export const policyRoutes = (context: QueueContext): Route[] => [
     handle: async ({ caller, params }) => {
       await context.services.catalog.sync()
       const queue = await context.access.queue(caller, 'GetSettings', params.queue_id)
+      // Whoever may replace the policies sees them, also one that has denied everything to everybody.
+      if (!includesRole(caller.role, 'full')) await context.access.queue(caller, 'GetQueue', queue.id)
       const policies = queue.policies
         .map(({ effect, subjects, actions }) => {
           return { effect, users: subjects.flatMap((subject) => nameOf(context.directory, subject) ?? []), actions }

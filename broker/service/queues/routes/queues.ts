@@ -154,7 +154,7 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
       const { id } = await context.access.queue(caller, 'ChangeSettings', params.queue_id)
       const queue = await context.store.update(id, (next) => changed(context, next, body))
       await applied(context, queue)
-      return jsonResponse(200, await show(context, queue))
+      return jsonResponse(200, await show(context, queue, context.access.allows(caller, 'GetQueue', queue)))
     },
   }),
   route({
@@ -279,8 +279,8 @@ async function backlogOf(context: QueueContext, caller: ProjectCaller, queue: Qu
   }
 }
 
-async function show(context: QueueContext, queue: Queue) {
-  const counters = await queueCounters(context, queue)
+async function show(context: QueueContext, queue: Queue, hasCounters = true) {
+  const counters = hasCounters ? await queueCounters(context, queue) : null
   return {
     id: queue.id,
     name: queue.name,

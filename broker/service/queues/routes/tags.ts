@@ -65,7 +65,8 @@ export const tagRoutes = (context: QueueContext): Route[] => [
     audit: null,
     handle: async ({ caller, params }) => {
       await context.services.catalog.sync()
-      const { tags } = await context.access.queue(caller, 'GetSettings', params.queue_id)
+      await context.access.queue(caller, 'GetSettings', params.queue_id)
+      const { tags } = await context.access.queue(caller, 'GetQueue', params.queue_id)
       return jsonResponse(200, { tags })
     },
   }),
@@ -81,7 +82,9 @@ export const tagRoutes = (context: QueueContext): Route[] => [
     handle: async ({ caller }) => {
       const { services, store, access } = context
       await services.catalog.sync()
-      const queues = store.ofProject(caller.project.id).filter((queue) => access.allows(caller, 'GetSettings', queue))
+      const queues = store
+        .ofProject(caller.project.id)
+        .filter((queue) => access.allows(caller, 'GetSettings', queue) && access.allows(caller, 'GetQueue', queue))
       const all = queues.flatMap((queue) => queue.tags)
       const tags = Array.from(
         Map.groupBy(all, ({ key }) => key),
