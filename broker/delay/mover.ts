@@ -12,7 +12,7 @@ import type { Timer } from '../../host/host.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import { randomUuid } from '../../host/random/random-uuid.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
-import { buildBatch } from '../../protocol/records/builder.ts'
+import { buildBatchWithin } from '../../protocol/records/builder.ts'
 import { RECORDS } from '../../protocol/records/layout.ts'
 import type { InternalTopic } from '../coordinator/runtime/internal-topic.ts'
 import { MOVES_TOPIC } from '../metadata/internal-topics.ts'
@@ -167,12 +167,15 @@ export class Mover implements PartitionWatcher {
   /** null if retention or compaction has removed all the records of a view's source. */
   async #batchOf({ producerId, sequence, offsets }: Intent): Promise<Uint8Array | null> {
     const { host, config } = this.#parts
-    const records = (await recordsAt(this.move.source, offsets)).map((record) => this.selector.convert(record))
+    const nextTurn = () => new Promise<void>((resolve) => host.timers.endOfTurn(resolve))
+    const records = (await recordsAt(this.move.source, offsets, nextTurn)).map((record) =>
+      this.selector.convert(record),
+    )
     if (records.length === 0) return null
-    const { compressionType } = config.logConfigFor(this.move.target.name)
+    const { compressionType, maxMessageBytes } = config.logConfigFor(this.move.target.name)
     const compression = compressionType === 'producer' ? 'none' : compressionType
     const producer = { producerId: BigInt(producerId), producerEpoch: 0, baseSequence: sequence }
-    return buildBatch({ records, timestamp: host.clock.now(), compression, ...producer })
+    return buildBatchWithin(maxMessageBytes, { records, timestamp: host.clock.now(), compression, ...producer })
   }
 
   async #append(batch: Uint8Array | null): Promise<void> {

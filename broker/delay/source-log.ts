@@ -4,9 +4,10 @@ import { releaseAll } from '../../host/memory/slab.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { isControl } from '../../protocol/records/batch.ts'
 import type { RecordInput } from '../../protocol/records/builder.ts'
+import type { NextTurn } from '../../protocol/records/compression.ts'
 import { MAGIC } from '../../protocol/records/layout.ts'
 import type { VisitedRecord } from '../../protocol/records/log-record.ts'
-import { walkRecords } from '../../protocol/records/record.ts'
+import { copyHeaders, MAX_WALKED_SIZE, walkRecords } from '../../protocol/records/record.ts'
 import type { RecordReader } from '../../protocol/records/varint.ts'
 import { STALE_READ } from '../../storage/log/log-reader.ts'
 import type { Partition } from '../replication/partition.ts'
@@ -34,53 +35,72 @@ export function scan(partition: Partition, from: number, end: number, visit: Vis
   return read(partition, from, READ_SIZE, end, (batches, nextOffset) => {
     const aborted = new Set(abortedBatches(batches, log.abortedTransactions(from, nextOffset, segments)).bases)
     let next = Math.min(nextOffset, end)
-    walk(batches, from, aborted, (record, headers, size) => {
+    const walked = walk(batches, from, aborted, (record, headers, size) => {
       if (record.offset < next && !visit(record, headers, size)) next = record.offset
       return record.offset < next
     })
-    return next
+    return Math.min(next, walked.end)
   })
 }
 
 /** Copies of the records, in the order of `offsets`. Those that retention or compaction has removed are left out. */
-export async function recordsAt(partition: Partition, offsets: readonly number[]): Promise<SourceRecord[]> {
+export async function recordsAt(
+  partition: Partition,
+  offsets: readonly number[],
+  nextTurn: NextTurn,
+): Promise<SourceRecord[]> {
   const found = new Map<number, SourceRecord | null>(offsets.map((offset) => [offset, null]))
   const sorted = offsets.toSorted((a, b) => a - b)
   const last = sorted.at(-1) ?? -1
   let readEnd = 0
+  let walkedSize = 0
   for (const [index, offset] of sorted.entries()) {
     if (offset < readEnd || offset < partition.log.logStartOffset) continue
+    if (walkedSize >= MAX_WALKED_SIZE) {
+      await nextTurn()
+      walkedSize = 0
+    }
     const size = (sorted[index + 2] ?? Infinity) - offset <= NEAR_OFFSETS ? READ_SIZE : 1
     readEnd = await read(partition, offset, size, partition.log.logEndOffset, (batches, nextOffset) => {
-      walk(batches, offset, null, (record, headers, recordSize) => {
+      const walked = walk(batches, offset, null, (record, headers, recordSize) => {
         if (found.has(record.offset)) found.set(record.offset, copyOf(record, headers, recordSize))
         return record.offset < last
       })
-      return nextOffset
+      walkedSize += walked.size
+      return Math.min(nextOffset, walked.end)
     })
   }
   return [...found.values()].filter((record) => record !== null)
 }
 
-function copyOf({ key, value, timestamp }: VisitedRecord, { bytes, position }: RecordReader, size: number) {
-  const headersSize = size - (key?.length ?? 0) - (value?.length ?? 0)
-  // Records of magic 0 and 1 have no header count.
-  const encodedHeaders = new Uint8Array(headersSize === 0 ? [0] : bytes.subarray(position, position + headersSize))
+function copyOf({ key, value, timestamp }: VisitedRecord, headers: RecordReader, size: number) {
+  const encodedHeaders = copyHeaders(headers, size - (key?.length ?? 0) - (value?.length ?? 0))
   return { key: key && new Uint8Array(key), value: value && new Uint8Array(value), timestamp, encodedHeaders }
 }
 
-/** Visits the data records from an offset on, until `visit` returns false. Throws CorruptBatch. */
-function walk(batches: ReadBatches, from: number, skippedBases: ReadonlySet<number> | null, visit: Visit): void {
+/**
+ * Visits the data records from an offset on, until `visit` returns false. Returns the decompressed size of the batches,
+ * and the offset at which their size has ended the walk, or else Infinity. Throws CorruptBatch.
+ */
+function walk(batches: ReadBatches, from: number, skippedBases: ReadonlySet<number> | null, visit: Visit) {
+  const walked = { size: 0, end: Infinity }
   let goesOn = true
   batches.forEach((batch, bytes, view, position) => {
+    const base = batches.bases[batch]!
     const isMarker = bytes[position + MAGIC] === 2 && isControl(view, position)
-    if (!goesOn || isMarker || skippedBases?.has(batches.bases[batch]!)) return
-    walkRecords(bytes, view, position, from, (record, headers, headersSize) => {
+    if (!goesOn || isMarker || skippedBases?.has(base)) return
+    if (walked.size >= MAX_WALKED_SIZE && base > from) {
+      walked.end = base
+      goesOn = false
+      return
+    }
+    walked.size += walkRecords(bytes, view, position, from, (record, headers, headersSize) => {
       const size = (record.key?.length ?? 0) + (record.value?.length ?? 0) + headersSize
       goesOn = visit(record, headers, size)
       return goesOn
     })
   })
+  return walked
 }
 
 type UseBatches = (batches: ReadBatches, nextOffset: number) => number

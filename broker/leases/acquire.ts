@@ -2,6 +2,7 @@
 
 import { releaseAll } from '../../host/memory/slab.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { Headers } from '../../protocol/records/headers.ts'
 import type { LogRecord } from '../../protocol/records/log-record.ts'
 import { copyRecord } from '../../protocol/records/record.ts'
 import { ReadBatches } from '../share/read-batches.ts'
@@ -69,7 +70,7 @@ export async function claim(context: LeaderContext, request: ClaimRequest): Prom
   const offsets = [...new Set(request.offsets)].filter((offset) => offset < share.readableEnd).sort((a, b) => a - b)
   const ranges = offsets.map((offset) => ({ firstOffset: offset, lastOffset: offset }))
   const source = new SourceRecords(share.partition, ranges)
-  const found: LogRecord[] = []
+  const found: (LogRecord & Headers)[] = []
   for (const offset of offsets) {
     if (!source.has(offset)) await source.read(offset)
     const record = source.get(offset)
@@ -99,22 +100,23 @@ function copyAcquired(share: SharePartition, target: ShareFetchTarget, lock: Loc
   let at = 0
   new ReadBatches(target.records).forEach((_batch, bytes, view, position) => {
     if (at === acquired.length) return
-    walkReadable(bytes, view, position, acquired[at]!.firstOffset, (record, headers) => {
+    walkReadable(bytes, view, position, acquired[at]!.firstOffset, (record, headers, headersSize) => {
       while (at < acquired.length && acquired[at]!.lastOffset < record.offset) at++
       const range = acquired[at]
       if (range === undefined) return false
       if (record.offset >= range.firstOffset)
-        into.push(leased(share, copyRecord(record, headers), lock, range.deliveryCount))
+        into.push(leased(share, copyRecord(record, headers, headersSize), lock, range.deliveryCount))
       return true
     })
   })
 }
 
-function leased(share: SharePartition, record: LogRecord, lock: Lock, deliveryCount: number): LeasedRecord {
+function leased(share: SharePartition, record: LogRecord & Headers, lock: Lock, deliveryCount: number): LeasedRecord {
   const { stateEpoch, leaderEpoch } = share
   return {
     ...record,
     headers: [...record.headers],
+    encodedHeaders: record.encodedHeaders ?? null,
     ...lock,
     partition: share.key.partition,
     stateEpoch,

@@ -27,6 +27,8 @@ const leasedRecord = {
   key: bytes({ nullable: true }),
   value: bytes({ nullable: true }),
   headers: array({ key: string(), value: bytes({ nullable: true }) }),
+  /** All headers as a batch holds them, if `headers` lacks any (protocol/records/headers.ts). */
+  encodedHeaders: bytes({ tag: 0, nullable: true, default: null }),
 }
 
 const acquired = { errorCode: int16(), records: array(leasedRecord) }

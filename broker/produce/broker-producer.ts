@@ -3,7 +3,7 @@
 // one, so they also share its fsync. The caller authorizes.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { BatchBuilder, buildBatch, type RecordInput } from '../../protocol/records/builder.ts'
+import { BatchBuilder, buildBatchWithin, type RecordInput } from '../../protocol/records/builder.ts'
 import { RECORDS } from '../../protocol/records/layout.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { ProducerIds } from '../coordinator/transaction/producer-ids.ts'
@@ -192,7 +192,10 @@ export class BrokerProducer {
     const { producerId, sequence: baseSequence } = queue
     // Built for each attempt, because a local log keeps the batch and writes into it.
     const timestamp = this.#options.host.clock.now()
-    const batch = buildBatch({ records, timestamp, producerId, producerEpoch: 0, baseSequence })
+    const { maxMessageBytes } = this.#options.config.logConfigFor(queue.topic)
+    // One record may be a resent dead letter. Several come from a request, and count with their own size.
+    const maxSize = records.length === 1 ? maxMessageBytes : Infinity
+    const batch = buildBatchWithin(maxSize, { records, timestamp, producerId, producerEpoch: 0, baseSequence })
     const result = await appendAtLeader(this.#options, queue, batch, timeoutMs)
     if (result.errorCode === ErrorCode.NONE) {
       queue.sequence += records.length

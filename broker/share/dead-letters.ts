@@ -9,9 +9,9 @@ import type { Host } from '../../host/host.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
-import { BatchBuilder } from '../../protocol/records/builder.ts'
-import { RECORDS } from '../../protocol/records/layout.ts'
-import { CAUSE_HEADER, isDeadLetterHeader } from '../../protocol/records/queue-headers.ts'
+import { BatchBuilder, buildBatchWithin } from '../../protocol/records/builder.ts'
+import { editHeaders, encodeHeaders } from '../../protocol/records/headers.ts'
+import { CAUSE_HEADER, DEAD_LETTER_HEADERS } from '../../protocol/records/queue-headers.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { Ending } from './in-flight-run.ts'
 import { type OffsetRange, SourceRecords } from './source-records.ts'
@@ -42,6 +42,8 @@ export interface DeadLetterDependencies {
   readonly settings: (groupId: string) => DeadLetterSettings
   readonly partitionCount: (topic: string) => number
   readonly maxMessageBytes: (topic: string) => number
+  /** The largest record that the topic takes in a compressed batch. */
+  readonly maxDecompressedSize: (topic: string) => number
   /** Resolves to an error code once the batch is committed or has failed, wherever the partition is led. */
   readonly produce: (topic: string, index: number, batch: Uint8Array) => Promise<number>
   /** Resolves once the partition's leader encrypts, if the source topic is encrypted. */
@@ -134,28 +136,35 @@ export class DeadLetters {
     target: Target,
     { copiesHeaders }: DeadLetterSettings,
   ): Promise<Position | null> {
-    const builder = new BatchBuilder({ timestamp: this.#dependencies.host.clock.now() })
+    const timestamp = this.#dependencies.host.clock.now()
+    const builder = new BatchBuilder({ timestamp })
     const maxMessageBytes = this.#dependencies.maxMessageBytes(target.topic)
-    let size = RECORDS
+    let batch: Uint8Array | null = null
     let next: Position | null = from
-    while (next !== null) {
+    while (next !== null && batch === null) {
       const { offset } = next
       if (sources?.has(offset) === false) await sources.read(offset)
       const source = sources?.get(offset)
       const letter = letters[next.letter]!
       const headers = headersOf(letter, offset)
       if (copiesHeaders) headers.push({ key: CAUSE_HEADER, value: encoder.encode(letter.ending) })
-      const copied = copiesHeaders ? (source?.headers.filter(({ key }) => !isDeadLetterHeader(key)) ?? []) : []
-      const whole = { key: source?.key ?? null, value: source?.value ?? null, headers: [...copied, ...headers] }
-      // A record too large for the topic is written without its content, so that it does not block the others.
-      const isTooLarge = RECORDS + builder.sizeOf(whole) > maxMessageBytes
-      const record = isTooLarge ? { key: null, value: null, headers } : whole
-      size += builder.sizeOf(record)
-      if (builder.count > 0 && size > maxMessageBytes) break
-      builder.append(record)
+      const copied = copiesHeaders && source ? (source.encodedHeaders ?? encodeHeaders(source.headers)) : null
+      const encodedHeaders = copied && editHeaders(copied, DEAD_LETTER_HEADERS, headers)
+      const whole = { key: source?.key ?? null, value: source?.value ?? null, headers, encodedHeaders }
+      if (builder.size + builder.sizeOf(whole) <= maxMessageBytes) builder.append(whole)
+      else if (builder.count > 0) break
+      else {
+        const alone = buildBatchWithin(maxMessageBytes, { records: [whole], timestamp })
+        const fits =
+          alone.length <= maxMessageBytes &&
+          builder.sizeOf(whole) <= this.#dependencies.maxDecompressedSize(target.topic)
+        // A record too large for the topic is written without its content, so that it does not block the others.
+        if (fits) batch = alone
+        else builder.append({ key: null, value: null, headers })
+      }
       next = after(letters, next)
     }
-    const errorCode = await this.#dependencies.produce(target.topic, target.index, builder.build())
+    const errorCode = await this.#dependencies.produce(target.topic, target.index, batch ?? builder.build())
     if (errorCode !== ErrorCode.NONE) throw new Error(`${target.topic}-${target.index}: ${errorName(errorCode)}`)
     return next
   }

@@ -4,9 +4,16 @@
 
 import { isControl } from '../../protocol/records/batch.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
+import {
+  HEADER_OBJECT_SIZE,
+  isNextHeader,
+  MAX_LISTED_HEADERS,
+  readHeaderValue,
+  skipHeader,
+} from '../../protocol/records/headers.ts'
 import { MAGIC } from '../../protocol/records/layout.ts'
 import { LABEL_HEADER, ONLY_GROUP_HEADER } from '../../protocol/records/queue-headers.ts'
-import { walkRecords } from '../../protocol/records/record.ts'
+import { MAX_WALKED_SIZE, walkRecords } from '../../protocol/records/record.ts'
 import type { RecordReader } from '../../protocol/records/varint.ts'
 import type { FetchedBatches, Selection } from './in-flight-records.ts'
 import type { ReadBatches } from './read-batches.ts'
@@ -32,11 +39,17 @@ export class RecordFilter {
     /** Bit i is set if the record has label i. */
     let found = 0
     for (let left = headers.varint(); left > 0; left--) {
-      const name = headers.nullableBytes()
-      const value = headers.nullableBytes()
-      if (name === null || value === null) continue
-      if (isNamed(name, ONLY_GROUP) && !this.#groupId.equals(value)) return false
-      if (labels.length === 0 || !isNamed(name, LABEL)) continue
+      const isOnlyGroup = isNextHeader(headers, ONLY_GROUP)
+      if (!isOnlyGroup && (labels.length === 0 || !isNextHeader(headers, LABEL))) {
+        skipHeader(headers)
+        continue
+      }
+      const value = readHeaderValue(headers)
+      if (value === null) continue
+      if (isOnlyGroup) {
+        if (this.#groupId.equals(value)) continue
+        return false
+      }
       const index = labels.findIndex((label) => label.equals(value))
       if (index >= 0) found |= 1 << index
     }
@@ -45,7 +58,16 @@ export class RecordFilter {
   }
 }
 
-const isNamed = (name: Uint8Array, wanted: Buffer): boolean => name.length === wanted.length && wanted.equals(name)
+/** The headers of an ordinary message count with their bytes alone. */
+const FEW_HEADERS = 32
+
+/** The memory for the objects that a receiver makes of a record's headers. The reader stays at their count. */
+function headerObjectsSize(headers: RecordReader): number {
+  const { position } = headers
+  const count = headers.varint()
+  headers.position = position
+  return count <= FEW_HEADERS ? 0 : Math.min(count, MAX_LISTED_HEADERS) * HEADER_OBJECT_SIZE
+}
 
 export interface SelectionLimits {
   readonly fetchOffset: number
@@ -73,6 +95,7 @@ export function select(
   let next = fetchOffset
   let count = 0
   let payloadSize = 0
+  let walkedSize = 0
   let isFull = false
   const skipTo = (offset: number): void => {
     if (offset <= next) return
@@ -85,16 +108,16 @@ export function select(
   }
   batches.forEach((batch, bytes, view, position) => {
     const end = batches.lasts[batch]! + 1
-    if (isFull || count >= maxRecords || end <= next) return
+    if (isFull || count >= maxRecords || walkedSize >= MAX_WALKED_SIZE || end <= next) return
     const isMarker = bytes[position + MAGIC] === 2 && isControl(view, position)
     if (isMarker || abortedBases.has(batches.bases[batch]!)) {
       skipTo(end)
       return
     }
     try {
-      walkRecords(bytes, view, position, next, ({ offset, key, value }, headers, headersSize) => {
+      walkedSize += walkRecords(bytes, view, position, next, ({ offset, key, value }, headers, headersSize) => {
+        const size = (key?.length ?? 0) + (value?.length ?? 0) + headersSize + headerObjectsSize(headers)
         if (!filter.accepts(headers)) return true
-        const size = (key?.length ?? 0) + (value?.length ?? 0) + headersSize
         const fits = payloadSize + size <= maxPayloadSize || (needsOne && count === 0)
         isFull = !fits || (isRecordLimit && count >= maxRecords)
         skipTo(offset)

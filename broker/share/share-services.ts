@@ -1,5 +1,6 @@
 // Wires share group delivery to the other parts of the broker.
 
+import { MAX_DECOMPRESSED_SIZE } from '../../protocol/records/layout.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { CreateTopics } from '../coordinator/runtime/internal-topic.ts'
 import type { ShareStateClient } from '../coordinator/share/share-state-client.ts'
@@ -65,6 +66,8 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
     },
     partitionCount: (topic) => metadata.image.topics.byName(topic)?.partitions.length ?? 0,
     maxMessageBytes: (topic) => config.logConfigFor(topic).maxMessageBytes,
+    maxDecompressedSize: (topic) =>
+      Math.min(MAX_DECOMPRESSED_SIZE, config.logConfigFor(topic).maxDecompressedMessageBytes),
     produce: (topic, index, batch) => produceToLeader(dependencies, topic, index, batch),
     inheritEncryption: (source, topic, index) => dependencies.encryption.inherit(source, topic, index),
     createTopics,

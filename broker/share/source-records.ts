@@ -6,12 +6,15 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { isControl, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
+import { type Headers, memorySizeOf } from '../../protocol/records/headers.ts'
 import type { LogRecord } from '../../protocol/records/log-record.ts'
-import { copyRecord, walkRecords } from '../../protocol/records/record.ts'
+import { copyRecord, MAX_WALKED_SIZE, walkRecords } from '../../protocol/records/record.ts'
 import { STALE_READ } from '../../storage/log/log-reader.ts'
 import type { ReadableLog } from '../replication/partition.ts'
 
 const READ_SIZE = 1024 * 1024
+/** A chunk ends with the record that reaches this size. */
+const MAX_COPIED_SIZE = 4 * 1024 * 1024
 
 export interface OffsetRange {
   readonly firstOffset: number
@@ -24,7 +27,7 @@ export class SourceRecords {
   /** Ascending. */
   readonly #wanted: readonly OffsetRange[]
   /** The wanted records of the last chunk read, and the chunk's offset range. */
-  #records = new Map<number, LogRecord>()
+  #records = new Map<number, LogRecord & Headers>()
   #from = 0
   #end = 0
 
@@ -38,7 +41,7 @@ export class SourceRecords {
   }
 
   /** Undefined if the record was deleted or cannot be parsed. */
-  get(offset: number): LogRecord | undefined {
+  get(offset: number): (LogRecord & Headers) | undefined {
     return this.#records.get(offset)
   }
 
@@ -70,12 +73,14 @@ export class SourceRecords {
     this.#end = Math.max(end, offset + 1)
   }
 
-  /** Returns the offset after the last batch that was looked at. */
+  /** Returns the offset after the last record that was looked at. */
   #collect(slices: readonly Uint8Array[], from: number): number {
     const wanted = this.#wanted
     const cursor = new BatchCursor()
     let end = from
     let index = 0
+    let walkedSize = 0
+    let copiedSize = 0
     /** The first range that does not end before `offset`, which only grows. */
     const rangeFrom = (offset: number): OffsetRange | undefined => {
       while (index < wanted.length && wanted[index]!.lastOffset < offset) index++
@@ -86,14 +91,18 @@ export class SourceRecords {
       cursor.reset(slice, view, 0, slice.length)
       while (cursor.next()) {
         const range = rangeFrom(cursor.baseOffset)
-        if (range === undefined) return end
+        if (range === undefined || walkedSize >= MAX_WALKED_SIZE || copiedSize >= MAX_COPIED_SIZE) return end
         end = cursor.lastOffset + 1
         if (range.firstOffset >= end || (cursor.magic === 2 && isControl(view, cursor.position))) continue
-        walkReadable(slice, view, cursor.position, range.firstOffset, (record, headers) => {
+        const start = Math.max(from, range.firstOffset)
+        walkedSize += walkReadable(slice, view, cursor.position, start, (record, headers, headersSize) => {
           const first = rangeFrom(record.offset)?.firstOffset
-          if (first !== undefined && record.offset >= first)
-            this.#records.set(record.offset, copyRecord(record, headers))
-          return first !== undefined
+          if (first === undefined || record.offset < first) return first !== undefined
+          const copy = copyRecord(record, headers, headersSize)
+          this.#records.set(record.offset, copy)
+          copiedSize += memorySizeOf(copy)
+          if (copiedSize >= MAX_COPIED_SIZE) end = record.offset + 1
+          return copiedSize < MAX_COPIED_SIZE
         })
       }
     }
@@ -102,10 +111,11 @@ export class SourceRecords {
 }
 
 /** A batch with a valid checksum can still hold records that cannot be parsed. */
-export function walkReadable(...parameters: Parameters<typeof walkRecords>): void {
+export function walkReadable(...parameters: Parameters<typeof walkRecords>): number {
   try {
-    walkRecords(...parameters)
+    return walkRecords(...parameters)
   } catch (error) {
     if (!(error instanceof CorruptBatch)) throw error
+    return 0
   }
 }

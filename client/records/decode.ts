@@ -2,14 +2,17 @@
 // the records of aborted transactions.
 
 import * as batch from '../../protocol/records/batch.ts'
+import type { NextTurn } from '../../protocol/records/compression.ts'
 import { controlTypeOf } from '../../protocol/records/control.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
+import { listHeaders, memorySizeOf } from '../../protocol/records/headers.ts'
 import * as at from '../../protocol/records/layout.ts'
-import { plainRecords, readBatch } from '../../protocol/records/record.ts'
+import { readBatch, recordEnd } from '../../protocol/records/record.ts'
 import type { RecordReader } from '../../protocol/records/varint.ts'
 import type { TopicPartition } from '../partitions.ts'
 import { type ConsumedRecord, headerOf, type RecordHeader } from './record.ts'
+import { type RecordPiece, recordsIfSmall, recordsInPieces } from './record-pieces.ts'
 
 export interface FetchedPartition {
   readonly records: Uint8Array | null
@@ -30,12 +33,13 @@ const MAX_CHUNK_SIZE = 1024 * 1024
 const NO_HEADERS: readonly RecordHeader[] = []
 
 /** The records from `offset` up to `endOffset`. Throws CorruptBatch, after yielding the batches before the bad one. */
-export function* decodeChunks(
+export async function* decodeChunks(
   place: TopicPartition,
   fetched: FetchedPartition,
   offset: bigint,
   endOffset: bigint | null,
-): Generator<RecordChunk> {
+  nextTurn: NextTurn,
+): AsyncGenerator<RecordChunk> {
   const { partition } = place
   const bytes = fetched.records ?? new Uint8Array(0)
   const cursor = new BatchCursor()
@@ -44,18 +48,32 @@ export function* decodeChunks(
   let records: ConsumedRecord[] = []
   let size = 0
   let nextOffset = offset
+  /** Returns false at `endOffset`, so that the rest of a large batch is not read. */
+  function* fullChunks(decoded: Iterable<ConsumedRecord>): Generator<RecordChunk, boolean> {
+    for (const record of decoded) {
+      if (endOffset !== null && record.offset >= endOffset) return false
+      if (record.offset < nextOffset) continue
+      records.push(record)
+      nextOffset = record.offset + 1n
+      size += memorySizeOf(record)
+      if (records.length < MAX_CHUNK_RECORDS && size < MAX_CHUNK_SIZE) continue
+      yield { partition, records, nextOffset }
+      records = []
+      size = 0
+    }
+    return nextOffset !== endOffset
+  }
   try {
     while (nextOffset !== endOffset && cursor.next()) {
       if (!cursor.verifyCrc()) throw new CorruptBatch('the checksum does not match')
-      for (const record of isHidden(cursor) ? [] : recordsOf(place, cursor)) {
-        if (record.offset < nextOffset || (endOffset !== null && record.offset >= endOffset)) continue
-        records.push(record)
-        nextOffset = record.offset + 1n
-        size += (record.key?.length ?? 0) + (record.value?.length ?? 0) + record.headers.length
-        if (records.length < MAX_CHUNK_RECORDS && size < MAX_CHUNK_SIZE) continue
-        yield { partition, records, nextOffset }
-        records = []
-        size = 0
+      if (!isHidden(cursor)) {
+        const small = recordsOfSmall(place, cursor, nextOffset)
+        if (small !== null) for (const chunk of fullChunks(small)) yield chunk
+        else {
+          for await (const piece of recordsInPieces(cursor, nextTurn)) {
+            if (!(yield* fullChunks(recordsOf(place, cursor, piece, nextOffset)))) break
+          }
+        }
       }
       const after = BigInt(cursor.lastOffset) + 1n
       if (after > nextOffset) nextOffset = endOffset !== null && after > endOffset ? endOffset : after
@@ -85,30 +103,47 @@ function hiddenBatches({ abortedTransactions }: FetchedPartition): (cursor: Batc
   }
 }
 
-/** Unlike the broker's `readBatch`, this keeps 64-bit timestamps and the bytes of header keys exact. */
-function* recordsOf({ topic, partition }: TopicPartition, cursor: BatchCursor): Generator<ConsumedRecord> {
-  const { bytes, view, position } = cursor
-  if (cursor.magic < 2) {
-    for (const { offset, timestamp, key, value } of readBatch(bytes, view, position)) {
-      yield { topic, partition, offset: BigInt(offset), timestamp: BigInt(timestamp), key, value, headers: NO_HEADERS }
-    }
-    return
+/** null for a batch that has to be decompressed in pieces. */
+function recordsOfSmall(place: TopicPartition, cursor: BatchCursor, from: bigint): Iterable<ConsumedRecord> | null {
+  const { bytes, view, position, magic } = cursor
+  if (magic < 2) {
+    return readBatch(bytes, view, position).map(({ offset, timestamp, key, value }) => {
+      return { ...place, offset: BigInt(offset), timestamp: BigInt(timestamp), key, value, headers: NO_HEADERS }
+    })
   }
-  const reader = plainRecords(bytes, view, position, at.MAX_DECOMPRESSED_SIZE)
+  const piece = recordsIfSmall(cursor)
+  return piece && recordsOf(place, cursor, piece, from)
+}
+
+/** Unlike the broker's `readBatch`, this keeps 64-bit timestamps and the bytes of header keys exact. */
+function* recordsOf(
+  { topic, partition }: TopicPartition,
+  { view, position }: BatchCursor,
+  { reader, count }: RecordPiece,
+  from: bigint,
+): Generator<ConsumedRecord> {
   const baseOffset = view.getBigInt64(position + at.BASE_OFFSET)
   const baseTimestamp = view.getBigInt64(position + at.BASE_TIMESTAMP)
   const appendTime = batch.isLogAppendTime(view, position) ? view.getBigInt64(position + at.MAX_TIMESTAMP) : null
-  for (let left = batch.batchRecordCount(view, position); left > 0; left--) {
-    const length = reader.varint()
-    const end = reader.position + length
-    reader.position++ // attributes: unused
+  const firstDelta = Number(from - baseOffset)
+  for (let left = count; left > 0; left--) {
+    const end = recordEnd(reader)
+    const timestampAt = ++reader.position // attributes: unused
+    reader.varlong()
+    if (reader.varint() < firstDelta) {
+      reader.position = end
+      continue
+    }
+    reader.position = timestampAt
     const createTime = BigInt.asIntN(64, baseTimestamp + exactVarlong(reader))
     const offset = baseOffset + BigInt(reader.varint())
     const key = reader.nullableBytes()
     const value = reader.nullableBytes()
-    const headers = readHeaders(reader)
+    const headersAt = reader.position
+    const { listed: headers, isComplete } = listHeaders(reader, headerOf)
     if (reader.position !== end) throw new CorruptBatch('a record whose length does not match its fields')
-    yield { topic, partition, offset, timestamp: appendTime ?? createTime, key, value, headers }
+    const record = { topic, partition, offset, timestamp: appendTime ?? createTime, key, value, headers }
+    yield isComplete ? record : { ...record, encodedHeaders: reader.bytes.subarray(headersAt, end) }
   }
 }
 
@@ -119,15 +154,4 @@ function exactVarlong(reader: RecordReader): bigint {
   const groups = reader.bytes.subarray(start, reader.position)
   const zigzag = groups.reduceRight((sum, byte) => (sum << 7n) | BigInt(byte & 0x7f), 0n)
   return (zigzag >> 1n) ^ -(zigzag & 1n)
-}
-
-function readHeaders(reader: RecordReader): readonly RecordHeader[] {
-  const count = reader.varint()
-  if (count === 0) return NO_HEADERS
-  if (count < 0 || count * 2 > reader.left) throw new CorruptBatch(`a record states ${count} headers`)
-  return Array.from({ length: count }, () => {
-    const key = reader.nullableBytes()
-    if (key === null) throw new CorruptBatch('a header without a key')
-    return headerOf(key, reader.nullableBytes())
-  })
 }

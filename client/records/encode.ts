@@ -3,8 +3,6 @@
 import { computeCrc, viewOf } from '../../protocol/records/batch.ts'
 import { BatchBuilder, type BatchOptions } from '../../protocol/records/builder.ts'
 import * as at from '../../protocol/records/layout.ts'
-import { putVarint, varintSize } from '../../protocol/records/varint.ts'
-import type { RecordHeader } from './record.ts'
 
 export interface RecordToEncode {
   readonly key: Uint8Array | null
@@ -15,7 +13,6 @@ export interface RecordToEncode {
 
 /** The builder takes timestamps as numbers, so it is given their differences from the first, which must be exact. */
 const MAX_TIMESTAMP_DELTA = 2 ** 50
-const NO_HEADERS = Uint8Array.of(0)
 
 /** Takes the first record, and as many more as fit in `maxSize` before compression and in `maxCount`. */
 export function encodeBatch(
@@ -39,19 +36,4 @@ export function encodeBatch(
   view.setBigInt64(at.MAX_TIMESTAMP, maxTimestamp)
   view.setUint32(at.CRC, computeCrc(bytes, view, 0))
   return { bytes, count: builder.count }
-}
-
-/** The count and the headers, as a batch holds them. */
-export function encodeHeaders(headers: readonly RecordHeader[]): Uint8Array {
-  if (headers.length === 0) return NO_HEADERS
-  const fields = headers.flatMap(({ key, keyBytes, value }) => [keyBytes ?? Buffer.from(key), value])
-  const fieldsSize = fields.reduce((sum, field) => sum + (field ? varintSize(field.length) + field.length : 1), 0)
-  const bytes = Buffer.allocUnsafe(varintSize(headers.length) + fieldsSize)
-  let position = putVarint(bytes, 0, headers.length)
-  for (const field of fields) {
-    position = putVarint(bytes, position, field?.length ?? -1)
-    if (field !== null) bytes.set(field, position)
-    position += field?.length ?? 0
-  }
-  return bytes
 }

@@ -7,17 +7,32 @@
 // a double cannot hold is a string of digits, so that no JSON tool rounds it. "milena" is the version of the form, and
 // tells such a line from a plain value.
 
+import { isUtf8 } from 'node:buffer'
+import { BadJson, type JsonLimits, parseJson, type Shape } from '../../broker/service/http/json-parse.ts'
 import { JsonSource } from '../../broker/service/http/json-source.ts'
+import { forEachHeader } from '../../protocol/records/headers.ts'
 import { invalidArgument } from '../errors.ts'
-import { type ConsumedRecord, headerOf, type OutgoingRecord, type RecordHeader, textOf } from './record.ts'
+import { type ConsumedRecord, headerOf, type OutgoingRecord, type RecordHeader } from './record.ts'
+import { hasControlCharacters, type TextSink, TextWriter, writeJsonString } from './text-writer.ts'
 
 const MARK = '{"milena":1,'
 const MARK_BYTES = Buffer.from(MARK)
 const RECORD_MEMBERS = ['milena', 'topic', 'partition', 'offset', 'timestamp', 'headers']
 const PAIR_MEMBERS = ['key', 'key_encoding', 'value', 'value_encoding']
 const MAX_INT64 = 2n ** 63n - 1n
-/** Valid UTF-8 with these is binary data, such as a big-endian integer. */
-const NOT_TEXT = /[^\t\n\r -\uffff]/
+
+export interface LineLimits {
+  readonly maxDepth: number
+  readonly maxHeaders: number
+}
+
+/** For a user's own files. They exceed what a batch of 1 MiB can hold. */
+const FILE_LIMITS: LineLimits = { maxDepth: 1_000_000, maxHeaders: 1_000_000 }
+
+/** Keys and values are not described, because they are taken as they were written. */
+const undescribed = (names: readonly string[]) => Object.fromEntries(names.map((name) => [name, {}]))
+const MEMBER_SHAPES = undescribed([...RECORD_MEMBERS, ...PAIR_MEMBERS])
+const HEADER_SHAPE: Shape = { properties: undescribed(PAIR_MEMBERS) }
 
 /** Whether a line begins as those of `formatRecord` do. */
 export function isRecordLine(line: Uint8Array): boolean {
@@ -26,35 +41,74 @@ export function isRecordLine(line: Uint8Array): boolean {
 
 /** One line, without its line feed. */
 export function formatRecord(record: ConsumedRecord): string {
-  const { topic, partition, offset, timestamp, key, value } = record
-  const headers = record.headers.map((header) => {
-    const name = header.keyBytes ? bytesMember('key', header.keyBytes) : `"key":${JSON.stringify(header.key)}`
-    return `{${name},${bytesMember('value', header.value)}}`
-  })
+  let line = ''
+  const write = (text: string) => {
+    line += text
+  }
+  writeRecord({ write }, record)
+  return line
+}
+
+/** A line for each record, with its line feed. Unlike a string, the result can be as large as any record needs. */
+export function encodeRecords(records: readonly ConsumedRecord[]): Uint8Array {
+  const writer = new TextWriter()
+  for (const record of records) {
+    writeRecord(writer, record)
+    writer.write('\n')
+  }
+  return writer.finish()
+}
+
+function writeRecord(sink: TextSink, record: ConsumedRecord): void {
+  const { topic, partition, offset, timestamp, headers, encodedHeaders } = record
   const place = `"topic":${JSON.stringify(topic)},"partition":${partition},"offset":${integerText(offset)}`
-  const contents = `${bytesMember('key', key)},${bytesMember('value', value)},"headers":[${headers.join(',')}]`
-  return `${MARK}${place},"timestamp":${integerText(timestamp)},${contents}}`
+  sink.write(`${MARK}${place},"timestamp":${integerText(timestamp)},`)
+  writeMember(sink, 'key', record.key)
+  sink.write(',')
+  writeMember(sink, 'value', record.value)
+  sink.write(',"headers":[')
+  let opening = '{'
+  const writeHeader = (key: Uint8Array | string, value: Uint8Array | null) => {
+    sink.write(opening)
+    if (typeof key === 'string') sink.write(`"key":${JSON.stringify(key)}`)
+    else writeMember(sink, 'key', key, isUtf8(key))
+    sink.write(',')
+    writeMember(sink, 'value', value)
+    sink.write('}')
+    opening = ',{'
+  }
+  if (encodedHeaders) forEachHeader(encodedHeaders, writeHeader)
+  else for (const { key, keyBytes, value } of headers) writeHeader(keyBytes ?? key, value)
+  sink.write(']}')
 }
 
 const integerText = (integer: bigint): string => (Number.isSafeInteger(Number(integer)) ? `${integer}` : `"${integer}"`)
 
-function bytesMember(name: string, bytes: Uint8Array | null): string {
-  if (bytes === null) return `"${name}":null`
-  const text = textOf(bytes)
-  if (text !== null && !NOT_TEXT.test(text)) return `"${name}":${JSON.stringify(text)}`
-  return `"${name}":"${Buffer.from(bytes).toString('base64')}","${name}_encoding":"base64"`
+function writeMember(
+  sink: TextSink,
+  name: string,
+  bytes: Uint8Array | null,
+  isText = bytes !== null && isUtf8(bytes) && !hasControlCharacters(bytes),
+): void {
+  sink.write(`"${name}":`)
+  if (bytes === null) sink.write('null')
+  else writeJsonString(sink, bytes, isText ? 'utf8' : 'base64')
+  if (bytes !== null && !isText) sink.write(`,"${name}_encoding":"base64"`)
 }
 
 /**
  * Reads what `formatRecord` writes, and what people write: only `value` is required, a key or value that is not a
  * string stands for its JSON text as written, and `headers` may be an object. Throws ClientError of the kind `invalid`.
  */
-export function parseRecord(line: string): OutgoingRecord {
+export function parseRecord(line: string, { maxDepth, maxHeaders }: LineLimits = FILE_LIMITS): OutgoingRecord {
+  const shape: Shape = { properties: { ...MEMBER_SHAPES, headers: { items: HEADER_SHAPE, maxItems: maxHeaders } } }
+  // A header is an object and its members. One header more than the limit is built, and the record's own members.
+  const limits: JsonLimits = { maxDepth, maxValues: (maxHeaders + 10) * (1 + PAIR_MEMBERS.length) }
   let parsed: unknown
   try {
-    parsed = JSON.parse(line)
+    parsed = parseJson(line, shape, limits)
   } catch (error) {
-    throw invalidArgument(`not valid JSON: ${(error as Error).message}`)
+    throw error instanceof BadJson ? invalidArgument(error.message) : error
   }
   if (!isObject(parsed)) throw invalidArgument('a record is a JSON object on one line, such as {"value":"hello"}')
   if (!('value' in parsed)) throw invalidArgument('a record needs the member "value"')
@@ -64,7 +118,7 @@ export function parseRecord(line: string): OutgoingRecord {
   return {
     key: bytesOf(parsed, 'key', source),
     value: bytesOf(parsed, 'value', source),
-    headers: headersOf(parsed['headers'], () => source().member('headers')!),
+    headers: headersOf(parsed['headers'], maxHeaders, () => source().member('headers')!),
     timestamp: timestampOf(parsed['timestamp'], () => source().member('timestamp')!),
     partition: partitionOf(parsed['partition']),
   }
@@ -101,15 +155,18 @@ function utf8Of(text: string): Uint8Array {
   return Buffer.from(text)
 }
 
-function headersOf(headers: unknown, source: Source): RecordHeader[] {
+function headersOf(headers: unknown, maxCount: number, source: Source): RecordHeader[] {
   if (headers === undefined || headers === null) return []
+  const tooMany = () => invalidArgument(`a record has at most ${maxCount} headers`)
   if (isObject(headers)) {
-    return [...source().members()].map(([key, { text }]) => {
-      const value = headers[key]
-      return headerOf(utf8Of(key), value === null ? null : utf8Of(typeof value === 'string' ? value : text))
-    })
+    const members: [string, JsonSource][] = []
+    for (const member of source().eachMember()) if (members.push(member) > maxCount) throw tooMany()
+    return Array.from(new Map(members), ([key, { text }]) =>
+      headerOf(utf8Of(key), text === 'null' ? null : utf8Of(text.startsWith('"') ? JSON.parse(text) : text)),
+    )
   }
   if (!Array.isArray(headers)) throw invalidArgument('"headers" must be a list, such as [{"key":"a","value":"b"}]')
+  if (headers.length > maxCount) throw tooMany()
   let items: JsonSource[] | undefined
   return headers.map((header: unknown, index) => {
     if (!isObject(header) || typeof header['key'] !== 'string') throw invalidArgument('a header needs a "key" string')

@@ -9,12 +9,12 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { CodecUnavailable } from '../../protocol/records/errors.ts'
+import { encodeHeaders } from '../../protocol/records/headers.ts'
 import type { Codec } from '../../protocol/records/layout.ts'
 import { ClientError, checked, hasCode, invalidArgument, responseError } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { subjectOf } from '../leaders.ts'
 import { Backoff } from '../retries.ts'
-import { encodeHeaders } from './encode.ts'
 import { PartitionQueue, type ProducerId } from './partition-queue.ts'
 import { partitionOfKey } from './partitioner.ts'
 import type { OutgoingRecord } from './record.ts'
@@ -112,7 +112,7 @@ export class Producer {
   async send(record: OutgoingRecord, tag = this.#sentCount): Promise<void> {
     if (this.#failure !== null) return await this.flush()
     const { key = null, value, headers = [], timestamp = BigInt(this.#client.host.clock.now()) } = record
-    const encodedHeaders = encodeHeaders(headers)
+    const encodedHeaders = record.encodedHeaders ?? encodeHeaders(headers)
     const dataSize = (key?.length ?? 0) + (value?.length ?? 0) + encodedHeaders.length
     const partition =
       record.partition ?? (key ? partitionOfKey(key, this.partitionCount) : this.#anyPartition(dataSize))

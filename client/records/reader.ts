@@ -81,6 +81,7 @@ class TopicRead {
   readonly #cursors = new Set<Cursor>()
   readonly #busyLeaders = new Set<number>()
   readonly #arrivals: Arrival[] = []
+  readonly #nextTurn = () => new Promise<void>((resolve) => this.#client.host.timers.endOfTurn(resolve))
   #onArrival = () => {}
   #metadata: TopicLeaders
   #partitionCount: number
@@ -187,10 +188,12 @@ class TopicRead {
     }
     cursor.failingSinceMs = null
     try {
-      for (const chunk of decodeChunks(place, fetched, cursor.offset, cursor.endOffset)) {
+      for await (const chunk of decodeChunks(place, fetched, cursor.offset, cursor.endOffset, this.#nextTurn)) {
         this.#options.signal?.throwIfAborted()
         this.#advance(cursor, chunk.nextOffset)
         yield chunk
+        // The chunks of one response arrive without I/O, and inside a broker other requests must not wait for them all.
+        await this.#nextTurn()
       }
     } catch (cause) {
       if (!(cause instanceof CorruptBatch || cause instanceof CodecUnavailable)) throw cause

@@ -1,5 +1,8 @@
 // Records as the client reads and writes them. Timestamps are bigint, because some producers write nanoseconds.
 
+import { isUtf8 } from 'node:buffer'
+import type { Headers } from '../../protocol/records/headers.ts'
+
 export interface RecordHeader {
   readonly key: string
   /** The bytes of a key that is not valid UTF-8, which `key` cannot hold. */
@@ -7,7 +10,7 @@ export interface RecordHeader {
   readonly value: Uint8Array | null
 }
 
-export interface ConsumedRecord {
+export interface ConsumedRecord extends Headers<RecordHeader> {
   readonly topic: string
   readonly partition: number
   readonly offset: bigint
@@ -15,13 +18,14 @@ export interface ConsumedRecord {
   readonly timestamp: bigint
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
-  readonly headers: readonly RecordHeader[]
 }
 
 export interface OutgoingRecord {
   readonly key?: Uint8Array | null | undefined
   readonly value: Uint8Array | null
   readonly headers?: readonly RecordHeader[] | undefined
+  /** Instead of `headers`: their count and the headers, as a batch holds them. */
+  readonly encodedHeaders?: Uint8Array | null | undefined
   /** The default is the time of sending. */
   readonly timestamp?: bigint | undefined
   /** By default the key decides. */
@@ -33,8 +37,7 @@ const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
 
 /** null unless the bytes are valid UTF-8. */
 export function textOf(bytes: Uint8Array): string | null {
-  const text = utf8.decode(bytes)
-  return !text.includes('\ufffd') || Buffer.from(text).equals(bytes) ? text : null
+  return isUtf8(bytes) ? utf8.decode(bytes) : null
 }
 
 export function headerOf(keyBytes: Uint8Array, value: Uint8Array | null): RecordHeader {

@@ -7,6 +7,7 @@
 
 import { compress } from './compression.ts'
 import { crc32c } from './crc32c.ts'
+import { CodecUnavailable } from './errors.ts'
 import { setInt64 } from './int64.ts'
 import * as at from './layout.ts'
 import { CODECS, type Codec } from './layout.ts'
@@ -18,7 +19,7 @@ export type RecordInput = {
   value: Uint8Array | null
   headers?: readonly Header[]
   /** Instead of `headers`: their count and the headers, as a batch holds them. */
-  encodedHeaders?: Uint8Array
+  encodedHeaders?: Uint8Array | null | undefined
   /** In ms. Defaults to the batch's `timestamp`. */
   timestamp?: number
   /** For compacted batches, which have gaps; by default one more than that of the record before. */
@@ -164,7 +165,7 @@ export class BatchBuilder {
     const headers = record.headers ?? []
     let size = 1 + varlongSize(first ? 0 : timestamp - this.#baseTimestamp) + varintSize(offset - this.#baseOffset)
     size += nullableSize(record.key) + nullableSize(record.value)
-    if (record.encodedHeaders !== undefined) return size + record.encodedHeaders.length
+    if (record.encodedHeaders) return size + record.encodedHeaders.length
     size += varintSize(headers.length)
     for (const header of headers) {
       const keySize = Buffer.byteLength(header.key)
@@ -191,8 +192,25 @@ export function buildBatch(options: BatchOptions & { records: readonly RecordInp
   return builder.build()
 }
 
+/**
+ * For copies of users' records, which may have fitted into their topic only because they were compressed. A batch that
+ * exceeds `maxSize` without compression is compressed; the result may exceed it nevertheless.
+ */
+export function buildBatchWithin(maxSize: number, options: Parameters<typeof buildBatch>[0]): Uint8Array {
+  const plain = buildBatch(options)
+  if (plain.length <= maxSize || (options.compression ?? 'none') !== 'none') return plain
+  // Every client reads gzip. zstd also finds repetitions that lie far apart.
+  const gzipped = buildBatch({ ...options, compression: 'gzip' })
+  try {
+    return gzipped.length <= maxSize ? gzipped : buildBatch({ ...options, compression: 'zstd' })
+  } catch (error) {
+    if (error instanceof CodecUnavailable) return gzipped
+    throw error
+  }
+}
+
 function putHeaders(bytes: Uint8Array, position: number, { headers = [], encodedHeaders }: RecordInput): number {
-  if (encodedHeaders !== undefined) {
+  if (encodedHeaders) {
     bytes.set(encodedHeaders, position)
     return position + encodedHeaders.length
   }

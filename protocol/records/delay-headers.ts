@@ -1,7 +1,8 @@
 // Reads the header that delays a record (queue-headers.ts), and removes it from a record that is released.
 
+import { editHeaders, isNextHeader, readHeaderValue, skipHeader } from './headers.ts'
 import { DELAY_HEADER, DELIVER_AT_HEADER, MAX_DELAY_MS } from './queue-headers.ts'
-import { putVarint, RecordReader, varintSize } from './varint.ts'
+import type { RecordReader } from './varint.ts'
 
 const DELAY = Buffer.from(DELAY_HEADER)
 const DELIVER_AT = Buffer.from(DELIVER_AT_HEADER)
@@ -24,11 +25,12 @@ export const DELAY_FAULT_TEXTS: Readonly<Record<DelayFault, string>> = {
 export function readDueTime(headers: RecordReader, appendTime: number, maxDelayMs = Infinity): number | DelayFault {
   let due: number | DelayFault = 'absent'
   for (let left = headers.varint(); left > 0; left--) {
-    const name = headers.nullableBytes()
-    const value = headers.nullableBytes()
-    const isRelative = isNamed(name, DELAY)
-    if (!isRelative && !isNamed(name, DELIVER_AT)) continue
-    const ms = parseDecimal(value)
+    const isRelative = isNextHeader(headers, DELAY)
+    if (!isRelative && !isNextHeader(headers, DELIVER_AT)) {
+      skipHeader(headers)
+      continue
+    }
+    const ms = parseDecimal(readHeaderValue(headers))
     if (due !== 'absent') due = 'repeated'
     else if (ms === null) due = 'malformed'
     else due = isRelative ? appendTime + ms : Math.max(appendTime, ms)
@@ -37,23 +39,7 @@ export function readDueTime(headers: RecordReader, appendTime: number, maxDelayM
 }
 
 /** Takes and returns a record's encoded headers, including their count. */
-export function withoutDelayHeaders(encoded: Uint8Array): Uint8Array {
-  const reader = new RecordReader(encoded, 0, encoded.length)
-  const kept: Uint8Array[] = []
-  for (let left = reader.varint(); left > 0; left--) {
-    const start = reader.position
-    const name = reader.nullableBytes()
-    reader.skipBytes()
-    if (!isNamed(name, DELAY) && !isNamed(name, DELIVER_AT)) kept.push(encoded.subarray(start, reader.position))
-  }
-  const count = new Uint8Array(varintSize(kept.length))
-  putVarint(count, 0, kept.length)
-  return Buffer.concat([count, ...kept])
-}
-
-function isNamed(name: Uint8Array | null, wanted: Buffer): boolean {
-  return name?.length === wanted.length && wanted.equals(name)
-}
+export const withoutDelayHeaders = (encoded: Uint8Array): Uint8Array => editHeaders(encoded, [DELAY, DELIVER_AT])
 
 function parseDecimal(text: Uint8Array | null): number | null {
   if (text === null || text.length === 0 || text.length > MAX_DIGITS) return null

@@ -7,7 +7,9 @@ export const ONLY_GROUP_HEADER = 'dms.only.group'
 /** Why a dead letter's last delivery ended: rejected, failed or timeout; unknown after a change of leader. */
 export const CAUSE_HEADER = 'dms.cause'
 
-/** Whether a header describes one passage through the dead letters, and so is not copied to the next. */
+/** For `editHeaders`: those that describe one passage through the dead letters, and so are not copied to the next. */
+export const DEAD_LETTER_HEADERS = [ONLY_GROUP_HEADER, CAUSE_HEADER, '__dlq.errors.'].map((name) => Buffer.from(name))
+
 export function isDeadLetterHeader(name: string): boolean {
   return name === ONLY_GROUP_HEADER || name === CAUSE_HEADER || name.startsWith('__dlq.errors.')
 }

@@ -7,14 +7,13 @@ import * as batch from './batch.ts'
 import { decompress } from './compression.ts'
 import { BatchCursor } from './cursor.ts'
 import { CorruptBatch } from './errors.ts'
+import { type Headers, listHeaders, readHeaderCount, readName, skipHeader } from './headers.ts'
 import * as at from './layout.ts'
 import { MAX_DECOMPRESSED_SIZE } from './layout.ts'
 import { readLegacyRecords } from './legacy.ts'
 import type { Header, LogRecord, VisitedRecord } from './log-record.ts'
 import { RecordReader } from './varint.ts'
 
-/** A small compressed batch can hold millions of headers, and each copy is an object. */
-const MAX_COPIED_HEADERS = 1000
 const NO_HEADERS: readonly Header[] = []
 /** `ignoreBOM` keeps a byte order mark in a header's key: it is part of the name. */
 const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
@@ -92,7 +91,8 @@ export function visitRecords(
 
 /**
  * Calls `visit` for each record from `fromOffset` on, until it returns false. `headers` is positioned at the record's
- * header count, and may be read during the call. Throws CorruptBatch, possibly after some records were visited.
+ * header count, and may be read during the call. Returns the size of the records after decompression, by which callers
+ * bound their work. Throws CorruptBatch, possibly after some records were visited.
  */
 export function walkRecords(
   bytes: Uint8Array,
@@ -100,14 +100,15 @@ export function walkRecords(
   position: number,
   fromOffset: number,
   visit: (record: VisitedRecord, headers: RecordReader, headersSize: number) => boolean,
-): void {
+): number {
   if (batch.batchMagic(view, position) < 2) {
     for (const record of readLegacyRecords(bytes, view, position, MAX_DECOMPRESSED_SIZE)) {
-      if (record.offset >= fromOffset && !visit(record, new RecordReader(new Uint8Array(1), 0, 1), 0)) return
+      if (record.offset >= fromOffset && !visit(record, new RecordReader(new Uint8Array(1), 0, 1), 0)) break
     }
-    return
+    return batch.batchSize(view, position)
   }
   const { reader, count, ...times } = openBatch(bytes, view, position, MAX_DECOMPRESSED_SIZE)
+  const size = reader.left
   for (let index = 0; index < count; index++) {
     const end = recordEnd(reader)
     const start = reader.position++ // attributes: unused
@@ -115,18 +116,33 @@ export function walkRecords(
     if (times.baseOffset + reader.varint() >= fromOffset) {
       reader.position = start
       const record = readHead(reader, times)
-      if (!visit(record, reader, end - reader.position)) return
+      if (!visit(record, reader, end - reader.position)) break
     }
     reader.position = end
   }
+  return size
 }
 
-/** Copies a record that `walkRecords` visits, with its first MAX_COPIED_HEADERS headers. */
-export function copyRecord({ offset, timestamp, key, value }: VisitedRecord, headers: RecordReader): LogRecord {
-  const copy = (bytes: Uint8Array | null) => bytes && new Uint8Array(bytes)
-  const copied = readHeaders(headers, MAX_COPIED_HEADERS).map((one) => ({ key: one.key, value: copy(one.value) }))
-  return { offset, timestamp, key: copy(key), value: copy(value), headers: copied }
+/** A reader of users' records lets others have a turn once it has walked this many decompressed bytes. */
+export const MAX_WALKED_SIZE = 4 * 1024 * 1024
+
+/** A copy of the headers of a record that `walkRecords` visits, with their count. */
+export function copyHeaders({ bytes, position }: RecordReader, headersSize: number): Uint8Array {
+  // Records of magic 0 and 1 have no header count.
+  return new Uint8Array(headersSize === 0 ? [0] : bytes.subarray(position, position + headersSize))
 }
+
+/** Copies a record that `walkRecords` visits. `encodedHeaders` is there unless `headers` has the same bytes. */
+export function copyRecord(record: VisitedRecord, headers: RecordReader, headersSize: number): LogRecord & Headers {
+  const { offset, timestamp, key, value } = record
+  const encoded = copyHeaders(headers, headersSize)
+  const { listed, isComplete } = listHeaders(new RecordReader(encoded, 0, encoded.length), headerOf)
+  const isExact = isComplete && !listed.some((header) => header.key.includes('\ufffd'))
+  const content = { key: key && new Uint8Array(key), value: value && new Uint8Array(value), headers: listed }
+  return { offset, timestamp, ...content, encodedHeaders: isExact ? null : encoded }
+}
+
+const headerOf = (name: Uint8Array, value: Uint8Array | null): Header => ({ key: utf8.decode(name), value })
 
 /** The records of all batches between two positions; a batch cut short is a CorruptBatch, as is a wrong checksum. */
 export function readRecords(
@@ -206,32 +222,18 @@ function checkEnd(reader: RecordReader, end: number): void {
   if (reader.position !== end) throw new CorruptBatch('a record whose length does not match its fields')
 }
 
-function headerCount(reader: RecordReader): number {
-  const count = reader.varint()
-  if (count < 0 || count * 2 > reader.left) throw new CorruptBatch(`a record states ${count} headers`)
-  return count
-}
-
 export function skipHeaders(reader: RecordReader): void {
-  for (let left = headerCount(reader); left > 0; left--) {
-    if (reader.skipBytes()) throw new CorruptBatch('a header without a key')
-    reader.skipBytes()
-  }
+  for (let left = readHeaderCount(reader); left > 0; left--) skipHeader(reader)
 }
 
-function readHeaders(reader: RecordReader, maxCount = Number.POSITIVE_INFINITY): readonly Header[] {
-  const count = Math.min(headerCount(reader), maxCount)
+function readHeaders(reader: RecordReader): readonly Header[] {
+  const count = readHeaderCount(reader)
   if (count === 0) return NO_HEADERS
-  const headers: Header[] = []
-  for (let index = 0; index < count; index++) {
-    const name = reader.nullableBytes()
-    if (name === null) throw new CorruptBatch('a header without a key')
-    headers.push({ key: utf8.decode(name), value: reader.nullableBytes() })
-  }
-  return headers
+  return Array.from({ length: count }, () => headerOf(readName(reader), reader.nullableBytes()))
 }
 
-function recordEnd(reader: RecordReader): number {
+/** Reads a record's length, and returns the position after the record. */
+export function recordEnd(reader: RecordReader): number {
   const length = reader.varint()
   if (length < at.MIN_RECORD_SIZE - 1 || length > reader.left) {
     throw new CorruptBatch(`a record of stated length ${length} with ${reader.left} bytes left`)

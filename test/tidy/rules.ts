@@ -10,6 +10,7 @@ const base = ['host', 'protocol', 'broker/metadata', 'broker/config']
 /** What the controller, the handlers and SASL share of SCRAM and delegation tokens. */
 const credentials = ['broker/security/scram-keys.ts', 'broker/security/delegation-tokens.ts']
 const jsonSource = 'broker/service/http/json-source.ts'
+const jsonParse = 'broker/service/http/json-parse.ts'
 const partitions = [...base, 'storage', 'broker/peers', 'broker/replication']
 const dataPlane = [...partitions, 'broker/coordinator', 'broker/fetch', 'broker/produce']
 const served = [
@@ -94,11 +95,22 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
   'broker/http': ['host', 'broker/network', 'broker/metrics'],
   'broker/services.ts': [...served, 'broker/metrics'],
   [jsonSource]: [],
-  client: ['host', 'protocol', 'broker/metadata', 'broker/peers', 'broker/security/sasl', ...credentials, jsonSource],
+  [jsonParse]: [jsonSource],
+  client: [
+    'host',
+    'protocol',
+    'broker/metadata',
+    'broker/peers',
+    'broker/security/sasl',
+    ...credentials,
+    jsonSource,
+    jsonParse,
+  ],
   'broker/service': [
     ...served,
     'client',
     jsonSource,
+    jsonParse,
     'broker/services.ts',
     'broker/metrics',
     'broker/network',
@@ -236,6 +248,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   re2js: ['broker/security/tls', 'broker/coordinator/group/consumer', 'broker/telemetry'],
   snappy: ['protocol/records'],
   'node:zlib': ['protocol/records', 'broker/service/console'],
+  'node:buffer': ['broker/service', 'client/records'],
   'node:crypto': [
     'broker/audit',
     'broker/controller',

@@ -6,7 +6,7 @@ const [OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = [0x5b, 0x5d, 0x7b, 
 /** Outside strings, valid JSON has nothing but white space up to this code. */
 const SPACE = 0x20
 
-/** One value of a document that JSON.parse has accepted. Each call scans the value's text once. */
+/** One value of a valid document. Each call scans the value's text once. */
 export class JsonSource {
   /** Without the white space around the value. */
   readonly text: string
@@ -15,38 +15,66 @@ export class JsonSource {
     this.text = text.trim()
   }
 
-  /** Empty unless the value is an object. Of members with one name the last counts, as in JSON.parse. */
-  members(): Map<string, JsonSource> {
+  get isObject(): boolean {
+    return this.text.charCodeAt(0) === OPEN_OBJECT
+  }
+
+  get isArray(): boolean {
+    return this.text.charCodeAt(0) === OPEN_ARRAY
+  }
+
+  /** Nothing unless the value is an object. Names may repeat. */
+  *eachMember(): Generator<[string, JsonSource]> {
     const { text } = this
-    const members = new Map<string, JsonSource>()
-    if (text.charCodeAt(0) !== OPEN_OBJECT) return members
+    if (!this.isObject) return
     for (let at = skipSpace(text, 1); at < text.length - 1; ) {
       const nameEnd = stringEnd(text, at)
       const start = text.indexOf(':', nameEnd) + 1
       const end = valueEnd(text, start)
       const name = text.slice(at + 1, nameEnd - 1)
-      members.set(name.includes('\\') ? JSON.parse(`"${name}"`) : name, new JsonSource(text.slice(start, end)))
+      yield [name.includes('\\') ? JSON.parse(`"${name}"`) : name, new JsonSource(text.slice(start, end))]
       at = skipSpace(text, end + 1)
     }
-    return members
   }
 
+  /** For an object whose size has been checked. */
+  members(): Map<string, JsonSource> {
+    return new Map(this.eachMember())
+  }
+
+  /** Of members with one name the last counts, as in JSON.parse. */
   member(name: string): JsonSource | undefined {
-    return this.members().get(name)
+    let found: JsonSource | undefined
+    for (const [one, member] of this.eachMember()) if (one === name) found = member
+    return found
   }
 
-  /** Empty unless the value is an array. */
-  items(): JsonSource[] {
+  /** Nothing unless the value is an array. */
+  *eachItem(): Generator<JsonSource> {
     const { text } = this
-    const items: JsonSource[] = []
-    if (text.charCodeAt(0) !== OPEN_ARRAY) return items
+    if (!this.isArray) return
     for (let at = skipSpace(text, 1); at < text.length - 1; ) {
       const end = valueEnd(text, at)
-      items.push(new JsonSource(text.slice(at, end)))
+      yield new JsonSource(text.slice(at, end))
       at = end + 1
     }
-    return items
   }
+
+  /** For an array whose length has been checked. */
+  items(): JsonSource[] {
+    return [...this.eachItem()]
+  }
+}
+
+/** At least the number of values in the text, which need not be valid JSON. Stops counting beyond `maxCount`. */
+export function countValues(text: string, maxCount: number): number {
+  let count = 1
+  for (let at = 0; at < text.length && count <= maxCount; at++) {
+    const code = text.charCodeAt(at)
+    if (code === QUOTE) at = stringEnd(text, at) - 1
+    else if (code === COMMA || code === OPEN_ARRAY || code === OPEN_OBJECT) count++
+  }
+  return count
 }
 
 /** Whether arrays and objects are nested more than `maxDepth` deep. The text need not be valid JSON. */

@@ -3,11 +3,15 @@
 import type { TObject, TSchema } from 'typebox'
 import { Compile, type Validator } from 'typebox/schema'
 import { ApiFailure, DMS_ERROR } from './failure.ts'
-import { isNestedDeeperThan } from './json-source.ts'
+import { BadJson, type JsonLimits, parseJson } from './json-parse.ts'
 import { ERROR_CODES } from './route.ts'
 
-/** Bounds the recursion of everything that walks a body, here and in consumers. */
-const MAX_JSON_DEPTH = 64
+export const BODY_LIMITS: JsonLimits = {
+  // Bounds the recursion of everything that walks a body, here and in consumers.
+  maxDepth: 64,
+  // The largest request is a reset of 10,000 partitions, with four values each. Messages' bodies do not count.
+  maxValues: 50_000,
+}
 const MAX_QUOTED_LENGTH = 200
 
 /** The keywords of JSON Schema that this file follows. */
@@ -24,7 +28,7 @@ const validators = new WeakMap<TSchema, Validator>()
 
 const notJson = (reason: string) => new ApiFailure(400, DMS_ERROR.bodyNotJson, `The request body ${reason}.`)
 
-/** Throws ApiFailure. */
+/** What the schema does not describe may be missing from `value`; see `parseJson`. Throws ApiFailure. */
 export function parseBody(schema: TSchema, bytes: Uint8Array): { text: string; value: unknown } {
   let text: string
   try {
@@ -32,14 +36,11 @@ export function parseBody(schema: TSchema, bytes: Uint8Array): { text: string; v
   } catch {
     throw notJson('is not valid UTF-8')
   }
-  if (isNestedDeeperThan(text, MAX_JSON_DEPTH)) throw notJson(`is nested more than ${MAX_JSON_DEPTH} levels deep`)
   let value: unknown
   try {
-    value = JSON.parse(text)
+    value = parseJson(text, schema, BODY_LIMITS)
   } catch (error) {
-    // The rest of V8's message may quote the body, and with it a password.
-    const [position] = /at position \d+(?= \(line|$)/.exec(String(error)) ?? []
-    throw notJson(`is not valid JSON${position === undefined ? '' : ` ${position}`}`)
+    throw error instanceof BadJson ? notJson(`is ${error.message}`) : error
   }
   if (!validatorOf(schema).Check(value)) {
     removeOptionalNulls(schema, value)

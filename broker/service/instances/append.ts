@@ -4,9 +4,10 @@
 import type { TopicDescription } from '../../../client/admin/topics.ts'
 import { type ClientError, responseError } from '../../../client/errors.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { encodeBatch, encodeHeaders } from '../../../client/records/encode.ts'
+import { encodeBatch } from '../../../client/records/encode.ts'
 import type { OutgoingRecord } from '../../../client/records/record.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { encodeHeaders } from '../../../protocol/records/headers.ts'
 import { ApiFailure, DMS_ERROR, unavailable } from '../http/failure.ts'
 import { badRequest, INSTANCE_ERROR } from './errors.ts'
 

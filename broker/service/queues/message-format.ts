@@ -5,18 +5,25 @@
 //             dms.tag          one for each label
 //             dms.id           the message's id, if the sender asked for one
 
+import { isUtf8 } from 'node:buffer'
 import type { ConsumedRecord } from '../../../client/records/record.ts'
+import { bufferOf } from '../../../client/records/text-writer.ts'
+import { contentSizeOf, type Headers, headerCountOf } from '../../../protocol/records/headers.ts'
 import type { Header, LogRecord } from '../../../protocol/records/log-record.ts'
 import { CAUSE_HEADER, LABEL_HEADER } from '../../../protocol/records/queue-headers.ts'
+import { isJson } from '../http/json-parse.ts'
 import { RawJson } from '../http/json-response.ts'
-import { isNestedDeeperThan } from '../http/json-source.ts'
+import { beginningOf, encodingOf, jsonString, MAX_SHOWN_SIZE } from '../http/record-text.ts'
 
 const ATTRIBUTES_HEADER = 'dms.attributes'
 const ID_HEADER = 'dms.id'
 /** JSON from a Kafka producer that is nested deeper is returned as a string, since clients' parsers recurse. */
 const MAX_DEPTH = 200
-
-const strictDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
+/** Of the value and of each header, in a record that is too large to show. */
+const TRUNCATED_SIZE = 4096
+/** Longer than any label, group id or number that Milena compares a header with. */
+const MAX_HEADER_TEXT_SIZE = 1024
+const OPEN_OBJECT = 0x7b
 
 export interface SentMessage {
   /** Both are JSON text. */
@@ -26,15 +33,14 @@ export interface SentMessage {
   readonly id: string | null
 }
 
-export interface MessageRecord {
+export interface MessageRecord extends Headers {
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
-  readonly headers: readonly Header[]
 }
 
 export const textHeader = (key: string, text: string): Header => ({ key, value: Buffer.from(text) })
 
-export function toRecord({ body, attributes, labels, id }: SentMessage): MessageRecord {
+export function toRecord({ body, attributes, labels, id }: SentMessage) {
   const headers = labels.map((label) => textHeader(LABEL_HEADER, label))
   if (attributes !== null) headers.push(textHeader(ATTRIBUTES_HEADER, attributes))
   if (id !== null) headers.push(textHeader(ID_HEADER, id))
@@ -48,14 +54,21 @@ export function payloadSize({ value, headers }: MessageRecord): number {
   return size
 }
 
-/** The `message` member of a response. */
-export function toMessage({ value, headers }: MessageRecord) {
-  const text = value === null ? 'null' : textOf(value)
+/** The `message` member of a response. `truncated` is there if the response lacks some of the record. */
+export function toMessage(record: MessageRecord) {
+  const isTooLarge = contentSizeOf(record) > MAX_SHOWN_SIZE
+  const cut = (bytes: Uint8Array | null) => bytes && beginningOf(bytes, TRUNCATED_SIZE)
+  const value = isTooLarge ? cut(record.value) : record.value
+  const headers = isTooLarge ? record.headers.map(({ key, value }) => ({ key, value: cut(value) })) : record.headers
+  // The beginning of a long number is JSON too, but another value.
+  const json = value === null || value !== record.value ? null : jsonOf(value)
+  const encoding = value === null || json !== null ? 'utf8' : encodingOf(value)
   return {
-    body: text === null ? base64(value!) : (jsonOf(text) ?? text),
-    body_encoding: text === null ? 'base64' : undefined,
+    body: json ?? (value && jsonString(value, encoding)),
+    body_encoding: encoding === 'base64' ? encoding : undefined,
     attributes: attributesOf(headers),
-    tags: headers.flatMap(({ key, value }) => (key === LABEL_HEADER && value !== null ? lenientText(value) : [])),
+    tags: headers.flatMap(({ key, value }) => (key === LABEL_HEADER && value ? jsonString(value, 'utf8') : [])),
+    truncated: isTooLarge || headerCountOf(record) > headers.length || undefined,
   }
 }
 
@@ -81,40 +94,25 @@ export function originOf({ headers }: MessageRecord) {
 
 /** A record without dms.attributes has its other headers as attributes: text as it is, and other bytes in base64. */
 function attributesOf(headers: readonly Header[]): unknown {
-  const text = headerText(headers, ATTRIBUTES_HEADER)
-  const sent = text?.startsWith('{') ? jsonOf(text) : null
+  const bytes = lastValue(headers, ATTRIBUTES_HEADER)
+  const sent = bytes?.[0] === OPEN_OBJECT ? jsonOf(bytes) : null
   if (sent !== null) return sent
   const others = headers.filter(({ key }) => !key.startsWith('dms.') && !key.startsWith('__dlq.'))
-  return Object.fromEntries(others.map(({ key, value }) => [key, value && (textOf(value) ?? base64(value))]))
+  return Object.fromEntries(others.map(({ key, value }) => [key, value && jsonString(value, encodingOf(value))]))
 }
+
+const lastValue = (headers: readonly Header[], name: string) => headers.findLast(({ key }) => key === name)?.value
+
+/** The first KiB of a header's value. */
+export const shortText = (value: Uint8Array): string => bufferOf(beginningOf(value, MAX_HEADER_TEXT_SIZE)).toString()
 
 export function headerText(headers: readonly Header[], name: string): string | undefined {
-  const value = headers.findLast(({ key }) => key === name)?.value
-  return value == null ? undefined : lenientText(value)
+  const value = lastValue(headers, name)
+  return value == null ? undefined : shortText(value)
 }
 
-/** null if the text is not JSON. */
-function jsonOf(text: string): RawJson | null {
-  if (text.length > MAX_DEPTH && isNestedDeeperThan(text, MAX_DEPTH)) return null
-  try {
-    JSON.parse(text)
-    return new RawJson(text)
-  } catch (error) {
-    if (error instanceof SyntaxError) return null
-    throw error
-  }
+/** null if the bytes are not JSON. */
+function jsonOf(bytes: Uint8Array): RawJson | null {
+  // JSON's grammar treats all characters beyond ASCII alike, so they need not be decoded.
+  return isUtf8(bytes) && isJson(bufferOf(bytes).toString('latin1'), MAX_DEPTH) ? new RawJson(bytes) : null
 }
-
-/** null if the bytes are not UTF-8. */
-function textOf(bytes: Uint8Array): string | null {
-  try {
-    return strictDecoder.decode(bytes)
-  } catch (error) {
-    if (error instanceof TypeError) return null
-    throw error
-  }
-}
-
-const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-const lenientText = (bytes: Uint8Array): string => bufferOf(bytes).toString()
-const base64 = (bytes: Uint8Array): string => bufferOf(bytes).toString('base64')

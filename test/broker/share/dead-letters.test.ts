@@ -1,5 +1,6 @@
 // Dead letters that cannot be written (KIP-1191): they are given up, and their records are done with all the same.
 
+import { randomBytes } from 'node:crypto'
 import t from 'tap'
 import { ACCEPT, REJECT } from '../../../broker/share/record-state.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -132,20 +133,24 @@ async function withLetters(t: Parameters<typeof World.start>[0], configs: Record
   return { world, client, topicId }
 }
 
-t.test('a dead letter that is too large goes without its content, and others with theirs', async (t) => {
-  const { world, client, topicId } = await withLetters(t, { 'errors.deadletterqueue.copy.record.enable': 'True' })
-  for (const value of ['a'.repeat(2_000_000), 'b', 'c']) await client.produce('q', batchOf([value]))
-  const member = await joined(world, await world.connect(), 'g', 'a', ['q'])
-  for (let count = 0; count < 3; ) count += (await world.simulation.complete(member.fetch())).records.length
-  t.equal(await world.simulation.complete(member.acknowledge(topicId, 0, [batch(0, 2, REJECT)])), ErrorCode.NONE)
-  await world.simulation.run(60_000)
-  const { read } = await client.fetch(LETTERS, 0)
-  t.same(
-    read.map(({ value }) => value && Buffer.from(value).toString()),
-    [null, 'b', 'c'],
-  )
-  await world.stop()
-})
+t.test(
+  'a dead letter that is too large even compressed goes without its content, and others with theirs',
+  async (t) => {
+    const { world, client, topicId } = await withLetters(t, { 'errors.deadletterqueue.copy.record.enable': 'True' })
+    for (const value of [randomBytes(1_500_000).toString('base64'), 'b', 'c'])
+      await client.produce('q', batchOf([value]))
+    const member = await joined(world, await world.connect(), 'g', 'a', ['q'])
+    for (let count = 0; count < 3; ) count += (await world.simulation.complete(member.fetch())).records.length
+    t.equal(await world.simulation.complete(member.acknowledge(topicId, 0, [batch(0, 2, REJECT)])), ErrorCode.NONE)
+    await world.simulation.run(60_000)
+    const { read } = await client.fetch(LETTERS, 0)
+    t.same(
+      read.map(({ value }) => value && Buffer.from(value).toString()),
+      [null, 'b', 'c'],
+    )
+    await world.stop()
+  },
+)
 
 t.test('what is rejected with the last words of a group is a dead letter once', async (t) => {
   const { world, client, topicId } = await withLetters(t)

@@ -1,9 +1,11 @@
 // The conditions of a search. They use no regular expressions, so their cost is linear in the size of a record.
 
+import { bufferOf } from '../../../../client/records/text-writer.ts'
 import type { LogRecord } from '../../../../protocol/records/log-record.ts'
+import { LABEL_HEADER } from '../../../../protocol/records/queue-headers.ts'
+import { isJson } from '../../http/json-parse.ts'
 import { JsonSource } from '../../http/json-source.ts'
 import { invalid } from '../invalid.ts'
-import { labelsOf, lenientText } from './present.ts'
 import type { Filter } from './schemas.ts'
 
 type Content = Pick<LogRecord, 'key' | 'value' | 'headers'>
@@ -11,6 +13,12 @@ type Condition = (record: Content) => boolean
 
 /** Each step scans the value again. */
 const MAX_PATH_STEPS = 16
+/** A larger or deeper value has no fields for a filter. */
+const MAX_JSON_SIZE = 4 * 1024 * 1024
+const MAX_JSON_DEPTH = 1000
+/** Text is searched a piece at a time. Pieces overlap by more than the UTF-8 bytes of the longest term. */
+const PIECE_SIZE = 256 * 1024
+const PIECE_OVERLAP = 16 * 1024
 
 /** Throws ApiFailure. */
 export function matcherOf(filter: Filter = {}): Condition {
@@ -19,7 +27,7 @@ export function matcherOf(filter: Filter = {}): Condition {
   const conditions: Condition[] = []
   if (key !== undefined) conditions.push(hasKey(key))
   if (name !== undefined || value !== undefined) conditions.push(hasHeader(name, value))
-  if (label !== undefined) conditions.push(({ headers }) => labelsOf(headers).includes(label))
+  if (label !== undefined) conditions.push(hasHeader(LABEL_HEADER, label))
   if (text !== undefined) conditions.push(hasText(text.toLowerCase()))
   if (path !== undefined) conditions.push(hasField(stepsOf(path), wanted))
   return (record) => conditions.every((condition) => condition(record))
@@ -37,7 +45,15 @@ function hasHeader(name: string | undefined, text: string | undefined): Conditio
 }
 
 function hasText(lowerCase: string): Condition {
-  const isIn = (bytes: Uint8Array | null) => bytes !== null && lenientText(bytes).toLowerCase().includes(lowerCase)
+  const isIn = (bytes: Uint8Array | null): boolean => {
+    if (bytes === null) return false
+    const buffer = bufferOf(bytes)
+    for (let start = 0; start === 0 || start < buffer.length; start += PIECE_SIZE) {
+      const piece = buffer.toString('utf8', start, start + PIECE_SIZE + PIECE_OVERLAP)
+      if (piece.toLowerCase().includes(lowerCase)) return true
+    }
+    return false
+  }
   return ({ key, value, headers }) =>
     isIn(value) ||
     isIn(key) ||
@@ -47,24 +63,24 @@ function hasText(lowerCase: string): Condition {
 /** Compares source text, because JSON.parse would make two large integers equal. */
 function hasField(steps: readonly string[], wanted: string | undefined): Condition {
   return ({ value }) => {
-    let field = value === null ? undefined : jsonSourceOf(lenientText(value))
-    for (const step of steps) field = field?.text.startsWith('[') ? field.items()[Number(step)] : field?.member(step)
+    let field = jsonSourceOf(value)
+    for (const step of steps) field = field?.isArray ? itemOf(field, Number(step)) : field?.member(step)
     if (field === undefined) return false
     if (wanted === undefined || field.text === wanted) return true
     return field.text.startsWith('"') && JSON.parse(field.text) === wanted
   }
 }
 
-function jsonSourceOf(text: string): JsonSource | undefined {
-  // Most values that are not JSON are recognized without the cost of an exception.
-  if (!/^\s*[[{]/.test(text)) return undefined
-  try {
-    JSON.parse(text)
-    return new JsonSource(text)
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined
-    throw error
-  }
+function jsonSourceOf(value: Uint8Array | null): JsonSource | undefined {
+  if (value === null || value.length > MAX_JSON_SIZE) return undefined
+  const text = bufferOf(value).toString()
+  return isJson(text, MAX_JSON_DEPTH) ? new JsonSource(text) : undefined
+}
+
+function itemOf(array: JsonSource, index: number): JsonSource | undefined {
+  let left = index
+  for (const item of array.eachItem()) if (left-- === 0) return item
+  return undefined
 }
 
 /** Takes `a.b[0]` and `a.b.0`, also after `$`, and `["a.b"]` for a name with a dot or a bracket. */

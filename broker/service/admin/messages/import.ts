@@ -6,11 +6,18 @@ import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { parseRecord } from '../../../../client/records/json-lines.ts'
 import { ProduceError, produceRecords } from '../../../../client/records/producer.ts'
 import { type OutgoingRecord, textOf } from '../../../../client/records/record.ts'
+import { encodeHeaders } from '../../../../protocol/records/headers.ts'
 import type { Services } from '../../../services.ts'
+import { BODY_LIMITS } from '../../http/validation.ts'
 import { invalid } from '../invalid.ts'
 import { recordCheckOf } from './record-check.ts'
 
 const MAX_LINES = 10_000
+/** Of one line; also the most that an export writes. */
+export const MAX_LINE_HEADERS = 10_000
+const LINE_LIMITS = { maxDepth: BODY_LIMITS.maxDepth, maxHeaders: MAX_LINE_HEADERS }
+/** Other requests get a turn after this many bytes of lines. */
+const TURN_SIZE = 64 * 1024
 const NEWLINE = 0x0a
 
 export const ImportQuery = Type.Object({
@@ -33,15 +40,23 @@ export async function importLines(
   const faultOf = await recordCheckOf(services, kafka, topic)
   const records: OutgoingRecord[] = []
   const lineNumbers: number[] = []
+  let turnSize = 0
   for (const [index, line] of linesOf(bytes).entries()) {
+    if (turnSize >= TURN_SIZE) {
+      await new Promise<void>((resolve) => services.host.timers.endOfTurn(resolve))
+      turnSize = 0
+    }
+    turnSize += line.length
     const lineNumber = (query.first_line ?? 1) + index
     const parsed = recordIn(line, lineNumber)
     if (parsed === null) continue
     const partition = keepsPartitions ? parsed.partition : undefined
     const record = adapt({ ...parsed, partition, timestamp: keepsTimestamps ? parsed.timestamp : undefined })
-    const fault = faultOf(record)
+    const encodedHeaders = encodeHeaders(record.headers ?? [])
+    const fault = faultOf({ ...record, encodedHeaders })
     if (fault !== null) throw invalid(`Line ${lineNumber}: ${fault}.`)
-    records.push(record)
+    // As objects, the headers of all lines could take 30 times the size of the body.
+    records.push({ ...record, headers: undefined, encodedHeaders })
     lineNumbers.push(lineNumber)
   }
   if (query.validate_only || records.length === 0) return records.length
@@ -72,7 +87,7 @@ function recordIn(line: Uint8Array, lineNumber: number): OutgoingRecord | null {
   const text = textOf(line)?.trim()
   if (text === undefined) throw invalid(`Line ${lineNumber}: not valid UTF-8.`)
   try {
-    return text === '' ? null : parseRecord(text)
+    return text === '' ? null : parseRecord(text, LINE_LIMITS)
   } catch (error) {
     throw error instanceof ClientError ? invalid(`Line ${lineNumber}: ${error.message}.`) : error
   }

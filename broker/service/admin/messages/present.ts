@@ -1,9 +1,9 @@
 // A record as a response shows it: text where the bytes are UTF-8, and base64 otherwise.
 
 import type { ConsumedRecord } from '../../../../client/records/record.ts'
-import type { Header } from '../../../../protocol/records/log-record.ts'
+import { contentSizeOf, headerCountOf } from '../../../../protocol/records/headers.ts'
 import { LABEL_HEADER } from '../../../../protocol/records/queue-headers.ts'
-import type { Message, Payload } from './schemas.ts'
+import { beginningOf, encodingOf, jsonString, MAX_SHOWN_SIZE } from '../../http/record-text.ts'
 
 interface Limits {
   readonly valueSize: number
@@ -15,17 +15,16 @@ interface Limits {
 const PREVIEW: Limits = { valueSize: 4096, fieldSize: 512, headerCount: 20 }
 const WHOLE: Limits = { valueSize: Infinity, fieldSize: Infinity, headerCount: Infinity }
 
-/** For lists. */
-export const previewOf = (record: ConsumedRecord): Message => messageOf(record, PREVIEW)
+/** As the schema Message, for lists. */
+export const previewOf = (record: ConsumedRecord) => messageOf(record, PREVIEW)
 
-export const wholeMessageOf = (record: ConsumedRecord): Message => messageOf(record, WHOLE)
+/** As the schema Message. A record that is too large to show is previewed. */
+export const wholeMessageOf = (record: ConsumedRecord) =>
+  messageOf(record, contentSizeOf(record) > MAX_SHOWN_SIZE ? PREVIEW : WHOLE)
 
-export const lenientText = (bytes: Uint8Array): string => bufferOf(bytes).toString()
+export const lenientText = (bytes: Uint8Array): string => Buffer.from(bytes).toString()
 
-export const labelsOf = (headers: readonly Header[]): string[] =>
-  headers.flatMap(({ key, value }) => (key === LABEL_HEADER && value !== null ? lenientText(value) : []))
-
-function messageOf(record: ConsumedRecord, { valueSize, fieldSize, headerCount }: Limits): Message {
+function messageOf(record: ConsumedRecord, { valueSize, fieldSize, headerCount }: Limits) {
   const shownHeaders = record.headers.slice(0, headerCount)
   const key = payloadOf(record.key, fieldSize)
   const value = payloadOf(record.value, valueSize)
@@ -34,27 +33,19 @@ function messageOf(record: ConsumedRecord, { valueSize, fieldSize, headerCount }
     value: payloadOf(header.value, fieldSize),
   }))
   const truncated =
-    record.headers.length > headerCount ||
+    headerCountOf(record) > headers.length ||
     shownHeaders.some((header) => header.key.length > fieldSize) ||
     [key, value, ...headers.map((header) => header.value)].some((payload) => payload?.truncated)
-  const labels = labelsOf(shownHeaders).map((label) => label.slice(0, fieldSize))
+  const labels = shownHeaders.flatMap(({ key, value }) =>
+    key === LABEL_HEADER && value !== null ? jsonString(beginningOf(value, fieldSize), 'utf8') : [],
+  )
   const { partition, offset, timestamp } = record
   return { partition, offset: String(offset), timestamp: Number(timestamp), key, value, headers, labels, truncated }
 }
 
-function payloadOf(bytes: Uint8Array | null, maxSize: number): Payload | null {
+function payloadOf(bytes: Uint8Array | null, maxSize: number) {
   if (bytes === null) return null
-  const size = bytes.length
-  const truncated = size > maxSize
-  const shown = truncated ? bytes.subarray(0, maxSize) : bytes
-  try {
-    // As a stream, the decoder drops a character that the truncation has cut, and does not refuse it.
-    const data = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(shown, { stream: truncated })
-    return { encoding: 'utf8', data, size, truncated }
-  } catch (error) {
-    if (!(error instanceof TypeError)) throw error
-    return { encoding: 'base64', data: bufferOf(shown).toString('base64'), size, truncated }
-  }
+  const shown = beginningOf(bytes, maxSize)
+  const encoding = encodingOf(shown)
+  return { encoding, data: jsonString(shown, encoding), size: bytes.length, truncated: shown.length < bytes.length }
 }
-
-const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)

@@ -2,9 +2,9 @@
 
 import { describeTopic } from '../../../../client/admin/topics.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
-import { encodeHeaders } from '../../../../client/records/encode.ts'
 import type { OutgoingRecord } from '../../../../client/records/record.ts'
 import { BatchBuilder } from '../../../../protocol/records/builder.ts'
+import { encodeHeaders } from '../../../../protocol/records/headers.ts'
 import { RECORDS } from '../../../../protocol/records/layout.ts'
 import { DELAY_HEADER, DELIVER_AT_HEADER } from '../../../../protocol/records/queue-headers.ts'
 import { delayTargetOf, inletName, viewSourceOf } from '../../../metadata/derived-topics.ts'
@@ -26,10 +26,12 @@ export async function recordCheckOf(services: Services, kafka: KafkaClient, topi
   const nowMs = services.host.clock.now()
   const measure = new BatchBuilder()
 
-  return ({ key = null, value, headers = [], partition = 0, timestamp }: OutgoingRecord): string | null => {
+  return (record: OutgoingRecord): string | null => {
+    const { key = null, value, headers = [], partition = 0, timestamp } = record
     if (partition >= partitionCount) return `the topic has no partition ${partition}; its last is ${partitionCount - 1}`
     if (key === null && config.cleanupPolicy.includes('compact')) return 'a compacted topic needs a key'
-    const size = RECORDS + measure.sizeOf({ key, value, encodedHeaders: encodeHeaders(headers) })
+    const size =
+      RECORDS + measure.sizeOf({ key, value, encodedHeaders: record.encodedHeaders ?? encodeHeaders(headers) })
     if (size > config.maxMessageBytes)
       return `it takes ${size} bytes, and max.message.bytes is ${config.maxMessageBytes}`
     if (hasDelay && headers.some((header) => header.key === DELAY_HEADER || header.key === DELIVER_AT_HEADER)) {

@@ -4,6 +4,7 @@
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { readChunks } from '../../../../client/records/reader.ts'
 import type { ConsumedRecord } from '../../../../client/records/record.ts'
+import { memorySizeOf } from '../../../../protocol/records/headers.ts'
 import type { Range } from './cursor.ts'
 
 export interface Reading<Shown> {
@@ -59,7 +60,7 @@ export async function readForwards<Shown>(reading: Reading<Shown>, range: Range)
 export async function readBackwards<Shown>(reading: Reading<Shown>, range: Range): Promise<Window<Shown>> {
   const { partition, low, high } = range
   const start = high - low > range.window ? high - BigInt(range.window) : low
-  const found: ConsumedRecord[] = []
+  let found: ConsumedRecord[] = []
   let first: ConsumedRecord | undefined
   let cost = 0
   for await (const chunk of chunksOf(reading, partition, start, high)) {
@@ -69,10 +70,10 @@ export async function readBackwards<Shown>(reading: Reading<Shown>, range: Range
       return { matches: [], edge: high, edgeTimestamp: null, cost, nextWindow: Math.max(1, nextWindow) }
     }
     first ??= chunk.records[0]
-    found.push(...chunk.records.filter(reading.isMatch))
+    found = [...found, ...chunk.records.filter(reading.isMatch)].slice(-reading.limit)
   }
   const isFull = found.length >= reading.limit
-  const matches = found.slice(-reading.limit).reverse()
+  const matches = found.reverse()
   const last = isFull ? matches.at(-1) : first
   const growth = Math.min(isFull ? 1 : MAX_GROWTH, TARGET_COST / cost)
   const nextWindow = Math.min(MAX_WINDOW, Math.ceil(range.window * growth))
@@ -90,15 +91,7 @@ function presented<Shown>({ present }: Reading<Shown>, records: ConsumedRecord[]
 async function* chunksOf({ kafka, topic, signal }: Reading<unknown>, partition: number, from: bigint, to: bigint) {
   const ranges = [{ partition, offset: from, endOffset: to }]
   for await (const chunk of readChunks(kafka, topic, ranges, { maxBytes: FETCH_SIZE, signal })) {
-    const size = chunk.records.reduce((sum, record) => sum + costOf(record), 0)
+    const size = chunk.records.reduce((sum, record) => sum + RECORD_COST + memorySizeOf(record), 0)
     yield { ...chunk, cost: Math.max(MIN_CHUNK_COST, size) }
-    // The chunks of one batch arrive without I/O, and other requests must not wait for all of them.
-    await new Promise<void>((resolve) => kafka.host.timers.endOfTurn(resolve))
   }
-}
-
-function costOf({ key, value, headers }: ConsumedRecord): number {
-  let cost = RECORD_COST + (key?.length ?? 0) + (value?.length ?? 0)
-  for (const header of headers) cost += RECORD_COST + header.key.length + (header.value?.length ?? 0)
-  return cost
 }

@@ -1,9 +1,10 @@
 // The content of a message as a Kafka record, and any record as content. A string is stored as its text, which is what
 // a Kafka consumer expects, with a header that keeps "12" apart from 12. Other values are stored as they were written.
 
-import { type OutgoingRecord, textOf } from '../../../../client/records/record.ts'
+import type { OutgoingRecord } from '../../../../client/records/record.ts'
 import type { JsonSource } from '../../http/json-source.ts'
-import { type MessageRecord, textHeader, toMessage } from '../../queues/message-format.ts'
+import { encodingOf, jsonString, MAX_SHOWN_SIZE } from '../../http/record-text.ts'
+import { type MessageRecord, shortText, textHeader, toMessage } from '../../queues/message-format.ts'
 
 const TYPE_HEADER = 'dms.content.type'
 const STRING = 'string'
@@ -16,9 +17,12 @@ export function toRecord(content: unknown, source: JsonSource): OutgoingRecord {
 
 /** Without the header, a value is JSON if it parses, else a string, and base64 if it is not UTF-8. */
 export function toContent(record: MessageRecord) {
-  const isString = record.headers.some(({ key, value }) => key === TYPE_HEADER && value && textOf(value) === STRING)
-  const text = isString && record.value !== null ? textOf(record.value) : null
-  if (text !== null) return { content: text }
-  const { body, body_encoding } = toMessage(record)
-  return { content: body, content_encoding: body_encoding }
+  const isString = record.headers.some(({ key, value }) => key === TYPE_HEADER && value && shortText(value) === STRING)
+  const { value } = record
+  const text =
+    isString && value !== null && value.length <= MAX_SHOWN_SIZE && encodingOf(value) === 'utf8' ? value : null
+  if (text !== null) return { content: jsonString(text, 'utf8') }
+  // Headers are not shown, so they do not count towards the size.
+  const { body, body_encoding, truncated } = toMessage({ key: null, value, headers: [] })
+  return { content: body, content_encoding: body_encoding, truncated }
 }

@@ -10,7 +10,7 @@ import type { QueueContext } from '../context.ts'
 import { type Group, isKafkaMode } from '../definition.ts'
 import { messagesOf } from '../delivery.ts'
 import { kafkaFailure } from '../errors.ts'
-import type { MessageRecord } from '../message-format.ts'
+import { type MessageRecord, shortText } from '../message-format.ts'
 
 export type DeliveryState = Omit<InFlight, 'errorCode'>
 
@@ -62,7 +62,7 @@ export const isOpen = ({ state }: Delivery): boolean => state === 'waiting' || s
 /** Why the group skips a record; null if it gets it. The rule is that of share/selection.ts. */
 export function skipReason({ id, labelRule }: Group, { headers }: MessageRecord): 'other group' | 'labels' | null {
   const valuesOf = (name: string) =>
-    headers.flatMap(({ key, value }) => (key === name && value !== null ? Buffer.from(value).toString() : []))
+    headers.flatMap(({ key, value }) => (key === name && value !== null ? shortText(value) : []))
   if (valuesOf(ONLY_GROUP_HEADER).some((groupId) => groupId !== id)) return 'other group'
   if (labelRule === null || labelRule.labels.length === 0) return null
   const labels = valuesOf(LABEL_HEADER)

@@ -4,7 +4,7 @@ import { type Static, Type } from 'typebox'
 import { MAX_DELAY_MS } from '../../../../protocol/records/queue-headers.ts'
 import { DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse, RawJson } from '../../http/json-response.ts'
-import { JsonSource } from '../../http/json-source.ts'
+import type { JsonSource } from '../../http/json-source.ts'
 import { failsWith, type Route, route } from '../../http/route.ts'
 import type { QueueContext } from '../context.ts'
 import { isKafkaMode, newId } from '../definition.ts'
@@ -82,14 +82,18 @@ export const sendRoute = (context: QueueContext): Route =>
 
 function toOutgoing(message: Static<typeof Message>, source: JsonSource, id: string | null): Outgoing {
   const members = source.members()
-  const attributes = message.attributes === undefined ? null : members.get('attributes')!.text
-  // Between brackets each member of the object is one item, also a repeated one.
-  const memberCount = attributes === null ? 0 : new JsonSource(`[${attributes.slice(1, -1)}]`).items().length
-  if (memberCount > Object.keys(message.attributes ?? {}).length) {
+  const attributes = message.attributes === undefined ? undefined : members.get('attributes')
+  const names = attributes === undefined ? [] : Array.from(attributes.eachMember(), ([name]) => name)
+  if (new Set(names).size < names.length) {
     throw badRequest(DMS_ERROR.invalidField, 'The attributes of a message must have different names.')
   }
   return {
-    record: toRecord({ body: members.get('body')!.text, attributes, labels: message.tags ?? [], id }),
+    record: toRecord({
+      body: members.get('body')!.text,
+      attributes: attributes?.text ?? null,
+      labels: message.tags ?? [],
+      id,
+    }),
     delayMs: Math.trunc(message.delayTime ?? message.delay_time ?? 0),
   }
 }

@@ -2,9 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { INSTANCE_ERROR } from '../../../../broker/service/instances/errors.ts'
-import { encodeBatch, encodeHeaders } from '../../../../client/records/encode.ts'
+import { encodeBatch } from '../../../../client/records/encode.ts'
 import { WireClient } from '../../../../client/wire-client.ts'
 import { realHost } from '../../../../host/real/host.ts'
+import { encodeHeaders } from '../../../../protocol/records/headers.ts'
 import type { Report } from '../../harness.ts'
 import { consume, createTopic, PASSWORD, produce } from '../kafka.ts'
 import { type Json, until } from '../service.ts'

@@ -3,8 +3,11 @@
 import type { KafkaClient } from '../../../../../client/kafka-client.ts'
 import { type ResolvedRange, resolveRanges } from '../../../../../client/records/ranges.ts'
 import { readChunks } from '../../../../../client/records/reader.ts'
-import { type ConsumedRecord, textOf } from '../../../../../client/records/record.ts'
+import type { ConsumedRecord } from '../../../../../client/records/record.ts'
+import { memorySizeOf } from '../../../../../protocol/records/headers.ts'
 import { ApiFailure } from '../../../http/failure.ts'
+import { encodedJson } from '../../../http/json-response.ts'
+import { encodingOf, jsonString, MAX_SHOWN_SIZE } from '../../../http/record-text.ts'
 import { invalidParameter } from './common.ts'
 
 const QUERY_ERROR = { timeout: 111501024, busy: 111501025, tooLarge: 111501026 } as const
@@ -15,6 +18,7 @@ const MAX_SEARCHED_COUNT = 10_000
 const MAX_HITS = 10
 /** A larger key or value is returned only on request, and for one message at a time. */
 const MAX_INLINE_SIZE = 4096
+const MAX_STRING_SIZE = 256
 
 /** Bounds the queries of one node, in number and in time. */
 export class Queries {
@@ -40,11 +44,21 @@ export class Queries {
 
 function shown(bytes: Uint8Array | null, isWhole: boolean) {
   if (bytes === null || (bytes.length > MAX_INLINE_SIZE && !isWhole)) return { text: null, encoding: undefined }
-  const text = textOf(bytes)
-  return text === null ? { text: Buffer.from(bytes).toString('base64'), encoding: 'base64' } : { text }
+  const encoding = encodingOf(bytes)
+  const text = jsonString(bytes, encoding)
+  // A page is chosen from up to 5,500 views, whose texts must not fill the heap.
+  return {
+    text: bytes.length > MAX_STRING_SIZE ? encodedJson(text) : text,
+    encoding: encoding === 'base64' ? encoding : undefined,
+  }
 }
 
 export function messageView({ topic, partition, offset, timestamp, key, value }: ConsumedRecord, isWhole: boolean) {
+  const size = (key?.length ?? 0) + (value?.length ?? 0)
+  if (isWhole && size > MAX_SHOWN_SIZE) {
+    const message = `The message has ${size} bytes, and a download takes ${MAX_SHOWN_SIZE}; use a Kafka client.`
+    throw new ApiFailure(400, QUERY_ERROR.tooLarge, message)
+  }
   const [shownKey, shownValue] = [shown(key, isWhole), shown(value, isWhole)]
   return {
     topic,
@@ -143,7 +157,7 @@ async function collect(
   let readSize = 0
   for await (const { records } of readChunks(client, topic, ranges, { signal })) {
     if (readSize > MAX_READ_SIZE) return { views, isComplete: false }
-    readSize += records.reduce((sum, { key, value }) => sum + (key?.length ?? 0) + (value?.length ?? 0), 0)
+    readSize += records.reduce((sum, record) => sum + memorySizeOf(record), 0)
     const hits = records.filter((record) => record.timestamp >= startMs && record.timestamp <= endMs && matches(record))
     views = [...views, ...hits.map((record) => messageView(record, false))].sort(order).slice(0, maxCount)
   }
