@@ -386,7 +386,7 @@ function createControlServices(
   metadata.subscribe((image, delta) => {
     const cordoned = config.text('cordoned.log.dirs')
     config.apply(image.configs, delta.changedConfigs)
-    base.tls?.onConfigChange()
+    base.tls?.onImage(image.brokers)
     // The controller needs this before it places the next topic.
     if (config.text('cordoned.log.dirs') !== cordoned) lifecycle.report()
     environment.options.producerIdExpirationMs = config.get('producer.id.expiration.ms')

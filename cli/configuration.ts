@@ -23,6 +23,8 @@ const DEFAULT_SERVICE: Properties = {
 
 export interface Configuration {
   readonly properties: Properties
+  /** The properties before config providers have filled their placeholders. */
+  readonly unresolved: Properties
   /** About the file and the environment. Broker.start logs the warnings about the properties themselves. */
   readonly warnings: readonly string[]
   /** The environment variables that name a property, without their values, which may be secrets. */
@@ -45,6 +47,7 @@ export function loadConfiguration(command: ServeCommand, environment: Environmen
   if (errors.length > 0) throw new UsageError(errors.map((error) => withVariable(error, used)).join('\nmilena: '))
   return {
     properties: { ...(configFile === null ? WITHOUT_CONFIG_FILE : {}), ...resolved.properties },
+    unresolved: merged,
     warnings: [...file.warnings, ...warnings, ...resolved.warnings],
     variables: variables.map((one) => ({ variable: one.variable, property: one.property, isUsed: used.includes(one) })),
   }

@@ -13,6 +13,7 @@ import { enableSse42Crc } from '../protocol/records/crc32c-package.ts'
 import { StorageFault } from '../storage/storage-fault.ts'
 import { type ServeCommand, UsageError } from './arguments.ts'
 import { loadConfiguration, withDefaultService } from './configuration.ts'
+import { renewedValues } from './renewed-values.ts'
 import { hideSecretArguments, withSecrets } from './secret-arguments.ts'
 import { onStopSignals } from './signals.ts'
 import { version } from './version.ts'
@@ -30,7 +31,8 @@ export async function serve(command: ServeCommand, whenUp: () => void): Promise<
   const configuration = loadConfiguration(withSecrets(command), process.env)
   const { warnings, variables } = configuration
   const properties = { ...withDefaultService(command, configuration), ...parent?.properties }
-  const host = realHost({ logFormat: properties['milena.log.format']?.trim() === 'json' ? 'json' : 'text' })
+  const machine = realHost({ logFormat: properties['milena.log.format']?.trim() === 'json' ? 'json' : 'text' })
+  const host = { ...machine, resolveAgain: renewedValues(configuration, process.env, machine.logger) }
   for (const { variable, property, isUsed } of variables) {
     host.logger.info(`environment variable ${isUsed ? 'used' : 'overridden'}`, { variable, property })
   }

@@ -15,6 +15,11 @@ export interface Host {
   readonly disk: Disk
   /** Where the files lie that the configuration names (config-file.ts), if `disk` is only in memory. */
   readonly configDisk?: Disk
+  /**
+   * What config providers give for a property now, if they gave `value` at the start; otherwise `value`. Absent where
+   * there are no providers.
+   */
+  readonly resolveAgain?: (name: string, value: string) => string
   readonly network: Network
   readonly http: Http
   /** Memory for batches, from a socket to the disk and on to consumers. */

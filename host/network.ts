@@ -26,6 +26,8 @@ export interface Network {
   connect(address: Address, tls?: TlsClientOptions): Promise<Connection>
   /** Why no connection could be made with these options, for example a key that is too short; null if one could. */
   checkTls(options: TlsOptions): Promise<string | null>
+  /** Why a handshake fails between these options, which have passed `checkTls`; null if it succeeds. Uses no socket. */
+  rehearseTls(client: TlsOptions, server: TlsServerOptions): Promise<string | null>
   /** Resolves a host name or an address to canonical addresses. Rejects with NetworkError if there are none. */
   addressesOf(host: string): Promise<readonly string[]>
   /** The canonical host name of this machine, as far as the machine can resolve it. */

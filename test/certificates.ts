@@ -26,6 +26,10 @@ export interface CertificateOptions {
   readonly validity?: readonly [from: Date, to: Date]
   /** `ec` by default: an RSA key takes a hundred times as long to make. */
   readonly keyType?: 'ec' | 'rsa'
+  /** The only extended key usage. */
+  readonly onlyFor?: 'server' | 'client'
+  /** The first byte of the key usage's bits; 0x80 is digitalSignature. */
+  readonly keyUsage?: number
 }
 
 export const EXPIRED = [new Date('2000-01-01'), new Date('2001-01-01')] as const
@@ -88,23 +92,28 @@ export class Authority {
   readonly #parent: Authority | null
 
   /** With a parent it is an intermediate authority. */
-  constructor(name = 'CN=Test authority', parent: Authority | null = null) {
+  constructor(name = 'CN=Test authority', parent: Authority | null = null, validity: readonly Date[] = ALWAYS) {
     const { privateKey, publicKey } = newKeys()
     this.#name = parseName(name)
     this.#key = privateKey
     this.#parent = parent
     const basicConstraints = sequence(oid('551d13'), TRUE, der(0x04, sequence(TRUE)))
     const keyUsage = sequence(oid('551d0f'), TRUE, der(0x04, der(0x03, Buffer.of(1, 0x06))))
-    this.certificate = (parent ?? this).#sign(this.#name, publicKey, ALWAYS, [basicConstraints, keyUsage])
+    this.certificate = (parent ?? this).#sign(this.#name, publicKey, validity, [basicConstraints, keyUsage])
   }
 
   /** `subject` is like `CN=alice,O=Example`, without escapes, or comes from `nameOf`. For servers and clients alike. */
   issue(subject: string | Buffer, options: CertificateOptions = {}): Credentials {
-    const { hosts = ['localhost', '127.0.0.1'], validity = ALWAYS, keyType } = options
+    const { hosts = ['localhost', '127.0.0.1'], validity = ALWAYS, keyType, onlyFor, keyUsage } = options
     const { privateKey, publicKey } = newKeys(keyType)
-    const alternativeNames = sequence(oid('551d11'), der(0x04, sequence(...hosts.map(hostOf))))
+    const extension = (type: string, value: Buffer) => [sequence(oid(type), der(0x04, value))]
+    const extensions = [
+      ...(hosts.length === 0 ? [] : extension('551d11', sequence(...hosts.map(hostOf)))),
+      ...(onlyFor ? extension('551d25', sequence(oid(`2b0601050507030${onlyFor === 'server' ? 1 : 2}`))) : []),
+      ...(keyUsage ? extension('551d0f', der(0x03, Buffer.of(0, keyUsage))) : []),
+    ]
     const name = typeof subject === 'string' ? parseName(subject) : subject
-    let chain = this.#sign(name, publicKey, validity, [alternativeNames])
+    let chain = this.#sign(name, publicKey, validity, extensions)
     let root: Authority = this
     for (; root.#parent !== null; root = root.#parent) chain += root.certificate
     return { key: String(privateKey.export({ format: 'pem', type: 'pkcs8' })), chain, authority: root.certificate }
@@ -119,7 +128,7 @@ export class Authority {
       sequence(...validity.map(timeOf)),
       subject,
       key.export({ format: 'der', type: 'spki' }),
-      der(0xa3, sequence(...extensions)),
+      ...(extensions.length === 0 ? [] : [der(0xa3, sequence(...extensions))]),
     )
     const signature = der(0x03, Buffer.of(0), sign('sha256', signed, this.#key))
     return String(new X509Certificate(sequence(signed, ECDSA_WITH_SHA256, signature)))

@@ -2,10 +2,10 @@
 // certificate that it does not trust.
 
 import type { X509Certificate } from 'node:crypto'
-import { connect, isIP, type Socket } from 'node:net'
-import { checkServerIdentity, connect as connectTls, type TLSSocket } from 'node:tls'
+import { connect, type Socket } from 'node:net'
+import { connect as connectTls, type TLSSocket } from 'node:tls'
 import type { Address } from '../../host/network.ts'
-import { contextOptions } from '../../host/real/tls/context.ts'
+import { contextOptions, nameOptions } from '../../host/real/tls/context.ts'
 import type { TlsClientOptions } from '../../host/tls.ts'
 
 export interface TlsFacts {
@@ -55,10 +55,9 @@ function openTls({ host, port }: Address, own: TlsClientOptions | undefined): TL
   return connectTls({
     host,
     port,
-    ...(isIP(host) === 0 && { servername: host }),
+    ...nameOptions(host, own ?? { verifiesHostName: true, trusted: null }),
     ...(own && contextOptions(own)),
     rejectUnauthorized: false,
-    checkServerIdentity: own?.verifiesHostName === false ? () => undefined : checkServerIdentity,
   })
 }
 

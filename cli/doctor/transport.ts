@@ -1,6 +1,7 @@
 // Explains what a probe has found below the Kafka protocol: names, ports, TLS and certificates.
 
 import { X509Certificate } from 'node:crypto'
+import { usageProblem } from '../../broker/security/tls/certificate-usage.ts'
 import { formatAddress } from '../../client/wire-client.ts'
 import type { Address } from '../../host/network.ts'
 import type { TlsClientOptions } from '../../host/tls.ts'
@@ -74,6 +75,14 @@ export function diagnoseTls(
       cure: 'Add -X cert=FILE -X key=FILE, with a certificate from an authority in the trust store of the broker.',
     }
   }
+  const misuse = usageProblem(certificate, 'client')
+  if (misuse !== null) {
+    return {
+      cause: 'client-certificate-refused',
+      message: `the listener refuses the client certificate ${subjectOf(certificate)}: ${misuse} (${evidence})`,
+      cure: 'Use a certificate with the key usage digitalSignature and the extended key usage clientAuth.',
+    }
+  }
   const hasExpired = certificate.validToDate.getTime() < Date.now()
   return {
     cause: 'client-certificate-refused',
@@ -97,10 +106,21 @@ function diagnoseCertificate({ host }: Address, certificate: X509Certificate, ve
     }
   }
   if (verifyError === 'ERR_TLS_CERT_ALTNAME_INVALID') {
+    const names = subjectAltName ?? subjectOf(certificate)
+    const wanted = names.includes('*')
+      ? 'a name that fits (a * stands for one part of a name, without dots)'
+      : 'one of those names'
     return {
       cause: 'certificate-name',
-      message: `the server's certificate is for ${subjectAltName ?? subjectOf(certificate)}, and not for ${host}`,
-      cure: `Connect by one of those names, or issue a certificate that has ${host} as a subject alternative name.`,
+      message: `the server's certificate is for ${names}, and not for ${host}`,
+      cure: `Connect by ${wanted}, or issue a certificate that has ${host} as a subject alternative name.`,
+    }
+  }
+  if (verifyError === 'INVALID_PURPOSE') {
+    return {
+      cause: 'certificate-untrusted',
+      message: "the key usage of the server's certificate, or of an issuer, does not allow it to be a server's",
+      cure: 'Issue the certificate again, with the extended key usage serverAuth.',
     }
   }
   return {

@@ -156,6 +156,10 @@ export class RealNetwork implements Network {
     return (await loadTls()).checkOptions(options)
   }
 
+  async rehearseTls(client: TlsOptions, server: TlsServerOptions): Promise<string | null> {
+    return (await import('./tls/rehearsal.ts')).rehearse(client, server)
+  }
+
   async addressesOf(host: string): Promise<readonly string[]> {
     try {
       return (await lookup(host, { all: true })).map(({ address }) => canonicalAddress(address))

@@ -112,6 +112,7 @@ function killableNetwork(real: Network, resources: Resources): Network {
         (connection) => connection.destroy(),
       ),
     checkTls: (options) => resources.settle(real.checkTls(options)),
+    rehearseTls: (client, server) => resources.settle(real.rehearseTls(client, server)),
     addressesOf: (name) => resources.settle(real.addressesOf(name)),
     ownName: () => resources.settle(real.ownName()),
   }

@@ -52,6 +52,7 @@ export class SimulatedFabric implements Wire {
       listen: (address, onConnection, tls) => this.#listen(nodeName, address, { host, onConnection, tls }),
       connect: (address, tls) => this.#connect(host, nodeName, address, tls),
       checkTls: () => Promise.resolve(null),
+      rehearseTls: async (client, server) => handshake('', { ...client, verifiesHostName: false }, server).failure,
       addressesOf: (host) => Promise.resolve([host]),
       ownName: () => Promise.resolve(nodeName),
     }

@@ -4,6 +4,7 @@
 
 import { X509Certificate } from 'node:crypto'
 import { endsInAnchor } from '../certificate-chain.ts'
+import { namesHost } from '../server-names.ts'
 import type { TlsClientOptions, TlsOptions, TlsServerOptions } from '../tls.ts'
 
 export type Handshake =
@@ -38,8 +39,7 @@ export function handshake(host: string, client: TlsClientOptions, server: TlsSer
   const [certificate] = chainOf(server)
   if (certificate === undefined || !isTrusted(server, client))
     return { failure: "the server's certificate is not valid" }
-  const isAddress = /^[\d.]+$|:/.test(host)
-  if (client.verifiesHostName && (isAddress ? certificate.checkIP(host) : certificate.checkHost(host)) === undefined) {
+  if (client.verifiesHostName && !namesHost(certificate, host)) {
     return { failure: `the server's certificate does not name ${host}` }
   }
   const own = server.clientAuth === 'none' ? undefined : chainOf(client)[0]

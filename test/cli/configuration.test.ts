@@ -17,7 +17,8 @@ function load(content: string | Buffer | null, environment: Environment = {}, ..
   if (content !== null) writeFileSync(path, content)
   const command = parseArguments(['serve', ...(content === null ? [] : [path]), ...words])
   if (command.name !== 'serve') throw new Error(`parsed as ${command.name}`)
-  return loadConfiguration(command, environment)
+  const { unresolved: _, ...configuration } = loadConfiguration(command, environment)
+  return configuration
 }
 
 const refusal = (message: RegExp) => ({ name: 'UsageError', message })

@@ -132,6 +132,7 @@ function withTls(network: Network): Network {
     listen: (address, onConnection) => network.listen(address, onConnection, () => options),
     connect: (address) => network.connect(address, options),
     checkTls: (other) => network.checkTls(other),
+    rehearseTls: (client, server) => network.rehearseTls(client, server),
     addressesOf: (host) => network.addressesOf(host),
     ownName: () => network.ownName(),
   }

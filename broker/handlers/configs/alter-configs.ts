@@ -4,8 +4,8 @@ import { controlHandler } from '../handler.ts'
 import { askController } from '../topics/controller-request.ts'
 import { kindProblem, preliminaryFaults, respondToEach } from './resources.ts'
 
-export const alterConfigs = controlHandler('AlterConfigs', (services, request, client) => {
-  const faults = preliminaryFaults(request.resources, (resource) => kindProblem(resource, services, client))
+export const alterConfigs = controlHandler('AlterConfigs', async (services, request, client) => {
+  const faults = await preliminaryFaults(request.resources, (resource) => kindProblem(resource, services, client))
   return respondToEach(request.resources, faults, (resources, onNoResponse) =>
     askController(services, 'AlterConfigs', { ...request, resources }, onNoResponse, { client }),
   )

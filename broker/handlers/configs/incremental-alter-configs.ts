@@ -9,9 +9,9 @@ import { askController } from '../topics/controller-request.ts'
 import { alterLoggers } from './loggers.ts'
 import { kindProblem, preliminaryFaults, respondToEach } from './resources.ts'
 
-export const incrementalAlterConfigs = controlHandler('IncrementalAlterConfigs', (services, request, client) => {
+export const incrementalAlterConfigs = controlHandler('IncrementalAlterConfigs', async (services, request, client) => {
   const { nodeId, loggers } = services
-  const faults = preliminaryFaults(request.resources, (resource) =>
+  const faults = await preliminaryFaults(request.resources, (resource) =>
     resource.resourceType === RESOURCE.brokerLogger && !client.isForwarded
       ? alterLoggers(resource, nodeId, loggers, request.validateOnly)
       : kindProblem(resource, services, client),

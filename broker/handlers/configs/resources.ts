@@ -30,10 +30,10 @@ export interface AlteredResource {
 }
 
 /** The errors of malformed resources and of those that fail `check`. Resources without one go to the controller. */
-export function preliminaryFaults<R extends AlteredResource>(
+export async function preliminaryFaults<R extends AlteredResource>(
   resources: readonly R[],
-  check: (resource: R) => ApiError | null,
-): Map<R, ApiError> {
+  check: (resource: R) => Promise<ApiError | null> | ApiError | null,
+): Promise<Map<R, ApiError>> {
   const faults = new Map<R, ApiError>()
   const first = new Map<string, R>()
   for (const resource of resources) {
@@ -43,7 +43,7 @@ export function preliminaryFaults<R extends AlteredResource>(
   }
   for (const resource of resources) {
     if (faults.has(resource)) continue
-    const response = valuesFault(resource) ?? check(resource)
+    const response = valuesFault(resource) ?? (await check(resource))
     if (response !== null) faults.set(resource, response)
   }
   return faults
@@ -86,11 +86,11 @@ function valuesFault({ configs }: AlteredResource): ApiError | null {
   return invalidRequest(`Null value not supported for : ${nulls.map(({ name }) => name).join(', ')}`)
 }
 
-export function kindProblem(
+export async function kindProblem(
   resource: AlteredResource,
   { config, nodeId, tls, sasl }: ControlServices,
   { isForwarded }: RequestContext,
-): ApiError | null {
+): Promise<ApiError | null> {
   const { resourceType, resourceName } = resource
   switch (resourceType) {
     case RESOURCE.topic:
@@ -106,8 +106,8 @@ export function kindProblem(
         lockoutFault(resource, config) ??
         threadsFault(resource, config) ??
         cordonedFault(resource, config) ??
-        tlsFault(resource, config, tls) ??
-        saslFault(resource, config, sasl)
+        saslFault(resource, config, sasl) ??
+        tlsFault(resource, config, tls)
       )
     default:
       return invalidRequest(`Unknown resource type ${resourceType}`)
@@ -157,15 +157,15 @@ function cordonedFault({ configs }: AlteredResource, config: ControlServices['co
   return wrong === null ? null : invalidRequest(wrong)
 }
 
-/** New stores are read and checked before the change is accepted, as in Kafka. */
-function tlsFault(
+/** New stores are read and proved by handshakes before the change is accepted, as in Kafka. */
+async function tlsFault(
   { resourceName, configs }: AlteredResource,
   config: ControlServices['config'],
   tls: ControlServices['tls'],
-): ApiError | null {
+): Promise<ApiError | null> {
   if (tls === null || resourceName === '') return null
   const own = valuesAfter(config.dynamicValues(), configs)
-  const problem = tls.problemWith(
+  const problem = await tls.problemWith(
     configs.map(({ name }) => name),
     (key) => own.get(key),
   )

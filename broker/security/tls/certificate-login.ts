@@ -21,7 +21,7 @@ export function certificateLogin(listener: ListenerTls, rules: PrincipalRules, l
     return true
   }
   return {
-    options: listener.current,
+    options: listener.serverOptions,
     onHandshake(peer, certificate) {
       if (listener.hasStaleTrust) return refuse(peer, 'the dynamic trust settings of the listener cannot be loaded')
       if (peer.securityProtocol !== 'SSL' || certificate === null) return true

@@ -25,6 +25,7 @@ const ENCODINGS: Readonly<Record<number, 'utf8' | 'latin1' | 'utf16be'>> = {
   30: 'utf16be',
 }
 const VERSION_TAG = 0xa0
+const EXTENSIONS_TAG = 0xa3
 /** After the serial number, the signature algorithm, the issuer and the validity. */
 const SUBJECT_INDEX = 4
 
@@ -97,10 +98,18 @@ function attributeOf(attribute: Element): string {
   return `${keyword ?? oid}=${text === null ? `#${value.encoded.toString('hex')}` : escaped(text)}`
 }
 
+const fieldsOf = (certificate: Uint8Array) => childrenOf(childrenOf(elementsOf(Buffer.from(certificate))[0])[0])
+
+/** The value of an extension; null if there is none. Takes and returns DER. Throws MalformedCertificate. */
+export function extensionOf(certificate: Uint8Array, oid: string): Buffer | null {
+  const field = fieldsOf(certificate).find(({ tag }) => tag === EXTENSIONS_TAG)
+  const extensions = field === undefined ? [] : childrenOf(childrenOf(field)[0]).map(childrenOf)
+  return extensions.find(([type]) => type !== undefined && oidOf(type.contents) === oid)?.at(-1)?.contents ?? null
+}
+
 /** Takes DER. Throws MalformedCertificate. */
 export function subjectOf(certificate: Uint8Array): string {
-  const [whole] = elementsOf(Buffer.from(certificate))
-  const fields = childrenOf(childrenOf(whole)[0])
+  const fields = fieldsOf(certificate)
   const subject = fields[SUBJECT_INDEX + (fields[0]?.tag === VERSION_TAG ? 1 : 0)]
   const names = childrenOf(subject).map((name) => childrenOf(name).map(attributeOf).join('+'))
   return names.reverse().join(',')

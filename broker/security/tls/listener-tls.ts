@@ -3,20 +3,40 @@
 
 import { createHash } from 'node:crypto'
 import type { Host } from '../../../host/host.ts'
+import type { TlsClientOptions, TlsServerOptions } from '../../../host/tls.ts'
 import { tlsConfigs } from '../../config/tables/tls.ts'
 import { subjectOf } from './distinguished-name.ts'
-import { checked, type EndpointOptions, readOptions } from './load-options.ts'
-import { certificatesOf, type RenewalPolicy, renewalProblem, validityProblem } from './renewal-checks.ts'
+import { type EndpointOptions, loadOptions } from './load-options.ts'
+import {
+  certificatesOf,
+  lostHostProblem,
+  type RenewalPolicy,
+  renewalProblem,
+  roleProblem,
+  validityProblem,
+} from './renewal-checks.ts'
+import { type EndpointUse, proofProblem } from './renewal-proof.ts'
 import { TlsConfigError, type TlsSettings } from './settings.ts'
 import { readStore } from './stores/read-stores.ts'
 
-export interface ListenerTlsOptions extends RenewalPolicy {
+/** The properties that follow the files from which config providers have filled them. */
+const STORE_PROPERTY = /^ssl\.(keystore|truststore|key)\./
+
+export interface ListenerTlsOptions extends RenewalPolicy, EndpointUse {
   readonly host: Host
   readonly name: string
   /** `client`: this node does not open the listener, and only connects to it. */
   readonly side: 'client' | 'server'
   /** Follows the dynamic configuration. */
   readonly settings: TlsSettings
+  /** The host by which peers reach this listener; undefined if it is not known. */
+  advertisedHost(): string | undefined
+}
+
+/** Options that could be read, and are not in use. Time or a change at a peer may make them acceptable. */
+interface Candidate {
+  readonly options: EndpointOptions
+  isBeingChecked: boolean
 }
 
 export class ListenerTls {
@@ -24,18 +44,22 @@ export class ListenerTls {
   #current: EndpointOptions
   /** Of the properties and files that were read last, successfully or not. */
   #fingerprint: string
-  /** Options that were refused only because of the time; a certificate may be issued ahead of its validity. */
-  #awaitingValidity: EndpointOptions | null = null
+  #candidate: Candidate | null = null
+  /** The last one logged for this fingerprint. */
+  #refusal: string | null = null
+  readonly #staticProperties: string
   /** The trust settings of the properties, until the dynamic configuration has been applied once; then null. */
   #staticTrust: string | null
 
   /** Rejects with TlsConfigError. */
   static async load(options: ListenerTlsOptions): Promise<ListenerTls> {
-    const { host, name, settings, side } = options
-    const fingerprint = fingerprintOf(options)
-    const first = await checked(host, readOptions(host, settings, side))
-    const problem = validityProblem(first, host.clock.now())
-    if (problem !== null) host.logger.warn('peers will refuse the TLS certificate', { listener: name, reason: problem })
+    const { host, name, side } = options
+    const settings = withCurrentFiles(host, options.settings)
+    const fingerprint = fingerprintOf(host, settings)
+    const first = await loadOptions(host, settings, side)
+    const misuses = options.rolesOf(first).flatMap((role) => roleProblem(first[role], role) ?? [])
+    const reason = validityProblem(first[side], host.clock.now()) ?? misuses[0]
+    if (reason !== undefined) host.logger.warn('peers will refuse the TLS certificate', { listener: name, reason })
     return new ListenerTls(options, first, fingerprint)
   }
 
@@ -43,22 +67,23 @@ export class ListenerTls {
     this.#options = options
     this.#current = first
     this.#fingerprint = fingerprint
-    this.#staticTrust = trustSettingsOf(options)
+    this.#staticProperties = propertiesOf(options.settings)
+    this.#staticTrust = trustSettingsOf(options.settings)
   }
 
-  readonly current = (): EndpointOptions => this.#current
+  readonly clientOptions = (): TlsClientOptions => this.#current.client
+  readonly serverOptions = (): TlsServerOptions => this.#current.server
 
   /** Dynamic trust settings could not be loaded, so the current options may trust an authority that was removed. */
   get hasStaleTrust(): boolean {
-    return this.#staticTrust !== null && this.#staticTrust !== trustSettingsOf(this.#options)
+    return this.#staticTrust !== null && this.#staticTrust !== trustSettingsOf(this.#options.settings)
   }
 
   /** Why a renewal with these settings would be refused; null if it would not. */
-  problemWith(settings: TlsSettings): string | null {
+  async problemWith(settings: TlsSettings): Promise<string | null> {
     const { host, side } = this.#options
     try {
-      const next = readOptions(host, settings, side)
-      return renewalProblem(this.#current, next, this.#options) ?? validityProblem(next, host.clock.now())
+      return await this.#problemOf(await loadOptions(host, withCurrentFiles(host, settings), side))
     } catch (error) {
       if (!(error instanceof TlsConfigError)) throw error
       return error.message
@@ -66,39 +91,71 @@ export class ListenerTls {
   }
 
   /**
-   * Loads the stores again if a property or a file has changed. `isStarting`: the dynamic configuration of an earlier
-   * run replaces the static one, and need not be compatible with it.
+   * Loads the stores again if a property or a file has changed, and otherwise checks refused ones again. `isStarting`:
+   * the dynamic configuration of an earlier run replaces the static one, and need not be compatible with it.
    */
   async renew(isStarting: boolean): Promise<void> {
-    const { host, name, settings, side } = this.#options
-    const fingerprint = fingerprintOf(this.#options)
-    const waiting = this.#awaitingValidity
-    const hasBecomeValid = waiting !== null && validityProblem(waiting, host.clock.now()) === null
+    const { host, side } = this.#options
+    const settings = withCurrentFiles(host, this.#options.settings)
+    const fingerprint = fingerprintOf(host, settings)
     if (!this.hasStaleTrust) this.#staticTrust = null
-    if (fingerprint === this.#fingerprint && !hasBecomeValid) return
+    if (fingerprint === this.#fingerprint) return this.#tryCandidate()
     this.#fingerprint = fingerprint
-    this.#awaitingValidity = null
+    this.#candidate = null
+    this.#refusal = null
     try {
-      const next = await checked(host, readOptions(host, settings, side))
-      if (fingerprint === this.#fingerprint) this.#replace(next, isStarting || this.hasStaleTrust)
+      const options = await loadOptions(host, settings, side)
+      if (fingerprint !== this.#fingerprint) return
+      const isDynamic = isStarting && propertiesOf(this.#options.settings) !== this.#staticProperties
+      if (isDynamic || this.hasStaleTrust) return this.#use(options)
+      this.#candidate = { options, isBeingChecked: false }
     } catch (error) {
       if (!(error instanceof TlsConfigError)) throw error
-      host.logger.error('the TLS renewal failed; the previous settings stay', { listener: name, reason: error.message })
+      return this.#refuse(error.message)
     }
+    await this.#tryCandidate()
   }
 
-  #replace(next: EndpointOptions, isStarting: boolean): void {
+  async #tryCandidate(): Promise<void> {
+    const candidate = this.#candidate
+    if (candidate === null || candidate.isBeingChecked) return
+    candidate.isBeingChecked = true
+    const problem = await this.#problemOf(candidate.options)
+    candidate.isBeingChecked = false
+    if (candidate !== this.#candidate) return
+    if (problem === null) this.#use(candidate.options)
+    else this.#refuse(problem)
+  }
+
+  async #problemOf(next: EndpointOptions): Promise<string | null> {
+    const use = this.#options
+    const { host, side } = use
+    const current = this.#current
+    // The operator may allow a change of names, but not one after which the nodes refuse each other.
+    const isHostNeeded = use.isBetweenNodes && next.client.verifiesHostName && use.hasOtherNodes()
+    const mayLoseHost = !isHostNeeded && (use.allowsSubjectChange || use.allowsAlternativeNameChange)
+    const ownHost = mayLoseHost ? undefined : use.advertisedHost()
+    return (
+      renewalProblem(current[side], next[side], use) ??
+      (ownHost === undefined ? null : lostHostProblem(current.server, next.server, ownHost)) ??
+      validityProblem(next[side], host.clock.now()) ??
+      proofProblem(host, use, current, next)
+    )
+  }
+
+  #refuse(reason: string): void {
     const { host, name } = this.#options
-    const incompatible = isStarting ? null : renewalProblem(this.#current, next, this.#options)
-    if (incompatible !== null) throw new TlsConfigError(incompatible)
-    const invalid = isStarting ? null : validityProblem(next, host.clock.now())
-    if (invalid !== null) {
-      this.#awaitingValidity = next
-      throw new TlsConfigError(invalid)
-    }
+    if (reason === this.#refusal) return
+    this.#refusal = reason
+    host.logger.error('the TLS renewal failed; the previous settings stay', { listener: name, reason })
+  }
+
+  #use(next: EndpointOptions): void {
+    const { host, name, side } = this.#options
     this.#current = next
+    this.#candidate = null
     this.#staticTrust = null
-    const [certificate] = certificatesOf(next)
+    const [certificate] = certificatesOf(next[side])
     const details = certificate && {
       subject: subjectOf(certificate.raw),
       expires: certificate.validToDate.toISOString(),
@@ -107,21 +164,34 @@ export class ListenerTls {
   }
 }
 
-function trustSettingsOf({ settings }: ListenerTlsOptions): string {
+/** Each value is read once, so that the fingerprint and the options come from the same text. */
+function withCurrentFiles({ resolveAgain }: Host, settings: TlsSettings): TlsSettings {
+  if (resolveAgain === undefined) return settings
+  const values = new Map<string, string>()
+  const get = (name: string): string | undefined => {
+    const atStart = settings.get(name)
+    if (atStart === undefined || !STORE_PROPERTY.test(name)) return atStart
+    if (!values.has(name)) values.set(name, resolveAgain(settings.keyOf(name), atStart))
+    return values.get(name)
+  }
+  return { get, keyOf: settings.keyOf }
+}
+
+const propertiesOf = (settings: TlsSettings): string => JSON.stringify(Object.keys(tlsConfigs).map(settings.get))
+
+function trustSettingsOf(settings: TlsSettings): string {
   return JSON.stringify(['ssl.client.auth', 'ssl.truststore.location', 'ssl.truststore.certificates'].map(settings.get))
 }
 
 /** Contents are compared, not modification times: Kubernetes renews a mounted secret by swapping a symbolic link. */
-function fingerprintOf({ host, settings }: ListenerTlsOptions): string {
-  const hash = createHash('sha256').update(JSON.stringify(Object.keys(tlsConfigs).map(settings.get)))
-  for (const kind of ['keystore', 'truststore'] as const) {
-    try {
-      hash.update(readStore(host, settings, kind)?.bytes ?? '')
-    } catch (error) {
-      if (!(error instanceof TlsConfigError)) throw error
-      // Loading fails in the same way, and reports it.
-      hash.update(error.message)
-    }
+function fingerprintOf(host: Host, settings: TlsSettings): string {
+  const hash = createHash('sha256').update(propertiesOf(settings))
+  try {
+    for (const kind of ['keystore', 'truststore'] as const) hash.update(readStore(host, settings, kind)?.bytes ?? '')
+  } catch (error) {
+    if (!(error instanceof TlsConfigError)) throw error
+    // Loading fails in the same way, and reports it.
+    hash.update(error.message)
   }
   return hash.digest('base64')
 }

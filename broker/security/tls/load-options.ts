@@ -4,15 +4,20 @@
 
 import type { ConfigFileHost } from '../../../host/config-file.ts'
 import type { Host } from '../../../host/host.ts'
-import type { TlsClientOptions, TlsOptions, TlsServerOptions } from '../../../host/tls.ts'
+import type { TlsClientOptions, TlsServerOptions } from '../../../host/tls.ts'
+import { chooseKeys } from './choose-keys.ts'
 import { readProtocols } from './protocols.ts'
 import { choiceOf, refusePlugIn, TlsConfigError, type TlsSettings } from './settings.ts'
-import { identitiesOf, readStore, trustedOf } from './stores/read-stores.ts'
+import { keysOf, readStore, trustedOf } from './stores/read-stores.ts'
 
-export type TlsHost = ConfigFileHost & Pick<Host, 'network'>
+type StoreHost = ConfigFileHost & Pick<Host, 'clock'>
+export type TlsHost = StoreHost & Pick<Host, 'network'>
 
-/** Serves both sides of a connection. */
-export type EndpointOptions = TlsClientOptions & TlsServerOptions
+/** For the connections that an endpoint opens, and for those that it accepts. Their keys may differ. */
+export interface EndpointOptions {
+  readonly client: TlsClientOptions
+  readonly server: TlsServerOptions
+}
 
 /** Properties that select Java code, and their values that mean Java's built-in behaviour. */
 const JAVA_PLUG_INS: Readonly<Record<string, readonly string[]>> = {
@@ -24,7 +29,7 @@ const JAVA_PLUG_INS: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** Reads and decodes the stores. Throws TlsConfigError. */
-export function readOptions(host: ConfigFileHost, settings: TlsSettings, side: 'client' | 'server'): EndpointOptions {
+export function readOptions(host: StoreHost, settings: TlsSettings, side: 'client' | 'server'): EndpointOptions {
   for (const [name, builtIn] of Object.entries(JAVA_PLUG_INS)) refusePlugIn(settings, name, builtIn)
   const keyStore = readStore(host, settings, 'keystore')
   const trustStore = readStore(host, settings, 'truststore')
@@ -32,28 +37,31 @@ export function readOptions(host: ConfigFileHost, settings: TlsSettings, side: '
     const [file, key] = ['ssl.keystore.location', 'ssl.keystore.key'].map(settings.keyOf)
     throw new TlsConfigError(`TLS needs a key and a certificate: set ${file}, or ${key} and its certificate chain`)
   }
+  const protocols = readProtocols(settings)
+  const clientAuth = choiceOf(settings, 'ssl.client.auth', ['none', 'requested', 'required'])
+  const verifiesHostName = choiceOf(settings, 'ssl.endpoint.identification.algorithm', ['https', '']) === 'https'
+  const keys = keyStore === null ? [] : keysOf(keyStore, settings, side)
+  const trusted = trustStore === null ? null : trustedOf(trustStore, settings)
+  const nowMs = host.clock.now()
   return {
-    ...readProtocols(settings),
-    clientAuth: choiceOf(settings, 'ssl.client.auth', ['none', 'requested', 'required']),
-    verifiesHostName: choiceOf(settings, 'ssl.endpoint.identification.algorithm', ['https', '']) === 'https',
-    identities: keyStore === null ? [] : identitiesOf(keyStore, settings),
-    trusted: trustStore === null ? null : trustedOf(trustStore, settings),
+    client: { ...protocols, trusted, identities: chooseKeys(keys, 'client', trusted, nowMs), verifiesHostName },
+    server: { ...protocols, trusted, identities: chooseKeys(keys, 'server', trusted, nowMs), clientAuth },
   }
 }
 
-/** Resolves to `options` if the host can make connections with them. Rejects with TlsConfigError. */
-export async function checked<Options extends TlsOptions>(host: TlsHost, options: Options): Promise<Options> {
-  const problem = await host.network.checkTls(options)
+/** Like `readOptions`, and checks that the host can make connections with the options. Rejects with TlsConfigError. */
+export async function loadOptions(
+  host: TlsHost,
+  settings: TlsSettings,
+  side: 'client' | 'server',
+): Promise<EndpointOptions> {
+  const options = readOptions(host, settings, side)
+  const problem = (await host.network.checkTls(options.client)) ?? (await host.network.checkTls(options.server))
   if (problem !== null) throw new TlsConfigError(`the TLS settings cannot be used: ${problem}`)
   return options
 }
 
 /** Rejects with TlsConfigError. */
 export async function loadClientOptions(host: TlsHost, settings: TlsSettings): Promise<TlsClientOptions> {
-  return checked(host, readOptions(host, settings, 'client'))
-}
-
-/** Rejects with TlsConfigError. */
-export async function loadServerOptions(host: TlsHost, settings: TlsSettings): Promise<TlsServerOptions> {
-  return checked(host, readOptions(host, settings, 'server'))
+  return (await loadOptions(host, settings, 'client')).client
 }

@@ -3,9 +3,11 @@
 //   listener.name.NAME.ssl.… set while running  >  the same, static  >  ssl.… set while running  >  ssl.…, static
 
 import type { Host, Timer } from '../../../host/host.ts'
+import type { Address } from '../../../host/network.ts'
 import { every } from '../../../host/scheduling/every.ts'
 import type { TlsClientOptions } from '../../../host/tls.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { controllersOf } from '../../config/controllers.ts'
 import { dynamicConfigRow } from '../../config/listener-configs.ts'
 import type { ListenerSetup } from '../../network/listener-setup.ts'
 import { SECURITY_PROTOCOLS } from '../../network/security-protocol.ts'
@@ -14,6 +16,7 @@ import type { Logins } from '../logins.ts'
 import { certificateLogin } from './certificate-login.ts'
 import { ListenerTls } from './listener-tls.ts'
 import { type PrincipalRules, parsePrincipalRules } from './principal-rules.ts'
+import type { EndpointUse } from './renewal-proof.ts'
 import { choiceOf, listenerPrefix, TlsConfigError, type TlsSettings, underPrefix } from './settings.ts'
 
 /** How often the files of the stores are read to see whether they have changed. */
@@ -23,7 +26,15 @@ const RULES = 'ssl.principal.mapping.rules'
 /** The value of a key among those set for this broker while it runs. */
 type DynamicValues = (key: string) => string | undefined
 
-type TlsListeners = Pick<ListenerSetup, 'protocols' | 'interBroker' | 'toControllers'>
+type TlsListeners = Pick<ListenerSetup, 'protocols' | 'interBroker' | 'toControllers'> &
+  Partial<Pick<ListenerSetup, 'controller'>>
+
+/** The registered brokers, as the metadata image has them. */
+interface Brokers {
+  readonly size: number
+  /** Of the unfenced brokers. */
+  endpoints(listener: string): readonly (Address & { readonly nodeId: number })[]
+}
 
 export class NodeTls {
   readonly #host: Host
@@ -33,6 +44,7 @@ export class NodeTls {
   readonly #rules = new Map<string, PrincipalRules>()
   /** As of the last renewal. */
   #dynamicValues: ReadonlyMap<string, string> | null = null
+  #brokers: Brokers = { size: 0, endpoints: () => [] }
   #watch: Timer | null = null
 
   constructor(host: Host, config: BrokerConfig, setup: TlsListeners) {
@@ -60,17 +72,36 @@ export class NodeTls {
       name,
       settings,
       side: name === this.#setup.toControllers ? 'client' : 'server',
-      isInterBroker: name === this.#setup.interBroker,
+      ...this.#useOf(name),
+      advertisedHost: () => this.#brokers.endpoints(name).find(({ nodeId }) => nodeId === this.#config.nodeId)?.host,
       allowsSubjectChange: isOn('ssl.allow.dn.changes'),
       allowsAlternativeNameChange: isOn('ssl.allow.san.changes'),
     })
     this.#listeners.set(name, listener)
     this.#rules.set(name, parsePrincipalRules(settings.keyOf(RULES), settings.get(RULES) ?? 'DEFAULT'))
-    const { clientAuth, trusted } = listener.current()
+    const { clientAuth, trusted } = listener.serverOptions()
     if (clientAuth !== 'none' && trusted === null && name !== this.#setup.toControllers) {
       this.#host.logger.warn('without a trust store, any public authority can issue client certificates', {
         listener: name,
       })
+    }
+  }
+
+  #useOf(name: string): EndpointUse {
+    const { interBroker, toControllers, controller } = this.#setup
+    const connects = name === interBroker || name === toControllers
+    return {
+      // Other nodes most likely ask for a client certificate if this one would.
+      rolesOf: ({ server }) => [
+        ...(name === toControllers ? [] : ['server' as const]),
+        ...(connects && server.clientAuth !== 'none' ? ['client' as const] : []),
+      ],
+      isBetweenNodes: connects || name === controller?.listen.name,
+      hasOtherNodes: () => this.#brokers.size > 1 || toControllers !== null,
+      peers: () => {
+        if (name === toControllers) return controllersOf(Object.fromEntries(this.#config.staticValues))
+        return connects ? this.#brokers.endpoints(name).filter(({ nodeId }) => nodeId !== this.#config.nodeId) : []
+      },
     }
   }
 
@@ -95,28 +126,29 @@ export class NodeTls {
 
   /** For connections to the listener with this name on other nodes; undefined if it has no TLS. */
   clientOptionsOf(name: string): (() => TlsClientOptions) | undefined {
-    return this.#listeners.get(name)?.current
+    return this.#listeners.get(name)?.clientOptions
   }
 
   /** Why the dynamic configuration cannot be changed to `next`; null if it can. */
-  problemWith(changedKeys: readonly string[], next: DynamicValues): string | null {
+  async problemWith(changedKeys: readonly string[], next: DynamicValues): Promise<string | null> {
     for (const [name, listener] of this.#listeners) {
       if (!changedKeys.some((key) => key.startsWith('ssl.') || key.startsWith(`${listenerPrefix(name)}ssl.`))) continue
-      const problem = listener.problemWith(this.#settingsOf(name, next))
+      const problem = await listener.problemWith(this.#settingsOf(name, next))
       if (problem !== null) return `listener ${name}: ${problem}`
     }
     return null
   }
 
   /** Called for every new metadata image. */
-  onConfigChange(): void {
+  onImage(brokers: Brokers): void {
+    this.#brokers = brokers
     if (this.#watch !== null && this.#config.dynamicValues() !== this.#dynamicValues) void this.#renew(false)
   }
 
   /** Takes over changed properties and files. */
   async #renew(isStarting: boolean): Promise<void> {
     this.#dynamicValues = this.#config.dynamicValues()
-    for (const listener of this.#listeners.values()) await listener.renew(isStarting)
+    await Promise.all(Array.from(this.#listeners.values(), (listener) => listener.renew(isStarting)))
   }
 
   /** Called once the metadata is loaded: applies the dynamic configuration, and starts to check the files. */

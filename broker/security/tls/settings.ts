@@ -40,6 +40,6 @@ export function choiceOf<const Choice extends string>(
 /** Throws TlsConfigError unless the property is unset or has one of the built-in values. */
 export function refusePlugIn(settings: TlsSettings, name: string, builtIn: readonly string[]): void {
   const value = settings.get(name)
-  if (!value || builtIn.includes(value)) return
+  if (!value || builtIn.some((one) => one.toLowerCase() === value.toLowerCase())) return
   throw new TlsConfigError(`${settings.keyOf(name)}=${value} names a Java plug-in, which Milena cannot run; remove it`)
 }

@@ -1,12 +1,13 @@
 // From TlsOptions to the options of node:tls.
 
 import { constants, X509Certificate } from 'node:crypto'
-import type { SecureContextOptions } from 'node:tls'
-import type { TlsOptions } from '../../tls.ts'
+import { type ConnectionOptions, checkServerIdentity, type SecureContextOptions, type Server } from 'node:tls'
+import { namesHost, serverNameOf } from '../../server-names.ts'
+import type { TlsClientOptions, TlsOptions } from '../../tls.ts'
 
 /**
  * OpenSSL's trust settings, which follow a certificate: trusted for serverAuth and clientAuth. They let a chain end in
- * a certificate that is not self-signed, as in Java. tls.Server ignores the option `allowPartialTrustChain`.
+ * a certificate that is not self-signed, as in Java.
  */
 const TRUST_SETTINGS = Buffer.from('3016301406082b0601050507030106082b06010505070302', 'hex')
 
@@ -25,9 +26,33 @@ export function contextOptions(options: TlsOptions): SecureContextOptions {
     cert: identities.map(({ chain }) => chain.join('\n')),
     ...(trusted !== null && { ca: trusted.map(asTrustAnchor) }),
     ...(ciphers !== null && { ciphers: ciphers.join(':') }),
+    allowPartialTrustChain: trusted !== null,
     minVersion,
     maxVersion,
     // Without tickets no session is resumed, so the certificates of every connection are verified.
     secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
   }
+}
+
+/**
+ * Lets a server accept a client whose own certificate is in the trust store, as Java does. tls.Server ignores the
+ * option `allowPartialTrustChain`, so it is set on the server's context, each time that is made.
+ */
+export function trustClientsDirectly(server: Server, { trusted }: TlsOptions): void {
+  const { _sharedCreds } = server as unknown as { _sharedCreds: { context: { setAllowPartialTrustChain(): void } } }
+  if (trusted !== null) _sharedCreds.context.setAllowPartialTrustChain()
+}
+
+/** The check of Node.js, widened to the names that Java accepts from a private authority. */
+export const checkPrivateName: typeof checkServerIdentity = (host, certificate) =>
+  namesHost(new X509Certificate(certificate.raw), host) ? undefined : checkServerIdentity(host, certificate)
+
+/** How a client names the server at `host`, and checks the names in its certificate. */
+export function nameOptions(
+  host: string,
+  { verifiesHostName, trusted }: Pick<TlsClientOptions, 'verifiesHostName' | 'trusted'>,
+): ConnectionOptions {
+  const servername = serverNameOf(host)
+  const check = trusted === null ? checkServerIdentity : checkPrivateName
+  return { ...(servername !== null && { servername }), checkServerIdentity: verifiesHostName ? check : () => undefined }
 }

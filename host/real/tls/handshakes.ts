@@ -1,15 +1,7 @@
 // TLS handshakes on accepted and on outgoing sockets. This module, and node:tls with it, is loaded on first use.
 
-import { isIP, type Socket } from 'node:net'
-import {
-  checkServerIdentity,
-  connect,
-  createSecureContext,
-  createServer,
-  type SecureContext,
-  type Server,
-  type TLSSocket,
-} from 'node:tls'
+import type { Socket } from 'node:net'
+import { connect, createSecureContext, createServer, type SecureContext, type Server, type TLSSocket } from 'node:tls'
 import type { Timer } from '../../host.ts'
 import { type Address, type Connection, NetworkError } from '../../network.ts'
 import {
@@ -24,7 +16,7 @@ import type { FairScheduler } from '../fair-scheduler.ts'
 import { networkError } from '../socket-facts.ts'
 import { realTimers } from '../time.ts'
 import { TlsConnection } from './connection.ts'
-import { contextOptions } from './context.ts'
+import { contextOptions, nameOptions, trustClientsDirectly } from './context.ts'
 
 /** Per listener. One more closes the oldest, so that peers which never finish cannot keep others out. */
 export const MAX_HANDSHAKES = 2048
@@ -32,7 +24,9 @@ export const MAX_HANDSHAKES = 2048
 /** OpenSSL's errors for first bytes that are no TLS record. */
 const NOT_TLS = /^ERR_SSL_(WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|HTTPS?_(PROXY_)?REQUEST|RECORD_TOO_SMALL)$/
 
-function reasonOf(error: Error): string {
+const STRONG_ENOUGH = 'issue the certificates again, with SHA-256 and with EC keys or RSA keys of at least 2048 bits'
+
+export function reasonOf(error: Error): string {
   const { code, message } = networkError(error)
   if (NOT_TLS.test(code)) return 'the peer does not use TLS; check its security protocol'
   return 'reason' in error ? String(error.reason) : message
@@ -47,7 +41,8 @@ export function checkOptions(options: TlsOptions): string | null {
     return null
   } catch (error) {
     if (!(error instanceof Error)) throw error
-    return reasonOf(error)
+    const reason = reasonOf(error)
+    return /too small|too weak/.test(reason) ? `${reason}; ${STRONG_ENOUGH}` : reason
   }
 }
 
@@ -110,6 +105,7 @@ export class TlsAcceptor {
       requestCert: options.clientAuth !== 'none',
       rejectUnauthorized: options.clientAuth === 'required',
     })
+    trustClientsDirectly(server, options)
     server.on('secureConnection', (socket) => this.#onSecure(socket))
     server.on('tlsClientError', (error, socket) => this.#onError(error, socket))
     this.#server = { options, server }
@@ -153,11 +149,10 @@ export function connectTls({ host, port }: Address, options: TlsClientOptions, s
     const socket = connect({
       host,
       port,
-      ...(isIP(host) === 0 && { servername: host }),
+      ...nameOptions(host, options),
       secureContext,
       // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED has no effect.
       rejectUnauthorized: true,
-      checkServerIdentity: options.verifiesHostName ? checkServerIdentity : () => undefined,
     })
     let isConnected = false
     const fail = (error: NetworkError): void => {

@@ -3,7 +3,7 @@
 import type { Server, ServerOptions } from 'node:http'
 import type { HttpService } from '../../http.ts'
 import type { TlsServerOptions } from '../../tls.ts'
-import { contextOptions } from './context.ts'
+import { contextOptions, trustClientsDirectly } from './context.ts'
 
 const clientChecks = ({ clientAuth }: TlsServerOptions) => ({
   requestCert: clientAuth !== 'none',
@@ -18,11 +18,13 @@ export function createHttpsServer(
   let inUse = current()
   const { createServer } = process.getBuiltinModule('node:https')
   const server = createServer({ ...options, ...contextOptions(inUse), ...clientChecks(inUse) })
+  trustClientsDirectly(server, inUse)
   // Runs before Node's own listener, which begins the handshake.
   server.prependListener('connection', () => {
     if (current() === inUse) return
     inUse = current()
     server.setSecureContext(contextOptions(inUse))
+    trustClientsDirectly(server, inUse)
     Object.assign(server, clientChecks(inUse))
   })
   server.on('tlsClientError', (error) => {

@@ -3,7 +3,15 @@
 import { X509Certificate } from 'node:crypto'
 import { createRequire } from 'node:module'
 import type * as Jks from 'jks-js'
-import { privateKeyOf, StoreError, type StoreFormat, WRONG_KEY_PASSWORD, WRONG_PASSWORD } from './format.ts'
+import {
+  KEYTOOL_CONVERSION,
+  StoreError,
+  type StoreFormat,
+  UnsupportedAlgorithm,
+  WRONG_KEY_PASSWORD,
+  WRONG_PASSWORD,
+} from './format.ts'
+import { privateKeyOf } from './private-key.ts'
 
 const library = (): typeof Jks => createRequire(import.meta.url)('jks-js')
 
@@ -12,16 +20,18 @@ function entriesOf(bytes: Buffer, password = '') {
   const { parseJks } = library()
   try {
     return parseJks(bytes, password)
-  } catch {
-    throw new StoreError(WRONG_PASSWORD)
+  } catch (error) {
+    const isChecksum = Object(error).message === 'Password verification failed'
+    throw new StoreError(isChecksum ? WRONG_PASSWORD : 'it is damaged or incomplete')
   }
 }
 
 function decrypt(protectedKey: Buffer, password: string): string {
   try {
     return library().decrypt(protectedKey, password)
-  } catch {
-    throw new StoreError(`${WRONG_KEY_PASSWORD} or neither RSA nor EC`)
+  } catch (error) {
+    if (Object(error).message === 'Cannot recover key') throw new StoreError(WRONG_KEY_PASSWORD)
+    throw new UnsupportedAlgorithm('a key that is neither RSA nor EC')
   }
 }
 
@@ -29,6 +39,7 @@ const certificateOf = ({ value }: Jks.Certificate) => new X509Certificate(value)
 
 export const jks: StoreFormat = {
   name: 'JKS',
+  conversion: KEYTOOL_CONVERSION,
   keys: (bytes, password, keyPassword) =>
     entriesOf(bytes, password).flatMap((entry) => {
       if (!('chain' in entry)) return []

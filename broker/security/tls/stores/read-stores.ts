@@ -1,12 +1,13 @@
 // The key store and the trust store that ssl.* properties name or contain. A file's format is recognised by its first
 // bytes: Java, too, reads a PKCS12 file where the type says JKS, and the reverse.
 
+import type { KeyObject, X509Certificate } from 'node:crypto'
 import { type ConfigFileHost, readConfigFile } from '../../../../host/config-file.ts'
 import { DiskError } from '../../../../host/disk.ts'
-import type { TlsIdentity } from '../../../../host/tls.ts'
+import { maySign } from '../certificate-usage.ts'
 import { subjectOf } from '../distinguished-name.ts'
 import { choiceOf, TlsConfigError, type TlsSettings } from '../settings.ts'
-import { type KeyEntry, StoreError, type StoreFormat } from './format.ts'
+import { KEYTOOL_CONVERSION, type KeyEntry, StoreError, type StoreFormat, UnsupportedAlgorithm } from './format.ts'
 import { jks } from './jks.ts'
 import { pem } from './pem.ts'
 import { pkcs12 } from './pkcs12.ts'
@@ -14,6 +15,7 @@ import { pkcs12 } from './pkcs12.ts'
 /** Java's own trust store, with some 150 authorities, has about 200 KB. */
 const MAX_STORE_SIZE = 4 * 1024 * 1024
 const JKS_MAGIC = 'feedfeed'
+const JCEKS_MAGIC = 'cececece'
 /** An ASN.1 SEQUENCE of more than 127 bytes. */
 const PKCS12_START = /^308[0-4]/
 
@@ -29,8 +31,12 @@ export interface Store {
   readonly bytes: Buffer
 }
 
+const jceksError = (name: string) =>
+  new TlsConfigError(`${name}: the format JCEKS is not supported; convert the store with ${KEYTOOL_CONVERSION}`)
+
 /** null if none is configured. Throws TlsConfigError. */
 export function readStore(host: ConfigFileHost, settings: TlsSettings, kind: keyof typeof INLINE): Store | null {
+  if (settings.get(`ssl.${kind}.type`)?.toUpperCase() === 'JCEKS') throw jceksError(settings.keyOf(`ssl.${kind}.type`))
   choiceOf(settings, `ssl.${kind}.type`, ['JKS', 'PKCS12', 'PEM'])
   const location = settings.keyOf(`ssl.${kind}.location`)
   const path = settings.get(`ssl.${kind}.location`) || undefined
@@ -51,25 +57,25 @@ export function readStore(host: ConfigFileHost, settings: TlsSettings, kind: key
   }
 }
 
-/** The first key of each type: OpenSSL chooses a certificate by the key type alone. Throws TlsConfigError. */
-export function identitiesOf(store: Store, settings: TlsSettings): TlsIdentity[] {
+/** As in Java, a client's JKS or PKCS12 store may have no key. Throws TlsConfigError. */
+export function keysOf(store: Store, settings: TlsSettings, side: 'client' | 'server'): KeyEntry[] {
   return decode(store, (format) => {
     const entries = format.keys(store.bytes, settings.get('ssl.keystore.password'), settings.get('ssl.key.password'))
-    if (entries.length === 0) throw new StoreError('it has no private key')
-    const firstOfType = ({ key }: KeyEntry) =>
-      entries.find((one) => one.key.asymmetricKeyType === key.asymmetricKeyType)
-    return entries.filter((entry) => entry === firstOfType(entry)).map(identityOf)
+    if (entries.length === 0 && (side === 'server' || format === pem)) throw new StoreError('it has no private key')
+    const certified = entries.filter(({ chain }) => chain.length > 0)
+    if (certified.length === 0 && entries.length > 0) throw new StoreError('it has no certificate for its private key')
+    for (const { key, chain } of certified) checkCertificate(chain[0]!, key)
+    return certified
   })
 }
 
-function identityOf({ key, chain }: KeyEntry): TlsIdentity {
-  if (chain[0] === undefined) throw new StoreError('it has no certificate for its private key')
-  if (!chain[0].checkPrivateKey(key)) throw new StoreError('its first certificate does not belong to its private key')
-  // OpenSSL accepts certificates whose subject or dates the checks of a renewal could not read.
-  const { raw, validFromDate, validToDate } = chain[0]
+function checkCertificate(certificate: X509Certificate, key: KeyObject): void {
+  if (!certificate.checkPrivateKey(key)) throw new StoreError('its certificate does not belong to its private key')
+  // OpenSSL accepts certificates whose subject, extensions or dates the checks of a renewal could not read.
+  const { raw, validFromDate, validToDate } = certificate
   subjectOf(raw)
+  maySign(certificate)
   if (Number.isNaN(validToDate.getTime() - validFromDate.getTime())) throw new StoreError('its certificate is damaged')
-  return { key: String(key.export({ format: 'pem', type: 'pkcs8' })), chain: chain.map(String) }
 }
 
 /** Throws TlsConfigError. */
@@ -83,13 +89,20 @@ export function trustedOf(store: Store, settings: TlsSettings): string[] {
 
 function decode<T>({ name, bytes }: Store, read: (format: StoreFormat) => T): T {
   const start = bytes.toString('hex', 0, 4)
+  if (start === JCEKS_MAGIC) throw jceksError(name)
   const format = start === JKS_MAGIC ? jks : PKCS12_START.test(start) ? pkcs12 : pem
   try {
     return read(format)
   } catch (error) {
     if (Object(error).code === 'MODULE_NOT_FOUND') throw error
-    // The message of a parser is not shown, because it could quote a key.
-    const reason = error instanceof StoreError ? error.message : 'it is damaged, or uses an unsupported algorithm'
-    throw new TlsConfigError(`${name}, read as ${format.name}: ${reason}`)
+    throw new TlsConfigError(`${name}, read as ${format.name}: ${reasonOf(error, format)}`)
   }
+}
+
+function reasonOf(error: unknown, { conversion }: StoreFormat): string {
+  if (error instanceof UnsupportedAlgorithm) {
+    return `it uses ${error.message}, which is not supported in this format; convert it with ${conversion}`
+  }
+  // The message of a parser is not shown, because it could quote a key.
+  return error instanceof StoreError ? error.message : 'it is damaged or incomplete'
 }

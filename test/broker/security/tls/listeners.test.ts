@@ -76,11 +76,11 @@ t.test('ssl.client.auth decides which certificates are served, and as whom', asy
     [0, indirect, true, /User:CN=Bob,OU=Users/],
     [0, undefined, false, /authentication failed .*listener=MUST .*did not return a certificate/],
     [0, expired, false, /TLS handshake failed: .*CERT_HAS_EXPIRED/],
-    [0, stranger, false, /TLS handshake failed: .*UNABLE_TO_VERIFY_LEAF_SIGNATURE/],
+    [0, stranger, false, /TLS handshake failed: .*UNABLE_TO_GET_ISSUER_CERT_LOCALLY/],
     [1, alice, true, /User:alice/],
     [1, undefined, true, /User:ANONYMOUS/],
     [1, expired, false, /listener=MAY .*CERT_HAS_EXPIRED/],
-    [1, stranger, false, /listener=MAY .*UNABLE_TO_VERIFY_LEAF_SIGNATURE/],
+    [1, stranger, false, /listener=MAY .*UNABLE_TO_GET_ISSUER_CERT_LOCALLY/],
     [1, own, false, /no rule of ssl.principal.mapping.rules matches CN=broker/],
     [2, alice, true, /User:ANONYMOUS/],
   ]

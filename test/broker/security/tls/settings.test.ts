@@ -9,10 +9,10 @@ import { parsePrincipalRules } from '../../../../broker/security/tls/principal-r
 import { TlsConfigError, underPrefix } from '../../../../broker/security/tls/settings.ts'
 import { SeededRandom } from '../../../../host/simulated/random.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
-import { Authority, pemProperties } from '../../../certificates.ts'
+import { Authority, EXPIRED, pemProperties } from '../../../certificates.ts'
 import { seed } from '../../../host/implementations.ts'
 import { LEGACY_STRING_CASES, RULE_CASES, SUBJECT_CASES } from './principal-cases.ts'
-import { jksOf, pkcs12Of } from './stores.ts'
+import { jksOf, jksWith, pkcs12Of } from './stores.ts'
 
 const SECRET = 'store-secret'
 const authority = new Authority()
@@ -27,7 +27,7 @@ function file(contents: string | Uint8Array): string {
   return '/store'
 }
 
-const read = (properties: Record<string, string>) => readOptions(host, underPrefix(properties, ''), 'client')
+const read = (properties: Record<string, string>) => readOptions(host, underPrefix(properties, ''), 'client').client
 const keyStore = (contents: string | Uint8Array, more = {}) =>
   read({ 'ssl.keystore.location': file(contents), 'ssl.keystore.password': SECRET, ...more }).identities
 const trustStore = (contents: string | Uint8Array, more: object = { 'ssl.truststore.password': SECRET }) =>
@@ -54,6 +54,38 @@ t.test('every store format gives the same key and certificates', async (t) => {
   t.strictSame(trustStore(pkcs12Of(own, SECRET)), [own.chain], "a key's issuer is not trusted")
 })
 
+t.test('a PEM chain may be in any order', async (t) => {
+  const { key, chain } = new Authority('CN=Intermediate', authority).issue('CN=broker')
+  const certificates = [...chain.split(/(?=-----BEGIN)/), authority.certificate]
+  t.strictSame(keyStore(certificates.toReversed().join('') + key), [{ key, chain: certificates }])
+  t.strictSame(trustStore(own.authority.replaceAll('CERTIFICATE', 'X509 CERTIFICATE')), [own.authority])
+})
+
+t.test("a client's key store may have no key, and a listener's may not", async (t) => {
+  const properties = { 'ssl.keystore.location': file(jksWith([], [own.authority], SECRET)) }
+  t.strictSame(read(properties).identities, [])
+  t.throws(() => readOptions(host, underPrefix(properties, ''), 'server'), /it has no private key/)
+})
+
+t.test('of several keys, each role gets a valid one that is made for it', async (t) => {
+  const [forServer, forClient] = [
+    authority.issue('CN=s', { onlyFor: 'server' }),
+    authority.issue('CN=c', { onlyFor: 'client' }),
+  ]
+  const foreign = new Authority('CN=Foreign').issue('CN=f', { onlyFor: 'client' })
+  const keys = [authority.issue('CN=old', { validity: EXPIRED }), foreign, forServer, forClient]
+  const properties = {
+    'ssl.keystore.location': file(jksWith(keys, [], SECRET)),
+    'ssl.keystore.password': SECRET,
+    'ssl.truststore.certificates': authority.certificate,
+  }
+  const { client, server } = readOptions(host, underPrefix(properties, ''), 'server')
+  t.strictSame(
+    [client, server].map(({ identities }) => identities.map(({ key }) => key)),
+    [[forClient.key], [forServer.key]],
+  )
+})
+
 t.test('a mistake is one line that names its property and no secret', async (t) => {
   const mistakes: [() => unknown, RegExp][] = [
     [() => keyStore(jksOf(own, 'other')), /^ssl.keystore.location=\/store, read as JKS: the password is wrong/],
@@ -62,6 +94,18 @@ t.test('a mistake is one line that names its property and no secret', async (t) 
     [() => keyStore(encrypted('pkcs8') + own.chain), /the private key is encrypted; set ssl.key.password/],
     [() => keyStore(encrypted('pkcs8') + own.chain, { 'ssl.key.password': 'x' }), /ssl.key.password is wrong/],
     [() => keyStore(own.key + own.authority), /does not belong to its private key/],
+    [() => keyStore(jksOf(own, SECRET).subarray(0, 200)), /JKS: it is damaged or incomplete$/],
+    [() => keyStore(pkcs12Of(own, SECRET).subarray(0, 200)), /PKCS12: it is damaged or incomplete$/],
+    [
+      () => keyStore(own.key.replace(/\n.{8}/, '\nAAAAAAAA') + own.chain),
+      /the private key is damaged, or of an unknown/,
+    ],
+    [
+      () => keyStore(encrypted('sec1').replace('AES-256-CBC', 'DES-CBC') + own.chain, { 'ssl.key.password': SECRET }),
+      /it uses DES-CBC, which is not supported in this format; convert it with openssl pkcs8/,
+    ],
+    [() => keyStore(Buffer.from('cececece00000002', 'hex')), /JCEKS is not supported; convert the store with keytool/],
+    [() => trustStore(new X509Certificate(own.authority).raw), /a certificate in DER; convert it/],
     [() => keyStore(own.key), /no certificate for its private key/],
     [() => keyStore(own.chain), /no private key/],
     [() => trustStore(''), /no certificate/],

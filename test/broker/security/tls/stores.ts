@@ -25,12 +25,18 @@ function protect(key: string, password: string): Buffer {
 }
 
 /** Has the key with its certificate, and the authority as a trusted entry. */
-export function jksOf({ key, chain, authority }: Credentials, password: string, keyPassword = password): Buffer {
+export const jksOf = (own: Credentials, password: string, keyPassword = password): Buffer =>
+  jksWith([own], [own.authority], password, keyPassword)
+
+export function jksWith(keys: Credentials[], trusted: string[], password: string, keyPassword = password): Buffer {
   const date = Buffer.alloc(8)
   const body = Buffer.concat([
-    ...[int32(0xfeedfeed), int32(2), int32(2)],
-    ...[int32(1), text('key'), date, sized(protect(key, keyPassword)), int32(1), certificate(chain)],
-    ...[int32(2), text('authority'), date, certificate(authority)],
+    ...[int32(0xfeedfeed), int32(2), int32(keys.length + trusted.length)],
+    ...keys.flatMap(({ key, chain }, index) => [
+      ...[int32(1), text(`key${index}`), date],
+      ...[sized(protect(key, keyPassword)), int32(1), certificate(chain)],
+    ]),
+    ...trusted.flatMap((pem, index) => [int32(2), text(`authority${index}`), date, certificate(pem)]),
   ])
   return Buffer.concat([body, sha1(utf16(password), Buffer.from('Mighty Aphrodite'), body)])
 }

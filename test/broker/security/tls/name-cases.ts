@@ -1,0 +1,25 @@
+// Names in a certificate, a host, and whether they match.
+
+/** The certificate's common name is `common.test`. */
+export const NAME_CASES: readonly [names: string[], host: string, matches: boolean][] = [
+  [['*.mq-headless'], 'mq-0.mq-headless', true],
+  [['*.MQ-headless'], 'mq-0.mq-HEADLESS', true],
+  [['*.mq-headless'], 'mq-headless', false],
+  [['*.mq-headless'], 'a.mq-0.mq-headless', false],
+  [['*.mq-headless'], 'mq-0.other', false],
+  [['mq-*.svc'], 'mq-0.svc', true],
+  [['mq-*.svc'], 'db-0.svc', false],
+  [['*-mq-*.svc'], 'a-mq-0.svc', true],
+  [['a*a.svc'], 'a.svc', false],
+  [['*.*.svc'], 'mq-0.mq.svc', true],
+  [['mq.*.svc'], 'mq.prod.svc', true],
+  [['*'], 'mq', false],
+  [['mq*'], 'mq-0', false],
+  [['mq.*'], 'mq.svc', false],
+  [['*.0.0.1'], '127.0.0.1', false],
+  [['127.0.0.1'], '127.0.0.1', true],
+  [['127.0.0.1'], '127.0.0.2', false],
+  [[], 'common.test', true],
+  [['127.0.0.1'], 'common.test', true],
+  [['other.test'], 'common.test', false],
+]
