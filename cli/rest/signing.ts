@@ -10,8 +10,13 @@ const compare = (a: string, b: string): number => (a < b ? -1 : Number(a > b))
 const encode = (text: string): string =>
   encodeURIComponent(text).replace(/[!'()*]/g, (one) => `%${one.charCodeAt(0).toString(16).toUpperCase()}`)
 
-export function signatureHeaders(accessKey: string, secret: string, { method, path, body = '' }: HttpCall) {
-  const date = new Date().toISOString().replace(/[-:]|\.\d+/g, '')
+export function signatureHeaders(
+  accessKey: string,
+  secret: string,
+  { method, path, body = '' }: HttpCall,
+  now = new Date(),
+) {
+  const date = now.toISOString().replace(/[-:]|\.\d+/g, '')
   const [pathname = '', query] = path.split('?')
   const pairs = [...new URLSearchParams(query)].sort(([a, x], [b, y]) => compare(a, b) || compare(x, y))
   const canonical = [

@@ -47,6 +47,9 @@ export function queryString(query: Query = {}): string {
   return params.size === 0 ? '' : `?${params}`
 }
 
+/** For a request that exceeded the user's share of the node. It has had no effect, so it is repeated. */
+const MAX_RETRIES = 5
+
 /** Resolves to a successful response. Rejects with ApiError, or with the signal's reason. */
 export async function request(method: Method, target: string, options: RequestOptions = {}): Promise<Response> {
   const { query, signal } = options
@@ -56,13 +59,19 @@ export async function request(method: Method, target: string, options: RequestOp
     ...(body === undefined ? {} : { 'Content-Type': 'application/json' }),
     ...options.headers,
   }
-  // Relative to the page, so that a proxy can serve both under a path prefix.
-  const response = await fetch(`.${target}${queryString(query)}`, { method, headers, body, signal }).catch(() => {
-    signal?.throwIfAborted()
-    throw new ApiError(0, 0, 'The broker cannot be reached.')
-  })
-  if (!response.ok) throw await failureOf(response)
-  return response
+  for (let retryCount = 0; ; retryCount++) {
+    // Relative to the page, so that a proxy can serve both under a path prefix.
+    const response = await fetch(`.${target}${queryString(query)}`, { method, headers, body, signal }).catch(() => {
+      signal?.throwIfAborted()
+      throw new ApiError(0, 0, 'The broker cannot be reached.')
+    })
+    if (response.ok) return response
+    const failure = await failureOf(response)
+    if (!response.headers.has('X-Milena-Share') || retryCount === MAX_RETRIES) throw failure
+    // The random part keeps the requests of one page from returning together.
+    const delayMs = 1000 * (Number(response.headers.get('Retry-After')) + Math.random() / 2)
+    await new Promise((resolve) => setTimeout(resolve, delayMs))
+  }
 }
 
 async function failureOf(response: Response): Promise<ApiError> {

@@ -20,7 +20,7 @@ import {
   TopicName,
   TopicParams,
 } from './common.ts'
-import { messageView, pageByTime, Queries, recordAt, search, type TimeQuery } from './message-search.ts'
+import { inTime, messageView, pageByTime, recordAt, search, type TimeQuery } from './message-search.ts'
 
 const TOPIC = `${INSTANCE}/management/topics/{topic}`
 const ALL_PARTITIONS = -1
@@ -77,7 +77,6 @@ const Message = Type.Object({
 })
 
 export function messageQueryRoutes(context: InstanceContext): Route[] {
-  const queries = new Queries()
   return [
     route({
       method: 'GET',
@@ -98,7 +97,7 @@ export function messageQueryRoutes(context: InstanceContext): Route[] {
       audit: null,
       handle: async ({ caller, params, query, request }) => {
         const { client } = await openInstance(context, caller, params.instance_id)
-        const found = await queries.run(client, request.signal, (signal) => findMessages(client, query, signal))
+        const found = await inTime(client, request.signal, (signal) => findMessages(client, query, signal))
         return jsonResponse(200, { ...found, size: found.messages.length })
       },
     }),
@@ -122,7 +121,7 @@ export function messageQueryRoutes(context: InstanceContext): Route[] {
       handle: async ({ caller, params, query, request }) => {
         const { client } = await openInstance(context, caller, params.instance_id)
         const { offset = 0, limit = DEFAULT_LIMIT } = query
-        const { total, messages } = await queries.run(client, request.signal, async (signal) =>
+        const { total, messages } = await inTime(client, request.signal, async (signal) =>
           pageByTime(client, await timeQueryOf(client, params.topic, query, true, signal), offset, limit),
         )
         const places = messages.map(({ topic, partition, message_offset, timestamp, size }) => {
@@ -145,14 +144,12 @@ export function messageQueryRoutes(context: InstanceContext): Route[] {
       handle: async ({ caller, params: { instance_id, topic, partition }, query, request }) => {
         const { client } = await openInstance(context, caller, instance_id)
         const byOffset = { topic, partition: Number(partition), message_offset: query.message_offset, download: true }
-        const { messages } = await queries.run(client, request.signal, (signal) =>
-          findMessages(client, byOffset, signal),
-        )
+        const { messages } = await inTime(client, request.signal, (signal) => findMessages(client, byOffset, signal))
         return jsonResponse(200, { message: messages })
       },
     }),
-    edgeRoute(context, queries, 'beginning'),
-    edgeRoute(context, queries, 'end'),
+    edgeRoute(context, 'beginning'),
+    edgeRoute(context, 'end'),
   ]
 }
 
@@ -203,7 +200,7 @@ function filterOf({ keyword, key, include, exclude }: Static<typeof MessageQuery
     !excluded.some((word) => has(record.value, word))
 }
 
-function edgeRoute(context: InstanceContext, queries: Queries, edge: 'beginning' | 'end'): Route {
+function edgeRoute(context: InstanceContext, edge: 'beginning' | 'end'): Route {
   const isFirst = edge === 'beginning'
   return route({
     method: 'GET',
@@ -226,7 +223,7 @@ function edgeRoute(context: InstanceContext, queries: Queries, edge: 'beginning'
       const place = requirePartition(await requireTopic(client, params.topic), Number(params.partition))
       const { topic, partition } = place
       const find = isFirst ? firstRecord : lastRecord
-      const record = await queries.run(client, request.signal, (signal) => find(client, topic, partition, signal))
+      const record = await inTime(client, request.signal, (signal) => find(client, topic, partition, signal))
       const offset = record?.offset ?? (await requireRanges(client, [place]))[0]!.end
       return jsonResponse(200, { topic, partition, offset, timestamp: record?.timestamp ?? -1 })
     },

@@ -10,8 +10,7 @@ import { encodedJson } from '../../../http/json-response.ts'
 import { encodingOf, jsonString, MAX_SHOWN_SIZE } from '../../../http/record-text.ts'
 import { invalidParameter } from './common.ts'
 
-const QUERY_ERROR = { timeout: 111501024, busy: 111501025, tooLarge: 111501026 } as const
-const MAX_CONCURRENT_QUERIES = 8
+const QUERY_ERROR = { timeout: 111501024, tooLarge: 111501026 } as const
 const TIME_LIMIT_MS = 30_000
 const MAX_READ_SIZE = 200 * 1024 * 1024
 const MAX_SEARCHED_COUNT = 10_000
@@ -20,25 +19,20 @@ const MAX_HITS = 10
 const MAX_INLINE_SIZE = 4096
 const MAX_STRING_SIZE = 256
 
-/** Bounds the queries of one node, in number and in time. */
-export class Queries {
-  #runningCount = 0
-
-  async run<Result>(client: KafkaClient, gone: AbortSignal, query: (signal: AbortSignal) => Promise<Result>) {
-    if (this.#runningCount >= MAX_CONCURRENT_QUERIES) {
-      throw new ApiFailure(503, QUERY_ERROR.busy, 'Too many queries are running; try again.', { 'Retry-After': '1' })
-    }
-    const timeout = new AbortController()
-    const timer = client.host.timers.after(TIME_LIMIT_MS, () =>
-      timeout.abort(new ApiFailure(408, QUERY_ERROR.timeout, 'The query has timed out; narrow it.')),
-    )
-    this.#runningCount++
-    try {
-      return await query(AbortSignal.any([gone, timeout.signal]))
-    } finally {
-      this.#runningCount--
-      timer.cancel()
-    }
+/** The signal that `query` gets aborts when the client is gone or the time is up. */
+export async function inTime<Result>(
+  client: KafkaClient,
+  gone: AbortSignal,
+  query: (signal: AbortSignal) => Promise<Result>,
+) {
+  const timeout = new AbortController()
+  const timer = client.host.timers.after(TIME_LIMIT_MS, () =>
+    timeout.abort(new ApiFailure(408, QUERY_ERROR.timeout, 'The query has timed out; narrow it.')),
+  )
+  try {
+    return await query(AbortSignal.any([gone, timeout.signal]))
+  } finally {
+    timer.cancel()
   }
 }
 
