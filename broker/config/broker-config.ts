@@ -7,7 +7,7 @@
 
 import type { LogConfig } from '../../storage/log/log-config.ts'
 import { type AutomaticMoves, automaticMoves } from '../metadata/controller-notes.ts'
-import { hasInlet, inletName } from '../metadata/derived-topics.ts'
+import { delayTargetOf, hasInlet, inletName, isQueueTopic } from '../metadata/derived-topics.ts'
 import { ConfigsImage, RESOURCE } from '../metadata/image.ts'
 import { AUDIT_TOPIC, CATALOG_TOPIC, MOVES_TOPIC } from '../metadata/internal-topics.ts'
 import { auditLogConfig } from './audit-log-config.ts'
@@ -177,6 +177,9 @@ export class BrokerConfig {
       // Kafka's controllers cannot store this setting, and a lost catalog entry may be the key to other data.
       if (topic === CATALOG_TOPIC || topic === MOVES_TOPIC) config = { ...config, flushOnAcksAll: true }
       if (topic === AUDIT_TOPIC) config = auditLogConfig(config, this.get('milena.audit.retention.ms'))
+      if (isQueueTopic(delayTargetOf(this.#configs, topic) ?? topic)) {
+        config = { ...config, maxDecompressedBatchBytes: this.get('milena.queues.max.decompressed.bytes') }
+      }
       this.#logConfigs.set(topic, config)
     }
     return config

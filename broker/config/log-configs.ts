@@ -1,6 +1,6 @@
 // A topic's effective configuration: its own values over those of the server properties they inherit from.
 
-import { CODECS, type Codec } from '../../protocol/records/layout.ts'
+import { CODECS, type Codec, MAX_DECOMPRESSED_SIZE } from '../../protocol/records/layout.ts'
 import { type LogConfig, UNLIMITED } from '../../storage/log/log-config.ts'
 import { type BrokerConfigName, brokerConfigs } from './broker-configs.ts'
 import { type ConfigRow, type ConfigTable, configFault, parseConfig, type ValueOf } from './config-row.ts'
@@ -70,6 +70,7 @@ export function toLogConfig(values: TopicConfigValues, server: Pick<LogConfig, '
     localRetentionBytes: values['local.retention.bytes'],
     localRetentionMs: values['local.retention.ms'],
     maxCompactionLagMs: values['max.compaction.lag.ms'],
+    maxDecompressedBatchBytes: MAX_DECOMPRESSED_SIZE,
     maxDecompressedMessageBytes: maxDecompressed < MAX_ARRAY_SIZE ? maxDecompressed : UNLIMITED,
     maxMessageBytes: values['max.message.bytes'],
     messageTimestampAfterMaxMs: values['message.timestamp.after.max.ms'],

@@ -11,6 +11,11 @@ export const VIEW_SOURCE_ID = 'milena.view.source.id'
 
 const INLET_SUFFIX = '.delayed'
 
+const QUEUE_TOPIC = /^k-[0-9a-f]{32}-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
+
+/** Whether the name is one that service/queues/definition.ts gives to the topic of a queue. */
+export const isQueueTopic = (name: string): boolean => QUEUE_TOPIC.test(name)
+
 export function inletName(topic: string): string {
   return topic + INLET_SUFFIX
 }

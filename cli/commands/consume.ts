@@ -2,7 +2,7 @@
 
 import { fstatSync } from 'node:fs'
 import { type Command, InvalidArgumentError } from 'commander'
-import { formatRecord } from '../../client/records/json-lines.ts'
+import { encodeRecords, formatRecord } from '../../client/records/json-lines.ts'
 import { type Position, type ResolvedRange, resolveRanges } from '../../client/records/ranges.ts'
 import { type ReadOptions, readChunks } from '../../client/records/reader.ts'
 import type { ConsumedRecord } from '../../client/records/record.ts'
@@ -116,10 +116,8 @@ function formatter({ format }: Options, output: Output): (records: readonly Cons
   const reader = output.isJson ? null : pipeReader()
   if (reader === 'unknown') output.note('milena: only values are printed; use --json for a pipe into milena produce')
   if (reader === 'unknown' || reader === 'other') return plainLines(output)
-  return (records) => {
-    const text = records.map((record) => `${formatRecord(record)}\n`).join('')
-    return output.isTerminal ? escapeControlsInLines(text) : text
-  }
+  if (!output.isTerminal) return encodeRecords
+  return (records) => escapeControlsInLines(records.map((record) => `${formatRecord(record)}\n`).join(''))
 }
 
 /** A start outside the log is moved to its nearest end, which the user may not expect. */

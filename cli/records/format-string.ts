@@ -2,10 +2,13 @@
 
 import { InvalidArgumentError } from 'commander'
 import { type ConsumedRecord, textOf } from '../../client/records/record.ts'
+import { encodeHeaders, forEachHeader } from '../../protocol/records/headers.ts'
 import { escapeControls } from '../output/escape.ts'
 
 type Field = (record: ConsumedRecord) => Uint8Array | string | number | bigint | null
 export type Format = readonly (Uint8Array | Field)[]
+
+const [COMMA, EQUALS, NULL] = [Buffer.from(','), Buffer.from('='), Buffer.from('NULL')]
 
 const FIELDS: Readonly<Record<string, Field>> = {
   s: ({ value }) => value,
@@ -18,14 +21,27 @@ const FIELDS: Readonly<Record<string, Field>> = {
   o: ({ offset }) => offset,
   T: ({ timestamp }) => timestamp,
   d: ({ timestamp }) => (timestamp < 0n ? null : (new Date(Number(timestamp)).toJSON() ?? timestamp)),
-  h: ({ headers }) =>
-    Buffer.concat(
-      headers.flatMap(({ key, value }, index) => [
-        Buffer.from(`${index === 0 ? '' : ','}${key}=`),
-        value ?? Buffer.from('NULL'),
-      ]),
-    ),
+  h: headersField,
   '%': () => '%',
+}
+
+/** All headers, also those beyond the record's list. */
+function headersField({ headers, encodedHeaders }: ConsumedRecord): Uint8Array {
+  const encoded = encodedHeaders ?? encodeHeaders(headers)
+  // A header without a value grows the most, from two bytes to six.
+  const field = Buffer.allocUnsafe(3 * encoded.length)
+  let size = 0
+  const put = (bytes: Uint8Array) => {
+    field.set(bytes, size)
+    size += bytes.length
+  }
+  forEachHeader(encoded, (name, value) => {
+    if (size > 0) put(COMMA)
+    put(name)
+    put(EQUALS)
+    put(value ?? NULL)
+  })
+  return field.subarray(0, size)
 }
 
 export const FORMAT_HELP =

@@ -50,7 +50,7 @@ const LARGE_RECOMPRESSED_SIZE = 64 * 1024
 /** Validates on the calling thread, however long it takes. */
 export function acceptProduced(bytes: Uint8Array, view: DataView, config: LogConfig, now: number): Acceptance {
   try {
-    return acceptWithin(bytes, view, config, now, MAX_DECOMPRESSED_SIZE)
+    return acceptWithin(bytes, view, config, now, config.maxDecompressedBatchBytes)
   } catch (error) {
     return errors.decodingError(error)
   }
@@ -85,7 +85,7 @@ export async function acceptInPool(
   const chunks: Uint8Array[] = []
   try {
     const sent = recordsOf(bytes, view)
-    for await (const chunk of decompressedChunks(codecOf(view), sent, MAX_DECOMPRESSED_SIZE, nextTurn)) {
+    for await (const chunk of decompressedChunks(codecOf(view), sent, config.maxDecompressedBatchBytes, nextTurn)) {
       validator.write(chunk)
       if (target !== null) chunks.push(chunk)
       else free(chunk)
@@ -134,6 +134,7 @@ function headerError(bytes: Uint8Array, view: DataView, config: LogConfig): Appe
 
 function needsRecords(view: DataView, config: LogConfig, now: number): boolean {
   if (config.validatesRecords || config.checkRecord !== null || targetCodec(view, config) !== null) return true
+  if (config.maxDecompressedBatchBytes < MAX_DECOMPRESSED_SIZE && codecOf(view) !== 'none') return true
   const { keysRequired, maxRecordSize, oldestTimestamp, newestTimestamp } = rulesOf(view, config, now)
   if (keysRequired || maxRecordSize < UNLIMITED || oldestTimestamp > 0) return true
   if (config.messageTimestampType === 'LogAppendTime') return false

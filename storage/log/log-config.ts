@@ -2,7 +2,7 @@
 // topic and broker settings; storage reads it afresh on every use, so that Log.config can be replaced while the log
 // runs.
 
-import type { Codec } from '../../protocol/records/layout.ts'
+import { type Codec, MAX_DECOMPRESSED_SIZE } from '../../protocol/records/layout.ts'
 import type { RecordCheck } from '../../protocol/records/record-validator.ts'
 
 export interface LogConfig {
@@ -27,6 +27,8 @@ export interface LogConfig {
   readonly localRetentionBytes: number
   readonly localRetentionMs: number
   readonly maxCompactionLagMs: number
+  /** The limit for all records of a compressed batch that a client sends. */
+  readonly maxDecompressedBatchBytes: number
   /** The limit for one record of a compressed batch. */
   readonly maxDecompressedMessageBytes: number
   readonly maxMessageBytes: number
@@ -82,6 +84,7 @@ export const defaultLogConfig: LogConfig = {
   localRetentionBytes: -2,
   localRetentionMs: -2,
   maxCompactionLagMs: UNLIMITED,
+  maxDecompressedBatchBytes: MAX_DECOMPRESSED_SIZE,
   maxDecompressedMessageBytes: UNLIMITED,
   maxMessageBytes: 1_048_588,
   messageTimestampAfterMaxMs: 3_600_000,

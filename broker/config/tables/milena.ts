@@ -125,6 +125,11 @@ export const milenaConfigs = {
     min: 100,
     doc: "ACLs that are stored for one queue. Beyond them nodes decide by its policies, and Kafka's brokers deny.",
   }),
+  'milena.queues.max.decompressed.bytes': int(16_777_216, {
+    min: 1_048_576,
+    max: 134_217_728,
+    doc: 'Largest batch that a Kafka producer may send to a queue, decompressed. Each receive decompresses a batch.',
+  }),
   'milena.queues.max.groups': int(3, { min: 1, max: 10, doc: 'Consumer groups that one queue may have.' }),
   'milena.queues.partitions': int(3, { min: 1, max: 100, doc: 'Partitions of a new queue, unless it is FIFO.' }),
   'milena.log.levels': list('', {

@@ -4,7 +4,7 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { brokerNotes, topicNotes } from '../../metadata/controller-notes.ts'
-import { delayTargetOf, hasInlet, inletName } from '../../metadata/derived-topics.ts'
+import { delayTargetOf, hasInlet, inletName, isQueueTopic } from '../../metadata/derived-topics.ts'
 import { type MetadataImage, type PartitionImage, RESOURCE, type TopicImage } from '../../metadata/image.ts'
 import {
   AUDIT_TOPIC,
@@ -34,8 +34,7 @@ const SAFE = { replicas: 3, minIsr: 2 }
 const MAX_RAISED = 500
 
 const UUID = '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}'
-/** The names that service/queues/definition.ts gives. */
-const QUEUE_TOPIC = new RegExp(`^k-[0-9a-f]{32}-${UUID}$`)
+/** The name that service/queues/definition.ts gives. */
 const DEAD_LETTER_TOPIC = new RegExp(`g-${UUID}$`)
 
 /** The brokers of an instance keep running when it is extended, so their properties describe its former size. */
@@ -61,7 +60,7 @@ export function wantedReplication({ image, config }: ClusterState, topic: string
       return { replicas: factorOf(prefix), minIsr: isGiven ? config.get(`${prefix}.min.isr`) : SAFE.minIsr }
     }
   }
-  if (QUEUE_TOPIC.test(name)) return SAFE
+  if (isQueueTopic(name)) return SAFE
   if (DEAD_LETTER_TOPIC.test(name) && config.topicConfigs(name).has('errors.deadletterqueue.group.enable')) return SAFE
   return isInstance(config) ? orderedReplication(image, name) : null
 }

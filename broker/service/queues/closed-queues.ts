@@ -4,6 +4,7 @@
 
 import type { Timer } from '../../../host/host.ts'
 import { type Acl, EVERY_USER, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../metadata/acl.ts'
+import { isQueueTopic } from '../../metadata/derived-topics.ts'
 import type { AclSource } from '../../security/acl/authorizer.ts'
 import type { Services } from '../../services.ts'
 import { Directory, PROJECTS, USERS } from '../identity/directory.ts'
@@ -15,7 +16,6 @@ const MAX_CACHED = 20_000
 /** After this time a node without the catalog serves clients, and denies them the closed queues. */
 const MAX_LOADING_MS = 15_000
 const USER_PREFIX = 'User:'
-const QUEUE_TOPIC = /^k-[0-9a-f]{32}-[0-9a-f-]{36}$/
 
 const keyOf = ({ resourceType, resourceName }: Pattern): string => `${resourceType}/${resourceName}`
 
@@ -41,7 +41,7 @@ export class ClosedQueues implements AclSource {
     catalog.subscribe(USERS, () => this.#cache.clear())
     catalog.subscribe(PROJECTS, () => this.#cache.clear())
     const closesQueue = (acl: Acl) =>
-      closes(acl) && acl.resourceType === RESOURCE_TYPE.topic && QUEUE_TOPIC.test(acl.resourceName)
+      closes(acl) && acl.resourceType === RESOURCE_TYPE.topic && isQueueTopic(acl.resourceName)
     if ([...metadata.image.acls.patterns()].some((pattern) => pattern.get(EVERY_USER)?.some(closesQueue))) {
       this.#loadingTimer = host.timers.after(MAX_LOADING_MS, () => this.stop())
     }

@@ -4,7 +4,7 @@ import { createHash, createHmac } from 'node:crypto'
 import t from 'tap'
 import { AUDIT_TOPIC } from '../../../broker/metadata/internal-topics.ts'
 import { networkOf } from '../../../broker/service/http/client-network.ts'
-import { RawJson, toJsonText } from '../../../broker/service/http/json-response.ts'
+import { jsonResponse, RawJson } from '../../../broker/service/http/json-response.ts'
 import { JsonSource } from '../../../broker/service/http/json-source.ts'
 import { isSignedBy, parseAuthorization } from '../../../broker/service/identity/signatures.ts'
 import { parseTarget } from '../../../host/http.ts'
@@ -281,7 +281,8 @@ t.test('source text is kept exactly', async (t) => {
     [items.map(({ text }) => text), items.at(-1)!.items(), source.member('y')!.members().size],
     [values, [], 0],
   )
-  t.equal(toJsonText({ a: [new RawJson('1.0'), 2n ** 64n], b: undefined }), '{"a":[1.0,18446744073709551616]}')
+  const { body } = jsonResponse(200, { a: [new RawJson('1.0'), 2n ** 64n], b: undefined })
+  t.equal(Buffer.concat(body).toString(), '{"a":[1.0,18446744073709551616]}')
 })
 
 t.test('requests generated from the OpenAPI document never get a 500', async (t) => {
