@@ -1,4 +1,4 @@
-// milena produce: writes lines to a topic. It stops at the first line that cannot be stored, and names it.
+// milena produce: writes lines, or a whole file, to a topic. It stops at the first line that cannot be stored.
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { ClientError, hasCode } from '../../client/errors.ts'
@@ -12,7 +12,7 @@ import { DELAY_HEADER, LABEL_HEADER, MAX_DELAY_MS } from '../../protocol/records
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
-import { openInput, readLines } from '../input/lines.ts'
+import { openInput } from '../input/message-input.ts'
 import { kafkaFailure } from '../kafka-failure.ts'
 import { duration, examples, integer, keyValue, repeated } from '../options.ts'
 import type { Output } from '../output/output.ts'
@@ -31,6 +31,7 @@ interface Options {
   readonly repartition?: boolean
   readonly compression?: Codec
   readonly raw?: boolean
+  readonly whole?: boolean
 }
 
 export function register(command: Command, context: Context): void {
@@ -38,6 +39,7 @@ export function register(command: Command, context: Context): void {
     command,
     'echo hello | milena produce greetings',
     "milena produce orders orders.tsv --key-separator '\\t' --header source=import",
+    'milena produce orders order.bin --whole --key 7',
     'echo \'{"key":"a","value":null}\' | milena produce orders --json',
     'milena consume orders --until end --json | milena produce copy --json',
   )
@@ -52,7 +54,8 @@ export function register(command: Command, context: Context): void {
     .addOption(new Option('-p, --partition <number>', 'Write to this partition').argParser(integer(0)))
     .addOption(new Option('--repartition', 'Ignore the partitions that JSON records name').conflicts('partition'))
     .addOption(new Option('-z, --compression <codec>', 'Compress the batches').choices(CODECS))
-    .option('--raw', 'Take every line as it is: keep blank lines, CRs and byte order marks')
+    .option('--raw', 'Take every line as it is: keep blank lines, CRs, byte order marks and binary data')
+    .addOption(new Option('--whole', 'The whole input is one record, byte for byte').conflicts(['raw', 'keySeparator']))
     .action((topic: string, file: string | undefined, options: Options) => {
       const { isJson } = context.output
       if (file !== undefined && options.file !== undefined) throw new UsageError('give one file')
@@ -71,21 +74,23 @@ function separator(text: string): Buffer {
 
 async function produce(topic: string, options: Options, context: Context): Promise<void> {
   const { output } = context
-  const input = openInput(options.file)
+  const { raw: isRaw = false, whole: isWhole = false, keySeparator } = options
+  const input = await openInput(options.file, { isRaw, isWhole, keySeparator, onWarning: (text) => output.warn(text) })
   const producer = await openProducer(await context.kafka(), topic, options, output)
   if (options.partition !== undefined) checkPartition(topic, options.partition, producer.partitionCount)
   const complete = withOptions(topic, options, producer.partitionCount, output)
-  const form = { isJson: output.isJson, isRaw: options.raw === true, keySeparator: options.keySeparator }
+  const form = { isJson: output.isJson, isRaw: isRaw || isWhole, keySeparator }
   const failed = new AbortController()
   void producer.failed.then(() => failed.abort())
   const signal = AbortSignal.any([context.interruption(), failed.signal])
-  const isTyped = input === process.stdin && process.stdin.isTTY
-  if (isTyped) output.note(`Each line becomes a record in ${topic}. Press Ctrl-D to finish.`)
+  const { isTyped } = input
+  if (isTyped)
+    output.note(`${isWhole ? 'The input' : 'Each line'} becomes a record in ${topic}. Press Ctrl-D to finish.`)
 
   let lineNumber = 0
   let failure: unknown = null
   try {
-    for await (const lines of readLines(input, { isRaw: form.isRaw, signal, onWarning: (text) => output.warn(text) })) {
+    for await (const lines of input.read(signal)) {
       for (const { number, bytes } of lines) {
         lineNumber = number
         await producer.send(complete(lineToRecord(bytes, form)), number)
@@ -103,7 +108,7 @@ async function produce(topic: string, options: Options, context: Context): Promi
 
   const written = `Wrote ${countOf(producer.acknowledgedCount, 'record')} to ${topic}`
   if (output.isJson) output.json({ topic, records: producer.acknowledgedCount, complete: failure === null })
-  if (failure !== null) throw failureOf(failure, lineNumber, written)
+  if (failure !== null) throw failureOf(failure, isWhole ? null : lineNumber, written)
   if (!output.isJson) output.note(`${written}.`)
 }
 
@@ -158,7 +163,13 @@ function withOptions(topic: string, options: Options, partitionCount: number, ou
   })
 }
 
-function failureOf(error: unknown, lineNumber: number, written: string): unknown {
+/** `lineNumber` is null if the input is one record. */
+function failureOf(error: unknown, lineNumber: number | null, written: string): unknown {
+  if (lineNumber === null && error instanceof ClientError) {
+    const isUnknown = error instanceof ProduceError && error.mayBeStored
+    const exitCode = error instanceof ProduceError ? kafkaFailure(error).exitCode : ExitCode.FAILED
+    return new CommandFailure(error.message, exitCode, isUnknown ? 'The record may be stored.' : `${written}.`)
+  }
   if (error instanceof ProduceError) {
     const rest = error.mayBeStored ? 'that line and later ones may be stored' : 'not that line, and perhaps later ones'
     const hint = `${written}: all before line ${error.tag}; ${rest}.`
@@ -168,7 +179,7 @@ function failureOf(error: unknown, lineNumber: number, written: string): unknown
     const hint = `${written}: all before line ${lineNumber}, and no others.`
     return new CommandFailure(`line ${lineNumber}: ${error.message}`, ExitCode.FAILED, hint)
   }
-  const hint = `${written}${lineNumber === 0 ? '' : `, up to line ${lineNumber}`}.`
+  const hint = `${written}${lineNumber ? `, up to line ${lineNumber}` : ''}.`
   if (error instanceof CommandFailure) return new CommandFailure(error.message, error.exitCode, hint)
   const isAbort = error instanceof Error && error.name === 'AbortError'
   return isAbort ? new CommandFailure('interrupted', ExitCode.INTERRUPTED, hint) : error

@@ -1,10 +1,9 @@
-// Reads a file or the standard input as lines of bytes, as they arrive. Unless the input is raw, text reads the same
-// however it was saved: with byte order marks, in UTF-8 or UTF-16, with any line ending and with blank lines.
+// Reads an input as lines of bytes, as they arrive. Unless it is raw, it must be text, which reads the same however it
+// was saved: with byte order marks, in UTF-8 or UTF-16, with any line ending and with blank lines.
 
-import { createReadStream, fstatSync, openSync } from 'node:fs'
 import { addAbortSignal, type Readable } from 'node:stream'
-import { UsageError } from '../arguments.ts'
 import { CommandFailure } from '../failure.ts'
+import { checkStart, lineCheck, type TextRules } from './not-lines.ts'
 
 export interface Line {
   /** From 1; blank lines count. */
@@ -12,38 +11,27 @@ export interface Line {
   readonly bytes: Buffer
 }
 
-export interface LineOptions {
+export interface LineOptions extends TextRules {
   /** Splits at line feeds, and changes or skips nothing. */
   readonly isRaw?: boolean | undefined
   readonly signal?: AbortSignal | undefined
-  readonly onWarning?: ((text: string) => void) | undefined
 }
 
 /** Kafka's default limit of a request. */
-const MAX_LINE_SIZE = 100 * 1024 * 1024
+export const MAX_LINE_SIZE = 100 * 1024 * 1024
 const [TAB, LF, CR, CTRL_Z, SPACE] = [0x09, 0x0a, 0x0d, 0x1a, 0x20]
-
-/** No file, or `-`, is the standard input. Throws UsageError. */
-export function openInput(file: string | undefined): Readable {
-  const isStandard = file === undefined || file === '-'
-  let fd: number
-  try {
-    fd = isStandard ? 0 : openSync(file, 'r')
-  } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException
-    throw new UsageError(code === 'ENOENT' ? `${file}: no such file` : message)
-  }
-  if (fstatSync(fd).isDirectory()) throw new UsageError(`${file ?? 'the standard input'} is a directory`)
-  return isStandard ? process.stdin : createReadStream(file, { fd })
-}
 
 /** Yields the lines of each chunk together. Rejects with CommandFailure, or with an AbortError. */
 export async function* readLines(input: Readable, options: LineOptions = {}): AsyncGenerator<Line[]> {
   const { isRaw = false, signal } = options
+  const check = lineCheck(options)
   let number = 0
   const linesOf = (pieces: readonly Buffer[]): Line[] => {
     const lines = pieces.map((bytes) => ({ number: ++number, bytes: isRaw ? bytes : cleaned(bytes) }))
-    return isRaw ? lines : lines.filter(({ bytes }) => !isBlank(bytes))
+    if (isRaw) return lines
+    const filled = lines.filter(({ bytes }) => !isBlank(bytes))
+    for (const line of filled) check(line.number, line.bytes)
+    return filled
   }
   const chunks = chunksOf(signal === undefined ? input : addAbortSignal(signal, input))
   /** The pieces of a line whose end has not arrived. */
@@ -70,9 +58,9 @@ export async function* readLines(input: Readable, options: LineOptions = {}): As
   yield linesOf(number === 0 ? split(text, CR) : [text])
 }
 
-export const isBlank = (bytes: Uint8Array): boolean => bytes.every((byte) => byte === SPACE || byte === TAB)
+const isBlank = (bytes: Uint8Array): boolean => bytes.every((byte) => byte === SPACE || byte === TAB)
 
-export const startsWithBom = (bytes: Uint8Array): boolean => bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf
+const startsWithBom = (bytes: Uint8Array): boolean => bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf
 
 /** Concatenated files have byte order marks on later lines too, and a file that was converted twice has two CRs. */
 function cleaned(bytes: Buffer): Buffer {
@@ -93,7 +81,7 @@ function split(bytes: Buffer, separator: number): Buffer[] {
   return pieces
 }
 
-async function* chunksOf(input: Readable): AsyncGenerator<Buffer> {
+export async function* chunksOf(input: Readable): AsyncGenerator<Buffer> {
   try {
     yield* input
   } catch (error) {
@@ -116,6 +104,7 @@ async function* asUtf8(
   }
   const encoding = utf16Of(head, onWarning)
   if (encoding === null) {
+    checkStart(head)
     yield head
     return yield* chunks
   }
@@ -137,7 +126,7 @@ function utf16Of(head: Buffer, onWarning: LineOptions['onWarning']): 'utf-16le' 
   const start = head.toString('hex', 0, 4)
   if (start === 'fffe0000' || start === '0000feff') throw new CommandFailure('the input is UTF-32; save it as UTF-8')
   if (start.startsWith('1f8b08') || start === '504b0304' || start === '28b52ffd') {
-    throw new CommandFailure('the input is compressed; decompress it first')
+    throw new CommandFailure('the input is compressed; decompress it first, or send it as one message with --whole')
   }
   if (start.startsWith('fffe')) return 'utf-16le'
   if (start.startsWith('feff')) return 'utf-16be'

@@ -30,6 +30,6 @@ function isProduceCommand(words: readonly string[]): boolean {
   const start = words.findIndex((word) => /^milena(\.m?js)?$/.test(basename(word)))
   const own = words.slice(start + 1)
   // With these options the user has said how plain lines are to be read.
-  const wantsLines = own.some((word) => /^(--raw|--key-separator|-K)/.test(word))
+  const wantsLines = own.some((word) => /^(--raw|--whole|--key-separator|-K)/.test(word))
   return start !== -1 && plainWords(own)[0] === 'produce' && !wantsLines
 }

@@ -5,7 +5,6 @@
 
 import { formatRecord, isRecordLine } from '../../client/records/json-lines.ts'
 import { type ConsumedRecord, textOf } from '../../client/records/record.ts'
-import { isBlank, startsWithBom } from '../input/lines.ts'
 import { escapeControlsInLines } from '../output/escape.ts'
 import type { Output } from '../output/output.ts'
 
@@ -13,11 +12,14 @@ import type { Output } from '../output/output.ts'
 const NOT_IN_A_LINE = /[^\t -\uffff]/
 const ESCAPE = '\x1b'
 
+/** Whether the text would be read back from a line exactly. */
+export const fitsInLine = (text: string): boolean =>
+  !/^\ufeff|^[ \t]*$/.test(text) && text.isWellFormed() && !NOT_IN_A_LINE.test(text.replaceAll(ESCAPE, ''))
+
 /** The text of a value that `milena produce` would read back from a line exactly; otherwise null. */
 function lineOf(value: Uint8Array | null): string | null {
-  if (value === null || isBlank(value) || startsWithBom(value) || isRecordLine(value)) return null
-  const text = textOf(value)
-  return text === null || NOT_IN_A_LINE.test(text.replaceAll(ESCAPE, '')) ? null : text
+  const text = value === null || isRecordLine(value) ? null : textOf(value)
+  return text !== null && fitsInLine(text) ? text : null
 }
 
 export function plainLines(output: Output): (records: readonly ConsumedRecord[]) => string {

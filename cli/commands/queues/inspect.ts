@@ -19,6 +19,7 @@ import {
   position,
   positionText,
   timeText,
+  withSources,
 } from './messages.ts'
 
 interface PeekOptions extends FilterOptions {
@@ -122,7 +123,9 @@ async function peek(context: Context, queue: string, options: PeekOptions): Prom
 async function fate(context: Context, queue: string, { partition, message_offset: offset }: Position): Promise<void> {
   const { output } = context
   const { rest, path } = await findQueue(context, queue)
-  const found = await rest.call<Message & { groups: Fate[] }>('GET', `${path}/messages/${partition}/${offset}/fate`)
+  const found = await rest.call<Message & { groups: Fate[] }>('GET', `${path}/messages/${partition}/${offset}/fate`, {
+    revive: withSources,
+  })
   output.result(found, () => {
     output.fields([
       ['Message', positionText(found)],

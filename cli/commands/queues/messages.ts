@@ -1,9 +1,10 @@
 // Reads messages without consuming them, and shows them.
 
 import { type Command, InvalidArgumentError } from 'commander'
+import { JsonSource } from '../../../broker/service/http/json-source.ts'
 import type { Context } from '../../context.ts'
 import { keyValue } from '../../options.ts'
-import { toJson } from '../../output/json.ts'
+import { inOneLine } from '../../output/json.ts'
 import type { Column } from '../../output/table.ts'
 import { countOf } from '../../output/units.ts'
 import type { RestClient } from '../../rest/rest-client.ts'
@@ -18,9 +19,9 @@ export interface Position {
 
 export interface Message extends Position {
   readonly message: {
-    readonly body: unknown
+    readonly body: JsonSource
     readonly body_encoding?: 'base64'
-    readonly attributes: object
+    readonly attributes: JsonSource
     readonly tags: readonly string[]
   }
   readonly message_id?: string
@@ -58,13 +59,28 @@ export const filterOf = ({ search, label, field }: FilterOptions) => ({
   json_value: field?.[1],
 })
 
+/**
+ * For a response that is a message, a list of them, or a page with the member `messages`. Replaces each body and its
+ * attributes by their text, because parsing reorders members, drops repeated ones and forgets escapes.
+ */
+export function withSources(response: unknown, text: string): unknown {
+  const source = new JsonSource(text)
+  if (Array.isArray(response)) return source.items().map((item, index) => withSources(response[index], item.text))
+  const { messages, message } = response as { messages?: unknown; message?: object }
+  const members = source.members()
+  const page = members.get('messages')
+  if (page !== undefined) return { ...Object(response), messages: withSources(messages, page.text) }
+  const sent = members.get('message')?.members()
+  return { ...Object(response), message: { ...message, body: sent?.get('body'), attributes: sent?.get('attributes') } }
+}
+
 /** Yields pages until `max` messages are found or the scan is complete. */
 export async function* scan(context: Context, rest: RestClient, path: string, request: object, max = Infinity) {
   type Step = { messages: Message[]; cursor: string | null; remaining: number }
   let cursor: string | null = null
   for (let left = max; left > 0; ) {
     const body: object = { ...request, whole: true, cursor, limit: Math.min(PAGE_SIZE, left) }
-    const step: Step = await rest.call('POST', path, { body })
+    const step: Step = await rest.call('POST', path, { body, revive: withSources })
     left -= step.messages.length
     cursor = step.cursor
     yield step.messages
@@ -95,8 +111,14 @@ export function position(text: string): Position {
   return { partition: Number(partition), message_offset: Number(offset) }
 }
 
-/** A string without its quotes, so that text comes out as it was sent. */
-export const bodyText = ({ message: { body } }: Message): string => (typeof body === 'string' ? body : toJson(body))
+export const isString = ({ text }: JsonSource): boolean => text.startsWith('"')
+
+/** The body as it was sent: a string without its quotes, and other JSON as it was written. */
+export const sentText = ({ message: { body } }: Message): string => (isString(body) ? JSON.parse(body.text) : body.text)
+
+/** As `sentText`, but JSON is joined into one line. */
+export const bodyText = (one: Message): string =>
+  isString(one.message.body) ? sentText(one) : inOneLine(sentText(one))
 
 export const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z')
 

@@ -6,11 +6,12 @@ import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure } from '../../failure.ts'
 import { duration, examples, integer } from '../../options.ts'
-import { escapeControls } from '../../output/escape.ts'
+import { escapeControls, escapeControlsInLines } from '../../output/escape.ts'
 import { toJson } from '../../output/json.ts'
 import { countOf } from '../../output/units.ts'
+import { fitsInLine } from '../../records/plain-lines.ts'
 import { findGroup, type GroupRef, groupOption } from './api.ts'
-import { bodyText, type Message, positionText } from './messages.ts'
+import { bodyText, isString, type Message, positionText, sentText, withSources } from './messages.ts'
 
 /** The limits of one request. */
 const MAX_RECEIVED = 10
@@ -26,6 +27,7 @@ interface ReceiveOptions {
   readonly max?: number
   readonly all?: boolean
   readonly follow?: boolean
+  readonly whole?: boolean
   readonly wait?: number
   readonly lock?: number
   readonly subscriber?: string
@@ -46,6 +48,9 @@ export function registerReceive(queues: Command, context: Context): void {
     .option('-n, --max <count>', 'Stop after this many (default: 1)', integer(1))
     .addOption(new Option('--all', 'Stop when no more arrive; needs --ack').conflicts(['max', 'follow']))
     .option('-f, --follow', 'Wait for more until Ctrl-C; needs --ack')
+    .addOption(
+      new Option('--whole', 'Print one body byte for byte, without a line feed').conflicts(['max', 'all', 'follow']),
+    )
     .option(
       '--wait <duration>',
       'How long to wait for a message: 1s to 60s (default: 3s)',
@@ -57,6 +62,7 @@ export function registerReceive(queues: Command, context: Context): void {
       if ((options.all || options.follow) && !options.ack) {
         throw new UsageError('--all and --follow need --ack, or the same messages would come again and again')
       }
+      if (options.whole && context.output.isJson) throw new UsageError('give --json or --whole, not both')
       await receive(context, await findGroup(context, queue, options.group), options)
     })
 
@@ -101,11 +107,12 @@ async function receive(context: Context, target: GroupRef, options: ReceiveOptio
       tag: group.tags,
       tag_type: group.tag_type,
     }
-    const received = await rest.call<Received[]>('GET', `${path}/messages`, { query, signal })
+    const received = await rest.call<Received[]>('GET', `${path}/messages`, { query, signal, revive: withSources })
     if (received.length === 0 && !follow) break
-    const lines = received.map((one) => `${output.isJson ? toJson(one) : shownBody(context, one)}\n`)
+    const line = (one: Received) => Buffer.from(`${output.isJson ? toJson(one) : shownBody(context, one)}\n`)
+    const bodies = received.map((one) => (options.whole ? wholeBody(context, one) : line(one)))
     // A message that did not reach the output is not acknowledged, and comes again when its lock ends.
-    if (!(await output.write(lines.join('')))) return
+    if (!(await output.write(Buffer.concat(bodies)))) return
     count += received.length
     const handles = received.map(({ handler }) => handler)
     if (ack || fail) await settle(target, handles, fail === true)
@@ -116,13 +123,25 @@ async function receive(context: Context, target: GroupRef, options: ReceiveOptio
   else if (ack) output.note(`Acknowledged ${countOf(count, 'message')}.`)
 }
 
-/** One line. In a pipe, a string that is blank or that escapes would change is printed as JSON, which `send` reads. */
+/** One line. In a pipe, a string that a line cannot carry is printed as JSON, which `send` reads. */
 function shownBody({ output }: Context, one: Received): string {
+  const { body, body_encoding: encoding } = one.message
   const plain = bodyText(one)
-  const escaped = escapeControls(plain)
-  if (one.message.body_encoding === 'base64')
-    output.note(`Message ${positionText(one)} is binary, and shown in base64.`)
-  return output.isTerminal || (escaped === plain && plain.trim() !== '') ? escaped : toJson(one.message.body)
+  const noteChange = (how: string) =>
+    output.note(`Message ${positionText(one)} ${how}; --whole prints a body as it is.`)
+  if (encoding === 'base64') noteChange('is binary, and shown in base64')
+  if (output.isTerminal) return escapeControls(plain)
+  if (isString(body) && !fitsInLine(plain)) {
+    noteChange('is not one line of text, and is printed as a JSON string')
+    return body.text
+  }
+  if (!isString(body) && plain !== body.text) noteChange('has several lines, which are joined')
+  return plain
+}
+
+function wholeBody({ output }: Context, one: Received): Buffer {
+  if (!output.isTerminal) return Buffer.from(sentText(one), one.message.body_encoding ?? 'utf8')
+  return Buffer.from(`${escapeControlsInLines(sentText(one))}\n`)
 }
 
 function attemptText({ queue }: GroupRef, { delivery_count: attempt }: Received): string {

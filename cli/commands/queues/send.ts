@@ -1,10 +1,12 @@
 // milena queues send
 
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
+import { textOf } from '../../../client/records/record.ts'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure } from '../../failure.ts'
-import { openInput, readLines } from '../../input/lines.ts'
+import { openInput } from '../../input/message-input.ts'
+import { notUtf8 } from '../../input/not-lines.ts'
 import { duration, examples, keyValue, repeated } from '../../options.ts'
 import { countOf } from '../../output/units.ts'
 import { findQueue, type QueueRef } from './api.ts'
@@ -15,14 +17,14 @@ const MAX_MESSAGES = 10
 const MAX_PAYLOAD_SIZE = 512 * 1024
 const MAX_DELAY_MS = 7 * 24 * 3_600_000
 
-const utf8 = new TextDecoder('utf-8', { fatal: true })
-
 interface SendOptions {
   readonly file?: string
   readonly label?: string[]
   readonly attribute?: [string, string][]
   readonly delay?: number
   readonly text?: boolean
+  readonly raw?: boolean
+  readonly whole?: boolean
 }
 
 interface Input {
@@ -37,22 +39,29 @@ export function registerSend(queues: Command, context: Context): void {
     queues.command('send'),
     `milena queues send orders '{"order": 1}' --label urgent --attribute source=shop`,
     'milena queues send orders --delay 10m < orders.jsonl',
+    'milena queues send orders --whole --file order.json',
   )
     .description('Send messages. Valid JSON is sent as it is, and any other text as a string')
     .argument('<queue>')
     .argument('[bodies...]', 'Without any, each line of the standard input is a message')
     .option('--file <file>', 'Read the lines from this file')
+    .addOption(new Option('--whole', 'The whole input is one message').conflicts('raw'))
+    .option('--raw', 'Take every line as it is: keep blank lines, CRs, byte order marks and control characters')
     .option('--text', 'Send everything as a string, valid JSON too')
     .option('--label <label>', 'A label for every message; up to three', labels)
     .option('--attribute <name=value>', 'An attribute for every message; may be repeated', repeated(keyValue))
     .option('--delay <duration>', 'Deliver after this time, at most 7d', duration)
     .action(async (name: string, bodies: string[], options: SendOptions) => {
       if (bodies.length > 0 && options.file !== undefined) throw new UsageError('give bodies or --file, not both')
+      if (bodies.length > 0 && options.whole) throw new UsageError('--whole reads the standard input or --file FILE')
       if ((options.delay ?? 0) > MAX_DELAY_MS) throw new UsageError('--delay is at most 7d')
+      if (bodies.some((body) => body.includes('\ufffd'))) {
+        context.output.warn('a body has U+FFFD, which replaces the bytes of an argument that are not UTF-8')
+      }
       const sender = new Sender(await findQueue(context, name), options)
       const given = [bodies.map((text, index) => ({ place: `message ${index + 1}`, text }))]
       try {
-        for await (const inputs of bodies.length > 0 ? given : linesOf(context, options.file)) {
+        for await (const inputs of bodies.length > 0 ? given : inputsOf(context, options)) {
           for (const input of inputs) {
             await sender.add(input)
             context.output.progress(`Sent ${countOf(sender.count, 'message')}`)
@@ -68,12 +77,28 @@ export function registerSend(queues: Command, context: Context): void {
     })
 }
 
-async function* linesOf(context: Context, file: string | undefined): AsyncGenerator<Input[]> {
+async function* inputsOf(context: Context, options: SendOptions): AsyncGenerator<Input[]> {
   const { output } = context
-  if (file === undefined && process.stdin.isTTY) output.note('Each line is a message. End with Ctrl-D.')
-  const options = { signal: context.interruption(), onWarning: (text: string) => output.warn(text) }
-  for await (const lines of readLines(openInput(file), options)) {
-    yield lines.map(({ number, bytes }) => ({ place: `line ${number}`, text: textOf(bytes) }))
+  const { file, text: isAnyText, raw: isRaw, whole: isWhole } = options
+  const onWarning = (text: string) => output.warn(text)
+  const input = await openInput(file, { isAnyText, isRaw, isWhole, needsUtf8: true, onWarning })
+  if (input.isTyped) output.note(`${isWhole ? 'The input' : 'Each line'} is a message. End with Ctrl-D.`)
+  for await (const lines of input.read(context.interruption())) {
+    yield lines.map(({ number, bytes }) =>
+      isWhole ? { place: 'the input', text: documentOf(bytes) } : { place: `line ${number}`, text: textOf(bytes) },
+    )
+  }
+}
+
+/** A byte order mark names the file's encoding. As part of the text, it would turn a JSON document into a string. */
+function documentOf(bytes: Buffer): string | null {
+  const mark = bytes.toString('hex', 0, 2)
+  const encoding = mark === 'fffe' ? 'utf-16le' : mark === 'feff' ? 'utf-16be' : 'utf-8'
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes)
+  } catch (error) {
+    if (error instanceof TypeError) return null
+    throw error
   }
 }
 
@@ -90,15 +115,17 @@ class Sender {
   constructor(queue: QueueRef, { label = [], attribute, delay, text = false }: SendOptions) {
     this.#queue = queue
     this.#isText = text
-    const attributes = attribute && Object.fromEntries(attribute)
-    this.#rest = JSON.stringify({ tags: label, attributes, delay_time: delay }).slice(1)
+    // Written as text, so that the names keep their order, and the service sees one that is repeated.
+    const pairs = attribute?.map((pair) => pair.map((part) => JSON.stringify(part)).join(':'))
+    const attributes = pairs === undefined ? '' : `"attributes":{${pairs.join()}},`
+    this.#rest = attributes + JSON.stringify({ tags: label, delay_time: delay }).slice(1)
   }
 
   /** Everything before a bad input is sent, so that the user can go on from there. */
   async add({ place, text }: Input): Promise<void> {
     if (text === null) {
       await this.flush()
-      throw new CommandFailure(`${place} is not valid UTF-8; the messages of a queue are JSON or text`)
+      throw notUtf8(place)
     }
     const json = `{"body":${!this.#isText && isJson(text) ? text : JSON.stringify(text)},${this.#rest}`
     const size = Buffer.byteLength(json)
@@ -121,15 +148,6 @@ class Sender {
       throw new CommandFailure(`${places}: ${error.message}`, error.exitCode, error.hint)
     }
     this.count += batch.length
-  }
-}
-
-function textOf(bytes: Uint8Array): string | null {
-  try {
-    return utf8.decode(bytes)
-  } catch (error) {
-    if (error instanceof TypeError) return null
-    throw error
   }
 }
 

@@ -65,7 +65,35 @@ export const suite: CliSuite = async (cli, report) => {
     assert.match((await queues('receive cli-lines', { exitCode: 2 })).stderr, /has the groups a, b/)
     assert.equal((await queues('receive cli-lines -g a --ack --max 25')).stdout, `${lines.join('\n')}\n`)
     const bad = await queues('send cli-lines', { input: Buffer.from('fine\nbad \xff\n', 'latin1'), exitCode: 1 })
-    assert.match(bad.stderr, /1 message was sent.*\nmilena: line 2 is not valid UTF-8/)
+    assert.match(bad.stderr, /^milena: line 2 is not valid UTF-8/)
+    await queues('send cli-lines fine')
+  })
+
+  await report.check('a body comes out as it was sent, wherever it is printed', async () => {
+    const body = '{"907": "\\u00e9\\/", "12":1e3,"12":"\\/"}'
+    await queues('create cli-exact --fifo --max-attempts 1')
+    await cli.run(['queues', 'send', 'cli-exact', body, 'a\tb'])
+    for (const words of ['peek cli-exact', 'fate cli-exact 0:0']) {
+      for (const form of [words, `${words} --json`]) assert.ok((await queues(form)).stdout.includes(body), form)
+    }
+    assert.ok((await queues('receive cli-exact --fail --json')).stdout.includes(`"body":${body},`))
+    await deadLetters('cli-exact', 1)
+    assert.ok((await queues('dead-letters cli-exact')).stdout.includes(body))
+    await queues('redrive cli-exact')
+    assert.equal((await queues('receive cli-exact --ack --max 2')).stdout, `a\tb\n${body}\n`)
+  })
+
+  await report.check('an indented document is refused as lines, and is one message with --whole', async () => {
+    const document = '{\r\n  "907": "a",\r\n  "12": [1]\r\n}'
+    cli.writeFile('order.json', Buffer.from(`\ufeff${document}`, 'utf16le'))
+    assert.match((await queues('send cli-exact --file order.json', { exitCode: 1 })).stderr, /JSON document.*--whole/)
+    await queues('send cli-exact --file order.json --whole')
+    for (const input of [document, 'two\nlines\n']) await queues('send cli-exact --whole', { input })
+    assert.equal((await queues('receive cli-exact --ack --whole')).stdout, document)
+    const { stdout, stderr } = await queues('receive cli-exact --ack')
+    assert.equal(stdout, '{"907": "a","12": [1]}\n')
+    assert.match(stderr, /several lines/)
+    assert.equal((await queues('receive cli-exact --ack --whole')).stdout, 'two\nlines\n')
   })
 
   await report.check('a held message shows in locks and fate, and ack takes its handle', async () => {

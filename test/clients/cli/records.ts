@@ -132,6 +132,18 @@ async function checkInput(cli: Cli, report: Report, producer: kafkajs.Producer):
     assert.deepEqual(JSON.parse(stdout), { topic: 'rec-bad', records: 2, complete: false })
     assert.deepEqual(await valuesOf(cli, 'rec-bad'), ['a', '{"n":1.0}'])
   })
+  await report.check('binary input is refused before anything is stored, and is one record with --whole', async () => {
+    const late = Buffer.from(`${'text\n'.repeat(40_000)}\0\xff\r\n`, 'latin1')
+    expect(
+      (await cli.run(['produce', 'rec-whole', cli.writeFile('late.bin', late)], { exitCode: 1 })).stderr,
+      /line 40001 /,
+    )
+    expect((await cli.shell('milena produce rec-whole < late.bin', { exitCode: 1 })).stderr, /--whole/)
+    expect((await cli.run('produce rec-whole', { input: 'a\n\0\n', exitCode: 1 })).stderr, /Wrote 0 records/)
+    await cli.run('produce rec-whole late.bin --whole')
+    await cli.run('produce rec-whole --whole', { input: late })
+    assert.deepEqual((await cli.run('consume rec-whole --until end -f %s')).bytes, Buffer.concat([late, late]))
+  })
   await report.check('a record that the broker refuses is named, though the input stays open', async () => {
     const lines = Array.from({ length: 300 }, (_, index) => `line ${index}`)
     const running = cli.start('produce rec-small', { input: null, exitCode: 1 })

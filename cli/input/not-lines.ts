@@ -1,0 +1,71 @@
+// Recognizes input that splitting into lines would destroy: binary data, and one document of several lines.
+
+import { isUtf8 } from 'node:buffer'
+import { CommandFailure } from '../failure.ts'
+
+export interface TextRules {
+  /** Its bytes may be control characters. */
+  readonly keySeparator?: Buffer | undefined
+  /** The lines are wanted even if they look like one document. */
+  readonly isAnyText?: boolean | undefined
+  /** Otherwise text in another encoding passes, with a warning. */
+  readonly needsUtf8?: boolean | undefined
+  readonly onWarning?: ((text: string) => void) | undefined
+}
+
+const [TAB, LF, SPACE] = [0x09, 0x0a, 0x20]
+/** The delimiter of FIX and Hive, bell, vertical tab, form feed, CR, the escape of colours, and ASCII's separators. */
+const CONTROLS_OF_TEXT = [0x01, 0x07, 0x0b, 0x0c, 0x0d, 0x1b, 0x1c, 0x1d, 0x1e, 0x1f]
+/** A small map and its first key, in MessagePack or CBOR. */
+const BINARY_MAP = /^([\x81-\x8f][\xa1-\xbf]|[\xa1-\xa9][\x61-\x78])\w/
+/** Each is tried on the first line, and then on the first two. */
+const DOCUMENT_STARTS: readonly (readonly [RegExp, string])[] = [
+  [/^[[{][\s[{]*$|^[[\s]*\{\s*".*[[{,]$/, 'a JSON document'],
+  [/^<\?xml [^>]*>$|^(<\?xml [^>]*>)?<[a-z][^<>]*(?<!\/)>\n(\s+<|<\/)/i, 'an XML document'],
+  [/^-----BEGIN [A-Z\d ]+-----$/, 'a PEM block'],
+]
+
+export const notLines = (problem: string): CommandFailure =>
+  new CommandFailure(`${problem}; --whole sends the input as one message, and --raw splits it at line feeds anyway`)
+
+/** Throws CommandFailure if the first bytes of an input are those of a format that can pass for text. */
+export function checkStart(head: Buffer): void {
+  if (BINARY_MAP.test(head.toString('latin1', 0, 3))) throw notLines('the input looks like MessagePack or CBOR')
+  // In Protobuf a line feed is the tag of a string in field 1, and its length follows.
+  let end = 0
+  while (head[end] === LF && (head[end + 1] ?? 0) > 0) end += 2 + head[end + 1]!
+  if (end > 0 && end === head.length && head.at(-1) !== LF) throw notLines('the input looks like Protobuf')
+}
+
+/** Returns a check for the lines of one input that are not blank, in their order. The check throws CommandFailure. */
+export function lineCheck(rules: TextRules): (number: number, line: Buffer) => void {
+  const { keySeparator, needsUtf8, onWarning } = rules
+  const delimiters = [TAB, ...(keySeparator ?? [])]
+  const mayBeDocument = keySeparator === undefined && !rules.isAnyText
+  const firstLines: string[] = []
+  let hasWarned = false
+  return (number, line) => {
+    const isUnicode = isUtf8(line)
+    for (let at = 0; at < line.length; at++) {
+      const byte = line[at]!
+      if (byte >= SPACE || delimiters.includes(byte) || (isUnicode && CONTROLS_OF_TEXT.includes(byte))) continue
+      throw notLines(`line ${number} is not text: it has the byte 0x${byte.toString(16).padStart(2, '0')}`)
+    }
+    if (mayBeDocument && firstLines.length < 2) {
+      firstLines.push(line.toString().trimEnd())
+      checkNoDocument(firstLines.join('\n').trimStart())
+    }
+    if (isUnicode || hasWarned) return
+    if (needsUtf8) throw notUtf8(`line ${number}`)
+    onWarning?.(`line ${number} is not UTF-8, and its bytes are kept; if the input is binary, it needs --whole`)
+    hasWarned = true
+  }
+}
+
+export const notUtf8 = (place: string): CommandFailure =>
+  new CommandFailure(`${place} is not valid UTF-8; a queue takes JSON or text, so convert it, or encode it in base64`)
+
+function checkNoDocument(start: string): void {
+  const kind = DOCUMENT_STARTS.find(([pattern]) => pattern.test(start))?.[1]
+  if (kind !== undefined) throw notLines(`the input is ${kind} of several lines`)
+}

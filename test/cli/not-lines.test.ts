@@ -1,0 +1,65 @@
+// Input that lines would destroy is refused, and text of any kind is not.
+
+import { Readable } from 'node:stream'
+import t from 'tap'
+import { type LineOptions, readLines } from '../../cli/input/lines.ts'
+
+async function read(latin1: string, options: LineOptions = {}): Promise<string[]> {
+  const batches = await Array.fromAsync(readLines(Readable.from([Buffer.from(latin1, 'latin1')]), options))
+  return batches.flat().map(({ bytes }) => bytes.toString('latin1'))
+}
+
+t.test('binary data and documents of several lines are refused with advice, unless the input is raw', async (t) => {
+  const inputs = [
+    '\0\0\0\0\r\x08rose\x02',
+    '\n\x05tulip\x10\r\n\x03red',
+    `\n$${'a'.repeat(36)}`,
+    '\n\tbegonia-1\n\nbegonia-12',
+    `\n\x80\x01${'a'.repeat(128)}`,
+    '\x81\xa2id\n',
+    '\xa1bid\n',
+    '\x1f\x8b\x08\0',
+    'text\nmore\n\x89PNG\r\n\x1a\n',
+    '{\n  "order": 7\n}\n',
+    '\xef\xbb\xbf\r\n[\r\n  1\r\n]',
+    '[{\n"a": 1}]',
+    '{"order": 7,\n "items": []}',
+    '{ "items": [\n1]}',
+    '<?xml version="1.0"?>\n<a/>',
+    '<order id="7">\n</order>',
+    '-----BEGIN CERTIFICATE-----\nAAAA\n',
+  ]
+  for (const input of inputs) {
+    await t.rejects(read(input), { name: 'CommandFailure', message: /--whole/ }, JSON.stringify(input))
+    t.equal((await read(input, { isRaw: true })).join('\n'), input.replace(/\n$/, ''))
+  }
+})
+
+t.test('lines of text pass, whatever they look like', async (t) => {
+  const lines = [
+    '{"a":{}}',
+    '{}',
+    '[]',
+    '[INFO] a, {',
+    '<a>b</a>',
+    '<a/>',
+    '<b>',
+    '<34>Oct 11',
+    '8=FIX\x019=5',
+    '\x1b[1ma\tb',
+  ]
+  for (const line of lines) t.strictSame(await read(`\n${line}\n{\n`), [line, '{'])
+  t.strictSame(await read('k\0v\n', { keySeparator: Buffer.of(0) }), ['k\0v'])
+  t.strictSame(await read('{\n}\n', { isAnyText: true }), ['{', '}'])
+})
+
+t.test('text that is not UTF-8 keeps its bytes, with one warning', async (t) => {
+  const warnings: string[] = []
+  t.strictSame(await read('a\n\xe9t\xe9\n\xe0', { onWarning: (text) => warnings.push(text) }), [
+    'a',
+    '\xe9t\xe9',
+    '\xe0',
+  ])
+  t.match(warnings.join('\n'), /^line 2 is not UTF-8.*$/)
+  await t.rejects(read('a\n\xe9t\xe9\n', { needsUtf8: true }), { message: /^line 2 is not valid UTF-8/ })
+})
