@@ -26,6 +26,14 @@ export function repeated<T>(parse: (text: string) => T): (text: string, earlier?
   return (text, earlier = []) => [...earlier, parse(text)]
 }
 
+/** For an option that selects what is changed. Otherwise its last value would replace the others in silence. */
+export function once<T>(parse: (text: string) => T): (text: string, earlier?: T) => T {
+  return (text, earlier) => {
+    if (earlier !== undefined) throw new InvalidArgumentError('Give it once, and run the command again for the others.')
+    return parse(text)
+  }
+}
+
 export function keyValue(text: string): [key: string, value: string] {
   const equals = text.indexOf('=')
   if (equals < 1) throw new InvalidArgumentError('Write key=value.')

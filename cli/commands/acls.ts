@@ -2,6 +2,7 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { CLUSTER_NAME, OPERATION, WILDCARD } from '../../broker/metadata/acl.ts'
+import { aclMistake, appliesTo } from '../../client/admin/acl-mistakes.ts'
 import { type AclEntry, type AclQuery, createAcls, deleteAcls, listAcls } from '../../client/admin/acls.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { UsageError } from '../arguments.ts'
@@ -25,12 +26,13 @@ interface AclOptions {
   readonly userResource?: string[]
   readonly cluster?: boolean
   readonly prefix?: boolean
-  readonly host?: string
+  readonly host?: string[]
   readonly allow?: boolean
   readonly deny?: boolean
   readonly producer?: boolean
   readonly consumer?: boolean
   readonly all?: boolean
+  readonly force?: boolean
 }
 
 /** What kafka-acls grants with the options of the same names. */
@@ -59,6 +61,7 @@ export function register(acls: Command, context: Context): void {
   )
     .description('Allow or deny operations on resources')
     .option('--dry-run', 'Show the entries, and create none')
+    .option('--force', 'Also create entries that seem to match nobody, such as those for a plug-in')
     .action((options: AclOptions) => create(context, options))
 
   examples(
@@ -74,7 +77,7 @@ export function register(acls: Command, context: Context): void {
 function withSelection(command: Command): Command {
   const names = repeated(String)
   return command
-    .option('--principal <name>', 'User:NAME, or just NAME; * is everybody', repeated(principal))
+    .option('--principal <name>', 'User:NAME, or just a NAME without colons; * is everybody', repeated(principal))
     .option('-o, --operation <list>', OPERATIONS.map(kebabCase).join(', '), operations)
     .option('--producer', 'The operations that a producer needs')
     .option('--consumer', 'The operations that a consumer needs')
@@ -85,14 +88,13 @@ function withSelection(command: Command): Command {
     .option('--user-resource <principal>', 'A user, for whom tokens are created or described', repeated(principal))
     .option('--cluster', 'The cluster')
     .option('--prefix', 'The names are prefixes')
-    .option('--host <address>', "The client's IP address (default: any)")
+    .option('--host <address>', "The client's IP address, or a CIDR block (default: any)", names)
     .option('--allow', 'Entries that allow; the default of create')
     .addOption(new Option('--deny', 'Entries that deny').conflicts('allow'))
 }
 
 function principal(text: string): string {
   if (/^(User:)?$/.test(text)) throw new InvalidArgumentError('Write a name, such as User:ada.')
-  if (/^user:/i.test(text) && !text.startsWith('User:')) throw new InvalidArgumentError('The type is spelt User.')
   return text.includes(':') ? text : `User:${text}`
 }
 
@@ -122,10 +124,10 @@ function combinations(options: AclOptions, unprefixed: 'literal' | 'match'): Acl
   const roles = (['producer', 'consumer'] as const).filter((role) => options[role])
   if (roles.length > 0 && options.topic === undefined) throw new UsageError(`--${roles[0]} needs --topic`)
   const resources = resourcesOf(options)
-  const common: AclQuery = {
-    host: options.host,
-    permission: options.deny ? 'deny' : options.allow ? 'allow' : undefined,
-  }
+  const permission = options.deny ? 'deny' : options.allow ? 'allow' : undefined
+  const clients = (options.principal ?? [undefined]).flatMap((principal) =>
+    (options.host ?? [undefined]).map((host): AclQuery => ({ principal, host, permission })),
+  )
   const patterns: AclQuery[] = resources.map((resource) => ({
     ...resource,
     patternType: options.prefix && resource.resourceType !== 'cluster' ? 'prefixed' : unprefixed,
@@ -137,8 +139,8 @@ function combinations(options: AclOptions, unprefixed: 'literal' | 'match'): Acl
     if (wanted.length === 0 && roles.length > 0) {
       throw new UsageError(`a ${roles[0]} needs nothing of the ${kebabCase(pattern.resourceType!)}; add --operation`)
     }
-    return (options.principal ?? [undefined]).flatMap((principal) =>
-      (wanted.length > 0 ? wanted : [undefined]).map((operation) => ({ ...common, ...pattern, principal, operation })),
+    return clients.flatMap((client) =>
+      (wanted.length > 0 ? wanted : [undefined]).map((operation) => ({ ...client, ...pattern, operation })),
     )
   })
 }
@@ -173,6 +175,7 @@ function printAcls(output: Output, entries: readonly AclEntry[]): void {
 
 async function list(context: Context, options: AclOptions): Promise<void> {
   const queries = combinations(options, 'match')
+  for (const mistake of mistakesOf(queries)) context.output.warn(mistake)
   const entries = await matching(await context.kafka(), queries)
   context.output.result(jsonOf(entries), () => printAcls(context.output, entries))
 }
@@ -187,7 +190,7 @@ async function create(context: Context, options: AclOptions): Promise<void> {
       throw new UsageError('give a resource, such as --topic NAME, --group NAME or --cluster')
     }
     if (operation === undefined) throw new UsageError('give --operation, --producer or --consumer')
-    if (resourceName !== WILDCARD && resourceName.endsWith(WILDCARD) && resourceType === 'topic') {
+    if (/^[^*]+\*$/.test(resourceName) && resourceType === 'topic') {
       throw new UsageError(`* matches only by itself; write --topic ${resourceName.slice(0, -1)} --prefix`)
     }
     const patternType = query.patternType === 'prefixed' ? 'prefixed' : 'literal'
@@ -195,11 +198,37 @@ async function create(context: Context, options: AclOptions): Promise<void> {
     const { permission = 'allow', host = WILDCARD } = query
     return { principal, permission, operation, resourceType, resourceName, patternType, host }
   })
+  checkEffect(output, entries, options.force === true)
   if (!isDryRun) await createAcls(await context.kafka(), entries)
   output.result({ acls: jsonOf(entries), dry_run: isDryRun }, () => {
     printAcls(output, entries)
     output.note(`${isDryRun ? 'Would create' : 'Created'} ${countOf(entries.length, 'ACL')}.`)
   })
+}
+
+const mistakesOf = (queries: readonly AclQuery[]): Set<string> =>
+  new Set(queries.flatMap((query) => aclMistake(query) ?? []))
+
+/** Several operations on several resources may give pairs without effect, if each has an effect in another pair. */
+function checkEffect(output: Output, entries: readonly AclEntry[], isForced: boolean): void {
+  const mistakes = mistakesOf(entries)
+  const useless = new Set<string>()
+  const useful = entries.filter(({ operation, resourceType }) => appliesTo(operation, resourceType))
+  for (const { operation, resourceType } of entries.filter((entry) => !useful.includes(entry))) {
+    const isSideEffect =
+      useful.some((one) => one.operation === operation) && useful.some((one) => one.resourceType === resourceType)
+    const findings = isSideEffect ? useless : mistakes
+    findings.add(`no request needs the operation ${kebabCase(operation)} on a ${kebabCase(resourceType)}`)
+  }
+  const [first] = mistakes
+  if (first !== undefined && !isForced) {
+    throw new CommandFailure(
+      first,
+      ExitCode.USAGE,
+      'Such an ACL has no effect, so none was created; --force creates it.',
+    )
+  }
+  for (const text of [...mistakes, ...useless]) output.warn(text)
 }
 
 async function remove(context: Context, options: AclOptions): Promise<void> {
@@ -211,7 +240,10 @@ async function remove(context: Context, options: AclOptions): Promise<void> {
   }
   const client = await context.kafka()
   const entries = await matching(client, queries)
-  if (entries.length === 0) throw new CommandFailure('no ACL matches', ExitCode.NOT_FOUND)
+  if (entries.length === 0) {
+    throw new CommandFailure('no ACL matches', ExitCode.NOT_FOUND, [...mistakesOf(queries)][0])
+  }
+  await warnOfLeftOvers(context, options, entries)
   if (!output.isJson) printAcls(output, entries)
   await context.confirm(`Delete ${countOf(entries.length, 'ACL')}?`)
   // The entries that were shown are deleted, and not those that match by now.
@@ -219,4 +251,19 @@ async function remove(context: Context, options: AclOptions): Promise<void> {
   output.result({ acls: jsonOf(deleted), dry_run: isDryRun }, () =>
     output.note(`${isDryRun ? 'Would delete' : 'Deleted'} ${countOf(deleted.length, 'ACL')}.`),
   )
+}
+
+/** Whoever deletes ACLs expects a permission to end, so a mistyped name or a broader entry must not pass in silence. */
+async function warnOfLeftOvers(context: Context, options: AclOptions, entries: readonly AclEntry[]): Promise<void> {
+  const { output } = context
+  const found = new Set(entries.flatMap(({ principal, host, resourceName }) => [principal, host, resourceName]))
+  const names = resourcesOf(options).map(({ resourceName }) => resourceName)
+  for (const name of [...(options.principal ?? []), ...(options.host ?? []), ...names]) {
+    if (!found.has(name)) output.warn(`no ACL matches '${name}'`)
+  }
+  if (names.length === 0 || options.prefix) return
+  const covering = await matching(await context.kafka(), combinations(options, 'match'))
+  if (covering.length <= entries.length) return
+  const count = countOf(covering.length - entries.length, 'ACL stays', 'ACLs stay')
+  output.warn(`${count} in force there through a prefix or *; see milena acls list with the same options`)
 }

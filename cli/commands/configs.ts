@@ -1,11 +1,12 @@
 // milena configs: the configs of topics, brokers, the cluster, groups and client metrics subscriptions.
 
 import type { Command } from 'commander'
+import { nameMistake } from '../../client/admin/acl-mistakes.ts'
 import { type ConfigChanges, type ConfigResource, describeConfigs, subjectOf } from '../../client/admin/configs.ts'
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
-import { examples, integer, keyValue, repeated } from '../options.ts'
+import { examples, integer, keyValue, once, repeated } from '../options.ts'
 import { snakeCase } from '../output/json.ts'
 import { applyChanges, changesOf, previewChanges, printChanges, printConfigs } from './config-changes.ts'
 import { withDryRun } from './dry-run.ts'
@@ -52,12 +53,12 @@ export function register(configs: Command, context: Context): void {
 
 function withResource(command: Command): Command {
   return command
-    .option('--topic <topic>', 'Of a topic')
-    .option('--broker <id>', 'Of one broker', integer(0))
+    .option('--topic <topic>', 'Of a topic', once(String))
+    .option('--broker <id>', 'Of one broker', once(integer(0)))
     .option('--cluster', 'The defaults of all brokers')
-    .option('--group <group>', 'Of a group')
-    .option('--client-metrics <name>', 'Of a client metrics subscription')
-    .option('--logger <id>', "The levels of one broker's loggers", integer(0))
+    .option('--group <group>', 'Of a group', once(String))
+    .option('--client-metrics <name>', 'Of a client metrics subscription', once(String))
+    .option('--logger <id>', "The levels of one broker's loggers", once(integer(0)))
 }
 
 function resourceOf(options: ResourceOptions): ConfigResource {
@@ -94,6 +95,9 @@ async function change(context: Context, options: ResourceOptions, wanted: Config
   const resource = resourceOf(options)
   const client = await context.kafka()
   const changes = await previewChanges(client, resource, wanted)
+  // A group need not exist yet, so the broker accepts any name.
+  const mistake = resource.type === 'group' ? nameMistake(resource.name) : null
+  if (mistake !== null) output.warn(`the group '${resource.name}' ${mistake}`)
   if (!isDryRun) await applyChanges(client, resource, wanted)
   if (!isDryRun && resource.type === 'broker') await warnOfUnknown(context, resource, wanted)
   output.result({ ...resource, changes, dry_run: isDryRun }, () => {

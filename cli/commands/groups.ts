@@ -1,6 +1,7 @@
 // milena groups: consumer, share and streams groups. groups-show.ts lists and describes them.
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { nameMistake } from '../../client/admin/acl-mistakes.ts'
 import { deleteGroupOffsets, groupOffsets } from '../../client/admin/group-offsets.ts'
 import { deleteGroup, describeGroup } from '../../client/admin/groups.ts'
 import { applyReset, planReset, type ResetPlan, type ResetTarget } from '../../client/admin/reset.ts'
@@ -71,9 +72,7 @@ async function reset(context: Context, id: string, options: ResetOptions): Promi
   const plan = await planReset(client, id, target, { topics, createAs: options.create })
   if (plan.memberCount > 0 && !isDryRun) throw new CommandFailure(hasMembers(id, plan.memberCount))
   if (!output.isJson) printPlan(output, plan)
-  if (target.to === 'offset' && plan.partitions.some((one) => one.target !== target.offset)) {
-    output.warn(`offset ${target.offset} is outside some partitions, which get their nearest end`)
-  }
+  for (const text of surprisesOf(plan, target, options)) output.warn(text)
   await context.confirm(`Move the offsets of ${id}?`)
   if (!isDryRun) await applyReset(client, plan)
   const partitions = plan.partitions.map(({ topic, partition, current, target, end }) => {
@@ -84,6 +83,27 @@ async function reset(context: Context, id: string, options: ResetOptions): Promi
     output.note(isDryRun ? 'Dry run: nothing was changed.' : done),
   )
   if (plan.memberCount > 0) output.warn(hasMembers(id, plan.memberCount))
+}
+
+/** Where the plan differs from what the options say. */
+function* surprisesOf(plan: ResetPlan, target: ResetTarget, { topic: topics = [], create }: ResetOptions) {
+  const { groupId, partitions } = plan
+  if (target.to === 'offset' && partitions.some((one) => one.target !== target.offset)) {
+    yield `offset ${target.offset} is outside some partitions, which get their nearest end`
+  }
+  if (target.to === 'shift' && partitions.some((one) => one.target !== one.current! + target.by)) {
+    yield 'the shift leads outside some partitions, which get their nearest end'
+  }
+  if (target.to === 'time' && target.timestamp > Date.now())
+    yield 'the time is in the future; later records are not skipped'
+  for (const topic of topics.filter((name) => !partitions.some((one) => one.topic === name))) {
+    yield `group ${groupId} has no offsets to shift in ${topic}`
+  }
+  if (plan.exists && create !== undefined && (create === 'share') !== (plan.type === 'share')) {
+    yield `group ${groupId} exists, and stays a ${plan.type} group`
+  }
+  const mistake = plan.exists ? null : nameMistake(groupId)
+  if (mistake !== null) yield `the name of the new group '${groupId}' ${mistake}`
 }
 
 function printPlan(output: Output, { partitions }: ResetPlan): void {

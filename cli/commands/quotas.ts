@@ -1,11 +1,12 @@
 // milena quotas: the rates that users, client ids and IP addresses may use at each broker.
 
 import { type Command, InvalidArgumentError } from 'commander'
+import { nameMistake, userNameMistake } from '../../client/admin/acl-mistakes.ts'
 import { alterQuotas, describeEntity, listQuotas, type QuotaEntity } from '../../client/admin/quotas.ts'
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
-import { examples, keyValue, repeated } from '../options.ts'
+import { examples, keyValue, once, repeated } from '../options.ts'
 import { snakeCase } from '../output/json.ts'
 import { byteRate } from './byte-rate.ts'
 import { withDryRun } from './dry-run.ts'
@@ -39,9 +40,13 @@ export function register(quotas: Command, context: Context): void {
   )
     .description('Set quotas')
     .argument('<name=value...>', KEYS.join(', '), repeated(quota))
-    .action((pairs: [string, number][], options: EntityOptions) =>
-      change(context, entityOf(options), Object.fromEntries(pairs)),
-    )
+    .option('--force', 'Also for a name that seems to match nobody')
+    .action((pairs: [string, number][], options: EntityOptions & { force?: boolean }) => {
+      const values = Object.fromEntries(pairs)
+      if (Object.keys(values).length < pairs.length) throw new UsageError('a quota is given twice')
+      if (!options.force) checkNames(options)
+      return change(context, entityOf(options), values)
+    })
 
   examples(withDryRun(withEntity(quotas.command('unset').alias('delete'))), 'milena quotas unset --user ada')
     .description('Remove quotas')
@@ -51,9 +56,9 @@ export function register(quotas: Command, context: Context): void {
 
 function withEntity(command: Command): Command {
   return command
-    .option('--user <name>', 'Of a user; may be combined with a client id')
-    .option('--client-id <id>', 'Of a client id')
-    .option('--ip <address>', 'Of an IP address')
+    .option('--user <name>', 'Of a user; may be combined with a client id', once(String))
+    .option('--client-id <id>', 'Of a client id', once(String))
+    .option('--ip <address>', 'Of an IP address', once(String))
     .option('--default-user', 'Of each user without a quota of its own')
     .option('--default-client-id', 'Of each client id without a quota of its own')
     .option('--default-ip', 'Of each address without a quota of its own')
@@ -83,6 +88,20 @@ function entityOf(options: EntityOptions): QuotaEntity {
   }
   if (describeEntity(entity) === '') throw new UsageError('give --user, --client-id or --ip, or one of their defaults')
   return entity
+}
+
+/** A quota has no patterns, and its user has no type. The empty client id is that of clients which send none. */
+function checkNames({ user, clientId }: EntityOptions): void {
+  const parts = [
+    ['user', user, userNameMistake],
+    ['client-id', clientId || undefined, nameMistake],
+  ] as const
+  for (const [option, name, mistakeOf] of parts) {
+    if (name === undefined) continue
+    const mistake = /^(\*|[<(]default[>)])$/.test(name) ? `is only a name; write --default-${option}` : mistakeOf(name)
+    const hint = 'Such a quota has no effect, so none was set; --force sets it.'
+    if (mistake !== null) throw new CommandFailure(`--${option} '${name}' ${mistake}`, ExitCode.USAGE, hint)
+  }
 }
 
 const jsonOf = (entity: QuotaEntity, values: object) => ({ entity: snakeCase(entity), values })

@@ -2,6 +2,7 @@
 
 import { type Command, InvalidArgumentError } from 'commander'
 import { MAX_ITERATIONS, MIN_ITERATIONS } from '../../broker/security/scram-keys.ts'
+import { userNameMistake } from '../../client/admin/acl-mistakes.ts'
 import {
   deleteScramUser,
   listScramUsers,
@@ -89,6 +90,8 @@ async function setPassword(context: Context, name: string, options: PasswordOpti
   await setScramPassword(client, name, await readPassword(name, options), { mechanisms, iterations })
   const done = isNew ? 'Created the user' : 'Changed the password of'
   output.result({ name, mechanisms, iterations }, `${done} ${name} for ${mechanisms.join(' and ')}.`)
+  const mistake = isNew ? userNameMistake(name) : null
+  if (mistake !== null) output.warn(`the name '${name}' ${mistake}`)
   const untouched = existing?.find((one) => !mechanisms.includes(one))
   if (untouched !== undefined) output.warn(`the old password still works with ${untouched}`)
 }

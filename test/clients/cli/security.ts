@@ -17,11 +17,28 @@ export const suite: CliSuite = async (cli, report) => {
     const entry = (operation: string) => `User:sec-ada +allow +${operation} +topic +sec\\. +prefixed +\\*\n`
     await prints(cli, 'acls list --topic sec.orders', new RegExp(`HOST\n${entry('describe')}${entry('read')}$`))
     await cli.run('topics describe sec.orders', { exitCode: 4 })
+    await cli.run('acls create --principal sec-ada -o read --topic sec.one')
+    await prints(cli, 'acls list --principal sec-ada', /sec\.one/)
+    assert.match((await cli.run('acls delete --principal sec-ada --topic sec.one')).stderr, /2 ACLs stay in force/)
+    await prints(cli, 'acls list --principal sec-ada --json', /^(?!.*sec\.one)/)
     await cli.run('acls delete', { exitCode: 2 })
     await cli.run('acls delete --principal sec-ada --dry-run')
     assert.equal((await cli.json<{ acls: unknown[] }>('acls delete --principal sec-ada')).acls.length, 3)
   })
 
+  await report.check('an ACL or a quota that matches nobody needs --force, and can be deleted', async () => {
+    const refused = async (words: string) => (await cli.run(words, { exitCode: 2 })).stderr
+    const entry = '--principal system:sec:eve --deny --operation write --topic sec-none --host 10.0.0.1 --host 10.0.0.2'
+    assert.match(await refused(`acls create ${entry}`), /write User:system:sec:eve\n.*--force/)
+    assert.match(await refused('acls create --principal sec-eve -o write --group g'), /operation write on a group/)
+    assert.match((await cli.run(`acls create ${entry} --force`)).stderr, /warning: the principal.*\nCreated 2 ACLs/)
+    await prints(cli, 'acls list --principal system:sec:eve', /10\.0\.0\.1\n.*10\.0\.0\.2\n$/)
+    const { stderr } = await cli.run(`acls delete ${entry} --principal sec-typo`)
+    assert.match(stderr, /no ACL matches 'User:sec-typo'\nDeleted 2 ACLs/)
+    assert.match(await refused('quotas set --user User:sec-eve producer_byte_rate=1MB'), /leave that out/)
+    assert.match(await refused('quotas set --client-id * producer_byte_rate=1MB'), /--default-client-id/)
+    assert.match(await refused('quotas set --user a --user b producer_byte_rate=1MB'), /Give it once/)
+  })
   await report.check('quotas are set, listed and removed', async () => {
     await cli.run('quotas set --user sec-ada --default-client-id producer_byte_rate=2MiB')
     await prints(cli, 'quotas list', /^sec-ada +\(default\) +- +producer_byte_rate +2097152$/m)

@@ -1,0 +1,94 @@
+// Finds the ACLs that a broker stores although they match no request. The authorizer compares names as they are, and
+// its only wildcard is a `*` that stands by itself. Each function returns the reason with the cure, or null.
+
+import { WILDCARD } from '../../broker/metadata/acl.ts'
+import { parseCidr } from '../../broker/metadata/acl-hosts.ts'
+import type { AclEntry, AclQuery } from './acls.ts'
+
+const USER = 'User:'
+const MAX_TOPIC_NAME_LENGTH = 249
+
+/** The operations that requests need on each type of resource. Source: AclEntry.supportedOperations. */
+const OPERATIONS: Record<AclEntry['resourceType'], readonly AclEntry['operation'][]> = {
+  topic: ['read', 'write', 'create', 'delete', 'alter', 'describe', 'describeConfigs', 'alterConfigs'],
+  group: ['read', 'delete', 'describe', 'describeConfigs', 'alterConfigs'],
+  cluster: [
+    'create',
+    'delete',
+    'alter',
+    'describe',
+    'clusterAction',
+    'describeConfigs',
+    'alterConfigs',
+    'idempotentWrite',
+  ],
+  transactionalId: ['write', 'describe', 'twoPhaseCommit'],
+  delegationToken: ['describe'],
+  user: ['createTokens', 'describeTokens'],
+}
+
+export const appliesTo = (operation: AclEntry['operation'], type: AclEntry['resourceType']): boolean =>
+  operation === 'all' || OPERATIONS[type].includes(operation)
+
+/** Looks at the principal, the host and the resource, as far as they are given. */
+export function aclMistake({ principal, host, ...resource }: AclQuery): string | null {
+  const about = (subject: string, text: string | undefined, find: (text: string) => string | null) => {
+    const reason = text === undefined ? null : find(text)
+    return reason && `the ${subject} '${text}' ${reason}`
+  }
+  return (
+    about('principal', principal, principalMistake) ??
+    about('host', host, hostMistake) ??
+    about('name', resource.resourceName, (name) => resourceMistake(name, resource))
+  )
+}
+
+/** For the name of a user, a client, a group or a transactional id, in which any character is allowed. */
+export function nameMistake(name: string): string | null {
+  if (name === '') return 'is empty'
+  if (name !== name.trim()) return 'begins or ends with a blank; remove it'
+  if (/[\p{Cc}\p{Cf}\u00a0\ufffd]/u.test(name)) return 'has an invisible character; type it again'
+  if (/^["'“‘].*["'”’]$/.test(name)) return 'has quotes, which would be part of the name; remove them'
+  // The subject of a wildcard certificate has a real asterisk.
+  return name.replace('CN=*.', '').includes(WILDCARD) ? 'has a *, which is no wildcard there' : null
+}
+
+/** For a principal without its type, as quotas and credentials have it. */
+export function userNameMistake(name: string): string | null {
+  if (/^user:/i.test(name)) return `has ${name.slice(0, USER.length)} as a part of the user's name; leave that out`
+  if (/[,;]\s*User:/.test(name) || /^[^=]*[,;][^=]*$/.test(name)) return 'is a list; give each user separately'
+  if (/^\/[A-Z]+=|^[A-Z]+ =|^[A-Z]+=.*(?<!\\), +[A-Z]+ ?=/.test(name)) {
+    return "is not how a broker writes a certificate's subject; openssl x509 -noout -subject -nameopt RFC2253 prints it"
+  }
+  return nameMistake(name)
+}
+
+function principalMistake(principal: string): string | null {
+  if (principal === USER + WILDCARD) return null
+  if (principal.startsWith(USER)) return userNameMistake(principal.slice(USER.length))
+  const [type = '', ...name] = principal.split(':')
+  const meant = /^users?$/i.test(type.trim()) ? name.join(':') : principal
+  return `has the type '${type}', but every login has the type User; write ${USER}${meant}`
+}
+
+function hostMistake(host: string): string | null {
+  if (host === WILDCARD) return null
+  const address = host.replace(/%[\w.-]+$/, '')
+  if (parseCidr(host.includes('/') ? host : `${address}/0`) === null) {
+    return 'is not an IP address, a block such as 10.0.0.0/8, or *; names are not resolved'
+  }
+  if (/^::ffff:[\d.]+(\/|$)/i.test(host)) return 'is an IPv4 address in the form of IPv6; leave out ::ffff:'
+  if (host.includes('/')) return null
+  if (/^[0.:]+$/.test(host)) return "is no client's address; * stands for every host"
+  return !host.includes(':') && /(^|\.)0\d/.test(host) ? 'has leading zeros; remove them' : null
+}
+
+function resourceMistake(name: string, { resourceType, patternType }: AclQuery): string | null {
+  const isPrefix = patternType === 'prefixed'
+  if (resourceType === 'user') return principalMistake(name)
+  if (name === WILDCARD) return isPrefix ? 'stands for all names only if it is not a prefix' : null
+  if (name.includes(WILDCARD)) return 'has a *, which is a wildcard only by itself; give what precedes it as a prefix'
+  if (resourceType !== 'topic') return nameMistake(name)
+  const isValid = /^[\w.-]+$/.test(name) && name.length <= MAX_TOPIC_NAME_LENGTH && (isPrefix || !/^\.\.?$/.test(name))
+  return isValid ? null : `cannot be a topic's, which has up to ${MAX_TOPIC_NAME_LENGTH} letters, digits, . _ and -`
+}
