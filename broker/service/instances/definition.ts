@@ -25,12 +25,21 @@ export type InstanceState =
   | 'deleted'
 
 export interface InstanceBroker {
-  /** The broker's id within the instance, from 0. */
+  /** The broker's id within the instance: from 0, and from 100 for those that replace others. */
   readonly id: number
   readonly nodeId: number
   readonly port: number
   /** For the other brokers and for the service. */
   readonly internalPort: number
+}
+
+/** A broker that has been replaced, until its directory is removed (runtime/relocation.ts). */
+export interface LeavingBroker extends InstanceBroker {
+  readonly successorId: number
+  /** Its process runs only in the first. */
+  readonly phase: 'emptying' | 'stopping' | 'released'
+  /** What the instance lacks because this broker is down. */
+  readonly problem: string | null
 }
 
 export interface InstanceUser {
@@ -105,6 +114,10 @@ export interface Instance {
   /** The instance's milena.cluster.name in the nodes' etcd; null: its one broker keeps the metadata. */
   readonly etcdName: string | null
   readonly brokers: readonly InstanceBroker[]
+  /** A release that does not know this member keeps it, and neither starts nor removes these brokers. */
+  readonly leaving?: readonly LeavingBroker[]
+  /** How many brokers the order would have got with all nodes up. The storage is divided among at least that many. */
+  readonly plannedBrokerCount?: number
   /** Broker properties that apply from the next start. Only the names of TENANT_PROPERTIES count. */
   readonly configs: Readonly<Record<string, string>>
   /** Members of the order that only a public cloud can honour, by their names in the API. */
@@ -152,6 +165,11 @@ export const SERVICE_USER = 'milena@service'
 
 export const userSecretContext = (instanceId: string, user: string): string => `instance/${instanceId}/user/${user}`
 export const serviceSecretContext = (instanceId: string): string => `instance/${instanceId}/service`
+
+export const leavingOf = ({ leaving = [] }: Instance): readonly LeavingBroker[] => leaving
+
+/** The brokers that have ports and may have a directory. */
+export const allBrokersOf = (instance: Instance): InstanceBroker[] => [...instance.brokers, ...leavingOf(instance)]
 
 /** Its brokers and its data are to be removed, or have been. */
 export const isEnding = ({ state }: Instance): boolean =>

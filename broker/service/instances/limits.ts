@@ -11,8 +11,10 @@ const MIN_MEMORY_MB = 1024
 
 export const gigabyteSize = (config: BrokerConfig): number => config.get('milena.instances.gigabyte.size')
 
-export const storagePerBroker = (config: BrokerConfig, { storageGb, brokers }: Instance): number =>
-  Math.floor((storageGb * gigabyteSize(config)) / brokers.length)
+export const storagePerBroker = (
+  config: BrokerConfig,
+  { storageGb, brokers, plannedBrokerCount = 0 }: Instance,
+): number => Math.floor((storageGb * gigabyteSize(config)) / Math.max(brokers.length, plannedBrokerCount))
 
 /** The product's, or the same part of them as of its bandwidth, within the operator's bounds. */
 export function resourcesPerBroker(config: BrokerConfig, { productId, brokerCount, bandwidthMb }: Instance) {

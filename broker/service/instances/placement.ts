@@ -1,10 +1,11 @@
 // Chooses the nodes and the ports of an instance's brokers. A zone is a rack.
 
 import { parsePortRange } from '../../config/tables/instances.ts'
+import { brokerNotes } from '../../metadata/controller-notes.ts'
 import { isMilena } from '../../metadata/features.ts'
 import type { BrokerImage } from '../../metadata/image.ts'
 import type { Services } from '../../services.ts'
-import type { Instance, InstanceBroker } from './definition.ts'
+import { allBrokersOf, type Instance, type InstanceBroker, type LeavingBroker } from './definition.ts'
 import { badRequest, INSTANCE_ERROR } from './errors.ts'
 
 type PlacementServices = Pick<Services, 'config' | 'metadata' | 'host'>
@@ -14,6 +15,7 @@ export interface Demand {
   /** Of all its brokers, with those that it has. */
   readonly count: number
   readonly existing: readonly InstanceBroker[]
+  readonly leaving?: readonly LeavingBroker[]
 }
 
 export const usesEtcd = ({ config }: PlacementServices): boolean =>
@@ -22,7 +24,12 @@ export const usesEtcd = ({ config }: PlacementServices): boolean =>
 const zoneOf = ({ config }: PlacementServices, { rack }: BrokerImage): string =>
   rack || `${config.get('milena.service.region')}-01`
 
-const isUp = ({ fenced, inControlledShutdown }: BrokerImage): boolean => !fenced && !inControlledShutdown
+/** An operator has moved the node's last replica away, as before removing it. */
+export const isDrained = ({ metadata }: PlacementServices, nodeId: number): boolean =>
+  brokerNotes(metadata.image.configs, nodeId).isDrained === true
+
+const isUsable = (services: PlacementServices, { id, fenced, inControlledShutdown }: BrokerImage): boolean =>
+  !fenced && !inControlledShutdown && !isDrained(services, id)
 
 /** The nodes that can run instances, by zone, in the order of the zones' names. */
 export function nodesByZone(services: PlacementServices): Map<string, BrokerImage[]> {
@@ -40,27 +47,51 @@ function nodesIn(services: PlacementServices, zones: readonly string[]): BrokerI
   return [...nodesByZone(services)].flatMap(([zone, nodes]) => (zones.includes(zone) ? nodes : []))
 }
 
-/** Each new broker goes to the zone with the fewest of them, and there to the least used node. Throws ApiFailure. */
+/** The brokers that an order can get now: it does not wait for a node that is down. */
+export function availableBrokerCount(services: PlacementServices, zones: readonly string[]): number {
+  const count = nodesIn(services, zones).filter((node) => isUsable(services, node)).length
+  return Math.max(1, Math.min(count, maxBrokerCount(services, zones)))
+}
+
+/** Throws ApiFailure. */
 export function place(services: PlacementServices, all: readonly Instance[], demand: Demand): InstanceBroker[] {
-  const quota = services.config.get('milena.instances.max.per.node')
-  const others = all.flatMap(({ brokers }) => brokers)
-  const load = (node: BrokerImage) => others.filter(({ nodeId }) => nodeId === node.id).length
-  const nodes = nodesIn(services, demand.zones)
-  const brokers = [...demand.existing]
-  while (brokers.length < demand.count) {
-    const used = nodes.filter(({ id }) => brokers.some(({ nodeId }) => nodeId === id))
-    const inZone = (node: BrokerImage) => used.filter((one) => zoneOf(services, one) === zoneOf(services, node)).length
-    const [node] = nodes
-      .filter((one) => isUp(one) && !used.includes(one) && load(one) < quota)
-      .sort((a, b) => inZone(a) - inZone(b) || load(a) - load(b) || a.id - b.id)
-    if (node === undefined) {
-      const found = `The instance needs ${demand.count} nodes in its zones, and only ${brokers.length} can take it`
+  const { zones, count, existing, leaving = [] } = demand
+  const brokers = [...existing]
+  while (brokers.length < count) {
+    const added = placeOneMore(services, all, { zones, brokers, leaving }, brokers, brokers.length)
+    if (added === null) {
+      const quota = services.config.get('milena.instances.max.per.node')
+      const found = `The instance needs ${count} nodes in its zones, and only ${brokers.length} can take it`
       throw badRequest(INSTANCE_ERROR.quota, `${found}: the others are down, or run ${quota} instances each.`)
     }
-    const ports = sharedPorts(services, brokers, node) ?? freePorts(services, [...others, ...brokers])
-    brokers.push({ id: brokers.length, nodeId: node.id, ...ports })
+    brokers.push(added)
   }
   return brokers
+}
+
+/**
+ * A broker in the zone with the fewest of `staying`, and there on the least used node; null if no node can take it. A
+ * node has one directory for an instance, so it has at most one of its brokers. Throws ApiFailure if no port is free.
+ */
+export function placeOneMore(
+  services: PlacementServices,
+  all: readonly Instance[],
+  { zones, brokers, leaving = [] }: Pick<Instance, 'zones' | 'brokers' | 'leaving'>,
+  staying: readonly InstanceBroker[],
+  id: number,
+): InstanceBroker | null {
+  const quota = services.config.get('milena.instances.max.per.node')
+  const [own, others] = [[...brokers, ...leaving], all.flatMap(allBrokersOf)]
+  const countOn = (node: BrokerImage, of: readonly InstanceBroker[]) =>
+    of.filter((one) => one.nodeId === node.id).length
+  const nodes = nodesIn(services, zones)
+  const used = nodes.filter((node) => countOn(node, staying) > 0)
+  const inZone = (node: BrokerImage) => used.filter((one) => zoneOf(services, one) === zoneOf(services, node)).length
+  const [node] = nodes
+    .filter((one) => isUsable(services, one) && countOn(one, own) === 0 && countOn(one, others) < quota)
+    .sort((a, b) => inZone(a) - inZone(b) || countOn(a, others) - countOn(b, others) || a.id - b.id)
+  if (node === undefined) return null
+  return { id, nodeId: node.id, ...(sharedPorts(services, own, node) ?? freePorts(services, [...others, ...own])) }
 }
 
 /** Clients combine each host of `connect_address` with one port, so brokers on different hosts use the same ports. */

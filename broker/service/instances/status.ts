@@ -1,6 +1,6 @@
 // The status that the API shows, from an instance's state and from what the nodes report.
 
-import type { Instance, InstanceState } from './definition.ts'
+import { type Instance, type InstanceState, leavingOf } from './definition.ts'
 import type { BrokerView } from './store.ts'
 
 const OF_STATE: Readonly<Partial<Record<InstanceState, string>>> = {
@@ -21,7 +21,9 @@ export function statusOf(
   if (instance.state === 'failed' && !isRemoved) return { status: 'CREATING', reason: null }
   const status = OF_STATE[instance.state]
   if (status !== undefined) return { status, reason: instance.state === 'failed' ? instance.failure : null }
-  const reason = problemOf(brokers)
+  const missed = leavingOf(instance).find(({ problem }) => problem !== null)
+  const reason =
+    problemOf(brokers) ?? (missed ? `broker ${missed.id} on node ${missed.nodeId}: ${missed.problem}` : null)
   if (reason !== null) return { status: 'ERROR', reason }
   return { status: brokers.every(({ state }) => state === 'running') ? 'RUNNING' : 'STARTING', reason }
 }

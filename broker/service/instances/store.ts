@@ -12,6 +12,8 @@ import {
   INSTANCES,
   type Instance,
   type InstanceBroker,
+  type LeavingBroker,
+  leavingOf,
   reportKey,
 } from './definition.ts'
 import { unknownInstance } from './errors.ts'
@@ -61,6 +63,19 @@ export class InstanceStore {
   }
 
   brokersOf({ id, brokers }: Instance): BrokerView[] {
+    return this.#views(id, brokers)
+  }
+
+  leavingBrokersOf(instance: Instance): (BrokerView & LeavingBroker)[] {
+    return this.#views(instance.id, leavingOf(instance))
+  }
+
+  /** With the leaving ones. */
+  allBrokersOf(instance: Instance): (BrokerView & Partial<LeavingBroker>)[] {
+    return [...this.brokersOf(instance), ...this.leavingBrokersOf(instance)]
+  }
+
+  #views<Broker extends InstanceBroker>(id: string, brokers: readonly Broker[]): (BrokerView & Broker)[] {
     const { catalog, metadata } = this.#services
     return brokers.map((broker) => {
       const report = catalog.get(BROKER_REPORTS, reportKey(id, broker.id))?.value

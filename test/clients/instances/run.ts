@@ -9,6 +9,7 @@ import { replicas } from './inside/replicas.ts'
 import { inside } from './inside/suite.ts'
 import { lifeCycle } from './life-cycle.ts'
 import { limits } from './limits.ts'
+import { moves } from './moves.ts'
 import { security } from './security.ts'
 
 const suites: Readonly<Record<string, (report: Report) => Promise<void>>> = {
@@ -19,6 +20,7 @@ const suites: Readonly<Record<string, (report: Report) => Promise<void>>> = {
   crashes,
   cluster,
   replicas,
+  moves,
 }
 
 const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(suites)

@@ -17,7 +17,7 @@ import {
 } from '../definition.ts'
 import { newDiskKey, requireKey } from '../disk-key.ts'
 import { badRequest, INSTANCE_ERROR, notSupported } from '../errors.ts'
-import { maxBrokerCount, nodesByZone, place, usesEtcd } from '../placement.ts'
+import { availableBrokerCount, maxBrokerCount, nodesByZone, place, usesEtcd } from '../placement.ts'
 import { ENGINE_VERSIONS, MAX_BROKERS, MAX_STORAGE_GB, PRODUCTS, productOf, sizesOf } from '../products.ts'
 import { checkName, labelsOf, UpdatableLabels } from './members.ts'
 import { allPaths, checkPassword, Description, InstanceName, Label, Password, UserName } from './schemas.ts'
@@ -137,8 +137,9 @@ async function create(context: InstanceContext, caller: ProjectCaller, order: Or
       throw badRequest(INSTANCE_ERROR.quota, `A project may have ${quota} instances, with those that have failed.`)
     }
     if (defined.diskKey !== null) requireKey(services, owner.projectId, defined.diskKey.keyId)
-    const count = Math.min(sizes.brokerCount, maxBrokerCount(services, zones))
-    return { ...defined, brokers: place(services, store.all(), { zones, count, existing: [] }) }
+    const plannedBrokerCount = Math.min(sizes.brokerCount, maxBrokerCount(services, zones))
+    const count = Math.min(plannedBrokerCount, availableBrokerCount(services, zones))
+    return { ...defined, plannedBrokerCount, brokers: place(services, store.all(), { zones, count, existing: [] }) }
   })
 }
 

@@ -4,7 +4,7 @@
 import { alterConfigs } from '../../../../client/admin/configs.ts'
 import { ANY_REVISION, type Entry, put, remove } from '../../../catalog/entries.ts'
 import type { InstanceClients } from '../clients.ts'
-import { BROKER_REPORTS, INSTANCES, type Instance, isEnding, reportKey } from '../definition.ts'
+import { allBrokersOf, BROKER_REPORTS, INSTANCES, type Instance, isEnding, reportKey } from '../definition.ts'
 import { limitProperties } from '../limits.ts'
 import { hasSettled, problemOf } from '../status.ts'
 import type { InstanceStore } from '../store.ts'
@@ -95,7 +95,7 @@ export class Progress {
     const { catalog, metadata } = services
     const { id, state, brokers, etcdName } = instance
     const left = this.#store
-      .brokersOf(instance)
+      .allBrokersOf(instance)
       .filter((broker) => broker.state !== 'removed' && metadata.image.brokers.has(broker.nodeId))
     if (left.some((broker) => broker.state !== 'unreachable')) return null
     if (state === 'failed' ? brokers.length === 0 : state === 'deleted' && left.length > 0) return null
@@ -106,7 +106,7 @@ export class Progress {
     }
     await catalog.write([
       state === 'failed' ? put(INSTANCES, id, { ...instance, brokers: [] }, revision) : remove(INSTANCES, id, revision),
-      ...brokers.map((broker) => remove(BROKER_REPORTS, reportKey(id, broker.id), ANY_REVISION)),
+      ...allBrokersOf(instance).map((broker) => remove(BROKER_REPORTS, reportKey(id, broker.id), ANY_REVISION)),
     ])
     return null
   }

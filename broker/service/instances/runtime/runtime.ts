@@ -1,13 +1,21 @@
-// Keeps two workers for each instance of the catalog: one for this node's broker of it, and one that advances its state
-// while this node leads the catalog.
+// Keeps three workers for each instance of the catalog: one for this node's broker of it, and two that advance its
+// state and move its brokers while this node leads the catalog.
 
+import { RESOURCE } from '../../../metadata/image.ts'
 import { Authority } from '../authority.ts'
 import { InstanceClients } from '../clients.ts'
 import { BROKER_REPORTS, INSTANCE_FORMAT, INSTANCES } from '../definition.ts'
 import { InstanceStore } from '../store.ts'
 import type { InstanceNode } from './node.ts'
 import { Progress } from './progress.ts'
+import { Relocation } from './relocation.ts'
 import { Supervisor } from './supervisor.ts'
+
+interface Workers {
+  readonly supervisor: Supervisor
+  readonly progress: Progress
+  readonly relocation: Relocation
+}
 
 export class InstanceRuntime {
   readonly #node: InstanceNode
@@ -15,7 +23,7 @@ export class InstanceRuntime {
   readonly #authority: Authority
   readonly #clients: InstanceClients
   /** By instance id. */
-  readonly #workers = new Map<string, { readonly supervisor: Supervisor; readonly progress: Progress }>()
+  readonly #workers = new Map<string, Workers>()
   readonly #stopping = new Set<Promise<void>>()
   #isStopped = false
 
@@ -29,8 +37,10 @@ export class InstanceRuntime {
     catalog.subscribe(INSTANCES, (id) => this.#wake(id))
     catalog.subscribe(BROKER_REPORTS, (key) => this.#wake(key.slice(0, key.indexOf('/'))))
     catalog.onStatusChange(() => this.#wakeAll())
-    metadata.subscribe((_image, { changedBrokers }) => {
-      if (changedBrokers.size > 0) this.#wakeAll()
+    metadata.subscribe((_image, { changedBrokers, changedConfigs }) => {
+      // The controller notes in a node's configs that it is drained.
+      const isOfNode = [...changedConfigs].some(({ type }) => type === RESOURCE.broker)
+      if (changedBrokers.size > 0 || isOfNode) this.#wakeAll()
     })
     this.#wakeAll()
   }
@@ -59,10 +69,12 @@ export class InstanceRuntime {
     const workers = this.#workers.get(id) ?? {
       supervisor: new Supervisor(this.#node, this.#store, this.#authority, id),
       progress: new Progress(this.#node, this.#store, this.#clients, id),
+      relocation: new Relocation(this.#node, this.#store, this.#clients, id),
     }
     this.#workers.set(id, workers)
     workers.supervisor.worker.wake()
     workers.progress.worker.wake()
+    workers.relocation.worker.wake()
   }
 
   #forget(id: string): void {
@@ -70,6 +82,7 @@ export class InstanceRuntime {
     if (workers === undefined) return
     this.#workers.delete(id)
     workers.progress.worker.stop()
+    workers.relocation.worker.stop()
     const stopping = workers.supervisor.stop().finally(() => this.#stopping.delete(stopping))
     this.#stopping.add(stopping)
   }

@@ -7,6 +7,7 @@ import { every } from '../../../../host/scheduling/every.ts'
 import { ANY_REVISION, CatalogUnavailable, check, put } from '../../../catalog/entries.ts'
 import type { Authority } from '../authority.ts'
 import {
+  allBrokersOf,
   BROKER_REPORTS,
   type BrokerReport,
   INSTANCES,
@@ -57,6 +58,7 @@ export class Supervisor {
   #child: Child | null = null
   /** Of the latest attempt to start. */
   #generation = 0
+  #hasCaughtUp = false
   #hasServed = false
   /** Why the broker has last failed; null once it serves again. */
   #problem: string | null = null
@@ -81,18 +83,27 @@ export class Supervisor {
   }
 
   /** The definition and this node's broker in it, as they are at the call. */
-  #current(): { instance: Instance; revision: number; broker: BrokerView } | null {
+  #current() {
     const { catalog, nodeId } = this.#node.services
     const entry = catalog.get(INSTANCES, this.#id)
-    const broker = entry && this.#store.brokersOf(entry.value).find((one) => one.nodeId === nodeId)
+    const broker = entry && this.#store.allBrokersOf(entry.value).find((one) => one.nodeId === nodeId)
     return entry && broker ? { instance: entry.value, revision: entry.revision, broker } : null
   }
 
   async #step(): Promise<number | null> {
+    // A node that returns must not start a broker that has been released meanwhile.
+    if (!this.#hasCaughtUp) await this.#node.services.catalog.sync()
+    this.#hasCaughtUp = true
     const current = this.#current()
-    if (current === null || isEnding(current.instance)) return await this.#remove(current?.broker)
+    if (current === null || isEnding(current.instance) || current.broker.phase === 'released') {
+      return await this.#remove(current?.broker)
+    }
     const { instance, broker } = current
     const { clock } = this.#node.services.host
+    if (broker.phase === 'stopping') {
+      await this.#end('stop')
+      return null
+    }
     this.#hasServed ||= broker.report?.hasServed === true
     if (instance.generation > this.#generation && (this.#child === null || this.#isItsTurn(instance, broker))) {
       await this.#end('stop')
@@ -215,7 +226,7 @@ export class Supervisor {
     const isInternalTaken = await this.#isTaken(hosts.internal.bound, internalPort)
     if (!isClientTaken && !isInternalTaken) return false
     await this.#store.update(this.#id, (instance) => {
-      const others = this.#store.all().flatMap(({ brokers }) => brokers)
+      const others = this.#store.all().flatMap(allBrokersOf)
       const kept = others.filter((one) => one.port !== port)
       const ports = freePorts(this.#node.services, kept, this.#takenPorts)
       return { ...instance, brokers: instance.brokers.map((one) => (one.id === id ? { ...one, ...ports } : one)) }
@@ -248,6 +259,8 @@ export class Supervisor {
     if (broker === undefined || broker.state === 'removed') return null
     if (this.#directory.isLocked) return LOCK_POLL_MS
     await this.#directory.remove()
+    // The node may later get a new broker of this instance.
+    this.#hasServed = false
     await this.#report('removed')
     return null
   }

@@ -1,0 +1,113 @@
+// Brokers that leave their nodes, and orders while a node is down: four nodes with a real etcd.
+
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import { unregisterBroker } from '../../../client/admin/cluster.ts'
+import { formatAddress, WireClient } from '../../../client/wire-client.ts'
+import { realHost } from '../../../host/real/host.ts'
+import { RealEtcd } from '../../etcd/real-etcd.ts'
+import { milenaCommand } from '../built.ts'
+import type { Report } from '../harness.ts'
+import { connected, consume, kafkaOf, produce } from './kafka.ts'
+import { ROOT, Service, until } from './service.ts'
+
+const DELAY_MS = 8000
+const POLL_MS = 200
+
+export async function moves(report: Report): Promise<void> {
+  await using cleanUp = new AsyncDisposableStack()
+  const etcd = await RealEtcd.start()
+  cleanUp.defer(() => etcd.stop())
+  const command = milenaCommand(ROOT)
+  const service = cleanUp.use(
+    await Service.start({
+      command,
+      properties: [
+        `milena.etcd.endpoints=${etcd.endpoints}`,
+        // A busy machine must not get a node fenced that is only slow.
+        'broker.session.timeout.ms=9000',
+        `milena.auto.balance.delay.ms=${DELAY_MS}`,
+      ],
+      nodes: [1, 2, 3, 4].map((id) => [`node.id=${id}`]),
+    }),
+  )
+  const { api, nodes } = service
+  const [host, servicePort] = nodes[0]!.address.split(':')
+  const bootstrap = { host: host!, port: Number(servicePort) - 1 }
+  const milena = (...words: string[]) =>
+    promisify(execFile)(process.execPath, [...command, ...words, '-b', formatAddress(bootstrap)])
+  const { instance_id: id } = await api.create({ name: 'moving', broker_num: 2, storage_space: 10 })
+  const show = (instanceId = id) => api.ok('GET', `/instances/${instanceId}`)
+  const kafka = async () =>
+    kafkaOf({ connect_address: '', port: 0 }, { brokers: (await show()).kafka_private_connect_address.split(',') })
+  const inSync = async (topic: string) => {
+    const { topics } = await connected((await kafka()).admin(), (one) => one.fetchTopicMetadata({ topics: [topic] }))
+    return topics[0]!.partitions[0]!.isr.toSorted((a, b) => a - b)
+  }
+  const directories = () => nodes.map((node) => Number(node.directories().includes(id))).join('')
+  const reason = (pattern: RegExp) =>
+    until(`${pattern}`, async () => pattern.test((await show()).status_reason), POLL_MS)
+  const topics = [
+    { topic: 'replicated', replicaAssignment: [{ partition: 0, replicas: [1, 0] }] },
+    { topic: 'single', replicaAssignment: [{ partition: 0, replicas: [1] }] },
+  ]
+  await connected((await kafka()).admin(), (admin) => admin.createTopics({ topics, timeout: 60_000 }))
+  for (const { topic } of topics) await produce(await kafka(), topic, [topic])
+  const hasAllRecords = async () => {
+    for (const { topic } of topics) assert.deepEqual(await consume(await kafka(), topic), [topic])
+  }
+  await hasAllRecords()
+
+  await report.check('a broker leaves a node that stays down, and an only copy waits for that node', async () => {
+    assert.equal(directories(), '1100')
+    await nodes[1]!.kill('SIGKILL')
+    await reason(/node 2: partitions such as single-0 have no other current copy/)
+    await until('the new replica', async () => (await inSync('replicated')).join() === '0,100', POLL_MS)
+    assert.deepEqual(await consume(await kafka(), 'replicated'), ['replicated'])
+    assert.equal(directories(), '1110')
+  })
+
+  let smallId = ''
+  await report.check('an order succeeds while a node is down', async () => {
+    const small = await api.create({ name: 'short', broker_num: 4, storage_space: 8 })
+    smallId = small.instance_id
+    assert.partialDeepStrictEqual(small, { broker_num: 4, node_num: 3 })
+  })
+
+  await report.check('the node that returns hands over its only copy, and removes its directory', async () => {
+    await nodes[1]!.start()
+    await until('the removal', () => directories() === '1010', POLL_MS)
+    assert.equal((await api.status(id, 'RUNNING', POLL_MS)).node_num, 2)
+    assert.deepEqual([await inSync('single'), nodes[1]!.brokerPids(id)], [[100], []])
+    await hasAllRecords()
+  })
+
+  await report.check('the order gets its missing broker', async () => {
+    await until('a fourth broker', async () => (await show(smallId)).node_num === 4, POLL_MS)
+    await api.status(smallId, 'RUNNING', POLL_MS)
+    await api.remove(smallId)
+  })
+
+  await report.check('a broker leaves a drained node while it serves', async () => {
+    await milena('topics', 'create', 'everywhere', '--replication-factor', '3', '--partitions', '4')
+    await milena('cluster', 'drain', '3', '--yes')
+    await until('the removal', () => directories() === '1100', POLL_MS)
+    assert.deepEqual([await inSync('single'), await inSync('replicated')], [[101], [0, 101]])
+    await hasAllRecords()
+  })
+
+  await report.check('a broker leaves a node that is removed, without the delay', async () => {
+    await milena('configs', 'set', '--cluster', 'milena.auto.balance.delay.ms=3600000')
+    await connected((await kafka()).admin(), (admin) => admin.deleteTopics({ topics: ['single'] }))
+    await nodes[1]!.kill('SIGKILL')
+    await reason(/node 2: the node is down/)
+    const client = new WireClient(realHost(), { bootstrap: [bootstrap] })
+    await unregisterBroker(client, 2).finally(() => client.close())
+    await until('its successor', () => directories() === '1101', POLL_MS)
+    await api.status(id, 'RUNNING', POLL_MS)
+    assert.deepEqual(await inSync('replicated'), [0, 102])
+    assert.deepEqual(await consume(await kafka(), 'replicated'), ['replicated'])
+    await api.remove(id)
+  })
+}
