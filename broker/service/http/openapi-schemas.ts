@@ -5,6 +5,7 @@ const MAX_INT32 = 2 ** 31 - 1
 /** The keywords of JSON Schema that this file follows. */
 export interface Schema {
   readonly type?: unknown
+  readonly enum?: readonly unknown[]
   readonly maximum?: number
   readonly properties?: Readonly<Record<string, Schema>>
   readonly patternProperties?: Readonly<Record<string, Schema>>
@@ -23,6 +24,15 @@ export function objectAt(schema: Schema | undefined, members: readonly string[])
   if (schema?.properties === undefined) return undefined
   const [first, ...rest] = members
   return first === undefined ? schema : objectAt(schema.properties[first], rest)
+}
+
+/** Generators need the values of an enumeration to have one type. */
+function withTypedEnums(schema: Schema): Schema {
+  const { enum: values, ...rest } = schema
+  if (values === undefined || schema.type !== undefined) return schema
+  const byType = Map.groupBy(values, (value) => (value === null ? 'null' : typeof value))
+  const anyOf = Array.from(byType, ([type, same]) => ({ type, enum: same }))
+  return anyOf.length === 1 ? { ...rest, ...anyOf[0] } : { ...rest, anyOf }
 }
 
 export class NamedSchemas {
@@ -45,7 +55,8 @@ export class NamedSchemas {
     return name === undefined ? this.#define(schema) : { $ref: `#/components/schemas/${name}` }
   }
 
-  #define({ patternProperties, ...schema }: Schema): object {
+  #define(given: Schema): object {
+    const { patternProperties, ...schema } = withTypedEnums(given)
     const { type, maximum = Number.POSITIVE_INFINITY, properties, items, anyOf } = schema
     const { '^.*$': anyMember, ...patterns } = patternProperties ?? {}
     const use = (inner: Schema) => this.use(inner)

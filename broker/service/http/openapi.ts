@@ -57,10 +57,11 @@ const COMPONENTS = {
 }
 
 const TAKES_TOKEN = { header: SUBJECT_TOKEN }
-const TAKES_LINES = { bodyType: 'application/x-ndjson' }
+/** JSON lines. The handler ignores the media type, and every generator can send this one. */
+const TAKES_LINES = { body: { 'application/octet-stream': { schema: { type: 'string', format: 'binary' } } } }
 
 /** By operation id, what a handler reads or writes by itself, so that its row does not show it. */
-const BY_HANDLER: Readonly<Record<string, { header?: string; responseHeader?: string; bodyType?: string }>> = {
+const BY_HANDLER: Readonly<Record<string, { header?: string; responseHeader?: string; body?: object }>> = {
   logIn: { responseHeader: SUBJECT_TOKEN },
   validateToken: TAKES_TOKEN,
   revokeToken: TAKES_TOKEN,
@@ -145,10 +146,10 @@ function documentOf(operations: readonly Operation[], shapes: Record<string, Sch
 
 function describe({ row, path, name, aliases }: Operation, schemas: NamedSchemas) {
   const { summary, access, body, audit, isAuditedByHandler = false } = row
-  const { header, responseHeader, bodyType } = BY_HANDLER[name?.id ?? ''] ?? {}
+  const { header, responseHeader, body: rawBody } = BY_HANDLER[name?.id ?? ''] ?? {}
   const contentOf = (content: Schema | string) =>
     typeof content === 'string' ? { [content]: { schema: TEXT } } : asJson(schemas.use(content))
-  const content = body ?? bodyType
+  const content = body === undefined ? rawBody : contentOf(body)
   const successes = mapValues(row.responses, (success) => ({
     description: 'Success',
     ...(responseHeader && { headers: { [responseHeader]: { required: true, schema: TEXT } } }),
@@ -166,7 +167,7 @@ function describe({ row, path, name, aliases }: Operation, schemas: NamedSchemas
       ...parametersOf(row, path, schemas),
       ...(header === undefined ? [] : [{ name: header, in: 'header', required: true, schema: TEXT }]),
     ],
-    requestBody: content && { required: true, content: contentOf(content) },
+    requestBody: content && { required: true, content },
     responses: {
       ...successes,
       ...(security.length > 0 && { 401: responseNamed('Unauthorized'), 403: responseNamed('Forbidden') }),

@@ -63,7 +63,7 @@ t.test('shared shapes are named, and each name is used', async (t) => {
 t.test('headers, bodies and signatures that a handler reads itself are described', async (t) => {
   t.strictSame(Object.keys(operation('logIn').responses[201].headers), ['X-Subject-Token'])
   t.match(operation('revokeToken').parameters, [{ name: 'X-Subject-Token', in: 'header', required: true }])
-  t.strictSame(Object.keys(operation('importMessages').requestBody.content), ['application/x-ndjson'])
+  t.strictSame(Object.keys(operation('importMessages').requestBody.content), ['application/octet-stream'])
   t.strictSame(operation('sendAsInstanceUser').security, [{ signature: [] }])
   t.strictSame(operation('logIn').security, [])
 })

@@ -59,6 +59,8 @@ const suites: Readonly<Record<string, (report: Report) => Promise<void>>> = {
   gophertelekomcloud: async (report) => relay(report, await go(here('go'), '.')),
   'otc-acceptance': (report) => checkAcceptance(report, session, scratch('acceptance')),
   'otc-provider': async (report) => relay(report, await go(here('otc'), '.')),
+  openapi: async (report) =>
+    relay(report, [await python(here('openapi-requirements.txt')), '-u', here('openapi_checks.py')]),
   opentofu: (report) => checkOpenTofu(report, session, scratch('tofu')),
   openstack4j: async (report) => relay(report, await java('openstack4j', 'Openstack4j.java')),
   'share-java': async (report) => share(report, await java('tools', 'ShareConsumers.java')),
