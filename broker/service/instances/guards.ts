@@ -13,7 +13,8 @@ export function guardInstances(catalog: Catalog, directory: Directory, keys: Key
     return count === 0 ? null : `it still has instances (${count})`
   })
   keys.deletionGuards.push((projectId, keyId) => {
-    const user = ofProject(projectId).find(({ diskKey }) => diskKey?.keyId === keyId)
+    // An instance that is being deleted never starts again, and Terraform deletes its key without waiting for it.
+    const user = ofProject(projectId).find(({ diskKey, state }) => diskKey?.keyId === keyId && state !== 'deleting')
     return user === undefined ? null : `the instance ${user.name}`
   })
 }

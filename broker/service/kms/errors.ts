@@ -20,6 +20,8 @@ export const KMS_ERROR = {
   plainText: 2101,
   plainTextDigest: 2103,
   cipherText: 2201,
+  /** The vendor has none, so this is the code that instances use. */
+  notSupported: 400800,
 } as const
 
 export const keyFailure = (code: number, message: string): ApiFailure => new ApiFailure(400, code, message)

@@ -8,15 +8,37 @@ import type { Identity } from '../identity/identity.ts'
 import { KMS_ERROR, keyFailure } from './errors.ts'
 import { checkNotPendingDeletion, DEFAULT_ALIAS, type Key, type Keys, MAX_KEYS_PER_PROJECT } from './keys.ts'
 import { auditOfKey, Digits, KeyId, numberWithin, pathOf } from './schemas.ts'
+import { keyTagRoutes } from './tag-routes.ts'
+import { unsupportedKeyRoutes } from './unsupported.ts'
 
 const DAY_MS = 86_400_000
 const MAX_PAGE_SIZE = 1000
 
 const Alias = Type.String({ pattern: '^(?!.*/default$)[\\w:/-]{1,255}$', ...failsWith(KMS_ERROR.alias) })
 const Description = Type.String({ maxLength: 255, ...failsWith(KMS_ERROR.description) })
+const Realm = Type.String({ maxLength: 255, description: 'Stored and returned; it has no effect' })
 const ByKeyId = Type.Object({ key_id: KeyId })
 const KeyState = Type.Object({ key_id: Type.String(), key_state: Type.String() })
-const KeyView = Type.Object({ ...KeyState.properties, key_alias: Type.String(), key_description: Type.String() })
+const KeyView = Type.Object({
+  ...KeyState.properties,
+  key_alias: Type.String(),
+  key_description: Type.String(),
+  domain_id: Type.String(),
+  realm: Type.String(),
+  creation_date: Type.String({ description: 'Milliseconds since 1970' }),
+  scheduled_deletion_date: Type.String({ description: 'Milliseconds since 1970, or empty' }),
+  default_key_flag: Type.String({ description: '1 for the default key; otherwise 0' }),
+  key_type: Type.String(),
+  origin: Type.String(),
+})
+const KeyList = Type.Object({
+  keys: Type.Array(Type.String()),
+  key_details: Type.Array(KeyView),
+  total: Type.Integer(),
+  truncated: Type.String({ description: 'true or false' }),
+  next_marker: Type.String(),
+})
+const Quota = Type.Object({ type: Type.String(), used: Type.Integer(), quota: Type.Integer() })
 const OneKey = Type.Object({ key_info: KeyView })
 
 /** 2 is enabled, 3 disabled, and 4 scheduled for deletion. */
@@ -33,7 +55,7 @@ export function keyRoutes(identity: Identity, keys: Keys): Route[] {
     key_alias: key.alias,
     key_description: key.description,
     domain_id: DOMAIN.id,
-    realm: config.get('milena.service.region'),
+    realm: key.realm ?? config.get('milena.service.region'),
     creation_date: String(key.createdAtMs),
     scheduled_deletion_date: String(key.deleteAtMs ?? ''),
     default_key_flag: key.alias === DEFAULT_ALIAS ? '1' : '0',
@@ -53,11 +75,11 @@ export function keyRoutes(identity: Identity, keys: Keys): Route[] {
       paths: pathOf('create-key'),
       summary: 'Creates a key',
       access: 'full',
-      body: Type.Object({ key_alias: Alias, key_description: Type.Optional(Description) }),
+      body: Type.Object({ key_alias: Alias, key_description: Type.Optional(Description), realm: Type.Optional(Realm) }),
       responses: { 200: OneKey },
       audit: { name: 'createKey', resources: ({ body }) => [{ type: 'cmk', name: body.key_alias }] },
       handle: async ({ caller, body }) => {
-        const key = await keys.create(caller.project.id, body.key_alias, body.key_description ?? '')
+        const key = await keys.create(caller.project.id, body.key_alias, body.key_description ?? '', body.realm)
         return jsonResponse(200, { key_info: viewOf(key) })
       },
     }),
@@ -71,7 +93,7 @@ export function keyRoutes(identity: Identity, keys: Keys): Route[] {
         marker: Type.Optional(Type.Union([Type.Literal(''), Digits(KMS_ERROR.paging)])),
         key_state: Type.Optional(Type.Union([Type.Literal(''), Digits(KMS_ERROR.paging)])),
       }),
-      responses: { 200: Type.Object({ keys: Type.Array(Type.String()), key_details: Type.Array(KeyView) }) },
+      responses: { 200: KeyList },
       audit: null,
       handle: async ({ caller, body: { limit = MAX_PAGE_SIZE, marker = 0, key_state: state = '' } }) => {
         await identity.sync()
@@ -180,7 +202,7 @@ export function keyRoutes(identity: Identity, keys: Keys): Route[] {
       paths: pathOf('user-quotas'),
       summary: 'Gives the number of keys that the project has, and may have',
       access: 'read-only',
-      responses: { 200: Type.Object({ quotas: Type.Object({ resources: Type.Array(Type.Object({})) }) }) },
+      responses: { 200: Type.Object({ quotas: Type.Object({ resources: Type.Array(Quota) }) }) },
       audit: null,
       handle: async ({ caller }) => {
         await identity.sync()
@@ -188,5 +210,7 @@ export function keyRoutes(identity: Identity, keys: Keys): Route[] {
         return jsonResponse(200, { quotas: { resources: [{ type: 'CMK', used, quota: MAX_KEYS_PER_PROJECT }] } })
       },
     }),
+    ...keyTagRoutes(identity, keys),
+    ...unsupportedKeyRoutes(identity, keys),
   ]
 }

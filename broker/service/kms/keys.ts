@@ -6,6 +6,7 @@ import { decrypt, encrypt, KEY_SIZE } from '../../encryption/aes-gcm.ts'
 import type { Services } from '../../services.ts'
 import { changeCatalog } from '../catalog-changes.ts'
 import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
+import type { Tag } from '../http/tags.ts'
 import { PROJECTS } from '../identity/directory.ts'
 import { isSealed, readSecret, storeSecret } from '../identity/stored-secrets.ts'
 import { newId } from '../queues/definition.ts'
@@ -22,6 +23,9 @@ export interface Key {
   readonly createdAtMs: number
   /** null: no deletion is scheduled. */
   readonly deleteAtMs: number | null
+  /** A label that clients read back; without it, the service's region. */
+  readonly realm?: string
+  readonly tags?: readonly Tag[]
 }
 
 /** By `PROJECT-ID/KEY-ID`. */
@@ -60,8 +64,8 @@ export class Keys {
     return key
   }
 
-  async create(projectId: string, alias: string, description: string): Promise<Key> {
-    const key = await this.#generate(projectId, alias, description)
+  async create(projectId: string, alias: string, description: string, realm = ''): Promise<Key> {
+    const key = { ...(await this.#generate(projectId, alias, description)), ...(realm !== '' && { realm }) }
     await this.#change(() => {
       const others = this.list(projectId).filter((other) => other.alias !== DEFAULT_ALIAS)
       if (others.length >= MAX_KEYS_PER_PROJECT) {
@@ -138,15 +142,19 @@ export class Keys {
   #write(projectId: string, key: Key, revision: number): Change[] {
     const project = this.#services.catalog.get(PROJECTS, projectId)
     if (project === undefined) throw new ApiFailure(403, DMS_ERROR.denied, 'The project has been deleted.')
-    if (this.list(projectId).some(({ id, alias }) => alias === key.alias && id !== key.id)) {
-      throw keyFailure(KMS_ERROR.aliasExists, `A key with the alias ${key.alias} exists already.`)
-    }
+    const namesake = this.list(projectId).find(({ id, alias }) => alias === key.alias && id !== key.id)
+    if (namesake !== undefined) throw aliasTaken(namesake)
     // Rewriting the project serializes this with changes of its other keys, and with its deletion.
     return [
       put(PROJECTS, projectId, project.value, project.revision),
       put(KEYS, nameOf(projectId, key.id), key, revision),
     ]
   }
+}
+
+function aliasTaken({ id, alias, deleteAtMs }: Key): ApiFailure {
+  const advice = `: ${id}, which is scheduled for deletion. Cancel that to use it again, or choose another alias`
+  return keyFailure(KMS_ERROR.aliasExists, `A key with the alias ${alias} exists already${deleteAtMs ? advice : ''}.`)
 }
 
 export function checkNotPendingDeletion({ id, deleteAtMs }: Key): void {

@@ -72,3 +72,41 @@ t.test('keys are listed in pages, and deleted when their time has come', async (
   admin = await RestClient.logIn(nodes)
   t.strictSame((await kms(admin, 'list-keys')).keys.sort(), ids.slice(1).sort())
 })
+
+t.test('a key has tags and a realm, which other changes keep', async (t) => {
+  const nodes = await Nodes.start(2, SERVICE)
+  const admin = await RestClient.logIn(nodes)
+  const { key_id } = (await kms(admin, 'create-key', { key_alias: 'tagged', realm: 'eu-de-01' })).key_info
+  const tagsAt = async (client: RestClient) => {
+    const { body } = await client.call('GET', `/v1.0/${client.projectId}/kms/${key_id}/tags`)
+    return body.tags ?? body.error_code
+  }
+  const change = async (action: string, tags: object[], client = admin) =>
+    (await send(client, `${key_id}/tags/action`, { action, tags })).status
+  t.strictSame(await tagsAt(admin), [])
+  t.equal(await change('create', [{ key: 'team', value: 'a' }, { key: 'stage' }]), 204)
+  t.equal(await change('create', [{ key: 'team', value: 'shop' }]), 204)
+  t.equal(await change('delete', [{ key: 'stage' }]), 204)
+  t.equal(
+    await change(
+      'create',
+      Array.from({ length: 20 }, (_, at) => ({ key: `k${at}` })),
+    ),
+    400,
+  )
+  t.equal(await change('delete', [{ key: 'team' }], await admin.addUser('worker', 'user')), 403)
+  t.equal((await kms(admin, 'update-key-alias', { key_id, key_alias: 'renamed' })).key_info.realm, 'eu-de-01')
+  t.strictSame(await tagsAt(admin.at(2)), [{ key: 'team', value: 'shop' }])
+  t.equal(await tagsAt(await admin.addUser('stranger', 'full', 'elsewhere')), 'KMS.0205')
+})
+
+t.test('what keys cannot do is refused with advice', async (t) => {
+  const admin = await RestClient.logIn(await Nodes.start(1, SERVICE))
+  const key_id = await createKey(admin, 'plain')
+  const refusal = async (action: string, body: object) => (await send(admin, action, body)).body.error_msg
+  t.equal((await kms(admin, 'get-key-rotation-status', { key_id })).key_rotation_enabled, false)
+  t.match(await refusal('enable-key-rotation', { key_id }), /^Rotation of a key is not supported/)
+  t.match(await refusal('create-grant', { key_id }), /^A grant is not supported: give the user a role/)
+  await kms(admin, 'schedule-key-deletion', { key_id, pending_days: 7 })
+  t.match(await refusal('create-key', { key_alias: 'plain' }), `${key_id}, which is scheduled for deletion`)
+})

@@ -86,6 +86,14 @@ export async function cluster(report: Report): Promise<void> {
     assert.equal(nodes[2]!.brokerPids(id).length, 1)
   })
 
+  await report.check('the storage that the new broker brought may be asked for once, as Terraform does', async () => {
+    const storage = (size: number) => ({ oper_type: 'storage', new_storage_space: size })
+    await api.fails(INSTANCE_ERROR.diskSpace, 'POST', `${path}/extend`, storage(14))
+    await api.ok('POST', `${path}/extend`, storage(15))
+    assert.equal((await api.status(id, 'RUNNING')).total_storage_space, 15)
+    await api.fails(INSTANCE_ERROR.diskSpace, 'POST', `${path}/extend`, storage(15))
+  })
+
   await report.check('a restart replaces every broker', async () => {
     const before = nodes.flatMap((node) => node.brokerPids(id))
     await api.ok('POST', '/instances/action', { action: 'restart', instances: [id] })

@@ -32,13 +32,20 @@ export const ServiceCatalog = Type.Array(
 )
 
 /** Without a project it lacks the services whose URL has one. */
-export function serviceCatalog({ services }: Identity, base: string, projectId: string | undefined) {
-  const region = services.config.get('milena.service.region')
+export function serviceCatalog({ services, directory }: Identity, base: string, projectId: string | undefined) {
+  const own = services.config.get('milena.service.region')
+  // In the vendor's cloud a project is named REGION or REGION_NAME, so its Go SDK and its Terraform provider look for
+  // the endpoints of the region that the name begins with.
+  const implied = projectId && directory.project(projectId)?.value.name.split('_')[0]
+  const regions = [...new Set([own, implied || own])]
   return Object.entries(ENDPOINTS).flatMap(([type, path]) => {
     if (projectId === undefined && path.includes('{project}')) return []
     const url = base + path.replace('{project}', projectId ?? '')
-    const endpoint = { id: `${type}-public`, interface: 'public', region, region_id: region, url }
-    return [{ id: type, type, name: type, endpoints: [endpoint] }]
+    const endpoints = regions.map((region) => {
+      const id = region === own ? `${type}-public` : `${type}-public-${region}`
+      return { id, interface: 'public', region, region_id: region, url }
+    })
+    return [{ id: type, type, name: type, endpoints }]
   })
 }
 

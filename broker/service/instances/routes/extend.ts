@@ -13,6 +13,7 @@ import { MAX_BROKERS, MAX_STORAGE_GB, PRODUCTS, productOf, sizesOf } from '../pr
 import { allPaths, auditedInstance, INSTANCE, InstanceParams, Label } from './schemas.ts'
 
 const MAX_STORAGE_EXTENSIONS = 20
+const TASK_NAME = 'extendInstance'
 
 const Extension = Type.Object(
   {
@@ -43,7 +44,7 @@ export const extendRoute = (context: InstanceContext): Route =>
       const { oper_type, new_storage_space, new_broker_num, new_product_id, new_spec_code } = body
       const taskId = await beginChange(context, caller, id, {
         state: 'extending',
-        taskName: 'extendInstance',
+        taskName: TASK_NAME,
         params: { oper_type, new_storage_space, new_broker_num, new_product_id, new_spec_code },
         change: (current) => extended(context, current, body),
       })
@@ -63,10 +64,19 @@ function extended(context: InstanceContext, instance: Instance, body: Extension)
   return { ...withProduct(instance, productId ?? ''), storageGb: storageGb ?? instance.storageGb }
 }
 
-const cannotShrink = ({ storageGb }: Instance) =>
-  badRequest(INSTANCE_ERROR.diskSpace, `new_storage_space must be more than ${storageGb}.`)
+function cannotShrink({ storageGb }: Instance) {
+  const rule = 'the storage never shrinks, and grows in proportion when brokers are added'
+  return badRequest(INSTANCE_ERROR.diskSpace, `new_storage_space must be more than ${storageGb}: ${rule}.`)
+}
+
+function hasJustGainedBrokers({ tasks }: Instance): boolean {
+  const last = tasks.at(-1)
+  return last?.name === TASK_NAME && JSON.parse(last.params).new_broker_num !== undefined
+}
 
 function withStorage(instance: Instance, storageGb: number): Instance {
+  // Terraform adds brokers in one call, and asks in a second one for the storage that they have brought.
+  if (storageGb === instance.storageGb && hasJustGainedBrokers(instance)) return instance
   if (storageGb <= instance.storageGb) throw cannotShrink(instance)
   if (instance.storageExtensionCount >= MAX_STORAGE_EXTENSIONS) {
     throw badRequest(INSTANCE_ERROR.tooManyExtensions, `The storage can be extended ${MAX_STORAGE_EXTENSIONS} times.`)

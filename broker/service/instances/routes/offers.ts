@@ -14,8 +14,20 @@ const DISKS = [
 ]
 const WINDOW_HOURS = [22, 2, 6, 10, 14, 18]
 const DEFAULT_WINDOW_HOUR = 2
+/** A zone's port is only a label. The example of Terraform's provider selects the first zone by this one. */
+const FIRST_ZONE_PORT = 8002
 
 const List = Type.Array(Type.Object({}))
+const Zone = Type.Object({
+  id: Type.String(),
+  code: Type.String(),
+  name: Type.String(),
+  port: Type.String({ description: 'A label; nothing listens there' }),
+  resource_availability: Type.String({ description: 'true while a node of the zone is up; otherwise false' }),
+  soldOut: Type.Boolean(),
+  default_az: Type.Boolean(),
+})
+const Window = Type.Object({ seq: Type.Integer(), begin: Type.String(), end: Type.String(), default: Type.Boolean() })
 const READ = { method: 'GET', access: 'authenticated', audit: null } as const
 
 export const offerRoutes = ({ services }: InstanceContext): Route[] => {
@@ -25,14 +37,16 @@ export const offerRoutes = ({ services }: InstanceContext): Route[] => {
       ...READ,
       paths: ['/v1.0/availableZones', '/v2/available-zones'],
       summary: "Lists the zones, which are the racks of the cluster's nodes",
-      responses: { 200: Type.Object({ region_id: Type.String(), regionId: Type.String(), available_zones: List }) },
+      responses: {
+        200: Type.Object({ region_id: Type.String(), regionId: Type.String(), available_zones: Type.Array(Zone) }),
+      },
       handle: () => {
         const region = services.config.get('milena.service.region')
         const zones = [...nodesByZone(services)].map(([name, nodes], index) => ({
           id: name,
           code: name,
           name,
-          port: '',
+          port: String(FIRST_ZONE_PORT + index),
           resource_availability: String(nodes.some(({ fenced }) => !fenced)),
           soldOut: false,
           default_az: index === 0,
@@ -76,7 +90,7 @@ export const offerRoutes = ({ services }: InstanceContext): Route[] => {
       ...READ,
       paths: ['/v1.0/instances/maintain-windows', '/v2/instances/maintain-windows'],
       summary: 'Lists the maintenance windows; an instance stores its window, and nothing happens in it',
-      responses: { 200: Type.Object({ maintain_windows: List }) },
+      responses: { 200: Type.Object({ maintain_windows: Type.Array(Window) }) },
       handle: () => {
         const time = (hour: number) => `${String(hour % 24).padStart(2, '0')}:00:00`
         const windows = WINDOW_HOURS.map((hour, index) => ({

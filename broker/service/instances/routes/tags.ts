@@ -2,23 +2,15 @@
 
 import { type Static, Type } from 'typebox'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
-import { failsWith, type Route, route } from '../../http/route.ts'
+import { type Route, route } from '../../http/route.ts'
+import { changedTags, tagsSchema } from '../../http/tags.ts'
 import { oneOf } from '../../queues/routes/schemas.ts'
 import type { InstanceContext } from '../context.ts'
 import type { Instance } from '../definition.ts'
-import { badRequest, INSTANCE_ERROR } from '../errors.ts'
+import { INSTANCE_ERROR } from '../errors.ts'
 import { auditedInstance, InstanceParams } from './schemas.ts'
 
-const MAX_TAGS = 20
-const NO_CONTROL_CHARACTERS = String.raw`^[^\x00-\x1f\x7f]*$`
-
-export const Tags = Type.Array(
-  Type.Object({
-    key: Type.String({ minLength: 1, maxLength: 128, pattern: NO_CONTROL_CHARACTERS }),
-    value: Type.Optional(Type.String({ maxLength: 255, pattern: NO_CONTROL_CHARACTERS })),
-  }),
-  { maxItems: MAX_TAGS, ...failsWith(INSTANCE_ERROR.parameter) },
-)
+export const Tags = tagsSchema(INSTANCE_ERROR.parameter)
 
 const paths = (path: string) => [`/v1.0/{project_id}/kafka${path}`, `/v2/{project_id}/kafka${path}`]
 
@@ -34,10 +26,9 @@ export const tagRoutes = ({ services, store }: InstanceContext): Route[] => [
     audit: { name: 'modifyDMSInstanceInfo', resources: auditedInstance },
     handle: async ({ caller, params, body }) => {
       const { id } = await store.require(caller.project.id, params.instance_id)
-      const isKept = ({ key }: Instance['tags'][number]) => !body.tags.some((tag) => tag.key === key)
-      await store.update(id, ({ tags, ...instance }) => ({
+      await store.update(id, (instance) => ({
         ...instance,
-        tags: body.action === 'create' ? withTags(tags, body.tags) : tags.filter(isKept),
+        tags: changedTags(instance.tags, body, INSTANCE_ERROR.parameter),
       }))
       return NO_CONTENT
     },
@@ -76,12 +67,5 @@ export const tagRoutes = ({ services, store }: InstanceContext): Route[] => [
   }),
 ]
 
-/** A key that is there already gets the new value. */
-export function withTags(tags: Instance['tags'], asked: Static<typeof Tags>): Instance['tags'] {
-  if (new Set(asked.map(({ key }) => key)).size < asked.length) {
-    throw badRequest(INSTANCE_ERROR.parameter, 'The request names a tag key twice.')
-  }
-  const values = new Map([...tags, ...asked].map(({ key, value = '' }) => [key, value]))
-  if (values.size > MAX_TAGS) throw badRequest(INSTANCE_ERROR.parameter, `An instance may have ${MAX_TAGS} tags.`)
-  return Array.from(values, ([key, value]) => ({ key, value }))
-}
+export const withTags = (tags: Instance['tags'], asked: Static<typeof Tags>): Instance['tags'] =>
+  changedTags(tags, { action: 'create', tags: asked }, INSTANCE_ERROR.parameter)

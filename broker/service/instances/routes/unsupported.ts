@@ -18,7 +18,28 @@ const FEATURES = [
   { name: 'A public IP address', advice: LISTENS, methods: ['POST', 'PUT'], paths: ['/public-boundwidth'] },
 ] as const
 
-export const unsupportedRoutes = ({ store }: InstanceContext): Route[] =>
+/** The examples of Terraform's provider create these beside an instance. */
+const NETWORK_PATHS = ['/v2.0/security-groups', '/v2.0/floatingips', '/v1/{project_id}/vpcs']
+
+export const unsupportedRoutes = (context: InstanceContext): Route[] => [...featureRoutes(context), ...networkRoutes()]
+
+const networkRoutes = (): Route[] =>
+  (['GET', 'POST'] as const).map((method) =>
+    route({
+      method,
+      paths: NETWORK_PATHS,
+      summary: 'Networks are not supported: always a 400',
+      access: 'authenticated',
+      responses: {},
+      audit: null,
+      handle: () => {
+        const advice = 'give an instance any UUID as its VPC, subnet and security group, which are only labels'
+        throw notSupported('A VPC, security group or floating IP address', advice)
+      },
+    }),
+  )
+
+const featureRoutes = ({ store }: InstanceContext): Route[] =>
   FEATURES.flatMap(({ name, advice, methods, paths }) =>
     methods.map((method) =>
       route({

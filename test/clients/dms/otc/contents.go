@@ -1,4 +1,5 @@
-// The provider's resources inside an instance: topic_v1, topic_v2, user_v2 and user_permission_v1.
+// The provider's resources inside an instance: topic_v1, topic_v2, user_v2, user_permission_v1 and
+// reassign_partitions_v2.
 package main
 
 import (
@@ -24,6 +25,8 @@ func manageContents(c clients, id string) {
 		equal(deleted, []topicsV1.TopicDelete{{Name: topic.Name, Success: true}})
 		createTopicV2(c, id, topic)
 	})
+
+	reassign(c, id)
 
 	names := []string{"writer", "reader", "idler"}
 	together(names, func(name string) {
@@ -61,6 +64,25 @@ func together[T any](resources []T, work func(T)) {
 	}
 	for range resources {
 		equal(<-failures, nil)
+	}
+}
+
+// reassign sends what later versions of the SDK do, some of which write the members that are not set.
+func reassign(c clients, id string) {
+	byPartition := []map[string]any{{"partition": 0, "partition_brokers": []int{0}}}
+	plans := []map[string]any{
+		{"topic": synced.Name, "brokers": []int{0}, "replication_factor": 0, "assignment": nil},
+		{"topic": unsynced.Name, "brokers": []int{}, "replication_factor": 0, "assignment": byPartition},
+	}
+	for _, isEstimate := range []bool{true, false} {
+		body := map[string]any{
+			"reassignments": plans, "throttle": 0, "is_schedule": false, "execute_at": 0, "time_estimate": isEstimate,
+		}
+		var started struct {
+			JobID string `json:"job_id"`
+		}
+		must(c.v2.Post(c.v2.ServiceURL("instances", id, "reassign"), body, &started, only200()))
+		equal(started.JobID == "", isEstimate)
 	}
 }
 

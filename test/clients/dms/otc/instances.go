@@ -1,4 +1,4 @@
-// The provider's two resources for instances: creation, update and deletion.
+// The provider's three resources for instances: creation, update and deletion.
 package main
 
 import (
@@ -9,6 +9,7 @@ import (
 
 	sdk "github.com/opentelekomcloud/gophertelekomcloud"
 	"github.com/opentelekomcloud/gophertelekomcloud/openstack/common/tags"
+	instancesV1 "github.com/opentelekomcloud/gophertelekomcloud/openstack/dms/v1/instances"
 	"github.com/opentelekomcloud/gophertelekomcloud/openstack/dms/v2/instances"
 	"github.com/opentelekomcloud/gophertelekomcloud/openstack/kms/v1/keys"
 )
@@ -53,7 +54,43 @@ func instanceV2(c clients, login string) {
 	}))
 	readBack(c, id, order)
 	changeTags(c, id)
-	destroy(c, id)
+
+	// This resource counts as destroyed as soon as it is DELETING, and its key is next.
+	deleted := make(chan error, 1)
+	go func() { deleted <- instances.Delete(c.v2, id) }()
+	for end := time.Now().Add(waitLimit); statusOf(c, id) == "RUNNING" && time.Now().Before(end); {
+		time.Sleep(10 * time.Millisecond)
+	}
+	destroyKey(c, key.KeyID)
+	succeeds(<-deleted)
+	await(c, id, "DELETED", "DELETING")
+}
+
+// instanceV1 has the values of the provider's documented example.
+func instanceV1(c clients, login string) {
+	product := lookUpProduct(c, "2.3.0", "100MB")
+	equal([]string{product.Storage, product.IOs[0].StorageSpecCode}, []string{"600", "dms.physical.storage.high"})
+	order := instancesV1.CreateOpts{
+		Name: "v1-" + login, Engine: "kafka", EngineVersion: "2.3.0", ProductID: product.ProductID,
+		Specification: product.Bandwidth, PartitionNum: 300, StorageSpace: 600,
+		StorageSpecCode: product.IOs[0].StorageSpecCode, AccessUser: "root", Password: "Secret-pass-1", SslEnable: true,
+		VpcID: vpcID, SubnetID: subnetID, SecurityGroupID: groupID, AvailableZones: []string{lookUpZone(c)},
+	}
+	id := must(instancesV1.Create(c.v1, order).Extract()).InstanceID
+	await(c, id, "RUNNING", "CREATING")
+	order.Description, order.SecurityGroupID = "Changed", otherGroupID
+	change := instancesV1.UpdateOpts{Description: &order.Description, SecurityGroupID: order.SecurityGroupID}
+	succeeds(instancesV1.Update(c.v1, id, change).Err)
+
+	shown := must(instancesV1.Get(c.v1, id).Extract())
+	read := order
+	read.Name, read.Description, read.AccessUser = shown.Name, shown.Description, shown.AccessUser
+	read.Engine, read.EngineVersion, read.ProductID = shown.Engine, shown.EngineVersion, shown.ProductID
+	read.Specification, read.StorageSpace = shown.Specification, shown.TotalStorageSpace
+	read.VpcID, read.SubnetID, read.SecurityGroupID = shown.VpcID, shown.SubnetID, shown.SecurityGroupID
+	equal(read, order)
+	succeeds(instancesV1.Delete(c.v1, id).ExtractErr())
+	await(c, id, "DELETED", "RUNNING", "DELETING")
 }
 
 // v0.9.3 lacks the creation and the extension of this resource, so its client sends the bodies of later versions.
@@ -71,7 +108,6 @@ func dedicatedInstance(c clients, login string) {
 	body["broker_num"], body["arch_type"] = 3, "X86"
 	body["kafka_security_protocol"], body["sasl_enabled_mechanisms"] = "SASL_PLAINTEXT", []string{"SCRAM-SHA-512"}
 	url := strings.Replace(c.v2.Endpoint, "v2", "v2/kafka", 1) + "instances"
-	only200 := func() *sdk.RequestOpts { return &sdk.RequestOpts{OkCodes: []int{200}} }
 	var created instances.InstanceCreate
 	must(c.v2.Post(url, body, &created, only200()))
 	id := created.InstanceID
@@ -91,10 +127,15 @@ func dedicatedInstance(c clients, login string) {
 	succeeds(instances.ChangePassword(c.v2, id, instances.PasswordOpts{NewPassword: "Secret-pass-2"}))
 	readBack(c, id, order)
 	changeTags(c, id)
-	destroy(c, id)
+	_, err := c.v2.Post(c.v2.ServiceURL("instances", id, "connector"), map[string]any{}, nil, nil)
+	refused(err, "Smart Connect is not supported")
+	succeeds(instances.Delete(c.v2, id))
+	await(c, id, "DELETED", "RUNNING", "DELETING")
 }
 
-// readBack compares what both resources read.
+func only200() *sdk.RequestOpts { return &sdk.RequestOpts{OkCodes: []int{200}} }
+
+// readBack compares what both resources of v2 read.
 func readBack(c clients, id string, order instances.CreateOpts) *instances.Instance {
 	shown := must(instances.Get(c.v2, id))
 	read := order
@@ -117,11 +158,6 @@ func changeTags(c clients, id string) {
 	succeeds(tags.Delete(c.v2, "kafka", id, initialTags).ExtractErr())
 	succeeds(tags.Create(c.v2, "kafka", id, changed).ExtractErr())
 	equal(must(tags.Get(c.v2, "kafka", id).Extract()), changed)
-}
-
-func destroy(c clients, id string) {
-	succeeds(instances.Delete(c.v2, id))
-	await(c, id, "DELETED", "RUNNING", "DELETING")
 }
 
 // await fails at any status that the provider does not expect.

@@ -15,7 +15,7 @@ import (
 
 const region = "eu-de"
 
-type clients struct{ v1, v11, v2, kms *sdk.ServiceClient }
+type clients struct{ v1, v11, v2, kms, network *sdk.ServiceClient }
 
 func main() {
 	url := os.Getenv("OS_AUTH_URL")
@@ -39,7 +39,10 @@ func main() {
 			var c clients
 			if check("logs in to the project and the domain by "+login, func() { c = logIn(scopes[0], scopes[1]) }) {
 				check("instance_v2 with topics, users and permissions, by "+login, func() { instanceV2(c, login) })
+				check("instance_v1, by "+login, func() { instanceV1(c, login) })
 				check("dedicated_instance_v2, by "+login, func() { dedicatedInstance(c, login) })
+				check("kms_key_v1 with its data sources, by "+login, func() { manageKey(c, login) })
+				check("what Milena lacks is refused with a reason, by "+login, func() { refusals(c) })
 			}
 		})
 	}
@@ -59,12 +62,16 @@ func logIn(project, domain sdk.AuthOptionsProvider) clients {
 	ofDomain := must(openstack.AuthenticatedClient(domain))
 	// The SDK keeps the id in one of these, and ignores a failure to look it up.
 	equal(ofDomain.DomainID+ofDomain.AKSKAuthOptions.DomainID, "default")
-	where := sdk.EndpointOpts{Region: region}
+	// Some versions of the provider replace the configured region with the one that the SDK derives from the project.
+	equal(provider.RegionID, "default")
+	must(openstack.NewDMSServiceV2(provider, sdk.EndpointOpts{Region: region}))
+	where := sdk.EndpointOpts{Region: provider.RegionID}
 	return clients{
-		v1:  must(openstack.NewDMSServiceV1(provider, where)),
-		v11: must(openstack.NewDMSServiceV11(provider, where)),
-		v2:  must(openstack.NewDMSServiceV2(provider, where)),
-		kms: must(openstack.NewKMSV1(provider, where)),
+		v1:      must(openstack.NewDMSServiceV1(provider, where)),
+		v11:     must(openstack.NewDMSServiceV11(provider, where)),
+		v2:      must(openstack.NewDMSServiceV2(provider, where)),
+		kms:     must(openstack.NewKMSV1(provider, where)),
+		network: must(openstack.NewNetworkV2(provider, where)),
 	}
 }
 

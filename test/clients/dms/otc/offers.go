@@ -14,7 +14,7 @@ func lookUpZone(c clients) string {
 	found := must(availablezones.Get(c.v1).Extract())
 	equal(found.RegionID, region)
 	return first(found.AvailableZones, func(zone availablezones.AvailableZone) bool {
-		return zone.ResourceAvailability == "true"
+		return zone.ResourceAvailability == "true" && zone.Name == "eu-de-01" && zone.Port == "8002"
 	}).ID
 }
 

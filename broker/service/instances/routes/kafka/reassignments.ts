@@ -37,7 +37,8 @@ const some = (maxItems: number) => ({ maxItems, ...failsWith(INSTANCE_ERROR.para
 const TopicPlan = Type.Object({
   topic: TopicName,
   brokers: Type.Optional(BrokerIds),
-  replication_factor: Type.Optional(integer(1, MAX_REPLICAS, INSTANCE_ERROR.replicas)),
+  // Go clients send 0 to keep the topic's factor.
+  replication_factor: Type.Optional(integer(0, MAX_REPLICAS, INSTANCE_ERROR.replicas)),
   assignment: Type.Optional(
     // Go clients leave out a partition number of 0.
     Type.Array(Type.Object({ partition: Type.Optional(PartitionIndex), partition_brokers: BrokerIds }), some(1000)),
@@ -139,7 +140,7 @@ async function planMoves(
     checkBrokers(instance, [...targets, ...assignment.flatMap((one) => one.partition_brokers)])
     if (assignment.length > 0) return givenMoves(topic, plan)
     const layout = brokers.map(({ id, rack }) => ({ id, rack, isTarget: targets.includes(id) }))
-    return computedMoves(topic, layout, plan.replication_factor ?? topic.replicationFactor)
+    return computedMoves(topic, layout, plan.replication_factor || topic.replicationFactor)
   })
   return { topics, moves: moves.filter(({ from, to }) => from.join() !== to.join()) }
 }
