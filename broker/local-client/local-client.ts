@@ -59,14 +59,18 @@ export class LocalClient {
     services.privateCalls.serve(ForwardRequest, (request) => this.#handle(request))
   }
 
-  /** Unlike the methods below, this client rejects with ClientError and retries at a group's coordinator. */
-  as(caller: Caller): KafkaClient {
+  /**
+   * Unlike the methods below, this client rejects with ClientError and retries at a group's coordinator. `confirm`
+   * runs before each request, and throws if the caller's rights have ended.
+   */
+  as(caller: Caller & { confirm?(): void }): KafkaClient {
     const { host, nodeId, metadata } = this.#services
     return new CallerClient(host, {
       nodeId,
       isLive: (brokerId) => metadata.image.brokers.get(brokerId)?.fenced === false,
       coordinatorOf: (groupId) => this.#coordinatorOf(groupId),
       toBroker: (brokerId, name, request, options) => {
+        caller.confirm?.()
         const sender = NAMES_ENDPOINTS.has(name) ? this.#onKafkaListener(caller) : caller
         return this.toBroker(sender, brokerId, name, request, options)
       },

@@ -128,7 +128,7 @@ export const cloudEyeRoutes = (context: QueueContext): Route[] => [
 
 /** The series of a deleted group do not name its queue, so they are only for callers from whom nothing is hidden. */
 function shownTo({ store, access }: QueueContext, caller: ProjectCaller): (series: NamedSeries) => boolean {
-  const hidden = access.hiddenFrom(caller)
+  const { ids: hidden } = access.hiddenFrom(caller)
   const queues = store.ofProject(caller.project.id)
   const present = new Set(queues.flatMap(({ id, groups }) => [id, ...groups.map((group) => group.id)]))
   if (hidden.size === 0) return () => true

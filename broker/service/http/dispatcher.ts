@@ -3,6 +3,7 @@
 //   route ─▶ authenticate, check the role ─▶ admit ─▶ read the body ─▶ await a turn ─▶ validate ─▶ audit ─▶ handler
 //
 // Credentials can end while a request waits, so they and the role are checked again after each step that waits.
+// A read is checked again when it has ended; a change is checked by its handler, before it is made.
 
 import { ClientError } from '../../../client/errors.ts'
 import { DiskError } from '../../../host/disk.ts'
@@ -20,6 +21,7 @@ import { clientFailure } from './client-failure.ts'
 import { ApiFailure, DMS_ERROR, failureResponse, shareFailure, unavailable } from './failure.ts'
 import { JsonSource } from './json-source.ts'
 import {
+  type ActiveCaller,
   type Call,
   type Caller,
   type Claimant,
@@ -89,12 +91,15 @@ export class Dispatcher {
           ? null
           : await this.#authentication.authenticate(request, params['project_id'], readOnce, isSufficient)
       const guest = route.authenticate === undefined ? null : await route.authenticate(request, params, readOnce)
-      const confirm = (): Caller | null => {
+      const conditions: ((current: Caller) => void)[] = []
+      const confirm = (): ActiveCaller | null => {
         guest?.confirm()
         caller = currentCaller?.() ?? null
-        const denial = caller && denialOf(caller, match)
+        if (caller === null) return null
+        const denial = denialOf(caller, match)
         if (denial !== null) throw denial
-        return caller
+        for (const condition of conditions) condition(caller)
+        return { ...caller, confirm, addCondition: (condition) => void conditions.push(condition) }
       }
       const sender = confirm()
       if (sender !== null) admission.admit(holderOf(sender))
@@ -104,6 +109,7 @@ export class Dispatcher {
       const call = validCall(match, request, guest, rawBody, confirm)
       admission.start(route.pool)
       response = await this.#run(route, call)
+      if (route.method === 'GET' || route.pool === 'searches') confirm()
     } catch (error) {
       const failure = this.#failureOf(error, request)
       if (caller !== null && ROLE_DENIALS.includes(failure.code)) this.#auditDenial(caller, request, failure)

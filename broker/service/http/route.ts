@@ -40,7 +40,18 @@ export interface Caller extends AuditCaller {
   readonly domainRole: Role | null
 }
 
-export interface ProjectCaller extends Caller {
+/** A caller as a handler gets it. Its rights can end whenever the handler waits. */
+export interface ActiveCaller extends Caller {
+  /**
+   * Throws ApiFailure unless the credentials, the role and all conditions still hold. A handler calls it after a wait
+   * and before a change; the dispatcher calls it before it sends what was read.
+   */
+  confirm(): void
+  /** Adds a right of the call to what `confirm` checks. `condition` throws ApiFailure, and does not wait. */
+  addCondition(condition: (current: Caller) => void): void
+}
+
+export interface ProjectCaller extends ActiveCaller {
   readonly project: Named
   readonly role: Role
 }
@@ -68,7 +79,7 @@ export type RouteAccess = 'public' | 'authenticated' | Role | DomainAccess
 type CallerOf<Access extends RouteAccess> = Access extends 'public'
   ? null
   : Access extends 'authenticated' | DomainAccess
-    ? Caller
+    ? ActiveCaller
     : ProjectCaller
 
 /** Somebody who is no user of the service, and whom a public route has authenticated by credentials of its own. */
@@ -90,7 +101,7 @@ export interface Claimant {
 /** For a signature, which covers the body. Rejects with ApiFailure or ShareExceeded. */
 export type ReadBody = (claimant: Claimant) => Promise<Uint8Array>
 
-export interface Call<Who = Caller | null, Params = unknown, Query = unknown, Body = unknown, Visitor = unknown> {
+export interface Call<Who = ActiveCaller | null, Params = unknown, Query = unknown, Body = unknown, Visitor = unknown> {
   readonly caller: Who
   /** What the route's `authenticate` has returned. */
   readonly guest: Visitor

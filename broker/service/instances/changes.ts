@@ -18,15 +18,29 @@ export interface InstanceChange {
   readonly change?: (current: Instance) => Instance
 }
 
+/** As `store.update`, if the caller still has the right. For the first write of a call; later ones complete it. */
+export function updateAs(
+  { store }: InstanceContext,
+  caller: ProjectCaller,
+  id: string,
+  change: (current: Instance) => Instance | null,
+): Promise<Instance> {
+  return store.update(id, (current) => {
+    caller.confirm()
+    return change(current)
+  })
+}
+
 /** Resolves to the id of the change's task. */
 export async function beginChange(
-  { services, store }: InstanceContext,
-  { user }: ProjectCaller,
+  context: InstanceContext,
+  caller: ProjectCaller,
   id: string,
   { state, taskName, params, change = (current) => current }: InstanceChange,
 ): Promise<string> {
-  const task = newTask(services.host, user, taskName, params)
-  await store.update(id, (current) => {
+  const { services, store } = context
+  const task = newTask(services.host, caller.user, taskName, params)
+  await updateAs(context, caller, id, (current) => {
     const { status } = statusOf(current, store.brokersOf(current))
     // A restart may cure an instance that is not well. Other changes need a broker that takes them.
     if (current.state !== 'running' || (state !== 'restarting' && status !== 'RUNNING')) {
@@ -46,7 +60,9 @@ export async function awaitChange({ store }: InstanceContext, id: string, taskId
 }
 
 /** Resolves when the instance is gone, or has been deleting for a while. */
-export async function deleteInstance({ store }: InstanceContext, id: string): Promise<void> {
-  await store.update(id, (current) => (current.state === 'deleting' ? null : { ...current, state: 'deleting' }))
-  await store.when(id, (instance) => instance === undefined, WAIT_MS / 6)
+export async function deleteInstance(context: InstanceContext, caller: ProjectCaller, id: string): Promise<void> {
+  await updateAs(context, caller, id, (current) =>
+    current.state === 'deleting' ? null : { ...current, state: 'deleting' },
+  )
+  await context.store.when(id, (instance) => instance === undefined, WAIT_MS / 6)
 }

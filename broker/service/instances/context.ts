@@ -29,9 +29,11 @@ export function createInstanceContext(parts: ServiceParts): InstanceContext {
  */
 export async function openInstance(
   { store, clients }: InstanceContext,
-  { project }: ProjectCaller,
+  caller: ProjectCaller,
   id: string,
 ): Promise<{ instance: Instance; client: KafkaClient }> {
-  const instance = await store.require(project.id, id)
-  return { instance, client: await clients.service(instance) }
+  const instance = await store.require(caller.project.id, id)
+  const client = await clients.service(instance)
+  caller.confirm()
+  return { instance, client }
 }

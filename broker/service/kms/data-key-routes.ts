@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto'
 import * as Type from 'typebox'
 import { jsonResponse } from '../http/json-response.ts'
-import { failsWith, type Route, route } from '../http/route.ts'
+import { failsWith, type ProjectCaller, type Route, route } from '../http/route.ts'
 import type { Identity } from '../identity/identity.ts'
 import { KMS_ERROR, keyFailure } from './errors.ts'
 import type { Keys } from './keys.ts'
@@ -34,9 +34,10 @@ function associatedData({ encryption_context: context = {} }: Type.Static<typeof
 }
 
 export function dataKeyRoutes(identity: Identity, keys: Keys): Route[] {
-  const wrap = async (projectId: string, body: Type.Static<typeof Wrapping>, dataKey: Buffer) => {
+  const wrap = async (caller: ProjectCaller, body: Type.Static<typeof Wrapping>, dataKey: Buffer) => {
     await identity.sync()
-    const text = await keys.encrypt(projectId, body.key_id, dataKey, associatedData(body))
+    const text = await keys.encrypt(caller.project.id, body.key_id, dataKey, associatedData(body))
+    caller.confirm()
     return { key_id: body.key_id, cipher_text: Buffer.from(text, 'base64').toString('hex') }
   }
   const generate = ({ datakey_length: length = 256 }: Type.Static<typeof NewDataKey>): Buffer => {
@@ -55,7 +56,7 @@ export function dataKeyRoutes(identity: Identity, keys: Keys): Route[] {
       audit: auditOfKey('createDataKey'),
       handle: async ({ caller, body }) => {
         const dataKey = generate(body)
-        const wrapped = await wrap(caller.project.id, body, dataKey)
+        const wrapped = await wrap(caller, body, dataKey)
         return jsonResponse(200, { ...wrapped, plain_text: dataKey.toString('hex') })
       },
     }),
@@ -67,7 +68,7 @@ export function dataKeyRoutes(identity: Identity, keys: Keys): Route[] {
       body: NewDataKey,
       responses: { 200: Wrapped },
       audit: auditOfKey('createDataKeyWithoutPlaintext'),
-      handle: async ({ caller, body }) => jsonResponse(200, await wrap(caller.project.id, body, generate(body))),
+      handle: async ({ caller, body }) => jsonResponse(200, await wrap(caller, body, generate(body))),
     }),
     route({
       method: 'POST',
@@ -85,7 +86,7 @@ export function dataKeyRoutes(identity: Identity, keys: Keys): Route[] {
         if (!sha256(dataKey).equals(bytes.subarray(size))) {
           throw keyFailure(KMS_ERROR.plainTextDigest, 'plain_text must end with the SHA-256 of the data key.')
         }
-        return jsonResponse(200, { ...(await wrap(caller.project.id, body, dataKey)), datakey_length: String(size) })
+        return jsonResponse(200, { ...(await wrap(caller, body, dataKey)), datakey_length: String(size) })
       },
     }),
     route({
@@ -100,6 +101,7 @@ export function dataKeyRoutes(identity: Identity, keys: Keys): Route[] {
         await identity.sync()
         const text = Buffer.from(body.cipher_text, 'hex').toString('base64')
         const dataKey = await keys.decrypt(caller.project.id, body.key_id, text, associatedData(body))
+        caller.confirm()
         return jsonResponse(200, {
           data_key: dataKey.toString('hex'),
           datakey_length: String(dataKey.length),

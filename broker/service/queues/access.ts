@@ -20,6 +20,19 @@ export interface QueueGroup {
   readonly group: Group
 }
 
+/** For operations that wait, and have to confirm the caller's rights afterwards. */
+export interface GrantedGroup extends QueueGroup {
+  readonly caller: ProjectCaller
+}
+
+/** The queues and groups that a caller may not see. */
+export interface Hidden {
+  /** Their ids, and the names of their topics. */
+  readonly ids: ReadonlySet<string>
+  /** A queue's name, and QUEUE_ID/NAME for a group. */
+  readonly names: ReadonlySet<string>
+}
+
 export class QueueAccess {
   readonly #services: Services
   readonly #store: QueueStore
@@ -34,49 +47,50 @@ export class QueueAccess {
     return this.#denial(caller, action, queue, group) === null
   }
 
-  /**
-   * For what refers to queues elsewhere, such as metrics and traces: the ids and the names of the Kafka resources of
-   * the project's queues and groups that the caller may not see. A group is hidden with its queue.
-   */
-  hiddenFrom(caller: ProjectCaller): ReadonlySet<string> {
-    const hidden = new Set<string>()
+  /** For metrics and traces, which refer to the project's queues. A group is hidden with its queue. */
+  hiddenFrom(caller: ProjectCaller): Hidden {
+    const [ids, names] = [new Set<string>(), new Set<string>()]
     for (const queue of this.#store.ofProject(caller.project.id)) {
       const isShown = this.allows(caller, 'GetQueue', queue)
-      if (!isShown) hidden.add(queue.id).add(topicOf(queue))
+      if (!isShown) {
+        ids.add(queue.id).add(topicOf(queue))
+        names.add(queue.name)
+      }
       for (const group of queue.groups) {
         if (isShown && this.allows(caller, 'GetGroups', queue, group)) continue
-        hidden.add(group.id).add(group.deadLetters ?? group.id)
+        ids.add(group.id).add(group.deadLetters ?? group.id)
+        names.add(`${queue.id}/${group.name}`)
       }
     }
-    return hidden
+    return { ids, names }
   }
 
+  /** The right becomes a condition of the call, which `caller.confirm` checks again. */
   async queue(caller: ProjectCaller, action: Action, queueId: string): Promise<Queue> {
     const known = this.#store.get(queueId)
-    if (known !== undefined && this.allows(caller, action, known)) return known
     // The queue may have been created or shared through another node a moment ago.
-    await this.#services.catalog.sync(SYNC_TIMEOUT_MS)
-    const queue = this.#store.get(queueId)
-    if (queue === undefined) throw unknownQueue(queueId)
-    this.#enforce(caller, action, queue, undefined)
-    return queue
+    if (known === undefined || !this.allows(caller, action, known)) await this.#sync(caller)
+    caller.addCondition(() => void this.#allowedQueue(caller, action, queueId))
+    return this.#allowedQueue(caller, action, queueId)
   }
 
+  /** As `queue`. */
   async group(
     caller: ProjectCaller,
     action: Action,
     { queue_id: queueId, group_id: groupId }: { readonly queue_id: string; readonly group_id: string },
-  ): Promise<QueueGroup> {
+  ): Promise<GrantedGroup> {
     const isWanted = ({ id }: Group) => id === groupId
-    let queue = await this.queue(caller, action, queueId)
-    if (!queue.groups.some(isWanted)) {
-      await this.#services.catalog.sync(SYNC_TIMEOUT_MS)
-      queue = await this.queue(caller, action, queueId)
+    if (!(await this.queue(caller, action, queueId)).groups.some(isWanted)) await this.#sync(caller)
+    const allowedGroup = (): GrantedGroup => {
+      const queue = this.#allowedQueue(caller, action, queueId)
+      const group = queue.groups.find(isWanted)
+      if (group === undefined) throw unknownGroup(groupId)
+      this.#enforce(caller, action, queue, group)
+      return { caller, queue, group }
     }
-    const group = queue.groups.find(isWanted)
-    if (group === undefined) throw unknownGroup(groupId)
-    this.#enforce(caller, action, queue, group)
-    return { queue, group }
+    caller.addCondition(allowedGroup)
+    return allowedGroup()
   }
 
   /** Resolves when the resources of the queue, and of the group if one is given, can be used at this node. */
@@ -87,6 +101,18 @@ export class QueueAccess {
       throw badRequest(QUEUE_ERROR.beingCreated, 'The queue or its group is being created. Try again shortly.')
     }
     if (this.#store.get(id) === undefined) throw unknownQueue(id)
+  }
+
+  async #sync(caller: ProjectCaller): Promise<void> {
+    await this.#services.catalog.sync(SYNC_TIMEOUT_MS)
+    caller.confirm()
+  }
+
+  #allowedQueue(caller: ProjectCaller, action: Action, queueId: string): Queue {
+    const queue = this.#store.get(queueId)
+    if (queue === undefined) throw unknownQueue(queueId)
+    this.#enforce(caller, action, queue, undefined)
+    return queue
   }
 
   #enforce(caller: ProjectCaller, action: Action, queue: Queue, group: Group | undefined): void {

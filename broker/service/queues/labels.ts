@@ -2,21 +2,21 @@
 
 import { splitList } from '../../config/config-row.ts'
 import { RESOURCE } from '../../metadata/image.ts'
-import type { QueueGroup } from './access.ts'
+import type { GrantedGroup } from './access.ts'
 import { committedOffsets } from './consumer-groups.ts'
 import type { QueueContext } from './context.ts'
 import { type Group, type LabelRule, labelRuleOf } from './definition.ts'
 import { badRequest, QUEUE_ERROR, unknownGroup } from './errors.ts'
 
 /** Resolves when the group is a share group that delivers by this rule. */
-export async function useLabelRule(context: QueueContext, { queue, group }: QueueGroup, rule: LabelRule) {
+export async function useLabelRule(context: QueueContext, { caller, queue, group }: GrantedGroup, rule: LabelRule) {
   const { store, access } = context
   const isConsumerGroup = () => store.status(queue.id)?.consumerGroupIds.includes(group.id) === true
   let current = group
   if (group.labelRule === null || isConsumerGroup()) {
     checkRule(group.labelRule ?? configuredRule(context, group) ?? rule, rule)
     if ((await committedOffsets(context, { queue, group })) !== null) throw usedByConsumers()
-    const { groups } = await store.update(queue.id, (next) => {
+    const { groups } = await store.update(caller, queue.id, (next) => {
       const latest = next.groups.find(({ id }) => id === group.id)
       if (latest === undefined || (latest.labelRule !== null && !isConsumerGroup())) return null
       const fixed = { ...latest, labelRule: latest.labelRule ?? rule, version: next.version }

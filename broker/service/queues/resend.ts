@@ -6,7 +6,7 @@ import { isDeadLetterHeader, ONLY_GROUP_HEADER } from '../../../protocol/records
 import { type LeasedRecord, OUTCOME, type Subscription } from '../../leases/calls.ts'
 import { pause } from '../../metadata/pause.ts'
 import { ApiFailure } from '../http/failure.ts'
-import type { QueueGroup } from './access.ts'
+import type { GrantedGroup, QueueGroup } from './access.ts'
 import { type QueueContext, topicImage } from './context.ts'
 import { topicOf } from './definition.ts'
 import { deadLettersOf, MAX_PAYLOAD_SIZE } from './delivery.ts'
@@ -47,7 +47,7 @@ type Source = (maxRecords: number) => Promise<readonly LeasedRecord[] | null>
 /** Letters that somebody holds or has acknowledged are left out. `complete` is false if the time ran out. */
 export async function resend(
   context: QueueContext,
-  target: QueueGroup,
+  target: GrantedGroup,
   choice: Choice,
   { rate, signal }: ResendOptions,
 ) {
@@ -67,26 +67,57 @@ export async function resend(
       resent += records.length
     }
   } catch (error) {
-    if (!(error instanceof ApiFailure)) throw error
-    throw new ApiFailure(error.status, error.code, `${error.message} Resent before that: ${resent}.`, error.headers)
+    throw withProgress(error, `Resent before that: ${resent}.`)
   }
   return { resent, complete: false }
 }
 
 /** Takes the same letters as `resend`. */
-export async function discard(context: QueueContext, target: QueueGroup, choice: Choice, signal: AbortSignal) {
+export async function discard(context: QueueContext, target: GrantedGroup, choice: Choice, signal: AbortSignal) {
   const { clock } = context.services.host
   const letters = deadLettersOf(context, target)
   const next = await sourceOf(context, target, choice)
   const endMs = clock.monotonic() + TIME_LIMIT_MS
   let discarded = 0
-  while (!signal.aborted && clock.monotonic() < endMs) {
-    const records = await next(MAX_RECORDS_PER_STEP)
-    if (records === null) return { discarded, complete: true }
-    await accept(context, letters, records, `After ${discarded} discarded ones, dead letters`)
-    discarded += records.length
+  try {
+    while (!signal.aborted && clock.monotonic() < endMs) {
+      const records = await next(MAX_RECORDS_PER_STEP)
+      if (records === null) return { discarded, complete: true }
+      const failure = lossOfRights(target)
+      if (failure !== null) await giveUp(context, letters, records, failure)
+      await accept(context, letters, records, 'Dead letters')
+      discarded += records.length
+    }
+  } catch (error) {
+    throw withProgress(error, `Discarded before that: ${discarded}.`)
   }
   return { discarded, complete: false }
+}
+
+function withProgress(error: unknown, progress: string): unknown {
+  if (!(error instanceof ApiFailure)) return error
+  return new ApiFailure(error.status, error.code, `${error.message} ${progress}`, error.headers)
+}
+
+function lossOfRights({ caller }: GrantedGroup): ApiFailure | null {
+  try {
+    caller.confirm()
+    return null
+  } catch (error) {
+    if (error instanceof ApiFailure) return error
+    throw error
+  }
+}
+
+/** Unlocks the letters, so that others need not wait for them. */
+async function giveUp(
+  { services }: QueueContext,
+  letters: Subscription,
+  records: readonly LeasedRecord[],
+  failure: ApiFailure,
+) {
+  await services.leases.giveBack(letters, records)
+  throw failure
 }
 
 async function sourceOf(context: QueueContext, target: QueueGroup, choice: Choice): Promise<Source> {
@@ -140,11 +171,11 @@ function chosenLetters({ services }: QueueContext, letters: Subscription, offset
 
 async function move(
   context: QueueContext,
-  { queue, group }: QueueGroup,
+  target: GrantedGroup,
   letters: Subscription,
   records: readonly LeasedRecord[],
 ): Promise<void> {
-  const { leases } = context.services
+  const { queue, group } = target
   const topic = topicImage(context, topicOf(queue))
   const index = choosePartition(context, topic)
   const steps = bySize(records)
@@ -153,11 +184,8 @@ async function move(
       const own = headers.filter((header) => !isDeadLetterHeader(header.key))
       return { key, value, headers: [...own, textHeader(ONLY_GROUP_HEADER, group.id)] }
     })
-    const failure = await append(context, topic.name, index, copies)
-    if (failure !== null) {
-      await leases.giveBack(letters, steps.slice(at).flat())
-      throw failure
-    }
+    const failure = lossOfRights(target) ?? (await append(context, topic.name, index, copies))
+    if (failure !== null) await giveUp(context, letters, steps.slice(at).flat(), failure)
     await accept(context, letters, step, 'Resent dead letters')
   }
 }

@@ -5,7 +5,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { BROKER } from '../../local-client/local-client.ts'
 import type { TopicImage } from '../../metadata/image.ts'
 import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
-import type { QueueGroup } from './access.ts'
+import type { GrantedGroup } from './access.ts'
 import { committedOffsets } from './consumer-groups.ts'
 import { type QueueContext, topicImage } from './context.ts'
 import { type Queue, topicOf } from './definition.ts'
@@ -50,9 +50,10 @@ function partitionsOf(target: ResetTarget, topic: TopicImage): number[] {
   return target.partition === null ? [...topic.partitions.keys()] : [target.partition]
 }
 
-export async function reset(context: QueueContext, { queue, group }: QueueGroup, target: ResetTarget): Promise<void> {
+export async function reset(context: QueueContext, { caller, queue, group }: GrantedGroup, target: ResetTarget) {
   const { extent, positions } = await planReset(context, queue, target)
   const move = (await committedOffsets(context, { queue, group })) === null ? moveShareGroup : moveConsumerGroup
+  caller.confirm()
   const errorCode = await move(context, group.id, extent.topic, positions)
   if (HAS_MEMBERS.has(errorCode)) {
     throw new ApiFailure(409, DMS_ERROR.invalidField, 'Kafka consumers are members of the group. Stop them first.')

@@ -3,12 +3,15 @@
 import { ABSENT, CatalogUnavailable, put } from '../../catalog/entries.ts'
 import type { Services } from '../../services.ts'
 import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
+import type { ActiveCaller } from '../http/route.ts'
 import { PROJECTS } from '../identity/directory.ts'
 import { QUEUE_STATUSES, QUEUES, type Queue, type QueueStatus } from './definition.ts'
 import { badRequest, QUEUE_ERROR, unknownQueue } from './errors.ts'
 
 /** A conflict means that another write has succeeded, so this many attempts outlast any burst within the quotas. */
 const MAX_ATTEMPTS = 1000
+/** Of one project, or its quota if that is more. Their entries and ACLs stay while their groups have members. */
+export const MAX_DELETED_QUEUES = 100
 
 export class QueueStore {
   readonly #services: Services
@@ -43,11 +46,12 @@ export class QueueStore {
     return queues.sort((a, b) => a.createdAtMs - b.createdAtMs || (a.name < b.name ? -1 : 1))
   }
 
-  async create(queue: Queue): Promise<void> {
+  async create(caller: ActiveCaller, queue: Queue): Promise<void> {
     const { catalog, config } = this.#services
     const { id, projectId, name } = queue
     await catalog.sync()
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+      caller.confirm()
       const project = catalog.get(PROJECTS, projectId)
       if (project === undefined) throw new ApiFailure(403, DMS_ERROR.denied, 'The project has been deleted.')
       const others = this.ofProject(projectId)
@@ -56,6 +60,10 @@ export class QueueStore {
         throw badRequest(QUEUE_ERROR.queueExists, `A queue named ${name} exists already.`)
       }
       if (others.length >= quota) throw badRequest(DMS_ERROR.quotaExceeded, `A project may have ${quota} queues.`)
+      const deleted = catalog.list(QUEUES).filter(({ value }) => value.isDeleted && value.projectId === projectId)
+      if (deleted.length >= Math.max(quota, MAX_DELETED_QUEUES)) {
+        throw badRequest(DMS_ERROR.quotaExceeded, 'Too many deleted queues of the project still have Kafka consumers.')
+      }
       // Rewriting the project serializes this with other creations, and with the deletion of the project.
       const changes = [put(PROJECTS, projectId, project.value, project.revision), put(QUEUES, id, queue, ABSENT)]
       if (await catalog.write(changes)) return
@@ -64,10 +72,11 @@ export class QueueStore {
   }
 
   /** `change` gets the current definition with its next version, and runs again after a conflict. null: no change. */
-  async update(id: string, change: (next: Queue) => Queue | null): Promise<Queue> {
+  async update(caller: ActiveCaller, id: string, change: (next: Queue) => Queue | null): Promise<Queue> {
     const { catalog } = this.#services
     await catalog.sync()
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+      caller.confirm()
       const entry = catalog.get(QUEUES, id)
       if (entry === undefined || entry.value.isDeleted) throw unknownQueue(id)
       const changed = change({ ...entry.value, version: entry.value.version + 1 })

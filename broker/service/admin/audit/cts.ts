@@ -1,7 +1,7 @@
 // The read API of the Cloud Trace Service: the audit events of the calls under one project's paths, as traces.
 //
 // The broker reads the topic in its own name, since a project's users have no access to it. `isOfProject` alone keeps
-// the events of other projects and of the cluster from them.
+// the events of other projects and of the cluster from them. Those of a queue are only for callers who may see it.
 
 import { type Static, Type } from 'typebox'
 import type { AuditEvent, AuditFields, AuditOutcome } from '../../../../client/audit/events.ts'
@@ -11,6 +11,8 @@ import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse } from '../../http/json-response.ts'
 import { type Route, route } from '../../http/route.ts'
 import { DOMAIN } from '../../identity/directory.ts'
+import { type Hidden, QueueAccess } from '../../queues/access.ts'
+import { QueueStore } from '../../queues/store.ts'
 import { type AdminContext, Decimal, nullable } from '../context.ts'
 import { MAX_SHOWN_RESOURCES, scan } from './scan.ts'
 
@@ -79,7 +81,10 @@ const Trace = Type.Object({
 
 const Tracker = Type.Object({ tracker_name: Type.String(), status: Type.Enum(['enabled', 'disabled']) })
 
-export const ctsRoutes = (context: AdminContext): Route[] => [
+export const ctsRoutes = (context: AdminContext): Route[] =>
+  routesOf({ ...context, access: new QueueAccess(context.services, new QueueStore(context.services)) })
+
+const routesOf = (context: AdminContext & { readonly access: QueueAccess }): Route[] => [
   route({
     method: 'GET',
     paths: [`/v1.0/{project_id}/${TRACKER}/trace`, `/v2.0/{project_id}/${TRACKER}/trace`],
@@ -96,13 +101,18 @@ export const ctsRoutes = (context: AdminContext): Route[] => [
     audit: null,
     handle: async ({ caller, query, request: { signal } }) => {
       const isOfProject = (event: AuditEvent) => event.project === caller.project.id
-      const matches = (event: AuditEvent) => isOfProject(event) && isWanted(event, query)
+      await context.services.catalog.sync()
+      const hidden = context.access.hiddenFrom(caller)
+      const matches = (event: AuditEvent) => isOfProject(event) && isWanted(event, query) && !namesAny(event, hidden)
       const { trace_id: id, next: marker, limit = 50, from: fromMs } = query
       const place =
         id === undefined
           ? { before: marker === undefined ? undefined : BigInt(marker), maxRecords: MAX_RECORDS }
           : { before: BigInt(id) + 1n, maxRecords: 1 }
-      const { events, next } = await scan(context, BROKER, { ...place, matches, limit, fromMs, signal })
+      const { events: scanned, next } = await scan(context, BROKER, { ...place, matches, limit, fromMs, signal })
+      // A policy may have changed during the scan.
+      const nowHidden = context.access.hiddenFrom(caller)
+      const events = scanned.filter((event) => !namesAny(event, nowHidden))
       const meta_data = { count: events.length, marker: next === null || id !== undefined ? null : String(next) }
       return jsonResponse(200, { traces: events.map(traceOf), meta_data })
     },
@@ -130,6 +140,14 @@ function nameOf({ operation, resources, outcome }: AuditEvent): string {
 }
 
 const serviceOf = ({ resources }: AuditEvent): string => (resources[0]?.['type'] === 'cmk' ? 'KMS' : 'DMS')
+
+/** The creation of a queue or a group is recorded before it has an id, and a denial names a topic or a group. */
+function namesAny({ resources }: AuditEvent, { ids, names }: Hidden): boolean {
+  return resources.some(({ type, id, name, queue }) => {
+    if ([id, name, queue].some((one) => typeof one === 'string' && ids.has(one))) return true
+    return id === undefined && names.has(type === 'queue' ? `${name}` : `${queue}/${name}`)
+  })
+}
 
 function isWanted(event: AuditEvent, query: Query): boolean {
   const accepts = (wanted: string | undefined, actual: unknown) => wanted === undefined || wanted === actual

@@ -4,13 +4,14 @@ import * as Type from 'typebox'
 import type { Random } from '../../../../host/host.ts'
 import { ABSENT, type Entry, put, remove } from '../../../catalog/entries.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
-import { type Caller, type Route, route } from '../../http/route.ts'
+import { type ActiveCaller, type Route, route } from '../../http/route.ts'
 import { accessKeyContext } from '../authenticator.ts'
 import { ACCESS_KEYS, type AccessKey, USERS } from '../directory.ts'
 import type { Identity } from '../identity.ts'
 import { storeSecret } from '../stored-secrets.ts'
 import {
   ById,
+  changeAs,
   checkLimit,
   checkSelfOrAdmin,
   existingUser,
@@ -42,7 +43,7 @@ const viewOf = ({ key, value }: Entry<AccessKey>) => ({
 const randomText = (random: Random, length: number): string =>
   Array.from(random.fill(new Uint8Array(length)), (byte) => ALPHABET[byte % ALPHABET.length]).join('')
 
-function visibleKey({ services }: Identity, caller: Caller, id: string): Entry<AccessKey> {
+function visibleKey({ services }: Identity, caller: ActiveCaller, id: string): Entry<AccessKey> {
   const key = services.catalog.get(ACCESS_KEYS, id)
   if (key === undefined) throw notFound('access key')
   checkSelfOrAdmin(caller, key.value.userId)
@@ -73,7 +74,7 @@ export const accessKeyRoutes = ({ identity }: IdentityContext): Route[] => [
       const [id, secret] = [randomText(random, 20), randomText(random, 40)]
       const stored = await storeSecret(identity.services, secret, accessKeyContext(id))
       const key = { userId, secret: stored, description, isActive: true, createdAtMs: clock.now() }
-      await identity.change(() => {
+      await changeAs(identity, caller, () => {
         const user = existingUser(identity, userId)
         checkNoEscalation(identity, caller, user.value.name)
         checkLimit(identity.directory.accessKeysOf(userId).length, MAX_KEYS_PER_USER, 'access keys per user')
@@ -123,7 +124,7 @@ export const accessKeyRoutes = ({ identity }: IdentityContext): Route[] => [
       resources: ({ params, body }) => [{ type: 'access-key', id: params.id, status: body.credential.status ?? null }],
     },
     handle: async ({ caller, params: { id }, body }) => {
-      await identity.change(() => {
+      await changeAs(identity, caller, () => {
         const { value, revision } = visibleKey(identity, caller, id)
         const { status, description = value.description } = body.credential
         const isActive = status === undefined ? value.isActive : status === 'active'
@@ -141,7 +142,7 @@ export const accessKeyRoutes = ({ identity }: IdentityContext): Route[] => [
     responses: { 204: null },
     audit: { name: 'deleteAccessKey', resources: ({ params }) => [{ type: 'access-key', id: params.id }] },
     handle: async ({ caller, params: { id } }) => {
-      await identity.change(() => [remove(ACCESS_KEYS, id, visibleKey(identity, caller, id).revision)])
+      await changeAs(identity, caller, () => [remove(ACCESS_KEYS, id, visibleKey(identity, caller, id).revision)])
       return NO_CONTENT
     },
   }),

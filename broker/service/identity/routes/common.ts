@@ -2,11 +2,11 @@
 
 import * as Type from 'typebox'
 import type { HttpRequest } from '../../../../host/http.ts'
-import type { Entry } from '../../../catalog/entries.ts'
+import { type Change, check, type Entry } from '../../../catalog/entries.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
-import type { Caller } from '../../http/route.ts'
+import type { ActiveCaller, Caller } from '../../http/route.ts'
 import type { Authenticator } from '../authenticator.ts'
-import { DOMAIN, type Project, type User } from '../directory.ts'
+import { DOMAIN, type Project, USERS, type User } from '../directory.ts'
 import type { Identity } from '../identity.ts'
 import type { PasswordChecks } from '../password-checks.ts'
 
@@ -41,9 +41,27 @@ export function checkLimit(count: number, limit: number, what: string): void {
   if (count >= limit) throw new ApiFailure(400, DMS_ERROR.quotaExceeded, `The limit of ${limit} ${what} is reached.`)
 }
 
-export function checkSelfOrAdmin(caller: Caller, userId: string): void {
-  if (caller.user.id === userId || caller.role === 'admin') return
-  throw new ApiFailure(403, DMS_ERROR.role, 'This call needs the role admin, unless it concerns the caller.')
+export function checkSelfOrAdmin(caller: ActiveCaller, userId: string): void {
+  const condition = ({ user, role }: Caller): void => {
+    if (user.id === userId || role === 'admin') return
+    throw new ApiFailure(403, DMS_ERROR.role, 'This call needs the role admin, unless it concerns the caller.')
+  }
+  condition(caller)
+  caller.addCondition(condition)
+}
+
+/**
+ * As `identity.change`, if the caller still has the right. The write depends on the caller's own entry, so of two
+ * administrators who disable each other at the same moment only one succeeds.
+ */
+export function changeAs(identity: Identity, caller: ActiveCaller, plan: () => readonly Change[]): Promise<void> {
+  return identity.change(() => {
+    caller.confirm()
+    const changes = plan()
+    // The plan may have added a condition.
+    caller.confirm()
+    return [check(USERS, caller.user.id, existingUser(identity, caller.user.id).revision), ...changes]
+  })
 }
 
 export function existingUser({ directory }: Identity, id: string): Entry<User> {

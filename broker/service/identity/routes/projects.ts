@@ -9,6 +9,7 @@ import type { Identity } from '../identity.ts'
 import {
   ById,
   badRequest,
+  changeAs,
   checkLimit,
   checkSelfOrAdmin,
   conflict,
@@ -95,11 +96,11 @@ export const projectRoutes = ({ identity }: IdentityContext): Route[] => [
     body: Type.Object({ project: Type.Object({ name: Name, ...describable }) }),
     responses: { 201: OneProject },
     audit: { name: 'createProject', resources: ({ body }) => [{ type: 'project', name: body.project.name }] },
-    handle: async ({ body }) => {
+    handle: async ({ caller, body }) => {
       const { catalog, host } = identity.services
       const { name, description = '', enabled: isEnabled = true } = body.project
       const id = newId(host.random)
-      await identity.change(() => {
+      await changeAs(identity, caller, () => {
         if (identity.directory.projectNamed(name) !== undefined) throw conflict(`The project ${name} exists.`)
         checkLimit(catalog.list(PROJECTS).length, MAX_PROJECTS, 'projects')
         return [put(PROJECTS, id, { name, description, isEnabled }, ABSENT), put(PROJECT_NAMES, name, id, ABSENT)]
@@ -121,8 +122,8 @@ export const projectRoutes = ({ identity }: IdentityContext): Route[] => [
         { type: 'project', name: projectName(identity, id), id, enabled: body.project.enabled ?? null },
       ],
     },
-    handle: async ({ params: { id }, body }) => {
-      await identity.change(() => {
+    handle: async ({ caller, params: { id }, body }) => {
+      await changeAs(identity, caller, () => {
         const { value, revision } = existingProject(identity, id)
         const { name = value.name, description = value.description, enabled = value.isEnabled } = body.project
         if (name !== value.name) throw badRequest('The name of a project cannot be changed.')
@@ -142,8 +143,8 @@ export const projectRoutes = ({ identity }: IdentityContext): Route[] => [
       name: 'deleteProject',
       resources: ({ params: { id } }) => [{ type: 'project', name: projectName(identity, id), id }],
     },
-    handle: async ({ params: { id } }) => {
-      await identity.change(() => {
+    handle: async ({ caller, params: { id } }) => {
+      await changeAs(identity, caller, () => {
         const { value, revision } = existingProject(identity, id)
         const [reason] = identity.directory.projectDeletionGuards.flatMap((guard) => guard(id) ?? [])
         if (reason !== undefined) throw conflict(`The project cannot be deleted: ${reason}.`)

@@ -9,6 +9,7 @@ import type { Identity } from '../identity.ts'
 import {
   ById,
   badRequest,
+  changeAs,
   conflict,
   existingUser,
   type IdentityContext,
@@ -115,12 +116,12 @@ export const roleRoutes = ({ identity }: IdentityContext): Route[] => [
     method: 'PUT',
     summary: 'Gives a user a role in a project or on the domain',
     audit: { name: 'grantRole', resources: ({ params }) => audited(identity, params) },
-    handle: async ({ params }) => {
+    handle: async ({ caller, params }) => {
       const { id: target, role_id: role } = params
       if (role === 'admin' && target !== DOMAIN.id) {
         throw badRequest('The role admin exists only on the domain; the highest role in a project is full.')
       }
-      await identity.change(() => {
+      await changeAs(identity, caller, () => {
         const { user, others } = lookUp(identity, params)
         return [put(USERS, user.key, { ...user.value, grants: [...others, { target, role }] }, user.revision)]
       })
@@ -136,7 +137,7 @@ export const roleRoutes = ({ identity }: IdentityContext): Route[] => [
       if (params.user_id === caller.user.id && params.role_id === 'admin') {
         throw conflict('The caller cannot give up the role admin.')
       }
-      await identity.change(() => {
+      await changeAs(identity, caller, () => {
         const { user, others, isAssigned } = lookUp(identity, params)
         if (!isAssigned) throw notFound('role assignment')
         return [put(USERS, user.key, { ...user.value, grants: others }, user.revision)]

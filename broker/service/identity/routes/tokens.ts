@@ -5,12 +5,21 @@ import type { HttpRequest } from '../../../../host/http.ts'
 import { put } from '../../../catalog/entries.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
-import { type Caller, type Route, route } from '../../http/route.ts'
+import { type ActiveCaller, type Route, route } from '../../http/route.ts'
 import type { Session } from '../authenticator.ts'
 import { DOMAIN, newId, USERS } from '../directory.ts'
 import { auditFailedLogin } from '../password-checks.ts'
 import type { Claims } from '../tokens.ts'
-import { badRequest, baseUrl, checkSelfOrAdmin, type IdentityContext, NamedView, notFound, Text } from './common.ts'
+import {
+  badRequest,
+  baseUrl,
+  changeAs,
+  checkSelfOrAdmin,
+  type IdentityContext,
+  NamedView,
+  notFound,
+  Text,
+} from './common.ts'
 import { ServiceCatalog, serviceCatalog } from './discovery.ts'
 
 /** A user who revokes more unexpired tokens than this loses all of them. */
@@ -85,7 +94,7 @@ export const tokenRoutes = (context: IdentityContext): Route[] => [
       },
     },
     handle: async ({ caller, request }) => {
-      await context.identity.change(() => [revocation(context, subjectToken(context, caller, request))])
+      await changeAs(context.identity, caller, () => [revocation(context, subjectToken(context, caller, request))])
       return NO_CONTENT
     },
   }),
@@ -149,7 +158,7 @@ function scopesFor({ identity: { directory } }: IdentityContext, { scope }: Auth
   return [directory.user(userId)?.value.defaultProjectId ?? null, null]
 }
 
-function subjectToken({ authenticator }: IdentityContext, caller: Caller, request: HttpRequest) {
+function subjectToken({ authenticator }: IdentityContext, caller: ActiveCaller, request: HttpRequest) {
   const valid = authenticator.inspect(request.headers['x-subject-token'] ?? '')
   if (valid === null) throw notFound('token in X-Subject-Token')
   checkSelfOrAdmin(caller, valid.claims.userId)

@@ -10,6 +10,7 @@ import type { Identity } from '../identity.ts'
 import {
   ById,
   badRequest,
+  changeAs,
   checkLimit,
   checkSelfOrAdmin,
   conflict,
@@ -93,7 +94,7 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
       checkNoEscalation(identity, caller, name)
       const id = newId(host.random)
       const hash = await hashOf(identity, user)
-      await identity.change(() => {
+      await changeAs(identity, caller, () => {
         if (identity.directory.userNamed(name) !== undefined) throw conflict(`The user ${name} exists.`)
         checkLimit(catalog.list(USERS).length, MAX_USERS, 'users')
         const created = changed(identity, { ...NEW_USER, name }, user, hash)
@@ -125,7 +126,7 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
     handle: async ({ caller, params: { id }, body: { user } }) => {
       if (id === caller.user.id && user.enabled === false) throw conflict('The caller cannot disable the own user.')
       const hash = await hashOf(identity, user)
-      await identity.change(() => {
+      await changeAs(identity, caller, () => {
         const { value, revision } = existingUser(identity, id)
         checkNoEscalation(identity, caller, value.name)
         return [put(USERS, id, changed(identity, value, user, hash), revision)]
@@ -151,7 +152,7 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
       const { name, passwordHash: oldHash } = existingUser(identity, id).value
       await passwordChecks.check(request, name, user.original_password, oldHash)
       const hash = await hashOf(identity, user)
-      await identity.change(() => {
+      await changeAs(identity, caller, () => {
         const { value, revision } = existingUser(identity, id)
         if (value.passwordHash !== oldHash) throw conflict('The password was changed by another call.')
         return [put(USERS, id, changed(identity, value, {}, hash), revision)]
@@ -172,7 +173,7 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
     },
     handle: async ({ caller, params: { id } }) => {
       if (id === caller.user.id) throw conflict('The caller cannot delete the own user.')
-      await identity.change(() => {
+      await changeAs(identity, caller, () => {
         const { value, revision } = existingUser(identity, id)
         const keys = identity.directory.accessKeysOf(id)
         const removals = keys.map(({ key }) => remove(ACCESS_KEYS, key, ANY_REVISION))

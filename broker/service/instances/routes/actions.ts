@@ -73,6 +73,7 @@ export const actionRoutes = (context: InstanceContext): Route[] => [
       const { id, accessUser } = instance
       if (accessUser === null) throw needsSasl()
       const secret = await storeSecret(context.services, body.new_password, userSecretContext(id, accessUser))
+      caller.confirm()
       await setScramPassword(client, accessUser, body.new_password, { mechanisms: ['SCRAM-SHA-512'] })
       await context.store.update(id, (current) => ({
         ...current,
@@ -113,7 +114,7 @@ async function act(
 ): Promise<Static<typeof Result>> {
   try {
     await context.store.require(caller.project.id, id)
-    if (action === 'delete') await deleteInstance(context, id)
+    if (action === 'delete') await deleteInstance(context, caller, id)
     else await beginChange(context, caller, id, { state: 'restarting', taskName: 'restartInstance', params: {} })
     return { instance: id, result: 'success' }
   } catch (error) {

@@ -5,7 +5,7 @@ import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../http/route.ts'
 import { baseUrl } from '../../identity/routes/common.ts'
 import { oneOf } from '../../queues/routes/schemas.ts'
-import { awaitChange, beginChange, deleteInstance } from '../changes.ts'
+import { awaitChange, beginChange, deleteInstance, updateAs } from '../changes.ts'
 import type { InstanceContext } from '../context.ts'
 import { type Instance, RETENTION_POLICIES } from '../definition.ts'
 import { INSTANCE_ERROR, notSupported } from '../errors.ts'
@@ -85,7 +85,7 @@ export const definitionRoutes = (context: InstanceContext): Route[] => [
       const retentionPolicy = body.retention_policy ?? former
       const change = (current: Instance) => updated(context, current, body)
       if (retentionPolicy === former) {
-        await context.store.update(id, change)
+        await updateAs(context, caller, id, change)
         return NO_CONTENT
       }
       const taskId = await beginChange(context, caller, id, {
@@ -108,7 +108,7 @@ export const definitionRoutes = (context: InstanceContext): Route[] => [
     audit: { name: 'deleteDMSInstanceTask', resources: auditedInstance },
     handle: async ({ caller, params }) => {
       const { id } = await context.store.require(caller.project.id, params.instance_id)
-      await deleteInstance(context, id)
+      await deleteInstance(context, caller, id)
       return NO_CONTENT
     },
   }),

@@ -4,6 +4,7 @@ import { type Static, Type } from 'typebox'
 import { ApiFailure } from '../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { type ProjectCaller, type Route, route } from '../../http/route.ts'
+import { updateAs } from '../changes.ts'
 import type { InstanceContext } from '../context.ts'
 import type { Task } from '../definition.ts'
 import { badRequest, INSTANCE_ERROR } from '../errors.ts'
@@ -77,7 +78,7 @@ export const taskRoutes = (context: InstanceContext): Route[] => [
     handle: async ({ caller, params }) => {
       const { id, status } = await requireTask(context, caller, params)
       if (status === 'EXECUTING') throw badRequest(INSTANCE_ERROR.jobRunning, 'The task has not ended.')
-      await context.store.update(params.instance_id, (current) => ({
+      await updateAs(context, caller, params.instance_id, (current) => ({
         ...current,
         tasks: current.tasks.filter((task) => task.id !== id),
       }))

@@ -125,8 +125,9 @@ export function browseRoutes(context: QueueContext): Route[] {
       handle: async ({ caller, params, query, rawBody }) => {
         const queue = await readyQueue(caller, 'ProduceMessages', params.queue_id)
         const adapt = (record: OutgoingRecord) => withoutForeignGroup(queue, record)
+        const kafka = localClient.as({ ...BROKER, confirm: caller.confirm })
         try {
-          const count = await importLines(services, localClient.as(BROKER), topicOf(queue), rawBody, query, adapt)
+          const count = await importLines(services, kafka, topicOf(queue), rawBody, query, adapt)
           return jsonResponse(200, { count })
         } catch (error) {
           if (!hasCode(error, ErrorCode.POLICY_VIOLATION)) throw error

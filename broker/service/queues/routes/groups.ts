@@ -111,7 +111,7 @@ export const groupRoutes = (context: QueueContext): Route[] => [
     },
     handle: async ({ caller, params, body }) => {
       const { id } = await context.access.queue(caller, 'CreateGroup', params.queue_id)
-      const queue = await context.store.update(id, (next) => withGroups(context, next, body.groups))
+      const queue = await context.store.update(caller, id, (next) => withGroups(context, next, body.groups))
       await applied(context, queue)
       return jsonResponse(201, {
         groups: queue.groups.slice(-body.groups.length).map(({ id, name }) => ({ id, name })),
@@ -150,7 +150,7 @@ export const groupRoutes = (context: QueueContext): Route[] => [
     audit: { name: 'deleteGroup', resources: auditedGroup },
     handle: async ({ caller, params }) => {
       const { queue, group } = await context.access.group(caller, 'DeleteGroup', params)
-      const changed = await context.store.update(queue.id, (next) => {
+      const changed = await context.store.update(caller, queue.id, (next) => {
         const groups = next.groups.filter(({ id }) => id !== group.id)
         if (groups.length === next.groups.length) throw unknownGroup(group.id)
         return { ...next, groups, deletedGroups: [...next.deletedGroups, group] }
@@ -203,7 +203,9 @@ export const groupRoutes = (context: QueueContext): Route[] => [
         available_messages: lags[partition],
         new_available_messages: extent.ends[partition]! - Number(startOffset),
       }))
-      return jsonResponse(200, { partitions: await Promise.all(moves) })
+      const partitions = await Promise.all(moves)
+      caller.confirm()
+      return jsonResponse(200, { partitions })
     },
   }),
 ]

@@ -70,7 +70,7 @@ export const policyRoutes = (context: QueueContext): Route[] => [
     },
     handle: async ({ caller, params, body }) => {
       const { id } = await context.access.queue(caller, 'ChangeSettings', params.queue_id)
-      const queue = await context.store.update(id, (next) => {
+      const queue = await context.store.update(caller, id, (next) => {
         const policies = body.policies.map(({ effect, users, actions }) => {
           return { effect: effect ?? 'Allow', subjects: users.map((one) => subjectOf(context.directory, one)), actions }
         })

@@ -100,7 +100,7 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
     audit: { name: 'createQueue', resources: ({ body }) => [{ type: 'queue', name: body.name }] },
     handle: async ({ caller, body }) => {
       const queue = define(context, caller.project.id, body)
-      await context.store.create(queue)
+      await context.store.create(caller, queue)
       await applied(context, queue)
       return jsonResponse(201, { id: queue.id, name: queue.name, kafka_topic: topicOf(queue) })
     },
@@ -152,7 +152,7 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
     audit: { name: 'updateQueue', resources: auditedQueue },
     handle: async ({ caller, params, body }) => {
       const { id } = await context.access.queue(caller, 'ChangeSettings', params.queue_id)
-      const queue = await context.store.update(id, (next) => changed(context, next, body))
+      const queue = await context.store.update(caller, id, (next) => changed(context, next, body))
       await applied(context, queue)
       return jsonResponse(200, await show(context, queue, context.access.allows(caller, 'GetQueue', queue)))
     },
@@ -167,7 +167,7 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
     audit: { name: 'deleteQueue', resources: auditedQueue },
     handle: async ({ caller, params }) => {
       const { id } = await context.access.queue(caller, 'DeleteQueue', params.queue_id)
-      await applied(context, await context.store.update(id, (next) => ({ ...next, isDeleted: true })))
+      await applied(context, await context.store.update(caller, id, (next) => ({ ...next, isDeleted: true })))
       return NO_CONTENT
     },
   }),

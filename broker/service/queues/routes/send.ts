@@ -69,6 +69,7 @@ export const sendRoute = (context: QueueContext): Route =>
         throw badRequest(DMS_ERROR.requestFormat, 'Only NORMAL and FIFO queues can delay messages.')
       }
       await context.access.whenReady(queue)
+      caller.confirm()
       const failures = await send(context, queue, messages)
       if (!failures.includes(null)) throw failures[0]
       const results = failures.map((failure, at) =>

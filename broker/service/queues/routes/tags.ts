@@ -51,7 +51,7 @@ export const tagRoutes = (context: QueueContext): Route[] => [
     handle: async ({ caller, params, body }) => {
       const { id } = await context.access.queue(caller, 'ChangeSettings', params.queue_id)
       const change = body.action === 'create' ? withTags : withoutTags
-      await context.store.update(id, (next) => ({ ...next, tags: change(next, body.tags) }))
+      await context.store.update(caller, id, (next) => ({ ...next, tags: change(next, body.tags) }))
       return NO_CONTENT
     },
   }),
