@@ -1,28 +1,39 @@
-// The two builds that the release checks compare: the last release, made from the git history, and this checkout.
+// The builds that the release checks compare: the releases, made from the git history, and this checkout.
 
-import { mkdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { cacheDir } from '../clients/cache.ts'
 import { Child, run, until } from '../clients/harness.ts'
 
-/** Release 0.1.0. Programs written against it keep working, and its data directories open. */
-export const RELEASED_COMMIT = 'b6b70f591475dc25128cc93b090db89faeaf1331'
+/** Programs written against these commits keep working, and their data opens. A new release replaces `latest`. */
+const RELEASES = {
+  first: 'b6b70f591475dc25128cc93b090db89faeaf1331',
+  latest: '898b9a1e308ed229322b30f420336f248c915e85',
+}
 
 export const CURRENT = join(import.meta.dirname, '..', '..')
 
-/** Resolves to a checkout of the release within `folder`, built as `npm start` builds it. */
-export async function buildRelease(folder: string): Promise<string> {
-  const checkout = join(folder, 'release')
-  const archive = join(folder, 'release.tar')
-  await run('git', ['archive', '--output', archive, RELEASED_COMMIT], { cwd: CURRENT }).catch((cause: Error) => {
-    throw new Error(`the released commit is needed; in a shallow clone run git fetch --unshallow\n${cause.message}`)
-  })
-  mkdirSync(checkout)
-  await run('tar', ['-xf', archive, '-C', checkout])
-  const lockFile = (of: string) => readFileSync(join(of, 'package-lock.json'), 'utf8')
-  if (lockFile(checkout) === lockFile(CURRENT))
-    symlinkSync(join(CURRENT, 'node_modules'), join(checkout, 'node_modules'))
-  else await run('npm', ['ci', '--ignore-scripts', '--prefer-offline'], { cwd: checkout, timeoutMs: 600_000 })
-  await build(checkout)
+/** Resolves to a checkout of the release in the cache, built as `npm start` builds it. */
+export async function buildRelease(release: keyof typeof RELEASES): Promise<string> {
+  const commit = RELEASES[release]
+  const checkout = join(cacheDir(), `release-${commit}`)
+  if (existsSync(checkout)) return checkout
+  mkdirSync(cacheDir(), { recursive: true })
+  const draft = mkdtempSync(`${checkout}-`)
+  try {
+    const archive = join(draft, 'release.tar')
+    await run('git', ['archive', '--output', archive, commit], { cwd: CURRENT }).catch((cause: Error) => {
+      throw new Error(`the released commit is needed; in a shallow clone run git fetch --unshallow\n${cause.message}`)
+    })
+    await run('tar', ['-xf', archive, '-C', draft])
+    rmSync(archive)
+    await run('npm', ['ci', '--ignore-scripts', '--prefer-offline'], { cwd: draft, timeoutMs: 600_000 })
+    await build(draft)
+    // Another check may have built the same release meanwhile.
+    if (!existsSync(checkout)) renameSync(draft, checkout)
+  } finally {
+    rmSync(draft, { recursive: true, force: true })
+  }
   return checkout
 }
 

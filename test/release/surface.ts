@@ -1,5 +1,6 @@
-// Programs written against the last release keep working: its flags, exit codes, exports, ready line, log format,
-// routes, metrics and property names. The release itself must pass too, which shows that the checks describe it.
+// Programs written against a release keep working. The first release's flags, exit codes, exports, ready line, log
+// format, routes, metrics and properties are listed in released-surface.ts; the releases must pass these checks too,
+// which shows that the checks describe them. The latest release is asked for its surface (declared-surface.ts).
 //
 //   node --conditions=milena-source test/release/surface.ts
 
@@ -10,9 +11,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { RESOURCE } from '../../broker/metadata/image.ts'
+import { reservePorts } from '../clients/brokers.ts'
+import { logIn, serviceProperties } from '../clients/dms/session.ts'
 import { expect, Report, run, until } from '../clients/harness.ts'
 import { build, buildRelease, CURRENT, commandOf, type Running, serve, stop } from './builds.ts'
 import { Client } from './client.ts'
+import { DECLARED } from './declared-surface.ts'
+import { breakingChanges } from './openapi-changes.ts'
 import * as released from './released-surface.ts'
 import { read, write } from './workload.ts'
 
@@ -25,16 +30,26 @@ const WITH_HTTP = 'milena.http.listeners=http://127.0.0.1:0'
 const report = new Report('surface')
 const folder = mkdtempSync(join(tmpdir(), 'milena-surface-'))
 try {
-  const [release] = await Promise.all([buildRelease(folder), build(CURRENT)])
-  for (const [name, checkout] of Object.entries({ release, current: CURRENT })) {
+  const [first, latest] = await Promise.all([buildRelease('first'), buildRelease('latest'), build(CURRENT)])
+  for (const [name, checkout] of Object.entries({ first, latest, current: CURRENT })) {
     await report.check(`${name}: help, version and exit codes`, () => checkCommand(checkout))
     await report.check(`${name}: flags and their precedence, ready line, text log`, () => checkFlags(checkout))
     await report.check(`${name}: properties, loggers, JSON log`, () => checkProperties(checkout))
     await report.check(`${name}: routes and metrics`, () => checkHttp(checkout))
     await report.check(`${name}: package and library`, () => checkLibrary(checkout))
   }
-  await report.check('every config name and API version of the release is still served', async () => {
-    assertNoneMissing(await listedNames(release), await listedNames(CURRENT))
+  for (const [name, release] of Object.entries({ first, latest })) {
+    await report.check(`every config name and API version of the ${name} release is still served`, async () => {
+      assertNoneMissing(await listedNames(release), await listedNames(CURRENT))
+    })
+  }
+  for (const [name, factsOf] of Object.entries(DECLARED)) {
+    await report.check(`the latest release's ${name} are all there`, async () => {
+      assertNoneMissing(await factsOf(latest), await factsOf(CURRENT))
+    })
+  }
+  await report.check("the latest release's REST requests are accepted, and get the same fields", async () => {
+    assert.deepEqual(breakingChanges(await openApiOf(latest), await openApiOf(CURRENT)), [])
   })
 } finally {
   rmSync(folder, { recursive: true, force: true })
@@ -183,6 +198,14 @@ async function checkLibrary(checkout: string): Promise<void> {
       await Promise.all([broker.stop(), broker.stop()])
     }
   }
+}
+
+async function openApiOf(checkout: string) {
+  const address = `127.0.0.1:${await reservePorts(1)}`
+  return await withBroker(checkout, [...ANY_PORT, ...serviceProperties(address)], async () => {
+    const { url } = await logIn(address)
+    return await (await fetch(`${url}/openapi.json?flat=true`)).json()
+  })
 }
 
 /** Kafka's own names are too many for a list, so the release is asked for them. */

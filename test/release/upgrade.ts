@@ -1,4 +1,4 @@
-// A data directory of the last release opens with the current code, however the release's process ended.
+// A data directory of each release opens with the current code, however the release's process ended.
 //
 //   node --conditions=milena-source test/release/upgrade.ts
 
@@ -6,11 +6,13 @@ import assert from 'node:assert/strict'
 import { globSync, mkdtempSync, readFileSync, rmSync, truncateSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { reservePorts } from '../clients/brokers.ts'
 import { Report, refuse } from '../clients/harness.ts'
 import { assertServed } from '../clients/served.ts'
 import { RealEtcd } from '../etcd/real-etcd.ts'
 import { build, buildRelease, CURRENT, serve, stop } from './builds.ts'
 import { Client } from './client.ts'
+import { ServiceData, serviceDataProperties } from './service-data.ts'
 import { assertWritten, read, resume, write } from './workload.ts'
 
 const SETTINGS = [
@@ -38,9 +40,12 @@ const ENDINGS: readonly ShutdownHook[] = [
 const report = new Report('upgrade')
 const folder = mkdtempSync(join(tmpdir(), 'milena-upgrade-'))
 try {
-  const [release] = await Promise.all([buildRelease(folder), build(CURRENT)])
-  for (const ending of ENDINGS) await report.check(`after ${ending.name}`, () => upgrade(release, ending))
-  await report.check('into a cluster on etcd, after kill -9', () => importIntoEtcd(release))
+  const [first, latest] = await Promise.all([buildRelease('first'), buildRelease('latest'), build(CURRENT)])
+  for (const [name, release] of Object.entries({ first, latest })) {
+    for (const ending of ENDINGS) await report.check(`${name}: after ${ending.name}`, () => upgrade(release, ending))
+    await report.check(`${name}: into a cluster on etcd, after kill -9`, () => importIntoEtcd(release))
+  }
+  await report.check("latest: the service's data, after kill -9", () => upgradeService(latest))
 } finally {
   rmSync(folder, { recursive: true, force: true })
 }
@@ -82,19 +87,32 @@ async function importIntoEtcd(release: string): Promise<void> {
   }
   const args = ['--listen', '127.0.0.1:0', '--data', data]
   await assert.rejects(serve(CURRENT, args, folder), /metadata is kept in etcd/)
-  await assert.rejects(serve(release, args, folder), /__cluster_metadata-0/)
+  await assert.rejects(serve(release, args, folder), /__cluster_metadata-0|metadata is kept in etcd/)
+}
+
+async function upgradeService(release: string): Promise<void> {
+  const data = mkdtempSync(join(folder, 'data-'))
+  const port = await reservePorts(1)
+  const address = `127.0.0.1:${port}`
+  const settings = serviceDataProperties(folder, address, port)
+  const written = await withBroker(release, data, 'SIGKILL', (_, at) => ServiceData.write(address, at), settings)
+  const check = async (_: Client, bootstrap: string) => {
+    await written.check(address, bootstrap)
+    await written.resume(address, bootstrap)
+  }
+  await withBroker(CURRENT, data, 'SIGTERM', check, settings)
 }
 
 async function withBroker<T>(
   checkout: string,
   data: string,
   signal: NodeJS.Signals,
-  use: (client: Client) => Promise<T>,
+  use: (client: Client, bootstrap: string) => Promise<T>,
   settings: readonly string[] = [],
 ): Promise<T> {
   const broker = await serve(checkout, ['--listen', '127.0.0.1:0', '--data', data, ...SETTINGS, ...settings], folder)
   try {
-    const result = await use(await Client.connect(broker.port))
+    const result = await use(await Client.connect(broker.port), `127.0.0.1:${broker.port}`)
     const exitCode = await stop(broker, signal)
     if (signal === 'SIGTERM') assert.equal(exitCode, 0)
     refuse(broker.child.lines.join('\n'), /^\S+ ERROR /)

@@ -1,0 +1,99 @@
+// Three nodes of the latest release, on etcd, are replaced by the current code one after the other, as the manual says.
+// Four client libraries and two queues are under load throughout, and the service's data is checked at every step.
+//
+//   node --conditions=milena-source test/release/rolling.ts [--seed N]
+
+import assert from 'node:assert/strict'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { SeededRandom } from '../../host/simulated/random.ts'
+import { reservePorts } from '../clients/brokers.ts'
+import { milenaCommand } from '../clients/built.ts'
+import { buildClients, Load, untilReplicasAreEqual } from '../clients/cluster/load.ts'
+import { loopback } from '../clients/cluster/network.ts'
+import { QueueLoad } from '../clients/cluster/queue-load.ts'
+import { filesWith } from '../clients/cluster/secure.ts'
+import { activeController, etcdMembers, MilenaNode, untilInSync } from '../clients/cluster/servers.ts'
+import { Report, refuse } from '../clients/harness.ts'
+import { buildRelease, CURRENT, commandOf } from './builds.ts'
+import { SECRET, ServiceData, serviceDataProperties } from './service-data.ts'
+
+const { values } = parseArgs({ options: { seed: { type: 'string', default: '1' } } })
+const report = new Report('rolling-upgrade')
+const [release] = await Promise.all([buildRelease('latest'), buildClients()])
+const root = mkdtempSync(join(tmpdir(), 'milena-rolling-'))
+const [etcdPort, firstPort] = [await reservePorts(2), await reservePorts(9)]
+const { members, endpoints } = etcdMembers(root, [{ machine: loopback, clientPort: etcdPort, peerPort: etcdPort + 1 }])
+const addresses = [0, 1, 2].map((index) => `127.0.0.1:${firstPort + 6 + index}`)
+const [oldNodes, newNodes] = [nodesOf([commandOf(release)]), nodesOf(milenaCommand(CURRENT))]
+/** The processes that run now. */
+const nodes = [...oldNodes]
+const down = new Set<string>()
+
+function nodesOf(milena: readonly string[]): MilenaNode[] {
+  return addresses.map((address, index) => {
+    const properties = [
+      `milena.etcd.endpoints=${endpoints}`,
+      // A busy machine must not get a node of the release fenced that is only slow.
+      'broker.session.timeout.ms=9000',
+      ...serviceDataProperties(root, address, firstPort),
+    ]
+    const ports = { port: firstPort + index, httpPort: firstPort + 3 + index }
+    return new MilenaNode({ milena, root, id: index + 1, machine: loopback, ...ports, properties })
+  })
+}
+
+async function replace(index: number, successor: MilenaNode, whileDown: () => Promise<void>): Promise<void> {
+  down.add(addresses[index]!)
+  await nodes[index]!.kill('SIGTERM')
+  await whileDown()
+  nodes[index] = successor
+  await successor.start()
+  await untilInSync(nodes)
+  down.clear()
+}
+
+/** The controller goes second, so that a controller of each version has brokers of the other. */
+async function upgradeOrder(): Promise<number[]> {
+  const controller = nodes.indexOf(await activeController(nodes))
+  return [(controller + 1) % 3, controller, (controller + 2) % 3]
+}
+
+process.stdout.write(`seed ${values.seed}, files in ${root}\n`)
+await report.check('the run reaches its end', async () => {
+  await Promise.all([...members, ...nodes].map((server) => server.start()))
+  await untilInSync(nodes)
+  const bootstrap = nodes.map(({ address }) => address)
+  const data = await ServiceData.write(addresses[0]!, bootstrap.join(), nodes.length)
+  const load = await Load.start({ addresses: bootstrap }, root)
+  const queues = await QueueLoad.start(addresses, down, new SeededRandom(Number(values.seed)))
+  const untilProgress = async () => void (await Promise.all([load.untilWritesProgress(), queues.untilProgress()]))
+  for (const index of await upgradeOrder()) {
+    await report.check(`node ${index + 1} is upgraded under load`, async () => {
+      await replace(index, newNodes[index]!, untilProgress)
+      await Promise.all([load.untilAllProgress(), queues.untilProgress()])
+    })
+    await report.check("the service's data is whole at that node and at the next", async () => {
+      for (const at of [index, (index + 1) % 3]) await data.check(addresses[at]!, bootstrap[at]!)
+    })
+  }
+  await report.check('no message of a queue is lost, early or out of order', () => queues.verify())
+  await load.verify(report)
+  const directories = nodes.map(({ directory }) => directory)
+  await report.check('the replicas are equal', () => untilReplicasAreEqual(directories))
+  await report.check("the service's data can be used further", () => data.resume(addresses[0]!, bootstrap.join()))
+  await report.check('encrypted records are in no file', () => assert.deepEqual(filesWith(SECRET, [root]), []))
+})
+// A node that stops cleanly takes the brokers of its instance along.
+await Promise.all(nodes.map((node) => node.kill('SIGTERM')))
+await Promise.all(members.map((member) => member.kill()))
+await report.check('no process has ended by itself, and no assertion has failed', () => {
+  const ends = [...members, ...oldNodes, ...newNodes].flatMap(({ unexpectedEnds }) => unexpectedEnds)
+  assert.deepEqual(ends, [])
+  for (const { logPath } of nodes) refuse(readFileSync(logPath, 'utf8'), /assertion|TypeError|RangeError/i)
+})
+if (report.failed === 0) rmSync(root, { recursive: true })
+process.stdout.write(`rolling-upgrade: ${report.passed} passed, ${report.failed} failed\n`)
+process.exit(report.failed === 0 ? 0 : 1)
