@@ -1,4 +1,4 @@
-"""Validates /openapi.json, generates a client from it as docs/REST.md says, and works a queue through that client."""
+"""Validates /openapi.json, generates a client from it as docs/OPENAPI.md says, and works a queue through that client."""
 
 import json
 import os

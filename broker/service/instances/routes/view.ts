@@ -53,6 +53,8 @@ const CONSTANTS = {
   ces_version: 'linux',
 }
 
+const Label = Type.Optional(Type.String({ description: 'Stored and returned; it has no effect' }))
+
 export const ShownInstance = Type.Object({
   instance_id: Type.String(),
   name: Type.String(),
@@ -83,6 +85,13 @@ export const ShownInstance = Type.Object({
   disk_encrypted: Type.Boolean(),
   disk_encrypted_key: Type.String(),
   tags: Tags,
+  engine_version: Label,
+  vpc_id: Label,
+  subnet_id: Label,
+  security_group_id: Label,
+  storage_spec_code: Label,
+  maintain_begin: Label,
+  maintain_end: Label,
 })
 
 /** `serviceUrl` is the base of the REST API, as the caller reaches it. */
