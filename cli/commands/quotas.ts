@@ -1,7 +1,7 @@
 // milena quotas: the rates that users, client ids and IP addresses may use at each broker.
 
 import { type Command, InvalidArgumentError } from 'commander'
-import { nameMistake, userNameMistake } from '../../client/admin/acl-mistakes.ts'
+import { quotaMistake } from '../../client/admin/acl-mistakes.ts'
 import { alterQuotas, describeEntity, listQuotas, type QuotaEntity } from '../../client/admin/quotas.ts'
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
@@ -44,8 +44,10 @@ export function register(quotas: Command, context: Context): void {
     .action((pairs: [string, number][], options: EntityOptions & { force?: boolean }) => {
       const values = Object.fromEntries(pairs)
       if (Object.keys(values).length < pairs.length) throw new UsageError('a quota is given twice')
-      if (!options.force) checkNames(options)
-      return change(context, entityOf(options), values)
+      const entity = entityOf(options)
+      const mistake = options.force ? null : quotaMistake(entity)
+      if (mistake === null) return change(context, entity, values)
+      throw new CommandFailure(mistake, ExitCode.USAGE, 'Such a quota has no effect, so none was set; --force sets it.')
     })
 
   examples(withDryRun(withEntity(quotas.command('unset').alias('delete'))), 'milena quotas unset --user ada')
@@ -88,20 +90,6 @@ function entityOf(options: EntityOptions): QuotaEntity {
   }
   if (describeEntity(entity) === '') throw new UsageError('give --user, --client-id or --ip, or one of their defaults')
   return entity
-}
-
-/** A quota has no patterns, and its user has no type. The empty client id is that of clients which send none. */
-function checkNames({ user, clientId }: EntityOptions): void {
-  const parts = [
-    ['user', user, userNameMistake],
-    ['client-id', clientId || undefined, nameMistake],
-  ] as const
-  for (const [option, name, mistakeOf] of parts) {
-    if (name === undefined) continue
-    const mistake = /^(\*|[<(]default[>)])$/.test(name) ? `is only a name; write --default-${option}` : mistakeOf(name)
-    const hint = 'Such a quota has no effect, so none was set; --force sets it.'
-    if (mistake !== null) throw new CommandFailure(`--${option} '${name}' ${mistake}`, ExitCode.USAGE, hint)
-  }
 }
 
 const jsonOf = (entity: QuotaEntity, values: object) => ({ entity: snakeCase(entity), values })

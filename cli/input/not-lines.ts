@@ -21,6 +21,7 @@ const BINARY_MAP = /^([\x81-\x8f][\xa1-\xbf]|[\xa1-\xa9][\x61-\x78])\w/
 /** Each is tried on the first line, and then on the first two. */
 const DOCUMENT_STARTS: readonly (readonly [RegExp, string])[] = [
   [/^[[{][\s[{]*$|^[[\s]*\{\s*".*[[{,]$/, 'a JSON document'],
+  [/^(\/\/|\/\*|#|```).*\n[[{]$/, 'a JSON document'],
   [/^<\?xml [^>]*>$|^(<\?xml [^>]*>)?<[a-z][^<>]*(?<!\/)>\n(\s+<|<\/)/i, 'an XML document'],
   [/^-----BEGIN [A-Z\d ]+-----$/, 'a PEM block'],
 ]

@@ -1,9 +1,10 @@
-// Finds the ACLs that a broker stores although they match no request. The authorizer compares names as they are, and
-// its only wildcard is a `*` that stands by itself. Each function returns the reason with the cure, or null.
+// Finds the ACLs and quotas that a broker stores although they match no request. Names are compared as they are, and
+// the only wildcard is an ACL's `*` that stands by itself. Each function returns the reason, or null.
 
 import { WILDCARD } from '../../broker/metadata/acl.ts'
 import { parseCidr } from '../../broker/metadata/acl-hosts.ts'
 import type { AclEntry, AclQuery } from './acls.ts'
+import type { QuotaEntity } from './quotas.ts'
 
 const USER = 'User:'
 const MAX_TOPIC_NAME_LENGTH = 249
@@ -32,15 +33,26 @@ export const appliesTo = (operation: AclEntry['operation'], type: AclEntry['reso
 
 /** Looks at the principal, the host and the resource, as far as they are given. */
 export function aclMistake({ principal, host, ...resource }: AclQuery): string | null {
-  const about = (subject: string, text: string | undefined, find: (text: string) => string | null) => {
-    const reason = text === undefined ? null : find(text)
-    return reason && `the ${subject} '${text}' ${reason}`
-  }
   return (
     about('principal', principal, principalMistake) ??
     about('host', host, hostMistake) ??
     about('name', resource.resourceName, (name) => resourceMistake(name, resource))
   )
+}
+
+/** A quota has no patterns, and its user has no type. The empty client id is that of clients which send none. */
+export function quotaMistake({ user, clientId }: QuotaEntity): string | null {
+  const ofDefault = (name: string) =>
+    /^(\*|[<(]default[>)])$/.test(name) ? 'is only a name; choose the default' : null
+  return (
+    about('user', user ?? undefined, (name) => ofDefault(name) ?? userNameMistake(name)) ??
+    about('client id', clientId || undefined, (name) => ofDefault(name) ?? nameMistake(name))
+  )
+}
+
+function about(subject: string, text: string | undefined, find: (text: string) => string | null): string | null {
+  const reason = text === undefined ? null : find(text)
+  return reason && `the ${subject} '${text}' ${reason}`
 }
 
 /** For the name of a user, a client, a group or a transactional id, in which any character is allowed. */

@@ -22,6 +22,7 @@ t.test('binary data and documents of several lines are refused with advice, unle
     'text\nmore\n\x89PNG\r\n\x1a\n',
     '{\n  "order": 7\n}\n',
     '\xef\xbb\xbf\r\n[\r\n  1\r\n]',
+    '// exported\n{\n}',
     '[{\n"a": 1}]',
     '{"order": 7,\n "items": []}',
     '{ "items": [\n1]}',

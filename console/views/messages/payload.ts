@@ -10,6 +10,7 @@ export interface Payload {
 const BYTES_PER_LINE = 16
 /** Deeper JSON is displayed as text, because its indentation would grow with the square of its size. */
 const MAX_JSON_DEPTH = 64
+const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[^\s"[\]{},:]+|\S/g
 
 export function bytesOf({ encoding, data }: Pick<Payload, 'encoding' | 'data'>): Uint8Array<ArrayBuffer> {
   if (encoding === 'utf8') return new TextEncoder().encode(data)
@@ -58,7 +59,7 @@ export function indentJson(text: string): string | null {
   let result = ''
   let depth = 0
   const newLine = () => `\n${'  '.repeat(depth)}`
-  for (const [token] of text.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[^\s"[\]{},:]+|\S/g)) {
+  for (const [token] of text.matchAll(JSON_TOKEN)) {
     if (token === '{' || token === '[') {
       if (++depth > MAX_JSON_DEPTH) return null
       result += token + newLine()
@@ -69,4 +70,23 @@ export function indentJson(text: string): string | null {
     else result += token === ':' ? ': ' : token
   }
   return result
+}
+
+/** The members of a valid JSON object in their order, each with the text of its value as it is written. */
+export function membersOf(json: string): { readonly name: string; readonly source: string }[] {
+  const members = []
+  let [depth, nameStart, valueStart] = [0, json.indexOf('{') + 1, 0]
+  for (const { 0: token, index } of json.matchAll(JSON_TOKEN)) {
+    if (depth === 1 && token === ':') valueStart = index + 1
+    if (depth === 1 && (token === ',' || token === '}')) {
+      members.push({
+        name: JSON.parse(json.slice(nameStart, valueStart - 1)),
+        source: json.slice(valueStart, index).trim(),
+      })
+      nameStart = index + 1
+    }
+    if (token === '{' || token === '[') depth++
+    if (token === '}' || token === ']') depth--
+  }
+  return members
 }

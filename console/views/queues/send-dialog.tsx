@@ -9,7 +9,7 @@ import { Columns } from '../../ui/layout.tsx'
 import { Notice } from '../../ui/states.tsx'
 import { toast } from '../../ui/toast.tsx'
 import type { Message } from '../messages/message.ts'
-import { isJson } from '../messages/payload.ts'
+import { isJson, membersOf } from '../messages/payload.ts'
 import { isKafkaMode, labelsFault, labelsIn, type Queue, queueUrl } from './queue.ts'
 
 const MAX_DELAY_SECONDS = 7 * 24 * 3600
@@ -33,7 +33,7 @@ export function QueueSendDialog({ queue, original, onSent, onClose }: QueueSendD
 
   const send = async () => {
     const isUnchanged = JSON.stringify(attributes) === JSON.stringify(pairsOf(oldAttributes))
-    const attributeText = isUnchanged ? oldAttributes : attributesJson(attributes)
+    const attributeText = isUnchanged ? oldAttributes : attributesJson(attributes, oldAttributes)
     const delayMs = Math.round(Number(delay) * 1000)
     // Written as text, so that numbers keep every digit.
     const members = [
@@ -103,13 +103,17 @@ function attributesText(message: Message | undefined): string {
   return text?.startsWith('{') && isJson(text) ? text : '{}'
 }
 
+const shownValue = (source: string): string => (source.startsWith('"') ? JSON.parse(source) : source)
+
 function pairsOf(text: string): readonly Pair[] {
-  const textOf = (value: unknown) => (typeof value === 'string' ? value : JSON.stringify(value))
-  return Object.entries(JSON.parse(text)).map(([name, value]) => ({ name, value: textOf(value) }))
+  return membersOf(text).map(({ name, source }) => ({ name, value: shownValue(source) }))
 }
 
-/** A repeated name stays repeated, and the broker refuses it. */
-function attributesJson(pairs: readonly Pair[]): string {
+/** An unchanged value keeps its type and its digits. A repeated name stays repeated, and the broker refuses it. */
+function attributesJson(pairs: readonly Pair[], oldText: string): string {
+  const old = membersOf(oldText)
+  const sourceOf = ({ name, value }: Pair) =>
+    old.find((one) => one.name === name && shownValue(one.source) === value)?.source ?? JSON.stringify(value)
   const filled = pairs.filter(({ name, value }) => name !== '' || value !== '')
-  return `{${filled.map(({ name, value }) => `${JSON.stringify(name)}:${JSON.stringify(value)}`).join()}}`
+  return `{${filled.map((pair) => `${JSON.stringify(pair.name)}:${sourceOf(pair)}`).join()}}`
 }

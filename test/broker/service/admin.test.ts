@@ -69,6 +69,13 @@ t.test('a refusal, its audit event and a question all name the deciding ACL', as
   const allow = { permission: 'allow', principal: 'User:*', host: '*', operation: 'all', ...resource }
   const deny = { ...allow, permission: 'deny', host: '10.0.0.0/8', operation: 'describeConfigs' }
   await admin.expect(400, 'POST', `${V1}/acls`, { acls: [{ ...deny, host: 'localhost' }] })
+  const foreign = { ...deny, principal: 'system:serviceaccount:shop:intern' }
+  await admin.expect(400, 'POST', `${V1}/acls`, { acls: [foreign] })
+  await admin.expect(204, 'POST', `${V1}/acls`, { acls: [foreign], force: true })
+  await admin.expect(204, 'DELETE', `${V1}/acls?${new URLSearchParams(foreign)}`)
+  const quota = { entity: [{ type: 'user', name: 'User:ada' }], values: { producer_byte_rate: 1 } }
+  await admin.expect(400, 'PATCH', `${V1}/quotas`, quota)
+  await admin.expect(204, 'PATCH', `${V1}/quotas`, { ...quota, values: { producer_byte_rate: null } })
   await admin.expect(204, 'POST', `${V1}/acls`, { acls: [allow, deny] })
   t.equal((await get(reader, `${V1}/brokers`)).controller_id, 1)
   t.match(

@@ -36,7 +36,7 @@ export const suite: CliSuite = async (cli, report) => {
     const { stderr } = await cli.run(`acls delete ${entry} --principal sec-typo`)
     assert.match(stderr, /no ACL matches 'User:sec-typo'\nDeleted 2 ACLs/)
     assert.match(await refused('quotas set --user User:sec-eve producer_byte_rate=1MB'), /leave that out/)
-    assert.match(await refused('quotas set --client-id * producer_byte_rate=1MB'), /--default-client-id/)
+    assert.match(await refused('quotas set --client-id * producer_byte_rate=1MB'), /choose the default/)
     assert.match(await refused('quotas set --user a --user b producer_byte_rate=1MB'), /Give it once/)
   })
   await report.check('quotas are set, listed and removed', async () => {

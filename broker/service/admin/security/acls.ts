@@ -1,6 +1,7 @@
 // Lists, creates and deletes ACLs, and explains a decision. The Kafka handlers write the audit records of changes.
 
 import { type Static, Type } from 'typebox'
+import { aclMistake } from '../../../../client/admin/acl-mistakes.ts'
 import { type AclEntry, createAcls, deleteAcls, listAcls } from '../../../../client/admin/acls.ts'
 import {
   describeAcl,
@@ -92,16 +93,20 @@ export const aclRoutes = (context: AdminContext): Route[] => [
     paths: [ACLS],
     summary: 'Creates ACLs; one that exists is no error',
     access: 'admin',
-    body: Type.Object({ acls: Type.Array(AclView, { minItems: 1, maxItems: 100 }) }),
+    body: Type.Object({
+      acls: Type.Array(AclView, { minItems: 1, maxItems: 100 }),
+      force: Type.Optional(Type.Boolean({ description: 'Also stores entries that seem to match nobody' })),
+    }),
     responses: { 204: null },
     audit: null,
     isAuditedByHandler: true,
-    handle: async ({ caller, body: { acls } }) => {
+    handle: async ({ caller, body: { acls, force } }) => {
       authorize(context, caller, 'alter', 'cluster')
-      // The controller accepts any text, but a deny for a host name would silently match nobody.
-      const odd = acls.find(({ host }) => host !== '*' && !isAddress(host) && parseCidr(host) === null)
-      if (odd !== undefined) throw badRequest(`The host ${odd.host} is not *, an IP address or a CIDR block.`)
-      await createAcls(context.localClient.as(caller), acls.map(entryOf))
+      const entries = acls.map(entryOf)
+      // The controller accepts any text, but a deny that matches nobody would look like protection.
+      const [mistake] = force ? [] : entries.flatMap((entry) => aclMistake(entry) ?? [])
+      if (mistake !== undefined) throw badRequest(`The ACL would have no effect: ${mistake}.`)
+      await createAcls(context.localClient.as(caller), entries)
       await catchUp(context)
       return NO_CONTENT
     },

@@ -1,6 +1,7 @@
 // The quotas of users, client ids and IP addresses. The Kafka handlers write the audit records of changes.
 
 import { Type } from 'typebox'
+import { quotaMistake } from '../../../../client/admin/acl-mistakes.ts'
 import { alterQuotas, describeEntity, listQuotas } from '../../../../client/admin/quotas.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { type Route, route } from '../../http/route.ts'
@@ -53,7 +54,11 @@ export const quotaRoutes = (context: AdminContext): Route[] => [
     paths: [QUOTAS],
     summary: 'Sets or removes quotas of one entity',
     access: 'admin',
-    body: Type.Object({ entity: Entity, values: Changes }),
+    body: Type.Object({
+      entity: Entity,
+      values: Changes,
+      force: Type.Optional(Type.Boolean({ description: 'Also for a name that seems to match nobody' })),
+    }),
     responses: { 204: null },
     audit: null,
     isAuditedByHandler: true,
@@ -61,6 +66,9 @@ export const quotaRoutes = (context: AdminContext): Route[] => [
       authorize(context, caller, 'alterConfigs', 'cluster')
       const entity = Object.fromEntries(body.entity.map(({ type, name }) => [MEMBERS[type], name]))
       if (Object.keys(entity).length < body.entity.length) throw badRequest('The entity has the same type twice.')
+      const isRemoval = Object.values(body.values).every((value) => value === null)
+      const mistake = body.force || isRemoval ? null : quotaMistake(entity)
+      if (mistake !== null) throw badRequest(`The quota would have no effect: ${mistake}.`)
       await alterQuotas(context.localClient.as(caller), entity, body.values)
       await catchUp(context)
       return NO_CONTENT
