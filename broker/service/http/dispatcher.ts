@@ -86,10 +86,9 @@ export class Dispatcher {
       let body: Promise<Uint8Array> | undefined
       const readOnce = (claimant?: Claimant) => (body ??= readBody(admission, route, claimant))
       const isSufficient = (known: Caller) => denialOf(known, match) === null
-      const currentCaller =
-        route.access === 'public'
-          ? null
-          : await this.#authentication.authenticate(request, params['project_id'], readOnce, isSufficient)
+      const authenticate = () =>
+        this.#authentication.authenticate(request, params['project_id'], readOnce, isSufficient)
+      const currentCaller = route.access === 'public' ? null : await authenticate()
       const guest = route.authenticate === undefined ? null : await route.authenticate(request, params, readOnce)
       const conditions: ((current: Caller) => void)[] = []
       const confirm = (): ActiveCaller | null => {
@@ -109,6 +108,8 @@ export class Dispatcher {
       const call = validCall(match, request, guest, rawBody, confirm)
       admission.start(route.pool)
       response = await this.#run(route, call)
+      // During a long poll this node may have lost the catalog, and missed a revocation.
+      if (route.pool === 'polls') await authenticate()
       if (route.method === 'GET' || route.pool === 'searches') confirm()
     } catch (error) {
       const failure = this.#failureOf(error, request)

@@ -20,7 +20,7 @@ export interface InstanceChange {
 
 /** As `store.update`, if the caller still has the right. For the first write of a call; later ones complete it. */
 export function updateAs(
-  { store }: InstanceContext,
+  { store }: Pick<InstanceContext, 'store'>,
   caller: ProjectCaller,
   id: string,
   change: (current: Instance) => Instance | null,

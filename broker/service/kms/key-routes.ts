@@ -2,7 +2,7 @@
 
 import * as Type from 'typebox'
 import { jsonResponse } from '../http/json-response.ts'
-import { failsWith, type Route, route } from '../http/route.ts'
+import { failsWith, type ProjectCaller, type Route, route } from '../http/route.ts'
 import { DOMAIN } from '../identity/directory.ts'
 import type { Identity } from '../identity/identity.ts'
 import { KMS_ERROR, keyFailure } from './errors.ts'
@@ -62,8 +62,8 @@ export function keyRoutes(identity: Identity, keys: Keys): Route[] {
     key_type: '1',
     origin: 'kms',
   })
-  const change = async (projectId: string, id: string, changes: Partial<Key>) => {
-    const changed = await keys.update(projectId, id, (key) => {
+  const change = async (caller: ProjectCaller, id: string, changes: Partial<Key>) => {
+    const changed = await keys.update(caller, id, (key) => {
       checkNotPendingDeletion(key)
       return { ...key, ...changes }
     })
@@ -79,7 +79,7 @@ export function keyRoutes(identity: Identity, keys: Keys): Route[] {
       responses: { 200: OneKey },
       audit: { name: 'createKey', resources: ({ body }) => [{ type: 'cmk', name: body.key_alias }] },
       handle: async ({ caller, body }) => {
-        const key = await keys.create(caller.project.id, body.key_alias, body.key_description ?? '', body.realm)
+        const key = await keys.create(caller, body.key_alias, body.key_description ?? '', body.realm)
         return jsonResponse(200, { key_info: viewOf(key) })
       },
     }),
@@ -97,6 +97,7 @@ export function keyRoutes(identity: Identity, keys: Keys): Route[] {
       audit: null,
       handle: async ({ caller, body: { limit = MAX_PAGE_SIZE, marker = 0, key_state: state = '' } }) => {
         await identity.sync()
+        caller.confirm()
         const all = keys.list(caller.project.id).filter((key) => state === '' || stateOf(key) === String(state))
         const end = Number(marker) + numberWithin(limit, 'limit', 1, MAX_PAGE_SIZE, KMS_ERROR.paging)
         const page = all.slice(Number(marker), end)
@@ -119,6 +120,7 @@ export function keyRoutes(identity: Identity, keys: Keys): Route[] {
       audit: null,
       handle: async ({ caller, body }) => {
         await identity.sync()
+        caller.confirm()
         return jsonResponse(200, { key_info: viewOf(keys.get(caller.project.id, body.key_id)) })
       },
     }),
@@ -130,7 +132,7 @@ export function keyRoutes(identity: Identity, keys: Keys): Route[] {
       body: ByKeyId,
       responses: { 200: OneKey },
       audit: auditOfKey('enableKey'),
-      handle: ({ caller, body }) => change(caller.project.id, body.key_id, { isEnabled: true }),
+      handle: ({ caller, body }) => change(caller, body.key_id, { isEnabled: true }),
     }),
     route({
       method: 'POST',
@@ -140,7 +142,7 @@ export function keyRoutes(identity: Identity, keys: Keys): Route[] {
       body: ByKeyId,
       responses: { 200: OneKey },
       audit: auditOfKey('disableKey'),
-      handle: ({ caller, body }) => change(caller.project.id, body.key_id, { isEnabled: false }),
+      handle: ({ caller, body }) => change(caller, body.key_id, { isEnabled: false }),
     }),
     route({
       method: 'POST',
@@ -150,7 +152,7 @@ export function keyRoutes(identity: Identity, keys: Keys): Route[] {
       body: Type.Object({ key_id: KeyId, key_alias: Alias }),
       responses: { 200: OneKey },
       audit: auditOfKey('updateKeyAlias'),
-      handle: ({ caller, body }) => change(caller.project.id, body.key_id, { alias: body.key_alias }),
+      handle: ({ caller, body }) => change(caller, body.key_id, { alias: body.key_alias }),
     }),
     route({
       method: 'POST',
@@ -160,7 +162,7 @@ export function keyRoutes(identity: Identity, keys: Keys): Route[] {
       body: Type.Object({ key_id: KeyId, key_description: Description }),
       responses: { 200: OneKey },
       audit: auditOfKey('updateKeyDescription'),
-      handle: ({ caller, body }) => change(caller.project.id, body.key_id, { description: body.key_description }),
+      handle: ({ caller, body }) => change(caller, body.key_id, { description: body.key_description }),
     }),
     route({
       method: 'POST',
@@ -170,11 +172,11 @@ export function keyRoutes(identity: Identity, keys: Keys): Route[] {
       body: Type.Object({ key_id: KeyId, pending_days: Digits(KMS_ERROR.pendingDays) }),
       responses: { 200: KeyState },
       audit: auditOfKey('scheduleKeyDeletion'),
-      handle: async ({ caller: { project }, body }) => {
+      handle: async ({ caller, body }) => {
         const days = numberWithin(body.pending_days, 'pending_days', 7, 1096, KMS_ERROR.pendingDays)
-        const changed = await keys.update(project.id, body.key_id, (key) => {
+        const changed = await keys.update(caller, body.key_id, (key) => {
           checkNotPendingDeletion(key)
-          const user = keys.userOf(project.id, key.id)
+          const user = keys.userOf(caller.project.id, key.id)
           if (user !== undefined) throw keyFailure(KMS_ERROR.keyInUse, `The key is in use by ${user}.`)
           return { ...key, isEnabled: false, deleteAtMs: host.clock.now() + days * DAY_MS }
         })
@@ -190,7 +192,7 @@ export function keyRoutes(identity: Identity, keys: Keys): Route[] {
       responses: { 200: KeyState },
       audit: auditOfKey('cancelKeyDeletion'),
       handle: async ({ caller, body }) => {
-        const changed = await keys.update(caller.project.id, body.key_id, (key) => {
+        const changed = await keys.update(caller, body.key_id, (key) => {
           if (key.deleteAtMs !== null) return { ...key, deleteAtMs: null }
           throw keyFailure(KMS_ERROR.notPendingDeletion, 'The key is not scheduled for deletion.')
         })
@@ -206,6 +208,7 @@ export function keyRoutes(identity: Identity, keys: Keys): Route[] {
       audit: null,
       handle: async ({ caller }) => {
         await identity.sync()
+        caller.confirm()
         const used = keys.list(caller.project.id).filter(({ alias }) => alias !== DEFAULT_ALIAS).length
         return jsonResponse(200, { quotas: { resources: [{ type: 'CMK', used, quota: MAX_KEYS_PER_PROJECT }] } })
       },

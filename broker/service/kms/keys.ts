@@ -6,6 +6,7 @@ import { decrypt, encrypt, KEY_SIZE } from '../../encryption/aes-gcm.ts'
 import type { Services } from '../../services.ts'
 import { changeCatalog } from '../catalog-changes.ts'
 import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
+import type { ProjectCaller } from '../http/route.ts'
 import type { Tag } from '../http/tags.ts'
 import { PROJECTS } from '../identity/directory.ts'
 import { isSealed, readSecret, storeSecret } from '../identity/stored-secrets.ts'
@@ -64,9 +65,11 @@ export class Keys {
     return key
   }
 
-  async create(projectId: string, alias: string, description: string, realm = ''): Promise<Key> {
+  async create(caller: ProjectCaller, alias: string, description: string, realm = ''): Promise<Key> {
+    const projectId = caller.project.id
     const key = { ...(await this.#generate(projectId, alias, description)), ...(realm !== '' && { realm }) }
     await this.#change(() => {
+      caller.confirm()
       const others = this.list(projectId).filter((other) => other.alias !== DEFAULT_ALIAS)
       if (others.length >= MAX_KEYS_PER_PROJECT) {
         throw keyFailure(KMS_ERROR.tooManyKeys, `A project may have ${MAX_KEYS_PER_PROJECT} keys.`)
@@ -87,8 +90,10 @@ export class Keys {
   }
 
   /** `change` runs again after a conflicting write. */
-  async update(projectId: string, id: string, change: (key: Key) => Key): Promise<Key> {
+  async update(caller: ProjectCaller, id: string, change: (key: Key) => Key): Promise<Key> {
+    const projectId = caller.project.id
     await this.#change(() => {
+      caller.confirm()
       const { value, revision } = this.#entry(projectId, id)
       if (value.alias === DEFAULT_ALIAS) throw keyFailure(KMS_ERROR.defaultKey, 'The default key cannot be changed.')
       return this.#write(projectId, change(value), revision)

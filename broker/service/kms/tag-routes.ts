@@ -23,7 +23,7 @@ export const keyTagRoutes = (identity: Identity, keys: Keys): Route[] => [
     responses: { 204: null },
     audit: { name: 'changeKeyTags', resources: ({ params }) => [{ type: 'cmk', id: params.key_id }] },
     handle: async ({ caller, params, body }) => {
-      await keys.update(caller.project.id, params.key_id, (key) => ({
+      await keys.update(caller, params.key_id, (key) => ({
         ...key,
         tags: changedTags(key.tags ?? [], body, DMS_ERROR.invalidField),
       }))

@@ -131,6 +131,7 @@ async function create(context: InstanceContext, caller: ProjectCaller, order: Or
     tasks: [],
   }
   return await store.create(owner.projectId, () => {
+    caller.confirm()
     const quota = config.get('milena.instances.max.per.project')
     checkName(store, defined)
     if (store.ofProject(owner.projectId).length >= quota) {

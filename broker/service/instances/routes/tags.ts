@@ -5,6 +5,7 @@ import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { type Route, route } from '../../http/route.ts'
 import { changedTags, tagsSchema } from '../../http/tags.ts'
 import { oneOf } from '../../queues/routes/schemas.ts'
+import { updateAs } from '../changes.ts'
 import type { InstanceContext } from '../context.ts'
 import type { Instance } from '../definition.ts'
 import { INSTANCE_ERROR } from '../errors.ts'
@@ -26,7 +27,7 @@ export const tagRoutes = ({ services, store }: InstanceContext): Route[] => [
     audit: { name: 'modifyDMSInstanceInfo', resources: auditedInstance },
     handle: async ({ caller, params, body }) => {
       const { id } = await store.require(caller.project.id, params.instance_id)
-      await store.update(id, (instance) => ({
+      await updateAs({ store }, caller, id, (instance) => ({
         ...instance,
         tags: changedTags(instance.tags, body, INSTANCE_ERROR.parameter),
       }))
