@@ -16,12 +16,14 @@ export type SaslLogin =
 export interface WireSecurity {
   /** Absent: no TLS. The defaults are the authorities that Node.js trusts, a verified host name and TLS 1.2 or 1.3. */
   readonly tls?: Partial<TlsClientOptions> | undefined
+  /** In place of `tls.trusted`, for authorities that change while the client lives. In PEM. */
+  readonly currentTrust?: (() => string) | undefined
   /** Absent: no SASL. A SaslClient is for the other ways to log in, such as a token endpoint. */
   readonly sasl?: SaslLogin | SaslClient | undefined
 }
 
-export function peerSecurity(host: ClientHost, { tls, sasl }: WireSecurity): PeerSecurity {
-  const options: TlsClientOptions = {
+export function peerSecurity(host: ClientHost, { tls, currentTrust, sasl }: WireSecurity): PeerSecurity {
+  let options: TlsClientOptions = {
     identities: tls?.identities ?? [],
     trusted: tls?.trusted ?? null,
     minVersion: tls?.minVersion ?? 'TLSv1.2',
@@ -29,8 +31,13 @@ export function peerSecurity(host: ClientHost, { tls, sasl }: WireSecurity): Pee
     ciphers: tls?.ciphers ?? null,
     verifiesHostName: tls?.verifiesHostName ?? true,
   }
+  const currentOptions = () => {
+    const trusted = currentTrust?.()
+    if (trusted !== undefined && trusted !== options.trusted?.[0]) options = { ...options, trusted: [trusted] }
+    return options
+  }
   return {
-    tls: tls && (() => options),
+    tls: tls && currentOptions,
     sasl: sasl === undefined || 'begin' in sasl ? sasl : lazySaslClient(host, sasl),
   }
 }

@@ -43,6 +43,7 @@ export const commands: readonly CommandRow[] = [
   { name: 'cluster', summary: 'Describe brokers, and move replicas between them', load: () => import('./cluster.ts') },
   { name: 'login', summary: 'Log in to the REST API', load: () => import('./login.ts') },
   { name: 'logout', summary: 'Revoke and forget the tokens of the REST API', load: () => import('./logout.ts') },
+  { name: 'secrets', summary: 'Rotate the keys behind tokens and instances', load: () => import('./secrets.ts') },
   { name: 'audit', summary: 'List and verify the audit log', load: () => import('./audit.ts') },
   { name: 'doctor', summary: 'Find out why a connection fails', load: () => import('./doctor.ts') },
   { name: 'profiles', summary: 'Keep addresses and credentials under a name', load: () => import('./profiles.ts') },

@@ -1,7 +1,7 @@
 // Makes a certificate authority, and certificates for servers. The package node-forge encodes and signs them, which
 // it can do only with RSA keys.
 
-import { generateKeyPair } from 'node:crypto'
+import { generateKeyPair, X509Certificate } from 'node:crypto'
 import { createRequire } from 'node:module'
 import type Forge from 'node-forge'
 import type { Host } from '../../../host/host.ts'
@@ -17,10 +17,13 @@ type IssuingHost = Pick<Host, 'clock' | 'random'>
 
 const DAY_MS = 86_400_000
 const AUTHORITY_LIFETIME_MS = 30 * 365 * DAY_MS
-/** A server gets a new certificate only when its node restarts. */
+/** A server gets a new certificate only when its node restarts or its authority changes. */
 const SERVER_LIFETIME_MS = 10 * 365 * DAY_MS
 const ALTERNATIVE_NAME = { dns: 2, ip: 7 }
 const MAX_COMMON_NAME_LENGTH = 64
+
+const PRINTABLE_STRING = 0x13
+const UTF8_STRING: number = 0x0c
 
 const library = (): typeof Forge => createRequire(import.meta.url)('node-forge')
 
@@ -52,6 +55,29 @@ function alternativeName(name: string): object {
 /** node-forge encodes a name as a PrintableString without checking it, and Go's TLS refuses other characters. */
 function toPrintableString(name: string): string {
   return name.replace(/[^A-Za-z0-9 '()+,./:=?-]/g, '-').slice(0, MAX_COMMON_NAME_LENGTH)
+}
+
+/** Whether the certificate's name is a PrintableString with an underscore, as early builds wrote it. */
+export function hasMisencodedName(certificate: string): boolean {
+  const { subject, raw } = new X509Certificate(certificate)
+  const name = Buffer.from(subject.replace(/^CN=/, ''))
+  return name.includes('_') && raw.includes(Buffer.from([PRINTABLE_STRING, name.length, ...name]))
+}
+
+/**
+ * The authority's certificate with its name as a UTF8String. Names are compared as text and the key stays, so clients
+ * that trust the earlier certificate accept what this one issues.
+ */
+export function reencodedAuthority({ certificate: pem, key }: Issued): string {
+  const { pki, md } = library()
+  const certificate = pki.certificateFromPem(pem)
+  const { value } = certificate.subject.getField('CN')
+  const name = [{ name: 'commonName', value, valueTagClass: UTF8_STRING }]
+  certificate.setSubject(name)
+  certificate.setIssuer(name)
+  certificate.serialNumber = `02${certificate.serialNumber.slice(2)}`
+  certificate.sign(pki.privateKeyFromPem(key), md.sha256.create())
+  return pki.certificateToPem(certificate).replaceAll('\r', '')
 }
 
 /** Without an authority the certificate signs itself. */

@@ -54,8 +54,8 @@ export class InstanceClients {
     const served = this.#served(instance)
     const bootstrap = served.map(({ report, internalPort }) => ({ host: report.internalHost, port: internalPort }))
     const password = await readSecret(this.#services, instance.serviceSecret, serviceSecretContext(instance.id))
-    const tls = served[0]!.report.isInternalTls ? { trusted: [await this.#authority.certificate()] } : undefined
-    return { bootstrap, security: { tls, sasl: { mechanism: 'PLAIN', user: SERVICE_USER, password } } as const }
+    const tls = served[0]!.report.isInternalTls && { tls: {}, currentTrust: await this.#authority.trust() }
+    return { bootstrap, security: { ...tls, sasl: { mechanism: 'PLAIN', user: SERVICE_USER, password } } as const }
   }
 
   /** A new client on the listener for clients, with a user's rights and the instance's limits. The caller closes it. */
@@ -65,7 +65,8 @@ export class InstanceClients {
     const bootstrap = this.#served(instance).map(({ report, port }) => ({ host: report.host, port }))
     const trusted = instance.protocol === 'SASL_SSL' ? await this.#authority.certificateForClients() : undefined
     const tls = trusted === undefined ? undefined : { trusted: trusted === null ? null : [trusted] }
-    const security = { tls, sasl: { mechanism, user: login.user, password: login.password } }
+    const currentTrust = tls && this.#authority.servesClients ? await this.#authority.trust() : undefined
+    const security = { tls, currentTrust, sasl: { mechanism, user: login.user, password: login.password } }
     return new WireClient(this.#services.host, { bootstrap, security, clientId: CLIENT_ID })
   }
 

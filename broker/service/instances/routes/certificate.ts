@@ -12,7 +12,7 @@ export const certificateRoute = ({ store, authority }: InstanceContext): Route =
   route({
     method: 'GET',
     paths: allPaths(`${INSTANCE}/certificate`),
-    summary: "Downloads the certificate of the authority behind an instance's TLS",
+    summary: "Downloads the certificates of the authorities behind an instance's TLS: two during a rotation",
     access: 'read-only',
     params: InstanceParams,
     responses: { 200: PEM },

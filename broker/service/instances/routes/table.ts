@@ -4,6 +4,7 @@ import type { Route } from '../../http/route.ts'
 import type { InstanceContext } from '../context.ts'
 import { httpAccessRoutes } from '../http-access/routes.ts'
 import { actionRoutes } from './actions.ts'
+import { authorityRoutes } from './authority.ts'
 import { certificateRoute } from './certificate.ts'
 import { createRoute } from './create.ts'
 import { extendRoute } from './extend.ts'
@@ -20,6 +21,7 @@ export const instanceRoutes = (context: InstanceContext): Route[] => [
   ...actionRoutes(context),
   extendRoute(context),
   certificateRoute(context),
+  ...authorityRoutes(context),
   ...taskRoutes(context),
   ...tagRoutes(context),
   ...offerRoutes(context),
