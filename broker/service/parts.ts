@@ -4,6 +4,7 @@ import type { LocalClient } from '../local-client/local-client.ts'
 import type { Family } from '../metrics/exposition.ts'
 import type { Services } from '../services.ts'
 import type { Directory } from './identity/directory.ts'
+import type { SigningKeys } from './identity/signing-keys.ts'
 import type { Shares } from './shares/shares.ts'
 
 export interface ServiceParts {
@@ -12,10 +13,10 @@ export interface ServiceParts {
   readonly directory: Directory
   readonly shares: Shares
   /**
-   * A secret MAC key that is the same on every node, and different for each purpose. It is available in the handler of
-   * any authenticated call, and cached.
+   * Secret MAC keys that are the same on every node, and different for each purpose. They are available in the handler
+   * of any authenticated call, and cached.
    */
-  readonly signingKey: (purpose: string) => Uint8Array
+  readonly signingKeys: Pick<SigningKeys, 'signing' | 'accepted'>
   /** What is added here appears in /metrics. A function is called for each scrape, and must not reject. */
   readonly metrics: (Family | (() => Promise<Family[]>))[]
   /** Run in reverse order when the node stops, after the listeners have closed. */

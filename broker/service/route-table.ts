@@ -26,6 +26,7 @@ import { accessKeyRoutes } from './identity/routes/access-keys.ts'
 import { discoveryRoutes } from './identity/routes/discovery.ts'
 import { projectRoutes } from './identity/routes/projects.ts'
 import { roleRoutes } from './identity/routes/roles.ts'
+import { secretRoutes } from './identity/routes/secrets.ts'
 import { tokenRoutes } from './identity/routes/tokens.ts'
 import { userRoutes } from './identity/routes/users.ts'
 import { createInstanceContext } from './instances/context.ts'
@@ -57,6 +58,7 @@ export function createDispatcher({ identity, counts, keys, queues }: RunningPart
     ...userRoutes(context),
     ...roleRoutes(context),
     ...accessKeyRoutes(context),
+    ...secretRoutes(context),
     ...withAuditedNames(queues, queueRoutes(queues)),
     ...instanceRoutes(instances),
     ...cloudEyeRoutes(queues),

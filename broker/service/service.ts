@@ -16,7 +16,7 @@ import type { ServiceParts } from './parts.ts'
 import { startQueues } from './queues/queues.ts'
 import { Shares } from './shares/shares.ts'
 
-export interface ServiceOptions extends Omit<ServiceParts, 'directory' | 'shares' | 'signingKey'> {
+export interface ServiceOptions extends Omit<ServiceParts, 'directory' | 'shares' | 'signingKeys'> {
   /** Where a generated password is written. */
   readonly logDir: string
   readonly isSingleNode: boolean
@@ -47,7 +47,7 @@ export async function openService(options: ServiceOptions): Promise<readonly str
   const keys = new Keys(services)
   guardInstances(catalog, identity.directory, keys)
   shutdownHooks.push(startKeyPurge(services, keys))
-  const queues = startQueues({ ...options, shares, directory: identity.directory, signingKey: identity.signingKey })
+  const queues = startQueues({ ...options, shares, directory: identity.directory, signingKeys: identity.keys })
   shutdownHooks.push(sampleOnDemand(queues))
   listeners.serve(async () => (await import('./route-table.ts')).createDispatcher({ identity, counts, keys, queues }))
   // Again, so that the listeners close before the parts that requests use.

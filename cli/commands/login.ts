@@ -7,6 +7,7 @@ import { DEFAULT_SERVICE } from '../connection/settings.ts'
 import type { Context } from '../context.ts'
 import { examples } from '../options.ts'
 import { ask } from '../output/prompt.ts'
+import type { HttpService } from '../rest/http.ts'
 import { logIn } from '../rest/keystone.ts'
 import { httpService } from '../rest/rest-client.ts'
 import { ADMIN, localPassword } from '../rest/sessions.ts'
@@ -27,9 +28,10 @@ export function register(login: Command, context: Context): void {
       const http = httpService(settings)
       const name = options.user ?? settings.user ?? ADMIN
       const configured = name === (settings.user ?? name) ? settings.password : undefined
-      const password = configured ?? (await readPassword(name, http.url))
+      const password = configured ?? (await readPassword(name, http))
       const session = await logIn(http, name, password, options.project ?? settings.project)
-      storeSession({ ...session, origin: 'login' })
+      // Behind a tunnel or a proxy the service cannot prove itself, and the user has vouched for the address.
+      storeSession({ ...session, origin: 'login', needsProof: await http.requireProof({ token: session.token }) })
       const { service, user, project, role } = session
       const until = new Date(session.expiresAtMs).toISOString()
       const place = project === null ? 'no project' : `the project ${project.name} with the role ${role}`
@@ -43,10 +45,10 @@ export function register(login: Command, context: Context): void {
     })
 }
 
-async function readPassword(user: string, url: string): Promise<string> {
+async function readPassword(user: string, http: HttpService): Promise<string> {
   const isTerminal = process.stdin.isTTY
   const piped = isTerminal ? '' : (await text(process.stdin)).replace(/[\r\n]+$/, '')
-  const known = piped || localPassword(url, user)
+  const known = piped || (await localPassword(http, user))
   if (known !== null && !isTerminal) return known
   if (!isTerminal) throw new UsageError('the standard input has no password; pipe it in, or set MILENA_PASSWORD')
   const question = `Password of ${user}${known === null ? '' : ' (empty for the generated one)'}:`

@@ -5,17 +5,24 @@ import type { Context } from '../context.ts'
 import { RestFailure } from '../rest/http.ts'
 import { revoke } from '../rest/keystone.ts'
 import { httpService } from '../rest/rest-client.ts'
-import { readSessions, writeSessions } from '../rest/token-file.ts'
+import { maySend } from '../rest/sessions.ts'
+import { readSessions, type StoredSession, writeSessions } from '../rest/token-file.ts'
 
 export function register(logout: Command, context: Context): void {
   logout.action(async () => {
-    const http = httpService(await context.settings())
+    const settings = await context.settings()
+    const http = httpService(settings)
     const all = readSessions()
     const own = all.filter(({ service }) => service === http.url)
     // Forgotten first, so that no token stays on this machine if the service cannot be reached.
     if (own.length > 0) writeSessions(all.filter((session) => !own.includes(session)))
-    for (const { token } of own) {
-      await revoke(http, token).catch((error: unknown) => {
+    const end = async (session: StoredSession): Promise<void> => {
+      const service = httpService(settings)
+      if (await maySend(service, session)) await revoke(service, session.token)
+      else context.output.warn(`a token is deleted but not revoked: what listens at ${http.url} does not know it`)
+    }
+    for (const session of own) {
+      await end(session).catch((error: unknown) => {
         const hasEnded = error instanceof RestFailure && [401, 404].includes(error.status)
         if (hasEnded) return
         context.output.warn('the tokens are deleted from this machine, but stay valid until they expire')

@@ -5,6 +5,7 @@ import { buffer } from 'node:stream/consumers'
 import type { Settings } from '../connection/settings.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { readPemFile } from '../text-file.ts'
+import { isLocalPort, provenConnection, type Secret } from './proven-connection.ts'
 
 const CONNECT_TIMEOUT_MS = 10_000
 /** Longer than a long poll, and than a resend with its last append. */
@@ -56,6 +57,34 @@ export class HttpService {
   constructor(url: string, settings: Settings) {
     this.url = url
     this.#settings = settings
+  }
+
+  /**
+   * Resolves to whether the service is a port of this machine and proves that it knows the secret. If so, every later
+   * connection has to prove that too. Rejects with CommandFailure.
+   */
+  async requireProof(secret: Secret): Promise<boolean> {
+    if (!isLocalPort(this.url)) return false
+    const first = await provenConnection(this.url, secret).catch((error: unknown) => {
+      throw error instanceof CommandFailure ? error : this.#unreachable(error)
+    })
+    if (first === null) return false
+    first.destroy()
+    const proven = async () => {
+      const socket = await provenConnection(this.url, secret)
+      if (socket === null) throw new RestFailure(401, `another broker or program now listens at ${this.url}`)
+      return socket
+    }
+    this.#agent = new (await import('node:http')).Agent({ keepAlive: true })
+    this.#agent.createConnection = (_options, done) => {
+      // Node's types demand a socket beside the error.
+      proven().then(
+        (socket) => done?.(null, socket),
+        (error: Error) => done?.(error, first),
+      )
+      return undefined
+    }
+    return true
   }
 
   /** Rejects with RestFailure for an error response, and with CommandFailure if there is none. */

@@ -10,7 +10,7 @@ import { CommandFailure, ExitCode } from '../failure.ts'
 import { readSmallFile } from '../text-file.ts'
 import { type HttpService, RestFailure } from './http.ts'
 import { logIn, sessionOfToken } from './keystone.ts'
-import { isToken, readSessions, type Session, storeSession } from './token-file.ts'
+import { isToken, readSessions, type Session, type StoredSession, storeSession } from './token-file.ts'
 
 export const ADMIN = 'admin'
 export const PASSWORD_FILE = './data/milena-admin-password'
@@ -35,18 +35,28 @@ export async function findSession(source: SessionSource, refused?: string): Prom
   const login = readSessions().find(
     (one) => one.service === http.url && one.origin === 'login' && one.user === (user ?? one.user),
   )
-  if (login !== undefined && login.token !== refused && login.expiresAtMs > Date.now()) {
+  if (
+    login !== undefined &&
+    login.token !== refused &&
+    login.expiresAtMs > Date.now() &&
+    (await maySend(http, login))
+  ) {
     const isInProject = project === undefined || project === login.project?.id || project === login.project?.name
     return isInProject ? login : sessionOfToken(http, login.token, project)
   }
   // Somebody whose login has ended must not go on as the administrator without noticing.
-  const local = localPassword(http.url, user ?? login?.user ?? ADMIN)
+  const name = user ?? login?.user ?? ADMIN
+  const local = await localPassword(http, name)
+  if (local === null && hasPasswordFile(http, name)) {
+    const problem = `what listens at ${http.url} has not proved that it wrote ${PASSWORD_FILE}`
+    throw new CommandFailure(`${problem}, so that password was not sent`, ExitCode.DENIED, loginHint(http.url))
+  }
   if (local === null) {
     if (login === undefined) await http.exchange({ method: 'GET', path: '/v3' })
     const problem = login === undefined ? 'you are not logged in' : `the login of ${login.user} has ended`
     throw new CommandFailure(`${problem} at ${http.url}`, ExitCode.DENIED, loginHint(http.url))
   }
-  return byPassword(source, local, refused).catch((error: unknown) => {
+  return byPassword(source, local, refused, true).catch((error: unknown) => {
     if (!(error instanceof RestFailure) || error.status !== 401 || project !== undefined) throw error
     throw new RestFailure(
       401,
@@ -56,10 +66,19 @@ export async function findSession(source: SessionSource, refused?: string): Prom
   })
 }
 
-/** The password that `npm start` has generated. It is for the default local address and goes nowhere else. */
-export function localPassword(url: string, user: string): string | null {
-  if (url !== DEFAULT_SERVICE || user !== ADMIN || !existsSync(PASSWORD_FILE)) return null
-  return readSmallFile(PASSWORD_FILE).toString().trim()
+/** Whether the stored token may go to the service. */
+export const maySend = async (http: HttpService, { token, needsProof }: StoredSession): Promise<boolean> =>
+  !needsProof || (await http.requireProof({ token }))
+
+const hasPasswordFile = ({ url }: HttpService, user: string): boolean =>
+  url === DEFAULT_SERVICE && user === ADMIN && existsSync(PASSWORD_FILE)
+
+/** The password that `npm start` has generated, if the broker at the default address is the one that wrote it. */
+export async function localPassword(http: HttpService, user: string): Promise<string | null> {
+  if (!hasPasswordFile(http, user)) return null
+  const password = readSmallFile(PASSWORD_FILE).toString().trim()
+  // Anybody can compute the proof of an empty file.
+  return password !== '' && (await http.requireProof({ password })) ? password : null
 }
 
 function loginHint(url: string): string {
@@ -70,7 +89,12 @@ function loginHint(url: string): string {
   ].join('\n')
 }
 
-async function byPassword({ http, settings, warn }: SessionSource, password: string, refused: string | undefined) {
+async function byPassword(
+  { http, settings, warn }: SessionSource,
+  password: string,
+  refused?: string,
+  needsProof = false,
+) {
   const { user = ADMIN, project } = settings
   // Sixteen bits notice a changed or mistyped password, and are too few to recover it from.
   const checksum = createHash('sha256').update(password).digest('hex').slice(0, 4)
@@ -81,7 +105,7 @@ async function byPassword({ http, settings, warn }: SessionSource, password: str
   }
   const session = await logIn(http, user, password, project)
   try {
-    storeSession({ ...session, origin })
+    storeSession({ ...session, origin, needsProof })
   } catch (error) {
     if (!(error instanceof CommandFailure)) throw error
     warn(`${error.message}; every command will log in again`)

@@ -1,7 +1,7 @@
 // The tokens that logins have obtained, kept beside the profiles so that a command need not wait for a password hash.
 // Only the file's owner may read it.
 
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { profilesPath } from '../connection/profile-file.ts'
 import { CommandFailure } from '../failure.ts'
@@ -21,6 +21,8 @@ export interface Session {
 export interface StoredSession extends Session {
   /** `login` for `milena login`; otherwise it identifies the settings that obtained the token. */
   readonly origin: string
+  /** The service is a port of this machine and can prove that it has issued the token, so it has to at each use. */
+  readonly needsProof?: boolean
 }
 
 export const tokensPath = (): string => join(dirname(profilesPath()), 'tokens.json')
@@ -30,6 +32,9 @@ export function readSessions(): StoredSession[] {
   if (!existsSync(tokensPath())) return []
   let parsed: unknown
   try {
+    // A copy or a restore may have opened the file to other users.
+    const { mode, uid } = statSync(tokensPath())
+    if (uid === process.geteuid?.() && mode & 0o044) chmodSync(tokensPath(), 0o600)
     parsed = JSON.parse(readFileSync(tokensPath(), 'utf8'))
   } catch (error) {
     if (error instanceof SyntaxError) return []

@@ -69,6 +69,8 @@ export const OPERATIONS: Readonly<Record<string, Readonly<Record<string, string>
     logIn: 'POST /v3/auth/tokens',
     validateToken: 'GET /v3/auth/tokens',
     revokeToken: 'DELETE /v3/auth/tokens',
+    rotateTokenKey: `POST ${CLUSTER}/token-key/rotate`,
+    proveKnowledge: 'POST /v3/auth/proof',
     getSession: `GET ${CLUSTER}/session`,
   },
   Projects: {
@@ -116,6 +118,9 @@ export const OPERATIONS: Readonly<Record<string, Readonly<Record<string, string>
     setInstancePassword: `POST ${INSTANCE}/password`,
     setInstanceAutoTopic: `POST ${INSTANCE}/autotopic`,
     getInstanceCertificate: `GET ${INSTANCE}/certificate`,
+    getInstanceAuthority: `GET ${CLUSTER}/instance-authority`,
+    rotateInstanceAuthority: `POST ${CLUSTER}/instance-authority/rotate`,
+    finishInstanceAuthorityRotation: `POST ${CLUSTER}/instance-authority/finish-rotation`,
     listInstanceConfigs: `GET ${INSTANCE}/configs`,
     updateInstanceConfigs: `PUT ${INSTANCE}/configs`,
     getInstanceCluster: `GET ${INSTANCE}/management/cluster`,

@@ -34,7 +34,7 @@ export class Authenticator implements Authentication {
 
   constructor(identity: Identity) {
     this.#identity = identity
-    this.tokens = new Tokens(identity.signingKey)
+    this.tokens = new Tokens(identity.keys)
   }
 
   async authenticate(
@@ -59,6 +59,8 @@ export class Authenticator implements Authentication {
     }
     try {
       const scope = projectId ?? (request.headers['x-project-id'] || DOMAIN.id)
+      // The key may have been rotated at another node a moment ago.
+      if (token && this.tokens.verify(token) === null) await this.#identity.sync()
       const lookUp = token ? this.#byToken(token) : await this.#bySignature(signature, request, scope, readBody)
       const known = callerOf(lookUp(), request, projectId)
       // The user or the role may have been created at another node a moment ago.
@@ -108,9 +110,9 @@ export class Authenticator implements Authentication {
   }
 
   #byToken(token: string): () => Session | null {
-    const claims = this.tokens.verify(token)
-    if (claims === null) throw invalid('The token is invalid.')
     return () => {
+      const claims = this.tokens.verify(token)
+      if (claims === null) throw invalid('The token is invalid.')
       if (this.#hasExpired(claims)) throw new ApiFailure(401, DMS_ERROR.expiredToken, 'The token has expired.')
       return this.sessionOf(claims)
     }

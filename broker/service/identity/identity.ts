@@ -1,6 +1,5 @@
 // The identity state of a node: it completes the setup, and keeps its view of the users current enough to trust.
 
-import { hkdfSync } from 'node:crypto'
 import { DiskError } from '../../../host/disk.ts'
 import { KeyUnavailable } from '../../../storage/log-cipher.ts'
 import { CatalogUnavailable, type Change } from '../../catalog/entries.ts'
@@ -11,6 +10,7 @@ import { unavailable } from '../http/failure.ts'
 import { Directory } from './directory.ts'
 import { Passwords } from './passwords.ts'
 import { Setup } from './setup.ts'
+import { SigningKeys } from './signing-keys.ts'
 
 const FIRST_RETRY_MS = 100
 const MAX_RETRY_MS = 5_000
@@ -24,11 +24,12 @@ export class Identity {
   readonly services: Services
   readonly directory: Directory
   readonly passwords: Passwords
+  readonly keys: SigningKeys
   /** Resolves when the setup has been attempted once, successfully or not. */
   readonly attempted: Promise<void>
-  readonly #setUp: Promise<void>
-  readonly #keys = new Map<string, Uint8Array>()
-  #rootKey: Uint8Array | null = null
+  readonly #setup: Setup
+  readonly #setupEnded: Promise<void>
+  #isSetUp = false
   #syncedAtMs = Number.NEGATIVE_INFINITY
   #runningSync: Promise<unknown> | null = null
   #nextSync: Promise<void> | null = null
@@ -40,24 +41,25 @@ export class Identity {
     this.passwords = new Passwords(services.host, services.config.get('milena.service.password.cost'))
     const attempted = Promise.withResolvers<void>()
     this.attempted = attempted.promise
-    this.#setUp = this.#runSetup(new Setup(services, this.directory, this.passwords, logDir), attempted.resolve)
+    this.keys = new SigningKeys(services)
+    this.#setup = new Setup(services, this.directory, this.passwords, logDir)
+    this.#setupEnded = this.#runSetup(attempted.resolve)
   }
 
-  readonly signingKey = (purpose: string): Uint8Array => {
-    if (this.#rootKey === null) throw new Error(`assertion: the key for ${purpose} is used before the setup`)
-    const key = this.#keys.get(purpose) ?? new Uint8Array(hkdfSync('sha256', this.#rootKey, '', purpose, 32))
-    this.#keys.set(purpose, key)
-    return key
+  /** See `Setup.generatedPassword`. Throws DiskError. */
+  generatedPassword(): string | null {
+    return this.#setup.generatedPassword()
   }
 
-  /** Resolves when credentials can be checked. Rejects with ApiFailure or CatalogUnavailable. */
+  /** Resolves when credentials can be checked. Rejects with ApiFailure, CatalogUnavailable or KeyUnavailable. */
   async ready(): Promise<void> {
     const { clock, timers } = this.services.host
-    if (this.#rootKey === null) await Promise.race([this.#setUp, pause(timers, SETUP_WAIT_MS)])
-    if (this.#rootKey === null) throw unavailable("The service is not set up yet; see the broker's log.")
+    if (!this.#isSetUp) await Promise.race([this.#setupEnded, pause(timers, SETUP_WAIT_MS)])
+    if (!this.#isSetUp) throw unavailable("The service is not set up yet; see the broker's log.")
     const ageMs = clock.monotonic() - this.#syncedAtMs
     if (ageMs > MAX_VIEW_AGE_MS) await this.sync()
     else if (ageMs > SYNC_AFTER_MS && this.#runningSync === null) this.#startSync()
+    if (!this.keys.isOpen) await this.keys.open()
   }
 
   /** Resolves when the view holds every earlier write. Concurrent calls share one read of the catalog. */
@@ -83,8 +85,9 @@ export class Identity {
   /** Nobody has to await the result: a failure leaves the view to age, which `ready` reports. */
   #startSync(): Promise<void> {
     const startMs = this.services.host.clock.monotonic()
-    const sync = this.services.catalog.sync().then(() => {
+    const sync = this.services.catalog.sync().then(async () => {
       this.#syncedAtMs = Math.max(this.#syncedAtMs, startMs)
+      if (!this.keys.isOpen) await this.keys.open()
     })
     this.#runningSync = Promise.allSettled([sync]).then(() => {
       this.#runningSync = null
@@ -92,12 +95,14 @@ export class Identity {
     return sync
   }
 
-  async #runSetup(setup: Setup, onAttempted: () => void): Promise<void> {
+  async #runSetup(onAttempted: () => void): Promise<void> {
     const { logger, timers } = this.services.host
     let problem = ''
     for (let retryMs = FIRST_RETRY_MS; !this.#isClosed; retryMs = Math.min(MAX_RETRY_MS, retryMs * 2)) {
       try {
-        this.#rootKey = await setup.run()
+        await this.#setup.run()
+        await this.keys.open()
+        this.#isSetUp = true
         return
       } catch (error) {
         const isKnown =

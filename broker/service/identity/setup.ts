@@ -8,7 +8,7 @@
 
 import { join } from 'node:path'
 import { readConfigFile } from '../../../host/config-file.ts'
-import { ABSENT, ANY_REVISION, type Change, catalogKind, put, remove } from '../../catalog/entries.ts'
+import { ABSENT, ANY_REVISION, type Change, put, remove } from '../../catalog/entries.ts'
 import type { Services } from '../../services.ts'
 import {
   ACCESS_KEYS,
@@ -22,7 +22,7 @@ import {
   USERS,
 } from './directory.ts'
 import type { Passwords } from './passwords.ts'
-import { readSecret, storeSecret } from './stored-secrets.ts'
+import { newSigningKey, SETUP, SIGNING_KEY } from './signing-keys.ts'
 
 const PASSWORD_FILE = 'milena-admin-password'
 const ADMIN = 'admin'
@@ -30,11 +30,6 @@ const DEFAULT_PROJECT = 'default'
 /** 24 random bytes in hexadecimal, and a newline. */
 const PASSWORD_LINE = /^[0-9a-f]{48}\n$/
 const MAX_FILE_SIZE = 4096
-
-/** The signing key, and a marker for each reset. */
-const SETUP = catalogKind<string>('service-setup')
-const SIGNING_KEY = 'signing-key'
-const SIGNING_KEY_CONTEXT = `${SETUP.name}/${SIGNING_KEY}`
 
 export class Setup {
   readonly #services: Services
@@ -53,8 +48,8 @@ export class Setup {
     this.#pendingPath = `${this.#path}.pending`
   }
 
-  /** Resolves to the signing key. Rejects with CatalogUnavailable, KeyUnavailable or DiskError; can be repeated. */
-  async run(): Promise<Buffer> {
+  /** Rejects with CatalogUnavailable, KeyUnavailable or DiskError; can be repeated. */
+  async run(): Promise<void> {
     const { catalog, config } = this.#services
     const reset = config.get('milena.service.admin.reset')
     const markers = reset === null ? [SIGNING_KEY] : [SIGNING_KEY, `reset:${reset}`]
@@ -62,8 +57,11 @@ export class Setup {
     await catalog.sync()
     while (missing().length > 0) await this.#write(missing())
     await this.#settlePasswordFile()
-    const stored = catalog.get(SETUP, SIGNING_KEY)!.value
-    return Buffer.from(await readSecret(this.#services, stored, SIGNING_KEY_CONTEXT), 'hex')
+  }
+
+  /** The password that this node has written; null if the file is gone, or holds one that a person has chosen. */
+  generatedPassword(): string | null {
+    return this.#passwordIn(this.#path)
   }
 
   async #write(markers: readonly string[]): Promise<void> {
@@ -71,9 +69,7 @@ export class Setup {
     const passwordHash = await this.#passwords.hash(config.get('milena.service.admin.password') ?? this.#newPassword())
     const changes: Change[] = []
     for (const key of markers) {
-      const isKey = key === SIGNING_KEY
-      const value = isKey ? await storeSecret(this.#services, this.#randomHex(32), SIGNING_KEY_CONTEXT) : ''
-      changes.push(put(SETUP, key, value, ABSENT))
+      changes.push(put(SETUP, key, key === SIGNING_KEY ? await newSigningKey(this.#services) : '', ABSENT))
     }
     const isFirst = markers.includes(SIGNING_KEY)
     const projectId = isFirst ? newId(host.random) : null
@@ -100,7 +96,7 @@ export class Setup {
   /** An earlier attempt's password is kept, because its write may still take effect. */
   #newPassword(): string {
     const { disk } = this.#services.host
-    const password = this.#pendingPassword() ?? this.#randomHex(24)
+    const password = this.#passwordIn(this.#pendingPath) ?? this.#randomHex(24)
     const file = disk.open(this.#pendingPath, 'write')
     try {
       const line = Buffer.from(`${password}\n`)
@@ -114,18 +110,16 @@ export class Setup {
     return password
   }
 
-  #pendingPassword(): string | null {
+  #passwordIn(path: string): string | null {
     const { disk } = this.#services.host
-    const line = disk.exists(this.#pendingPath)
-      ? String(readConfigFile({ disk }, this.#pendingPath, MAX_FILE_SIZE))
-      : ''
+    const line = disk.exists(path) ? String(readConfigFile({ disk }, path, MAX_FILE_SIZE)) : ''
     return PASSWORD_LINE.test(line) ? line.trim() : null
   }
 
   async #settlePasswordFile(): Promise<void> {
     const { disk, logger } = this.#services.host
     if (disk.exists(this.#pendingPath)) {
-      const password = this.#pendingPassword() ?? ''
+      const password = this.#passwordIn(this.#pendingPath) ?? ''
       const hash = this.#directory.userNamed(ADMIN)?.value.passwordHash ?? null
       const isInUse = await this.#passwords.inTurn(() => this.#passwords.matches(password, hash))
       if (isInUse) disk.rename(this.#pendingPath, this.#path)

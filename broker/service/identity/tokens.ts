@@ -3,6 +3,7 @@
 //   token   base64url(JSON of the claims) "." base64url(HMAC-SHA-256 of the first part)
 
 import { createHmac, timingSafeEqual } from 'node:crypto'
+import type { SigningKeys } from './signing-keys.ts'
 
 /** The format is part of the key's purpose, so a token of another format never verifies. */
 const PURPOSE = 'token-1'
@@ -20,37 +21,53 @@ export interface Claims {
   readonly expiresAtMs: number
 }
 
-export class Tokens {
-  readonly #signingKey: (purpose: string) => Uint8Array
-  /** By the first part of a verified token. Saves a MAC and a JSON.parse for each request. */
-  readonly #verified = new Map<string, { readonly mac: Buffer; readonly claims: Claims }>()
+interface Verified {
+  readonly key: Uint8Array
+  readonly untilMs: number
+  readonly mac: Buffer
+  readonly claims: Claims
+}
 
-  constructor(signingKey: (purpose: string) => Uint8Array) {
-    this.#signingKey = signingKey
+const macOf = (key: Uint8Array, payload: string): string =>
+  createHmac('sha256', key).update(payload).digest('base64url')
+const isSame = (a: Buffer, b: Buffer): boolean => a.length === b.length && timingSafeEqual(a, b)
+
+export class Tokens {
+  readonly #keys: SigningKeys
+  /** By the first part of a verified token. Saves a MAC and a JSON.parse for each request. */
+  readonly #verified = new Map<string, Verified>()
+
+  constructor(keys: SigningKeys) {
+    this.#keys = keys
   }
 
   issue(claims: Claims): string {
     const payload = Buffer.from(JSON.stringify(claims)).toString('base64url')
-    return `${payload}.${this.#macOf(payload)}`
+    return `${payload}.${macOf(this.#keys.signing(PURPOSE), payload)}`
   }
 
-  /** null unless this cluster has issued the token. It may have expired or been revoked. */
+  /** null unless a key that is still accepted has signed the token. It may have expired or been revoked. */
   verify(token: string): Claims | null {
     const dot = token.indexOf('.')
     if (dot === -1) return null
     const payload = token.slice(0, dot)
     const given = Buffer.from(token.slice(dot + 1))
+    const accepted = this.#keys.accepted(PURPOSE)
     const known = this.#verified.get(payload)
-    const mac = known?.mac ?? Buffer.from(this.#macOf(payload))
-    if (given.length !== mac.length || !timingSafeEqual(given, mac)) return null
-    if (known !== undefined) return known.claims
-    const claims: Claims = JSON.parse(Buffer.from(payload, 'base64url').toString())
+    const isKnown = known && accepted.some(({ key, untilMs }) => key === known.key && untilMs === known.untilMs)
+    if (isKnown && isSame(given, known.mac)) return known.claims
+    const signer = accepted.find(({ key }) => isSame(given, Buffer.from(macOf(key, payload))))
+    if (signer === undefined) return null
+    const signed: Claims = JSON.parse(Buffer.from(payload, 'base64url').toString())
+    // Otherwise whoever has a previous key could exchange a token of any lifetime for one under the new key.
+    const claims = { ...signed, expiresAtMs: Math.min(signed.expiresAtMs, signer.untilMs) }
     if (this.#verified.size >= MAX_CACHED) this.#verified.clear()
-    this.#verified.set(payload, { mac, claims })
+    this.#verified.set(payload, { ...signer, mac: given, claims })
     return claims
   }
 
-  #macOf(payload: string): string {
-    return createHmac('sha256', this.#signingKey(PURPOSE)).update(payload).digest('base64url')
+  /** The tokens with this first part that would verify. They must not leave the node. */
+  withClaims(payload: string): string[] {
+    return this.#keys.accepted(PURPOSE).map(({ key }) => `${payload}.${macOf(key, payload)}`)
   }
 }

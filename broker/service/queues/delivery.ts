@@ -54,8 +54,8 @@ export interface Acknowledgement {
 
 /** Resolves to the number of leading entries that are confirmed. A bad first entry is an error and changes nothing. */
 export async function acknowledge(context: QueueContext, expected: Subscription, entries: readonly Acknowledgement[]) {
-  const key = context.signingKey(HANDLE_KEY)
-  const handles = entries.map(({ handler }) => decodeHandle(key, handler))
+  const keys = context.signingKeys.accepted(HANDLE_KEY)
+  const handles = entries.map(({ handler }) => keys.flatMap(({ key }) => decodeHandle(key, handler) ?? [])[0] ?? null)
   const first = handles[0]
   if (first == null) throw invalidHandle()
   const { subscription } = first

@@ -314,8 +314,10 @@ t.test('requests generated from the OpenAPI document never get a 500', async (t)
   const operations = Object.entries<Record<string, Operation>>(paths).flatMap(([path, methods]) =>
     Object.entries(methods).map(([method, operation]) => ({ path, method: method.toUpperCase(), operation })),
   )
-  // Deletions come last, the innermost first, so that the other operations find their resources.
-  const rank = ({ method, path }: (typeof operations)[number]) => (method === 'DELETE' ? 1000 - path.length : 0)
+  // Deletions come late, the innermost first, so that the other operations find their resources. A rotation can end the
+  // token.
+  const rank = ({ method, path }: (typeof operations)[number]) =>
+    path.endsWith('/token-key/rotate') ? 1000 : method === 'DELETE' ? 1000 - path.length : 0
   const faults: string[] = []
   let successCount = 0
   for (const { path, method, operation } of operations.sort((a, b) => rank(a) - rank(b))) {

@@ -222,10 +222,10 @@ function pollOptions({ user, clientHost }: Caller, query: Static<typeof PollQuer
   }
 }
 
-function consumed({ signingKey }: QueueContext, subscription: Subscription, record: LeasedRecord) {
+function consumed({ signingKeys }: QueueContext, subscription: Subscription, record: LeasedRecord) {
   return {
     ...toStoredMessage(record),
-    handler: encodeHandle(signingKey(HANDLE_KEY), subscription, record),
+    handler: encodeHandle(signingKeys.signing(HANDLE_KEY), subscription, record),
     delivery_count: record.deliveryCount,
   }
 }
