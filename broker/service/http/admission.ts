@@ -55,9 +55,12 @@ export class Admission {
     })
   }
 
-  /** null if the handler may run now. */
+  /**
+   * null if the handler may run now. Public routes are cheap and do not wait: strangers have no share that would bound
+   * their waiting requests, and a login would wait behind all others from its address.
+   */
   turn(): Promise<void> | null {
-    return this.#shares.scheduler.enter(this.#holder ?? this.#stranger())
+    return this.#holder && this.#shares.scheduler.enter(this.#holder)
   }
 
   /** The handler is about to run, and needs a slot of `pool`. Throws ShareExceeded. */
