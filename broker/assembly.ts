@@ -310,12 +310,13 @@ async function openAudit({ host, config, logins, shutdownHooks }: Base, storage:
 
 /** The controller and the registration need the bound addresses. Nothing is read before `serve`. */
 async function takePorts(
-  { host, config, hostOf, budgets, shutdownHooks, sasl, tls, logins }: Base,
+  { host, config, hostOf, budgets, shutdownHooks, sasl, tls, logins, listeners: { interBroker } }: Base,
   plan: ListenerPlan,
 ) {
   const quotas = new Quotas(host.clock, config)
   const { network, clock, timers, slabs, logger } = hostOf('network')
-  const limits = serverLimits(config, { clock, network, logger })
+  const protectedListener = plan.clients.length > 1 ? interBroker : null
+  const limits = serverLimits(config, { clock, network, logger }, protectedListener)
   const createServer = () => {
     const admission = quotas.connections
     const options = {

@@ -15,7 +15,11 @@ export function requestMemory(config: BrokerConfig): number {
 
 const PER_IP_OVERRIDES = 'max.connections.per.ip.overrides'
 
-export function serverLimits(config: BrokerConfig, host: Pick<Host, 'clock' | 'network' | 'logger'>): ServerLimits {
+export function serverLimits(
+  config: BrokerConfig,
+  host: Pick<Host, 'clock' | 'network' | 'logger'>,
+  protectedListener: string | null = null,
+): ServerLimits {
   // The overrides are read on every accept and rarely change, so they are parsed once per value.
   let overrides = new PerHostLimits(config.get(PER_IP_OVERRIDES), host)
   return {
@@ -26,6 +30,7 @@ export function serverLimits(config: BrokerConfig, host: Pick<Host, 'clock' | 'n
       return config.get('max.connections')
     },
     maxConnectionsOf: (listener) => config.boundOf(listener, 'max.connections'),
+    protectedListener,
     get maxConnectionsPerIp() {
       return config.get('max.connections.per.ip')
     },

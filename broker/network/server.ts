@@ -37,6 +37,11 @@ export interface ServerLimits {
   readonly maxConnections: number
   /** The connection limit of one listener. */
   maxConnectionsOf(listener: string): number
+  /**
+   * The inter-broker listener, if clients have another. As in Kafka, the broker-wide limits on the number and the rate
+   * of connections do not refuse it, so that clients cannot cut the broker off from its cluster.
+   */
+  readonly protectedListener: string | null
   readonly maxConnectionsPerIp: number
   /** Host → its own limit, instead of maxConnectionsPerIp (max.connections.per.ip.overrides). */
   readonly maxConnectionsPerIpOverrides: ReadonlyMap<string, number>
@@ -47,7 +52,7 @@ export interface ServerLimits {
 /** Limits the rate of new connections. */
 export interface ConnectionAdmission {
   /** Called once per connection that is within the limits. After `waitMs` the connection is closed or served. */
-  admit(host: string, listener: string): { readonly waitMs: number; readonly isRefused: boolean }
+  admit(host: string, listener: string, isProtected: boolean): { readonly waitMs: number; readonly isRefused: boolean }
 }
 
 export interface ServerOptions {
@@ -210,7 +215,9 @@ export class Server {
       if (this.#early.length > MAX_DELAYED) this.#drop(this.#early.shift()!, 'connections waiting for the start')
       return
     }
-    const { waitMs, isRefused } = this.#options.admission.admit(connection.remote.host, listener)
+    const { admission, limits } = this.#options
+    const isProtected = listener === limits.protectedListener
+    const { waitMs, isRefused } = admission.admit(connection.remote.host, listener, isProtected)
     if (waitMs > 0) this.#delay(accepted, waitMs, isRefused)
     else this.#admit(accepted, connectionOptions)
   }
@@ -242,7 +249,8 @@ export class Server {
       return 'max.connections.per.ip'
     }
     const ofListener = this.#countByListener.get(listener) ?? 0
-    if (open >= limits.maxConnections || ofListener >= limits.maxConnectionsOf(listener)) return 'max.connections'
+    const isBrokerFull = open >= limits.maxConnections && listener !== limits.protectedListener
+    if (isBrokerFull || ofListener >= limits.maxConnectionsOf(listener)) return 'max.connections'
     return this.#delayed.size >= MAX_DELAYED ? 'connections kept waiting' : null
   }
 
@@ -338,12 +346,15 @@ export class Server {
     this.#scheduleSweep()
   }
 
-  /** After max.connections was lowered, closes the longest idle connections. Otherwise no new client could connect. */
+  /** Closes the longest idle connections after max.connections was lowered, or exceeded by the protected listener. */
   #closeExcess(): void {
-    const excess = this.#connections.size - this.#options.limits.maxConnections
+    const { maxConnections, protectedListener } = this.#options.limits
+    const excess = this.#connections.size - maxConnections
     if (excess <= 0) return
-    const idlestFirst = Array.from(this.#connections).sort((a, b) => a.lastActive - b.lastActive)
-    for (const connection of idlestFirst.slice(0, excess)) connection.close('max.connections has been lowered')
+    const idlestFirst = Array.from(this.#connections)
+      .filter(({ peer }) => peer.listener !== protectedListener)
+      .sort((a, b) => a.lastActive - b.lastActive)
+    for (const connection of idlestFirst.slice(0, excess)) connection.close('max.connections is exceeded')
   }
 }
 

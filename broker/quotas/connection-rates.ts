@@ -68,15 +68,17 @@ export class ConnectionRates {
     this.#limit = limit
   }
 
-  admit(ip: string, listener: string): Admission {
+  /** A protected listener is neither limited by the broker's rate nor counted in it. */
+  admit(ip: string, listener: string, isProtected = false): Admission {
     const now = this.#clock.monotonic()
     const ofAddress = this.#ofAddress(ip, now)
     if (ofAddress > 0) return { waitMs: ofAddress, isRefused: true }
     const [ofBroker, ofListener] = [this.#entrance(null), this.#entrance(listener)]
-    const turns = [ofBroker.turn(this.#limit(null), now), ofListener.turn(this.#limit(listener), now)] as const
+    const brokerTurn = isProtected ? now : ofBroker.turn(this.#limit(null), now)
+    const turns = [brokerTurn, ofListener.turn(this.#limit(listener), now)] as const
     const waitMs = Math.max(...turns) - now
     if (waitMs > Math.max(MAX_WAIT_MS, this.#windows.sizeMs)) return { waitMs: COME_AGAIN_MS, isRefused: true }
-    ofBroker.count(turns[0], now)
+    if (!isProtected) ofBroker.count(brokerTurn, now)
     ofListener.count(turns[1], now)
     return waitMs === 0 ? AT_ONCE : { waitMs, isRefused: false }
   }

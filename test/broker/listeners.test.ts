@@ -57,6 +57,19 @@ t.test('a listener may have fewer connections than the broker', async (t) => {
   await world.stop()
 })
 
+t.test('clients that use up the broker-wide limits do not exclude the inter-broker listener', async (t) => {
+  const world = await World.start(t, { ...PROPERTIES, 'max.connections': '1' })
+  const metadata = { topics: null, allowAutoTopicCreation: false }
+  const outside = await connect(world, 9094)
+  await outside.request('Metadata', 12, metadata)
+  const inside = await connect(world, 9092)
+  await inside.request('Metadata', 12, metadata)
+  await world.simulation.run(1500)
+  await inside.request('Metadata', 12, metadata)
+  await t.rejects(outside.request('Metadata', 12, metadata))
+  await world.stop()
+})
+
 t.test('a listener without a host is advertised under the name of the machine, as in Kafka', async (t) => {
   const world = await World.start(t, { listeners: 'PLAINTEXT://:9092' })
   t.equal(world.broker.bootstrap, 'broker:9092')

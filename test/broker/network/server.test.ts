@@ -22,6 +22,7 @@ const unlimited: ServerLimits = {
   maxFrameSize: 1000,
   maxConnections: 100,
   maxConnectionsOf: () => 100,
+  protectedListener: null,
   maxConnectionsPerIp: 100,
   maxConnectionsPerIpOverrides: new Map(),
   maxIdleMs: 600_000,

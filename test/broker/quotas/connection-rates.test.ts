@@ -69,3 +69,11 @@ t.test('more than the rate lets in are sent away, and those who are let in wait 
   }
   t.ok(letIn > 640, `${letIn} of 1300`)
 })
+
+t.test("a protected listener does not wait for the broker's rate", async (t) => {
+  const clock = { now: () => 1000, monotonic: () => 1000 }
+  const rates = new ConnectionRates(clock, windows, (listener) => (listener === null ? 1 : Number.POSITIVE_INFINITY))
+  for (let count = 0; count < 100; count++) rates.admit('client', 'OUTSIDE')
+  t.ok(rates.admit('client', 'OUTSIDE').waitMs > 0)
+  t.strictSame(rates.admit('broker', 'INSIDE', true), { waitMs: 0, isRefused: false })
+})
