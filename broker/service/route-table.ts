@@ -69,7 +69,7 @@ export function createDispatcher({ identity, counts, keys, queues }: RunningPart
     ...groupRoutes(admin),
     ...overviewRoutes(queues),
     ...auditRoutes(admin),
-    ...ctsRoutes(admin),
+    ...ctsRoutes(queues),
     ...brokerRoutes(admin),
     ...planRoutes(admin),
     ...reassignmentRoutes(admin),

@@ -16,6 +16,7 @@ import {
   reencodedAuthority,
 } from '../../security/tls/issue.ts'
 import type { Services } from '../../services.ts'
+import type { ActiveCaller } from '../http/route.ts'
 import { readSecret, storeSecret } from '../identity/stored-secrets.ts'
 
 /** Each `key` is as stored-secrets.ts encodes it. The first release reads only `certificate` and `key`. */
@@ -97,25 +98,26 @@ export class Authority {
   }
 
   /** With an overlap of 0, all earlier authorities end at once. Otherwise it fails while a rotation is under way. */
-  async rotate(overlapMs: number): Promise<boolean> {
+  async rotate(caller: ActiveCaller, overlapMs: number): Promise<boolean> {
     const { catalog, host } = this.#services
     const fresh = await this.#create(` ${Buffer.from(host.random.fill(new Uint8Array(4))).toString('hex')}`)
     await catalog.sync()
-    return await this.#change((stored) => {
+    return await this.#change(caller, (stored) => {
       if (overlapMs === 0) return fresh
       return stored.next ? null : { ...stored, next: { ...fresh, fromMs: host.clock.now() + overlapMs } }
     })
   }
 
   /** Ends the overlap now. Resolves to false if there is none. */
-  async finishRotation(): Promise<boolean> {
+  async finishRotation(caller: ActiveCaller): Promise<boolean> {
     await this.#services.catalog.sync()
-    return await this.#change((stored) => (stored.next ? this.#promoted(stored, stored.next) : null))
+    return await this.#change(caller, (stored) => (stored.next ? this.#promoted(stored, stored.next) : null))
   }
 
-  async #change(plan: (stored: Authorities) => Authorities | null): Promise<boolean> {
+  async #change(caller: ActiveCaller, plan: (stored: Authorities) => Authorities | null): Promise<boolean> {
     for (;;) {
       const { value, revision } = await this.#settled()
+      caller.confirm()
       const changed = plan(value)
       if (changed === null) return false
       if (await this.#write(changed, revision)) return true

@@ -67,9 +67,9 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
   const [changeCount, setChangeCount] = useState(0)
   const [confirming, setConfirming] = useState<'redrive' | 'discard' | null>(null)
   // Letters that arrive while a dialog is open are not those that the user has decided on.
-  const [endOffset, setEndOffset] = useState<number | undefined>(undefined)
+  const [seen, setSeen] = useState({ endOffset: group.produced_deadletters, count: 0 })
   const confirm = (operation: 'redrive' | 'discard') => {
-    setEndOffset(group.produced_deadletters)
+    setSeen({ endOffset: group.produced_deadletters, count: counted })
     setConfirming(operation)
   }
   const causes = useResource((signal) => api<Causes>('GET', `${url}/causes`, { signal }), [url, total, changeCount])
@@ -86,10 +86,12 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
   /** `chosen` are keys of rows; null means all letters of the chosen cause. */
   const apply = async (operation: 'resend' | 'discard', chosen: readonly string[] | null) => {
     const messages = chosen?.map((key) => ({ message_offset: Number(key.split(':')[1]) }))
-    const body = messages ? { messages } : { ...(cause === '' ? { all: true } : { cause }), before_offset: endOffset }
+    const body = messages
+      ? { messages }
+      : { ...(cause === '' ? { all: true } : { cause }), before_offset: seen.endOffset }
     try {
       const outcome = await api<Outcome>('POST', `${url}/${operation}`, { body })
-      report(outcome, chosen?.length ?? counted)
+      report(outcome, chosen?.length ?? seen.count)
       setKeys(new Set())
     } finally {
       setChangeCount((count) => count + 1)

@@ -11,9 +11,9 @@ import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse } from '../../http/json-response.ts'
 import { type Route, route } from '../../http/route.ts'
 import { DOMAIN } from '../../identity/directory.ts'
-import { type Hidden, QueueAccess } from '../../queues/access.ts'
-import { QueueStore } from '../../queues/store.ts'
-import { type AdminContext, Decimal, nullable } from '../context.ts'
+import type { Hidden } from '../../queues/access.ts'
+import type { QueueContext } from '../../queues/context.ts'
+import { Decimal, nullable } from '../context.ts'
 import { MAX_SHOWN_RESOURCES, scan } from './scan.ts'
 
 const TRACKER = 'system'
@@ -81,10 +81,7 @@ const Trace = Type.Object({
 
 const Tracker = Type.Object({ tracker_name: Type.String(), status: Type.Enum(['enabled', 'disabled']) })
 
-export const ctsRoutes = (context: AdminContext): Route[] =>
-  routesOf({ ...context, access: new QueueAccess(context.services, new QueueStore(context.services)) })
-
-const routesOf = (context: AdminContext & { readonly access: QueueAccess }): Route[] => [
+export const ctsRoutes = (context: QueueContext): Route[] => [
   route({
     method: 'GET',
     paths: [`/v1.0/{project_id}/${TRACKER}/trace`, `/v2.0/{project_id}/${TRACKER}/trace`],

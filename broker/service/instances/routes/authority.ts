@@ -67,8 +67,8 @@ export function authorityRoutes({ authority, services }: InstanceContext): Route
           { type: 'instance-authority', overlapSeconds: body.overlap_seconds ?? DEFAULT_OVERLAP_SECONDS },
         ],
       },
-      handle: async ({ body: { overlap_seconds: seconds = DEFAULT_OVERLAP_SECONDS } }) => {
-        if (await authority.rotate(seconds * 1000)) return await respond()
+      handle: async ({ caller, body: { overlap_seconds: seconds = DEFAULT_OVERLAP_SECONDS } }) => {
+        if (await authority.rotate(caller, seconds * 1000)) return await respond()
         throw conflict('A rotation is under way. Finish it first, or rotate without an overlap.')
       },
     }),
@@ -79,8 +79,8 @@ export function authorityRoutes({ authority, services }: InstanceContext): Route
       access: 'admin',
       responses: { 200: AuthorityView },
       audit: { name: 'finishInstanceAuthorityRotation', resources: () => [{ type: 'instance-authority' }] },
-      handle: async () => {
-        if (await authority.finishRotation()) return await respond()
+      handle: async ({ caller }) => {
+        if (await authority.finishRotation(caller)) return await respond()
         throw conflict('No rotation is under way.')
       },
     }),

@@ -68,6 +68,7 @@ const AckRequest = Type.Object({
 })
 
 const LetterChoice = Type.Object({
+  before_offset: Type.Optional(Type.Integer({ minimum: 0, description: 'Leaves out the letters from this offset on' })),
   cause: Type.Optional(oneOf(CAUSES)),
   messages: Type.Optional(
     Type.Array(
@@ -197,6 +198,7 @@ function ackRoute(
     handle: async ({ caller, params, body }) => {
       const found = await context.access.group(caller, action, params)
       await context.access.whenReady(found.queue, found.group)
+      caller.confirm()
       const success = await acknowledge(context, subscriptionOf(context, found), body.message)
       return jsonResponse(200, { success, fail: body.message.length - success })
     },
@@ -230,9 +232,9 @@ function consumed({ signingKeys }: QueueContext, subscription: Subscription, rec
   }
 }
 
-function choiceOf({ messages, cause }: Static<typeof LetterChoice>): Choice {
+function choiceOf({ messages, cause, before_offset: endOffset }: Static<typeof LetterChoice>): Choice {
   if (messages !== undefined && cause !== undefined) {
     throw badRequest(DMS_ERROR.invalidField, 'Give messages or cause, not both.')
   }
-  return { offsets: messages?.map((chosen) => chosen.message_offset), cause }
+  return { offsets: messages?.map((chosen) => chosen.message_offset), cause, endOffset }
 }

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { BROKER } from '../../../../broker/local-client/local-client.ts'
 import { Authorizer } from '../../../../broker/security/acl/authorizer.ts'
 import { QueueCluster } from './queue-cluster.ts'
 
@@ -99,15 +100,19 @@ await t.test('the ACLs of a queue are bounded, and its policies keep their meani
     const onCluster = { ...rest, resourceType: 4, resourceName: 'kafka-cluster', principal: 'User:operator' }
     await (await nodes.connect(1)).request('CreateAcls', 3, { creations: [onCluster] })
     await cluster.startNode(2, { 'milena.service.listeners': '' })
-    const { authorizer, catalog } = nodes.services(2)
+    const { catalog } = nodes.services(2)
     await nodes.simulation.runUntil(() => catalog.isLoaded)
-    t.notOk(authorizer.isTooEarlyFor('User:admin', '::1'))
+    const isServed = async (name: string) => {
+      const caller = { ...BROKER, principal: `User:${name}` }
+      return (await cluster.complete(nodes.localClient(2).send(caller, 'Metadata', { topics: [] }))) !== null
+    }
+    t.ok(await isServed('admin'))
     t.strictSame(table(), expected)
     Object.defineProperty(catalog, 'isLoaded', { value: false, configurable: true })
-    t.ok(authorizer.isTooEarlyFor('User:admin', '::1'))
-    t.notOk(authorizer.isTooEarlyFor('User:operator', '::1'), 'a principal that may act as a broker')
+    t.notOk(await isServed('admin'))
+    t.ok(await isServed('operator'), 'a principal that may act as a broker')
     await nodes.simulation.run(15_000)
-    t.notOk(authorizer.isTooEarlyFor('User:admin', '::1'))
+    t.ok(await isServed('admin'))
     Reflect.deleteProperty(catalog, 'isLoaded')
   })
 

@@ -174,6 +174,17 @@ for (const [loss, { status, cause }] of Object.entries(LOSSES)) {
   })
 }
 
+await t.test('a discard and a resend leave out the letters that came after `before_offset`', async (t) => {
+  const { queue, group } = await cluster.createQueue({ ...FIFO_REDRIVE, queue_mode: 'NORMAL' })
+  await addLetters(queue, group, 5)
+  const change = (path: string, body: object) => cluster.ok('POST', `${group}/deadletters/${path}`, body)
+  t.strictSame(await change('discard', { all: true, before_offset: 2 }), { discarded: 2, complete: true })
+  t.strictSame(await change('discard', { all: true, before_offset: 2 }), { discarded: 0, complete: true })
+  t.strictSame(await change('discard', { cause: 'failed', before_offset: 3 }), { discarded: 1, complete: true })
+  t.strictSame(await change('resend', { before_offset: 4 }), { resent: 1, complete: true })
+  t.strictSame(bodies(await cluster.ok('GET', `${group}/deadletters`)), [4])
+})
+
 await t.test('of two administrators who disable each other at the same moment, one stays', async (t) => {
   const pair = [await admin.addUser('one', 'user'), await admin.addUser('two', 'user')]
   for (const { userId } of pair) await admin.expect(204, 'PUT', `/v3/domains/default/users/${userId}/roles/admin`)
