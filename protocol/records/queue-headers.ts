@@ -10,10 +10,6 @@ export const CAUSE_HEADER = 'dms.cause'
 /** For `editHeaders`: those that describe one passage through the dead letters, and so are not copied to the next. */
 export const DEAD_LETTER_HEADERS = [ONLY_GROUP_HEADER, CAUSE_HEADER, '__dlq.errors.'].map((name) => Buffer.from(name))
 
-export function isDeadLetterHeader(name: string): boolean {
-  return name === ONLY_GROUP_HEADER || name === CAUSE_HEADER || name.startsWith('__dlq.errors.')
-}
-
 /** For a record in an inlet: milliseconds from its append until it is released, in decimal. */
 export const DELAY_HEADER = 'dms.delay.ms'
 /** Instead of DELAY_HEADER: the time of release in milliseconds since the Unix epoch, in decimal. */

@@ -80,45 +80,70 @@ export const isJson = (text: string, maxDepth: number): boolean =>
   !isNestedDeeperThan(text, maxDepth) && faultPosition(text) === null
 
 const NUMBER_OR_WORD = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y
-/** What a string may contain unescaped: everything from the space on, except the quote and the backslash. */
-const PLAIN = /[ !#-[\]-\uffff]*/y
 const ESCAPE = /\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y
+const [TAB, LINE_FEED, RETURN, SPACE] = [0x09, 0x0a, 0x0d, 0x20]
+const [QUOTE, COMMA, COLON, BACKSLASH, OPEN_ARRAY, OPEN_OBJECT] = [0x22, 0x2c, 0x3a, 0x5c, 0x5b, 0x7b]
+/** In ASCII, each closing bracket follows its opening one at this distance. */
+const TO_CLOSING = 2
 
 /** Where the text stops following the grammar of RFC 8259; null if it is one JSON value. */
 function faultPosition(text: string): number | null {
-  /** The closing brackets that are due, the innermost last. */
-  const open: string[] = []
-  let at = 0
-  const match = (pattern: RegExp): boolean => {
-    pattern.lastIndex = at
-    if (!pattern.test(text)) return false
-    at = pattern.lastIndex
-    return true
-  }
-  const peek = (): string | undefined => {
-    while (text[at] === ' ' || text[at] === '\n' || text[at] === '\r' || text[at] === '\t') at++
-    return text[at]
-  }
-  const take = (character: string): boolean => peek() === character && ++at > 0
-  const string = (): boolean => {
-    if (!take('"')) return false
-    do match(PLAIN)
-    while (text[at] === '\\' && match(ESCAPE))
-    return text[at] === '"' && ++at > 0
-  }
-  for (;;) {
-    if (open.at(-1) === '}' && !(string() && take(':'))) return at
-    const first = peek()
-    if (first === '[' || first === '{') {
-      at++
-      const closing = first === '[' ? ']' : '}'
-      if (!take(closing)) {
-        open.push(closing)
+  /** The brackets that are open, the innermost last. */
+  const open: number[] = []
+  let innermost = 0
+  for (let at = skipSpace(text, 0); ; at = skipSpace(text, at + 1)) {
+    if (innermost === OPEN_OBJECT) {
+      const nameEnd = stringEnd(text, at)
+      if (nameEnd === at) return at
+      at = skipSpace(text, nameEnd)
+      if (text.charCodeAt(at) !== COLON) return at
+      at = skipSpace(text, at + 1)
+    }
+    const first = text.charCodeAt(at)
+    let end: number
+    if (first === OPEN_ARRAY || first === OPEN_OBJECT) {
+      end = skipSpace(text, at + 1) + 1
+      if (text.charCodeAt(end - 1) !== first + TO_CLOSING) {
+        open.push(innermost)
+        innermost = first
         continue
       }
-    } else if (!(first === '"' ? string() : match(NUMBER_OR_WORD))) return at
-    while (open.length > 0 && take(open.at(-1)!)) open.pop()
-    if (open.length === 0) return peek() === undefined ? null : at
-    if (!take(',')) return at
+    } else end = first === QUOTE ? stringEnd(text, at) : matchEnd(NUMBER_OR_WORD, text, at)
+    if (end === at) return at
+    at = skipSpace(text, end)
+    while (innermost !== 0 && text.charCodeAt(at) === innermost + TO_CLOSING) {
+      innermost = open.pop()!
+      at = skipSpace(text, at + 1)
+    }
+    if (innermost === 0) return at === text.length ? null : at
+    if (text.charCodeAt(at) !== COMMA) return at
   }
+}
+
+function skipSpace(text: string, start: number): number {
+  let at = start
+  for (; at < text.length; at++) {
+    const code = text.charCodeAt(at)
+    if (code !== SPACE && code !== LINE_FEED && code !== RETURN && code !== TAB) break
+  }
+  return at
+}
+
+/** The index after the string that opens at `start`, or `start` if no valid one does. */
+function stringEnd(text: string, start: number): number {
+  if (text.charCodeAt(start) !== QUOTE) return start
+  for (let at = start + 1; at < text.length; ) {
+    const code = text.charCodeAt(at)
+    if (code === QUOTE) return at + 1
+    const next = code === BACKSLASH ? matchEnd(ESCAPE, text, at) : at + 1
+    if (code < SPACE || next === at) break
+    at = next
+  }
+  return start
+}
+
+/** `start` if the sticky pattern does not match there. */
+function matchEnd(pattern: RegExp, text: string, start: number): number {
+  pattern.lastIndex = start
+  return pattern.test(text) ? pattern.lastIndex : start
 }

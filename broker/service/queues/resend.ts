@@ -2,15 +2,16 @@
 // only then acknowledged, so a crash in between repeats it and never loses it. Discarding leaves out the append.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { isDeadLetterHeader, ONLY_GROUP_HEADER } from '../../../protocol/records/queue-headers.ts'
+import { contentSizeOf, editHeaders, encodeHeaders } from '../../../protocol/records/headers.ts'
+import { DEAD_LETTER_HEADERS, ONLY_GROUP_HEADER } from '../../../protocol/records/queue-headers.ts'
 import { type LeasedRecord, OUTCOME, type Subscription } from '../../leases/calls.ts'
 import { pause } from '../../metadata/pause.ts'
-import { ApiFailure } from '../http/failure.ts'
+import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
 import type { GrantedGroup, QueueGroup } from './access.ts'
 import { type QueueContext, topicImage } from './context.ts'
 import { topicOf } from './definition.ts'
 import { deadLettersOf, MAX_PAYLOAD_SIZE } from './delivery.ts'
-import { kafkaFailure } from './errors.ts'
+import { badRequest, kafkaFailure } from './errors.ts'
 import { type Cause, listLetters } from './inspect/sources.ts'
 import { textHeader } from './message-format.ts'
 import { END, offsetsAt } from './offsets.ts'
@@ -19,6 +20,8 @@ import { append, choosePartition } from './send.ts'
 const MAX_RECORDS_PER_STEP = 500
 /** Chosen letters are locked whatever their sizes, so few are taken at a time. */
 const MAX_CHOSEN_PER_STEP = 10
+/** Leaves room for other sends in the 32 MiB that the broker's producer holds. */
+const MAX_LETTER_SIZE = 24 * 1024 * 1024
 const STEPS_PER_SECOND = 10
 /** Longer than an append can take, so that nobody else gets a letter that is being appended. */
 const LOCK_DURATION_MS = 60_000
@@ -180,14 +183,40 @@ async function move(
   const index = choosePartition(context, topic)
   const steps = bySize(records)
   for (const [at, step] of steps.entries()) {
-    const copies = step.map(({ key, value, headers }) => {
-      const own = headers.filter((header) => !isDeadLetterHeader(header.key))
-      return { key, value, headers: [...own, textHeader(ONLY_GROUP_HEADER, group.id)] }
-    })
-    const failure = lossOfRights(target) ?? (await append(context, topic.name, index, copies))
+    const failure = lossOfRights(target) ?? (await appendCopies(context, topic.name, index, group.id, step))
     if (failure !== null) await giveUp(context, letters, steps.slice(at).flat(), failure)
     await accept(context, letters, step, 'Resent dead letters')
   }
+}
+
+/** Resolves to null once the letters are in the queue, with all their headers. */
+async function appendCopies(
+  context: QueueContext,
+  topic: string,
+  index: number,
+  groupId: string,
+  letters: readonly LeasedRecord[],
+): Promise<ApiFailure | null> {
+  const first = letters[0]!
+  const tooLarge = () => {
+    const advice = 'discard it, or choose the other letters by their offsets'
+    return badRequest(
+      DMS_ERROR.tooLarge,
+      `The dead letter at offset ${first.offset} is too large for the queue; ${advice}.`,
+    )
+  }
+  if (contentSizeOf(first) > MAX_LETTER_SIZE) return tooLarge()
+  const copies = letters.map(({ key, value, headers, encodedHeaders }) => {
+    const mark = textHeader(ONLY_GROUP_HEADER, groupId)
+    return {
+      key,
+      value,
+      headers: [],
+      encodedHeaders: editHeaders(encodedHeaders ?? encodeHeaders(headers), DEAD_LETTER_HEADERS, [mark]),
+    }
+  })
+  const failure = await append(context, topic, index, copies)
+  return failure?.code === DMS_ERROR.tooLarge && letters.length === 1 ? tooLarge() : failure
 }
 
 /** `what` begins the message of a failure. */
@@ -208,9 +237,7 @@ function bySize(records: readonly LeasedRecord[]): LeasedRecord[][] {
   const steps: LeasedRecord[][] = []
   let size = Number.POSITIVE_INFINITY
   for (const record of records) {
-    const { key, value, headers } = record
-    const headersSize = headers.reduce((total, header) => total + header.key.length + (header.value?.length ?? 0), 0)
-    const recordSize = (key?.length ?? 0) + (value?.length ?? 0) + headersSize
+    const recordSize = contentSizeOf(record)
     size += recordSize
     if (size > MAX_PAYLOAD_SIZE) {
       steps.push([])

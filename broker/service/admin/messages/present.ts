@@ -22,8 +22,6 @@ export const previewOf = (record: ConsumedRecord) => messageOf(record, PREVIEW)
 export const wholeMessageOf = (record: ConsumedRecord) =>
   messageOf(record, contentSizeOf(record) > MAX_SHOWN_SIZE ? PREVIEW : WHOLE)
 
-export const lenientText = (bytes: Uint8Array): string => Buffer.from(bytes).toString()
-
 function messageOf(record: ConsumedRecord, { valueSize, fieldSize, headerCount }: Limits) {
   const shownHeaders = record.headers.slice(0, headerCount)
   const key = payloadOf(record.key, fieldSize)

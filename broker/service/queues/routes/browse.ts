@@ -8,13 +8,13 @@ import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ONLY_GROUP_HEADER } from '../../../../protocol/records/queue-headers.ts'
 import { BROKER } from '../../../local-client/local-client.ts'
 import { ImportQuery, importLines } from '../../admin/messages/import.ts'
-import { lenientText, previewOf } from '../../admin/messages/present.ts'
+import { previewOf } from '../../admin/messages/present.ts'
 import { exportResponse, messageResponse } from '../../admin/messages/read.ts'
 import { scan } from '../../admin/messages/scan.ts'
 import { ExportResponse, Message, messageParams, ScanRequest, ScanResponse } from '../../admin/messages/schemas.ts'
 import { clientFailure } from '../../http/client-failure.ts'
 import { DMS_ERROR } from '../../http/failure.ts'
-import { jsonResponse } from '../../http/json-response.ts'
+import { encodedJson, jsonResponse } from '../../http/json-response.ts'
 import { type ProjectCaller, type Route, route } from '../../http/route.ts'
 import type { QueueContext } from '../context.ts'
 import { type Queue, topicOf } from '../definition.ts'
@@ -29,7 +29,7 @@ import {
   type MessageSource,
   withinSource,
 } from '../inspect/sources.ts'
-import { toStoredMessage } from '../message-format.ts'
+import { shortText, toStoredMessage } from '../message-format.ts'
 import { GROUP, GroupParams, Origin, oneOf, ownPaths, QUEUE, QueueParams, StoredMessage } from './schemas.ts'
 
 const MAX_IMPORT_SIZE = 8 * 1024 * 1024
@@ -141,7 +141,7 @@ export function browseRoutes(context: QueueContext): Route[] {
 /** A resent dead letter names its group. No group of another queue would ever receive it with that header. */
 function withoutForeignGroup({ groups }: Queue, record: OutgoingRecord): OutgoingRecord {
   const isForeign = ({ key, value }: RecordHeader) =>
-    key === ONLY_GROUP_HEADER && !groups.some(({ id }) => value !== null && id === lenientText(value))
+    key === ONLY_GROUP_HEADER && !groups.some(({ id }) => value !== null && id === shortText(value))
   return { ...record, headers: record.headers?.filter((header) => !isForeign(header)) }
 }
 
@@ -161,7 +161,7 @@ function readRoutes({ localClient }: QueueContext, { path, noun, params, open }:
       handle: async ({ caller, params, body, request: { signal } }) => {
         const source = await open(caller, params, body.cause)
         const show = body.whole ? toStoredMessage : previewOf
-        const present = (record: ConsumedRecord) => ({ ...show(record), ...source.describe(record) })
+        const present = (record: ConsumedRecord) => encodedJson({ ...show(record), ...source.describe(record) })
         const options = { accepts: source.accepts, present, signal }
         return jsonResponse(200, await scan(kafka, source.topic, withinSource(body, source), options))
       },
