@@ -1,7 +1,7 @@
 // HTTP servers and outgoing requests. The host parses and frames messages; the broker sees one call per request.
 
 import type { Address } from './network.ts'
-import type { TlsServerOptions } from './tls.ts'
+import type { TlsClientOptions, TlsServerOptions } from './tls.ts'
 
 export interface Http {
   /**
@@ -19,6 +19,8 @@ export interface OutgoingRequest {
   readonly method: 'GET' | 'POST'
   readonly headers: Readonly<Record<string, string>>
   readonly body?: string | undefined
+  /** For https, instead of the defaults of Node.js. */
+  readonly tls?: TlsClientOptions
   /** For the whole request, until the last byte of the response. */
   readonly timeoutMs: number
   /** Bytes of the response's body. */

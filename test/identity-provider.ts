@@ -12,10 +12,10 @@ export const AUDIENCE = 'kafka'
 const encode = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url')
 
 export class SigningKey {
-  readonly #id: string
+  readonly #id: string | undefined
   readonly #pair = generateKeyPairSync('ec', { namedCurve: 'P-256' })
 
-  constructor(id: string) {
+  constructor(id?: string) {
     this.#id = id
   }
 

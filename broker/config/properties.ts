@@ -9,6 +9,7 @@ import { etcdErrors, usesEtcd } from './etcd.ts'
 import { actsOfListener, baseOfListener, saslRowOfListener } from './listener-configs.ts'
 import { logDirPath } from './log-dir-path.ts'
 import { RACK_AWARE_SELECTOR } from './tables/replication.ts'
+import { URL_ENCODE } from './tables/sasl.ts'
 import { type Finding, isProviderKey, unknownKeyFinding } from './unknown-keys.ts'
 import { DIRECTORY_PROPERTIES, pathMistake, valueMistake } from './value-mistakes.ts'
 
@@ -64,8 +65,8 @@ export function printable(text: string): string {
 function* keysAndValues(properties: Properties): Iterable<Finding> {
   const withoutEffect: string[] = []
   for (const [name, value] of Object.entries(properties)) {
-    if (isProviderKey(name)) continue
     const base = baseOfListener(name)
+    if (isProviderKey(name) || [URL_ENCODE, `oauthbearer.${URL_ENCODE}`].includes(base ?? name)) continue
     const row = saslRowOfListener(name) ?? brokerConfigRow(base !== null && actsOfListener(name) ? base : name)
     if (row === undefined) {
       if (base === null) yield unknownKeyFinding(name, properties)

@@ -5,6 +5,7 @@ import { brokerConfigRow, brokerConfigs, serverSynonymsOf } from './broker-confi
 import { baseOfListener } from './listener-configs.ts'
 import { topicConfigRow } from './log-configs.ts'
 import { nearestName } from './nearest-name.ts'
+import { URL_ENCODE } from './tables/sasl.ts'
 
 export interface Finding {
   /** An error stops the start; anything else is a warning. */
@@ -44,7 +45,7 @@ export function namesOfSetting(name: string): readonly string[] {
 export const isProviderKey = (name: string): boolean => /^config\.providers\.[^.]+\.(class|param\..+)$/.test(name)
 
 export const isBrokerProperty = (name: string): boolean =>
-  brokerConfigRow(name) !== undefined || baseOfListener(name) !== null || isProviderKey(name)
+  brokerConfigRow(name) !== undefined || baseOfListener(name) !== null || isProviderKey(name) || name === URL_ENCODE
 
 /** The broker property that `name` resembles, by another way of writing it or by a typo. */
 export function intendedProperty(name: string): string | undefined {

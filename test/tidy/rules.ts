@@ -68,6 +68,7 @@ const arrows: Readonly<Record<string, readonly string[]>> = {
     'broker/network/listener-setup.ts',
     'broker/peers',
     'broker/security/logins.ts',
+    'broker/security/tls',
   ],
   'broker/controller': [...base, ...credentials, 'storage', 'broker/quotas', 'broker/telemetry'],
   'broker/etcd': [...base, 'storage', 'broker/controller', 'broker/peers'],

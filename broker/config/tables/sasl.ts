@@ -6,6 +6,9 @@ import { parseBootstrapUsers } from '../scram-bootstrap.ts'
 
 const ONLY_BUILT_IN = "Only Kafka's own classes are accepted; another stops the start."
 
+/** A property of Kafka's clients, which also acts on a node's own login. DescribeConfigs does not list it. */
+export const URL_ENCODE = 'sasl.oauthbearer.header.urlencode'
+
 export const saslConfigs = {
   'connection.failed.authentication.delay.ms': int(100, {
     min: 0,

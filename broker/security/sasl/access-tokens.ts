@@ -1,20 +1,21 @@
-// The access token with which this node logs in by OAUTHBEARER: from the provider's token endpoint, by the client
-// credentials grant (RFC 6749, 4.4), or from a file that somebody else keeps fresh.
-// Source: ClientCredentialsJwtRetriever.
+// The access token with which this node logs in by OAUTHBEARER: from the provider's token endpoint, or from a file that
+// somebody else keeps fresh. Source: HttpJwtRetriever.
 
-import type { Host } from '../../../host/host.ts'
-import { Endpoint, EndpointError, type EndpointHost, jsonObject } from './endpoint.ts'
+import { pause } from '../../metadata/pause.ts'
+import { Endpoint, EndpointError, type Form, jsonObject } from './endpoint.ts'
 import type { SaslSettings } from './settings.ts'
+import { type TokenHost, tokenRequest } from './token-request.ts'
 
 /** The provider is not asked again for so long after a failure, however many connections need a token. */
 const RETRY_MS = 1000
 
-type TokenHost = EndpointHost & Pick<Host, 'clock'>
-
 export class AccessTokens {
   readonly #host: TokenHost
   readonly #endpoint: Endpoint
-  readonly #form: Parameters<Endpoint['read']>[0]
+  /** null for a file. */
+  readonly #form: (() => Promise<Form>) | null
+  readonly #firstRetryMs: number
+  readonly #retryForMs: number
   readonly #refreshFactor: number
   #last: { readonly token: string; readonly expiresAtMs: number } | null = null
   #current: Promise<string> | null = null
@@ -24,36 +25,32 @@ export class AccessTokens {
   /** `options` are those of the JAAS entry. @throws {ListenerError} */
   constructor(host: TokenHost, settings: SaslSettings, options: ReadonlyMap<string, string>) {
     this.#host = host
-    this.#endpoint = new Endpoint(host, settings, 'sasl.oauthbearer.token.endpoint.url')
+    this.#endpoint = new Endpoint(host, settings, 'sasl.oauthbearer.token.endpoint.url', options)
     this.#refreshFactor = Math.min(1, Math.max(0.5, settings.get('sasl.login.refresh.window.factor')))
-    if (this.#endpoint.isFile) return
-    const id = settings.get('sasl.oauthbearer.client.credentials.client.id') || options.get('clientId')
-    const secret = settings.get('sasl.oauthbearer.client.credentials.client.secret') || options.get('clientSecret')
-    if (!id || !secret)
-      throw settings.error('OAUTHBEARER needs sasl.oauthbearer.client.credentials.client.id and .secret')
-    const scope = settings.get('sasl.oauthbearer.scope') || options.get('scope')
-    this.#form = {
-      authorization: `Basic ${Buffer.from(`${id}:${secret}`).toString('base64')}`,
-      fields: new URLSearchParams({ grant_type: 'client_credentials', ...(scope ? { scope } : {}) }),
-    }
+    this.#firstRetryMs = Math.max(1, settings.get('sasl.login.retry.backoff.ms'))
+    this.#retryForMs = settings.get('sasl.login.retry.backoff.max.ms')
+    this.#form = this.#endpoint.isFile ? null : tokenRequest(host, settings, options)
   }
 
   /** Rejects with EndpointError. */
   async get(): Promise<string> {
-    if (this.#endpoint.isFile) return this.#checked((await this.#endpoint.read()).trim())
-    if (this.#current === null || this.#host.clock.monotonic() >= this.#renewAtMs) this.#current = this.#renew()
+    if (this.#form === null) return this.#checked((await this.#endpoint.read()).trim())
+    if (this.#current === null || this.#host.clock.monotonic() >= this.#renewAtMs)
+      this.#current = this.#renew(this.#form)
     return this.#current
   }
 
-  async #renew(): Promise<string> {
+  async #renew(form: () => Promise<Form>): Promise<string> {
     const { clock } = this.#host
     let usableMs = 0
     this.#renewAtMs = Number.POSITIVE_INFINITY
     try {
-      const response = jsonObject(await this.#endpoint.read(this.#form))
-      const token = this.#checked(response['access_token'] ?? response['id_token'])
+      const response = jsonObject(await this.#request(form))
+      const token = this.#checked(response['access_token'] || response['id_token'])
       const { exp } = jsonObject(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString())
-      this.#last = { token, expiresAtMs: typeof exp === 'number' ? exp * 1000 : 0 }
+      // An opaque token does not tell when it expires.
+      const announcedMs = clock.now() + (Number(response['expires_in']) || 0) * 1000
+      this.#last = { token, expiresAtMs: typeof exp === 'number' ? exp * 1000 : announcedMs }
       usableMs = (this.#last.expiresAtMs - clock.now()) * this.#refreshFactor
       return token
     } catch (error) {
@@ -61,6 +58,21 @@ export class AccessTokens {
       return this.#last.token
     } finally {
       this.#renewAtMs = clock.monotonic() + Math.max(RETRY_MS, usableMs)
+    }
+  }
+
+  /** A request is repeated only while there is no token that can still be used. */
+  async #request(form: () => Promise<Form>): Promise<string> {
+    const { clock, timers } = this.#host
+    const untilMs = clock.monotonic() + this.#retryForMs
+    for (let delayMs = this.#firstRetryMs; ; delayMs *= 2) {
+      try {
+        return await this.#endpoint.read(await form())
+      } catch (error) {
+        const mayRetry = (this.#last?.expiresAtMs ?? 0) <= clock.now() && clock.monotonic() + delayMs < untilMs
+        if (!(error instanceof EndpointError && error.isTransient && mayRetry)) throw error
+      }
+      await pause(timers, delayMs)
     }
   }
 

@@ -14,12 +14,13 @@ import {
   saltPassword,
 } from '../scram-keys.ts'
 import { AccessTokens } from './access-tokens.ts'
-import { EndpointError, type EndpointHost } from './endpoint.ts'
+import { EndpointError } from './endpoint.ts'
 import { SEPARATOR } from './oauthbearer-server.ts'
 import { base64, escapeName, newNonce, parseServerFinal, parseServerFirst, xor } from './scram-messages.ts'
 import type { SaslSettings } from './settings.ts'
+import type { TokenHost } from './token-request.ts'
 
-export type SaslClientHost = EndpointHost & Pick<Host, 'clock' | 'offload' | 'random'>
+export type SaslClientHost = TokenHost & Pick<Host, 'offload'>
 
 export interface UserPassword {
   readonly user: string

@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url'
 import { type ConfigFileHost, readConfigFile } from '../../../host/config-file.ts'
 import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
+import type { HttpReply, OutgoingRequest } from '../../../host/http.ts'
 import { NetworkError } from '../../../host/network.ts'
 import type { SaslSettings } from './settings.ts'
 
@@ -11,22 +12,41 @@ import type { SaslSettings } from './settings.ts'
 const MAX_SIZE = 1024 * 1024
 /** For each of sasl.login.connect.timeout.ms and sasl.login.read.timeout.ms, which Kafka leaves unlimited. */
 const DEFAULT_TIMEOUT_MS = 5000
+const MAX_REDIRECTS = 5
+const REDIRECTS = [301, 302, 303, 307, 308]
+const TRANSIENT_STATUSES = [408, 429, 500, 502, 503, 504]
+/** The codes of Node.js for a connection that the server has closed. */
+const TRANSIENT_CODES = ['ECONNRESET', 'UND_ERR_SOCKET']
+/** RFC 6749, 5.2. Any other text of a response could be a secret. */
+const OAUTH_ERRORS = /^(invalid_(request|client|grant|scope)|unauthorized_client|unsupported_grant_type|access_denied)$/
+const UNTRUSTED = /SELF_SIGNED|^UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)/
 
-export type EndpointHost = ConfigFileHost & Pick<Host, 'http'>
+export type EndpointHost = ConfigFileHost & Pick<Host, 'clock' | 'http' | 'logger' | 'network'>
 
-/** The message names the endpoint, and holds nothing of the request or the response. */
-export class EndpointError extends Error {}
+export interface Form {
+  readonly authorization?: string
+  readonly fields: URLSearchParams
+}
+
+/** The message names the endpoint, and holds no secret of the request or the response. */
+export class EndpointError extends Error {
+  /** The same request may succeed a moment later. */
+  isTransient = false
+}
 
 export class Endpoint {
   readonly #host: EndpointHost
   readonly #url: URL
   readonly #timeoutMs: number
+  readonly #options: ReadonlyMap<string, string>
+  #sendWithTls: ((request: OutgoingRequest) => Promise<HttpReply>) | undefined
 
-  /** @throws {ListenerError} */
+  /** `options` are those of the JAAS entry. @throws {ListenerError} */
   constructor(
     host: EndpointHost,
     settings: SaslSettings,
     key: 'sasl.oauthbearer.jwks.endpoint.url' | 'sasl.oauthbearer.token.endpoint.url',
+    options: ReadonlyMap<string, string> = new Map(),
   ) {
     const text = settings.get(key)
     if (!text) throw settings.error(`OAUTHBEARER needs ${settings.fullKeyOf(key)}; unsecured tokens are not supported`)
@@ -37,6 +57,7 @@ export class Endpoint {
     }
     this.#host = host
     this.#url = url
+    this.#options = options
     this.#timeoutMs =
       Math.max(0, settings.get('sasl.login.connect.timeout.ms') || DEFAULT_TIMEOUT_MS) +
       Math.max(0, settings.get('sasl.login.read.timeout.ms') || DEFAULT_TIMEOUT_MS)
@@ -47,41 +68,71 @@ export class Endpoint {
   }
 
   /** The contents of the file, or the response to a GET; with `form`, to a POST. Rejects with EndpointError. */
-  async read(form?: { readonly authorization: string; readonly fields: URLSearchParams }): Promise<string> {
+  async read(form?: Form): Promise<string> {
     try {
       if (this.isFile) return readConfigFile(this.#host, fileURLToPath(this.#url), MAX_SIZE).toString()
       return Buffer.from(await this.#request(form)).toString()
     } catch (error) {
-      if (!(error instanceof NetworkError || error instanceof DiskError)) throw error
-      throw this.error(error.message)
+      if (error instanceof DiskError) throw this.error(error.message)
+      if (!(error instanceof NetworkError)) throw error
+      const cure = UNTRUSTED.test(error.code) ? '; name its authority in the JAAS option ssl.truststore.location' : ''
+      throw this.error(error.message + cure, TRANSIENT_CODES.includes(error.code))
     }
   }
 
   /** The query of the URL is left out, because it may hold a key. */
-  error(problem: string): EndpointError {
+  error(problem: string, isTransient = false): EndpointError {
     const { protocol, host, pathname } = this.#url
-    return new EndpointError(`${protocol}//${host}${pathname}: ${problem}`)
+    return Object.assign(new EndpointError(`${protocol}//${host}${pathname}: ${problem}`), { isTransient })
   }
 
-  async #request(form: Parameters<Endpoint['read']>[0]): Promise<Uint8Array> {
-    const ofForm = form && { Authorization: form.authorization, 'Content-Type': 'application/x-www-form-urlencoded' }
-    const { status, body } = await this.#host.http.send({
-      url: this.#url.href,
+  async #request(form: Form | undefined): Promise<Uint8Array> {
+    let url = this.#url
+    for (let count = 0; count <= MAX_REDIRECTS; count++) {
+      const { status, location, body } = await this.#send(url, form)
+      if (status === 200 || status === 201) return body
+      const target = REDIRECTS.includes(status) && location ? URL.parse(location, url.href) : null
+      if (target === null) throw this.#statusError(status, body)
+      // A form holds credentials, which must not reach another server; and keys must not come without TLS.
+      if (form === undefined ? target.protocol !== url.protocol : target.origin !== url.origin) {
+        throw this.error(`it redirects to ${target.protocol}//${target.host}${target.pathname}; configure that URL`)
+      }
+      url = target
+    }
+    throw this.error(`over ${MAX_REDIRECTS} redirects`)
+  }
+
+  #statusError(status: number, body: Uint8Array): EndpointError {
+    const { error } = jsonObject(Buffer.from(body).toString())
+    const code = typeof error === 'string' && OAUTH_ERRORS.test(error) ? ` (${error})` : ''
+    return this.error(`HTTP status ${status}${code}`, TRANSIENT_STATUSES.includes(status))
+  }
+
+  async #send(url: URL, form: Form | undefined): Promise<HttpReply> {
+    const request = {
+      url: url.href,
       method: form === undefined ? 'GET' : 'POST',
-      headers: { Accept: 'application/json', ...ofForm },
+      headers: {
+        Accept: 'application/json',
+        ...(form && { 'Content-Type': 'application/x-www-form-urlencoded' }),
+        ...(form?.authorization && { Authorization: form.authorization }),
+      },
       body: form?.fields.toString(),
       timeoutMs: this.#timeoutMs,
       maxSize: MAX_SIZE,
-    })
-    if (status !== 200 && status !== 201) throw this.error(`HTTP status ${status}`)
-    return body
+    } as const
+    const hasTlsOptions = [...this.#options.keys()].some((name) => name.startsWith('ssl.'))
+    if (url.protocol !== 'https:' || !hasTlsOptions) return this.#host.http.send(request)
+    const { senderWithTls } = await import('./endpoint-tls.ts')
+    this.#sendWithTls ??= senderWithTls(this.#host, this.#options)
+    return this.#sendWithTls(request)
   }
 }
 
 /** The members of a JSON object; none if the text is something else. JSON's own error would quote the text. */
 export function jsonObject(text: string): Readonly<Record<string, unknown>> {
   try {
-    return { ...JSON.parse(text) }
+    return { ...JSON.parse(text.replace(/^\ufeff/, '')) }
   } catch (error) {
     if (error instanceof SyntaxError) return {}
     throw error

@@ -1,7 +1,7 @@
 // Validates the signed JSON Web Tokens of OAUTHBEARER against the provider's key set (KIP-768). A token needs `exp`,
 // `iat`, a subject, and the expected issuer and audience. Source: BrokerJwtValidator.
 
-import { errors, type JWTVerifyOptions, jwtVerify } from 'jose'
+import { errors, type JWTVerifyOptions } from 'jose'
 import type { Host } from '../../../host/host.ts'
 import { Endpoint } from './endpoint.ts'
 import { KeySet } from './key-set.ts'
@@ -19,8 +19,8 @@ export class JwtValidator {
   readonly #subjectClaim: string
 
   /** A provider that is down does not stop the start, but a wrong file does. Rejects with ListenerError. */
-  static async open(host: Host, settings: SaslSettings): Promise<JwtValidator> {
-    const endpoint = new Endpoint(host, settings, 'sasl.oauthbearer.jwks.endpoint.url')
+  static async open(host: Host, settings: SaslSettings, options?: ReadonlyMap<string, string>): Promise<JwtValidator> {
+    const endpoint = new Endpoint(host, settings, 'sasl.oauthbearer.jwks.endpoint.url', options)
     const keys = new KeySet(host, endpoint, settings.get('sasl.oauthbearer.jwks.endpoint.refresh.ms'))
     const validator = new JwtValidator(host, settings, keys)
     await keys.refresh()
@@ -50,10 +50,10 @@ export class JwtValidator {
   async validate(token: string): Promise<Identity | string> {
     const options = { ...this.#options, currentDate: new Date(this.#host.clock.now()) }
     try {
-      const { payload } = await jwtVerify(token, this.#keys.keyFor, options)
+      const payload = await this.#keys.verify(token, options)
       const subject = payload[this.#subjectClaim]
       if (typeof subject !== 'string' || subject.trim() === '') return `the token has no ${this.#subjectClaim} claim`
-      return { principal: `User:${subject.trim()}`, expiresAtMs: payload.exp! * 1000 }
+      return { principal: `User:${subject.trim()}`, expiresAtMs: Math.floor(payload.exp! * 1000) }
     } catch (error) {
       if (error instanceof errors.JWKSNoMatchingKey) return this.#keys.problem ?? 'the token names an unknown key'
       if (error instanceof errors.JWTClaimValidationFailed)

@@ -1,11 +1,12 @@
-// The signing keys of an identity provider (a JWKS, RFC 7517). They are read again at an interval, and when a token
-// names a key that is not among them. While the provider is unreachable, the last keys stay in use.
+// The signing keys of an identity provider (a JWKS, RFC 7517). They are read again at an interval, and when none of
+// them verifies a token. While the provider is unreachable, the last keys stay in use.
 
-import { createLocalJWKSet, errors, type JWTVerifyGetKey } from 'jose'
+import { errors, type JWTPayload, type JWTVerifyOptions } from 'jose'
 import type { Host, Timer } from '../../../host/host.ts'
 import { type Endpoint, EndpointError, jsonObject } from './endpoint.ts'
+import { SigningKeys } from './signing-keys.ts'
 
-/** Anybody can present a token with an unknown key id, and must not make the broker flood the provider. */
+/** Anybody can present a token that no key verifies, and must not make the broker flood the provider. */
 const MIN_REFRESH_INTERVAL_MS = 1000
 /** A file is cheap to read, so a key that is removed from it stops working soon. */
 const FILE_REFRESH_MS = 5000
@@ -15,7 +16,7 @@ export class KeySet {
   readonly #host: Host
   readonly #endpoint: Endpoint
   readonly #refreshMs: number
-  #keys: JWTVerifyGetKey = createLocalJWKSet({ keys: [] })
+  #keys = new SigningKeys([])
   /** Why the last refresh failed; null if it succeeded. */
   #problem: string | null = null
   #refreshing: Promise<void> | null = null
@@ -35,15 +36,18 @@ export class KeySet {
     return this.#problem
   }
 
-  /** Rejects with one of jose's errors if there is no key for the token. */
-  readonly keyFor: JWTVerifyGetKey = async (header, token) => {
+  /** Rejects as jose's `jwtVerify` does. */
+  async verify(token: string, options: JWTVerifyOptions): Promise<JWTPayload> {
     try {
-      return await this.#keys(header, token)
+      return await this.#keys.verify(token, options)
     } catch (error) {
+      // A wrong signature may be that of a new key, if keys have no ids or the provider reuses one.
+      const mayBeNewKey =
+        error instanceof errors.JWKSNoMatchingKey || error instanceof errors.JWSSignatureVerificationFailed
       const isDue = this.#host.clock.monotonic() - this.#refreshedAtMs >= MIN_REFRESH_INTERVAL_MS
-      if (!(error instanceof errors.JWKSNoMatchingKey) || !isDue) throw error
+      if (!mayBeNewKey || !isDue) throw error
       await this.refresh()
-      return this.#keys(header, token)
+      return this.#keys.verify(token, options)
     }
   }
 
@@ -70,11 +74,11 @@ export class KeySet {
     try {
       const { keys } = jsonObject(await this.#endpoint.read())
       if (!Array.isArray(keys) || !keys.every(isObject)) throw this.#endpoint.error('not a JSON Web Key Set')
-      this.#keys = createLocalJWKSet({ keys })
+      this.#keys = new SigningKeys(keys)
       if (this.#problem !== null) logger.info('the keys of the identity provider are read again')
       this.#problem = null
     } catch (error) {
-      if (!(error instanceof EndpointError || error instanceof errors.JWKSInvalid)) throw error
+      if (!(error instanceof EndpointError)) throw error
       if (this.#problem === null)
         logger.warn('the keys of the identity provider cannot be read', { error: error.message })
       this.#problem = error.message

@@ -38,6 +38,8 @@ export interface ServerMechanism {
 export const FOREIGN_AUTHORIZATION_ID =
   'Authentication failed: Client requested an authorization id that is different from username'
 
+export const NO_CHANNEL_BINDING = 'Authentication failed: channel binding is not supported; turn it off in the client'
+
 /** A refusal whose reason the client may know. */
 export function refusal(message: string, user?: string): Refusal {
   return { kind: 'refused', reason: message, message, ...(user === undefined ? {} : { user }) }

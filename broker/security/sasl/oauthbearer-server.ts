@@ -2,9 +2,10 @@
 //
 //   n,[a=authorization id],^Aauth=Bearer JWT^A[extension=value^A…]^A
 //
+// It may begin with y instead of n, as in SCRAM.
 // Extensions (KIP-342) are accepted and ignored, as by Kafka's validator. Source: OAuthBearerSaslServer.
 
-import { type Identity, refusal, type ServerExchange } from './mechanism.ts'
+import { type Identity, NO_CHANNEL_BINDING, refusal, type ServerExchange } from './mechanism.ts'
 import { unescapeName } from './scram-messages.ts'
 
 export const SEPARATOR = '\x01'
@@ -14,6 +15,7 @@ const INVALID_TOKEN = '{"status":"invalid_token"}'
 export function oauthBearerServer(validate: (token: string) => Promise<Identity | string>): ServerExchange {
   return async (message) => {
     const first = parseClientFirst(message)
+    if (message.startsWith('p=')) return refusal(NO_CHANNEL_BINDING)
     if (first === null) return { kind: 'refused', reason: 'malformed OAUTHBEARER message' }
     const identity = await validate(first.token)
     if (typeof identity === 'string') {
@@ -30,9 +32,9 @@ export function oauthBearerServer(validate: (token: string) => Promise<Identity 
 
 function parseClientFirst(message: string): { authorizationId: string | null; token: string } | null {
   const [header = '', ...pairs] = message.split(SEPARATOR)
-  const match = /^n,(?:a=([^,]+))?,$/.exec(header)
+  const match = /^[ny],(?:a=([^,]+))?,$/.exec(header)
   if (match === null || pairs.pop() !== '' || pairs.pop() !== '') return null
-  if (!pairs.every((pair) => /^[A-Za-z]+=[\x20-\x7e\t\r\n]+$/.test(pair))) return null
+  if (!pairs.every((pair) => /^[A-Za-z]+=[\x20-\x7e\t\r\n]*$/.test(pair))) return null
   const token = /^auth=Bearer +([\w.~+/-]+=*)$/i.exec(pairs.find((pair) => pair.startsWith('auth=')) ?? '')?.[1]
   const authorizationId = unescapeName(match[1] ?? null)
   if (token === undefined || (match[1] !== undefined && authorizationId === null)) return null

@@ -184,7 +184,7 @@ export class Sasl {
       return () => exchange
     }
     const { JwtValidator } = await import('./jwt-validator.ts')
-    const validator = await JwtValidator.open(host, settings)
+    const validator = await JwtValidator.open(host, settings, entries[0]?.options)
     shutdownHooks.push(() => validator.close())
     const exchange = oauthBearerServer((token) => validator.validate(token))
     return () => exchange

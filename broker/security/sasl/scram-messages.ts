@@ -5,6 +5,7 @@
 //   client final   c=base64 of the first two fields,r=both nonces,p=proof
 //   server final   v=signature
 //
+// A client that could bind the channel, and sees that the server does not offer it, begins with y instead of n.
 // Each parser returns null for a malformed message.
 
 import type { Host } from '../../../host/host.ts'
@@ -47,9 +48,9 @@ export function parseClientFirst(message: string): ClientFirst | null {
   const authorizationId = unescapeName(attribute(authorization, 'a'))
   const user = unescapeName(attribute(name, 'n'))
   const nonce = attribute(nonceField, 'r') ?? ''
-  if (binding !== 'n' || (authorization !== '' && authorizationId === null)) return null
+  if ((binding !== 'n' && binding !== 'y') || (authorization !== '' && authorizationId === null)) return null
   if (user === null || !NONCE.test(nonce) || !extensions.every((field) => /^[A-Za-z]+=./s.test(field))) return null
-  const header = `n,${authorization},`
+  const header = `${binding},${authorization},`
   const isToken = extensions.some((field) => attribute(field, 'tokenauth')?.toLowerCase() === 'true')
   return { header, bare: message.slice(header.length), authorizationId, user, nonce, isToken }
 }

@@ -5,6 +5,7 @@ import { hmac, isSameSecret, type ScramCredential, type ScramHash, storedKeyOf }
 import {
   FOREIGN_AUTHORIZATION_ID,
   type Identity,
+  NO_CHANNEL_BINDING,
   type Refusal,
   refusal,
   type ServerExchange,
@@ -32,7 +33,7 @@ export function scramServer(hash: ScramHash, findAccount: FindAccount, serverNon
   let challenge: Challenge | null = null
   return async (token) => {
     const first = challenge?.first ?? parseClientFirst(token)
-    if (first === null) return MALFORMED
+    if (first === null) return token.startsWith('p=') ? refusal(NO_CHANNEL_BINDING) : MALFORMED
     const { user, isToken, authorizationId } = first
     // Looked up for both messages, so that a credential that is removed in between is not accepted.
     const account = await findAccount(hash, user, isToken)

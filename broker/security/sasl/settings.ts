@@ -8,11 +8,13 @@ import { type ConfigFileHost, readConfigFile } from '../../../host/config-file.t
 import { DiskError } from '../../../host/disk.ts'
 import { type BrokerConfigName, type BrokerConfigValue, brokerConfigs } from '../../config/broker-configs.ts'
 import { parseConfig } from '../../config/config-row.ts'
+import { URL_ENCODE } from '../../config/tables/sasl.ts'
 import { ListenerError } from '../../network/listeners.ts'
 import { type JaasEntry, JaasError, parseJaasFile, parseJaasProperty } from './jaas.ts'
 
 const SECURITY = 'org.apache.kafka.common.security'
 const OAUTH = `${SECURITY}.oauthbearer`
+export const JWT_BEARER_RETRIEVER = `${OAUTH}.JwtBearerJwtRetriever`
 const JAAS_CONFIG = 'sasl.jaas.config'
 const JAAS_FILE = 'milena.sasl.jaas.file'
 const MAX_JAAS_FILE_SIZE = 16 * 1024 * 1024
@@ -57,7 +59,12 @@ const BUILT_IN_CLASSES = [
   },
   {
     key: 'sasl.oauthbearer.jwt.retriever.class',
-    classes: [`${OAUTH}.DefaultJwtRetriever`, `${OAUTH}.ClientCredentialsJwtRetriever`, `${OAUTH}.FileJwtRetriever`],
+    classes: [
+      `${OAUTH}.DefaultJwtRetriever`,
+      `${OAUTH}.ClientCredentialsJwtRetriever`,
+      `${OAUTH}.FileJwtRetriever`,
+      JWT_BEARER_RETRIEVER,
+    ],
   },
 ] as const
 
@@ -81,8 +88,17 @@ export class SaslSettings {
   get<Name extends BrokerConfigName>(name: Name): BrokerConfigValue<Name> {
     const row = brokerConfigs[name]
     const text = this.#properties.get(this.keyOf(name)) ?? row.default
+    const value = text === null ? null : parseConfig(row, text)
+    // A client's properties have not been checked.
+    if (value === undefined) throw this.error(`${this.keyOf(name)} is no valid ${row.type}`)
     // The row of the table has made the value.
-    return (text === null ? null : parseConfig(row, text)) as BrokerConfigValue<Name>
+    return value as BrokerConfigValue<Name>
+  }
+
+  /** Kafka defines this property for clients only, so it has no row in the table. */
+  get encodesCredentials(): boolean {
+    const values = this.#prefixes.flatMap((prefix) => this.#properties.get(prefix + URL_ENCODE) ?? [])
+    return values[0]?.trim().toLowerCase() === 'true'
   }
 
   has(name: BrokerConfigName): boolean {

@@ -99,7 +99,8 @@ function decode<T>({ name, bytes }: Store, read: (format: StoreFormat) => T): T 
   }
 }
 
-function reasonOf(error: unknown, { conversion }: StoreFormat): string {
+/** Why a store cannot be decoded, without any of its contents. */
+export function reasonOf(error: unknown, { conversion }: StoreFormat): string {
   if (error instanceof UnsupportedAlgorithm) {
     return `it uses ${error.message}, which is not supported in this format; convert it with ${conversion}`
   }

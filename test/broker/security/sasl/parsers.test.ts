@@ -51,13 +51,24 @@ async function scram(first: string, final: string) {
 
 t.test("SCRAM follows the RFC's example, and accepts the repeated nonce of an old librdkafka", async (t) => {
   t.match(await scram(FIRST, FINAL), { kind: 'accepted', token: 'v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=' })
-  const proved = async (withoutProof: string) => {
+  const proved = async (withoutProof: string, first = FIRST) => {
     const signature = hmac(HASH, ACCOUNT.credential.storedKey, `${FIRST.slice(3)},${CHALLENGE},${withoutProof}`)
-    return (await scram(FIRST, `${withoutProof},p=${base64(xor(clientKeyOf(HASH, SALTED), signature))}`)).kind
+    return (await scram(first, `${withoutProof},p=${base64(xor(clientKeyOf(HASH, SALTED), signature))}`)).kind
   }
   t.equal(await proved(`c=biws,r=${CLIENT_NONCE}${CLIENT_NONCE}${SERVER_NONCE}`), 'accepted')
   t.equal(await proved(`c=biws,r=${CLIENT_NONCE}other`), 'refused')
   t.equal(await proved(`c=eSws,r=${CLIENT_NONCE}${SERVER_NONCE}`), 'refused')
+  const couldBind = `y${FIRST.slice(1)}`
+  t.equal(await proved(`c=eSws,r=${CLIENT_NONCE}${SERVER_NONCE}`, couldBind), 'accepted')
+  t.equal(await proved(`c=biws,r=${CLIENT_NONCE}${SERVER_NONCE}`, couldBind), 'refused')
+  t.match(await scram(`p=tls-exporter${FIRST.slice(1)}`, FINAL), { message: /channel binding is not supported/ })
+})
+
+t.test("OAUTHBEARER takes the RFC's messages, except for channel binding", async (t) => {
+  const bearer = oauthBearerServer(async () => ({ principal: 'User:alice' }))
+  const message = (flag: string) => `${flag},,\x01host=a.test\x01qs=\x01auth=bearer a.b.c\x01\x01`
+  for (const flag of ['n', 'y']) t.equal((await bearer(message(flag))).kind, 'accepted')
+  t.match(await bearer(message('p=tls-unique')), { message: /channel binding is not supported/ })
 })
 
 t.test('no mutated token throws, or logs in without the secret', async (t) => {

@@ -82,7 +82,10 @@ t.test('each user of a certificate needs only its own role', async (t) => {
   t.match(await outside({ ...other.issue('CN=node'), authority: root.certificate }), /renewed/, 'another authority')
   const etcd = await listener(root.issue('CN=node'), TO_ETCD)
   t.match(await etcd(forServer), /lacks clientAuth/)
-  t.match(await etcd(new Authority('CN=Old', root, EXPIRED).issue('CN=node')), /as a client fails: certificate has expired/)
+  t.match(
+    await etcd(new Authority('CN=Old', root, EXPIRED).issue('CN=node')),
+    /as a client fails: certificate has expired/,
+  )
   t.match(await etcd(forClient), /renewed/)
 })
 
