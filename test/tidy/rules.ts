@@ -237,7 +237,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   uplot: ['console/ui'],
   'playwright-core': ['test/console'],
   'axe-core': ['test/console'],
-  commander: ['cli'],
+  commander: ['cli', 'test/release'],
   'find-my-way': ['broker/service'],
   typebox: ['broker/service', 'test'],
   'typebox/schema': ['broker/service', 'test'],
