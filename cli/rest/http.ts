@@ -2,6 +2,7 @@
 
 import type { Agent, IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import { buffer } from 'node:stream/consumers'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Settings } from '../connection/settings.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { readPemFile } from '../text-file.ts'
@@ -10,6 +11,8 @@ import { isLocalPort, provenConnection, type Secret } from './proven-connection.
 const CONNECT_TIMEOUT_MS = 10_000
 /** Longer than a long poll, and than a resend with its last append. */
 const RESPONSE_TIMEOUT_MS = 130_000
+/** Of the waits between the attempts of one call. */
+const MAX_TOTAL_DELAY_MS = 30_000
 
 const { rawJSON } = JSON as JSON & { rawJSON(text: string): unknown }
 
@@ -89,7 +92,7 @@ export class HttpService {
 
   /** Rejects with RestFailure for an error response, and with CommandFailure if there is none. */
   async exchange<Body>(call: HttpCall): Promise<HttpResult<Body>> {
-    const { status, headers, text } = await this.#send(call).catch((error: unknown) => {
+    const { status, headers, text } = await this.#sendWithinShare(call).catch((error: unknown) => {
       throw call.signal?.aborted || error instanceof CommandFailure ? error : this.#unreachable(error)
     })
     const isText = call.textType !== undefined && headers['content-type'] === call.textType
@@ -99,6 +102,20 @@ export class HttpService {
     if (typeof body?.error_msg === 'string') throw new RestFailure(status, body.error_msg)
     const message = `${this.url} responded with the status ${status}, but not as Milena's REST API does`
     throw new CommandFailure(message, ExitCode.UNREACHABLE, 'Check the URL of --service, and any proxy before it.')
+  }
+
+  /** A call that is refused because the caller's share of the node is used up has had no effect, so it is repeated. */
+  async #sendWithinShare(call: HttpCall) {
+    for (let leftMs = MAX_TOTAL_DELAY_MS; ; ) {
+      const response = await this.#send(call)
+      if (response.status !== 429 || response.headers['x-milena-share'] === undefined) return response
+      // The random part keeps commands that were refused together from returning together.
+      const delayMs = 1000 * (Math.max(0, Number(response.headers['retry-after'])) + Math.random() / 2)
+      leftMs -= delayMs
+      // Written so that a malformed header, which gives NaN, ends the attempts too.
+      if (!(leftMs > 0)) return response
+      await sleep(delayMs, undefined, { signal: call.signal })
+    }
   }
 
   async #send({ method, path, headers, body, signal }: HttpCall) {
