@@ -3,6 +3,7 @@
 //
 // A method rejects with ClientError when no response arrives. Error codes inside a response are the caller's to check.
 
+import type { ResponseAllowance } from '../broker/peers/connection.ts'
 import type { Host } from '../host/host.ts'
 import type { ApiName, RequestInputOf, ResponseOf } from '../protocol/apis.ts'
 
@@ -14,6 +15,8 @@ export interface RequestOptions {
   /** The highest version that both sides have is used, within these bounds. */
   readonly minVersion?: number
   readonly maxVersion?: number
+  /** Over sockets, a response beyond it is not read, and the request fails with MESSAGE_TOO_LARGE. */
+  readonly allowance?: ResponseAllowance
   /** Rejects with the signal's reason. A request that was sent may still take effect. */
   readonly signal?: AbortSignal | undefined
 }

@@ -31,6 +31,7 @@ interface Target extends Address {
   readonly brokerId?: number
 }
 
+const MAX_CACHED_COORDINATORS = 10_000
 const NO_TOPICS = { topics: [], allowAutoTopicCreation: false }
 
 export const formatAddress = ({ host, port }: Address): string => `${host.includes(':') ? `[${host}]` : host}:${port}`
@@ -108,6 +109,7 @@ export class WireClient implements KafkaClient {
     const response = await this.#toAny('FindCoordinator', { key, coordinatorKeys: [key] }, { signal })
     const { nodeId, host, port } = checked(response.coordinators[0] ?? response, `group ${key}`)
     this.#brokers.set(nodeId, { brokerId: nodeId, host, port })
+    if (this.#coordinators.size >= MAX_CACHED_COORDINATORS) this.#coordinators.clear()
     this.#coordinators.set(key, nodeId)
     return nodeId
   }
@@ -181,6 +183,7 @@ function classify({ reason, cause }: PeerError): [ClientErrorKind, number] {
   if (cause instanceof SaslClientError) return ['authentication', ErrorCode.SASL_AUTHENTICATION_FAILED]
   if (cause instanceof NetworkError && cause.code === HANDSHAKE_FAILED) return ['tls', ErrorCode.NETWORK_EXCEPTION]
   if (reason === 'unsupported') return ['unsupported', ErrorCode.UNSUPPORTED_VERSION]
+  if (reason === 'too large') return ['response', ErrorCode.MESSAGE_TOO_LARGE]
   if (reason === 'timeout') return ['timeout', ErrorCode.REQUEST_TIMED_OUT]
   return [reason === 'closed' ? 'closed' : 'unreachable', ErrorCode.NETWORK_EXCEPTION]
 }

@@ -57,6 +57,11 @@ export class Reader {
     return this.#position - this.#start
   }
 
+  /** Negative once a message has had too many. */
+  get elementsLeft(): number {
+    return this.#elementsLeft
+  }
+
   get remaining(): number {
     return this.#end - this.#position
   }

@@ -4,6 +4,7 @@ import { DiskError } from '../../host/disk.ts'
 import { array, bool, float64, int32, string, versions } from '../../protocol/schema.ts'
 import { type Body, type PrivateCalls, privateCall } from '../peers/private-calls.ts'
 import { type GroupSources, groupEndOffsets, groupPositions, lag } from './group-positions.ts'
+import { serveInstanceReports, totalLag } from './instance-report.ts'
 import type { MetricSources } from './sources.ts'
 
 const report = {
@@ -32,6 +33,12 @@ const report = {
 export const DescribeNode = privateCall('DescribeNode', versions(0, 0, { flexible: 0 }), {}, report)
 export type NodeReport = Body<typeof report>
 
+/** What the service measures of an instance's broker: the groups are summed up, since users decide on their number. */
+const measurement = { startedAtMs: report.startedAtMs, topics: report.topics, lag: float64() }
+
+export const MeasureNode = privateCall('MeasureNode', versions(0, 0, { flexible: 0 }), {}, measurement)
+export type NodeMeasurement = Body<typeof measurement>
+
 type Sources = GroupSources & Pick<MetricSources, 'host'> & { readonly privateCalls: PrivateCalls }
 type Mutable<Value> = { -readonly [Key in keyof Value]: Value[Key] }
 
@@ -47,6 +54,12 @@ export function serveNodeReports(sources: Sources): void {
     topics: topicsOf(sources),
     logDirs: logDirsOf(sources),
   }))
+  sources.privateCalls.serve(MeasureNode, async () => ({
+    startedAtMs,
+    lag: await totalLag(sources),
+    topics: topicsOf(sources),
+  }))
+  serveInstanceReports(sources)
 }
 
 function topicsOf({ replicas }: Sources): NodeReport['topics'] {

@@ -9,7 +9,7 @@ import type { SlabPool } from '../../host/memory/slab.ts'
 import { type Address, type Connection, NetworkError } from '../../host/network.ts'
 import { type Api, type ApiName, apis, type RequestInputOf, type ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
-import { PeerConnection, type Received } from './connection.ts'
+import { PeerConnection, type Received, type ResponseAllowance } from './connection.ts'
 import { PeerError } from './peer-error.ts'
 import type { PeerSecurity } from './peer-security.ts'
 import { logIn, type SaslClient, SaslClientError } from './sasl-login.ts'
@@ -37,6 +37,7 @@ export interface SendOptions {
   readonly maxVersion?: number
   /** Requests of one lane share the limit on requests in flight. The default is the API's name. */
   readonly lane?: string
+  readonly allowance?: ResponseAllowance
 }
 
 /** The requests of one API. */
@@ -162,7 +163,8 @@ export class PeerClient {
     const connection = this.#takeIdle() ?? (await this.#connect(attempt))
     attempt.connection = connection
     try {
-      return await connection.request(name, this.#version(connection, apis[name], options), request, slabs)
+      const version = this.#version(connection, apis[name], options)
+      return await connection.request(name, version, request, slabs, options.allowance)
     } finally {
       attempt.connection = null
       if (connection.isOpen) this.#idle.push(connection)

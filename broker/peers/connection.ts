@@ -24,7 +24,15 @@ export interface Received<Name extends ApiName> {
   readonly frame: Uint8Array
 }
 
+/** What responses may still take. Each one is deducted, so several requests can share an allowance. */
+export interface ResponseAllowance {
+  size: number
+  /** As protocol/reader.ts counts them. */
+  elementCount: number
+}
+
 interface InFlight {
+  readonly allowance: ResponseAllowance | undefined
   readonly slabs: SlabPool | null
   readonly resolve: (frame: Uint8Array) => void
   readonly reject: (error: PeerError) => void
@@ -66,6 +74,7 @@ export class PeerConnection implements ConnectionEvents {
     version: number,
     request: RequestInputOf<Name>,
     slabs: SlabPool | null = null,
+    allowance?: ResponseAllowance,
   ): Promise<Received<Name>> {
     if (this.#error !== null) throw this.#error
     if (this.#inFlight !== null) throw new Error(`assertion: ${name} is sent while another request is in flight`)
@@ -73,16 +82,22 @@ export class PeerConnection implements ConnectionEvents {
     this.#correlationId = (this.#correlationId + 1) | 0
     const bytes = this.#encode(api, version, request)
     const frame = await new Promise<Uint8Array>((resolve, reject) => {
-      this.#inFlight = { slabs, resolve, reject }
+      this.#inFlight = { allowance, slabs, resolve, reject }
       this.#socket.write([bytes])
     })
+    const reader = new Reader(frame, allowance?.elementCount)
     try {
       // The API's name ties the response to its type; the table behind it does not.
-      return { response: this.#decode(api, version, frame) as ResponseOf<Name>, frame }
+      return { response: this.#decode(api, version, reader) as ResponseOf<Name>, frame }
     } catch (error) {
       release(frame)
       if (!(error instanceof MalformedRequest)) throw error
+      if (allowance !== undefined && reader.elementsLeft < 0) {
+        throw new PeerError('too large', `the ${name} response has more entries than may be read at once`)
+      }
       throw this.close(new PeerError('closed', `malformed ${name} response: ${error.message}`))
+    } finally {
+      if (allowance !== undefined) allowance.elementCount = Math.max(0, reader.elementsLeft)
     }
   }
 
@@ -135,7 +150,7 @@ export class PeerConnection implements ConnectionEvents {
     this.#filled = 0
     const inFlight = this.#inFlight
     if (inFlight === null) this.close(new PeerError('closed', 'the peer sent a response that was not asked for'))
-    else if (frame === null) this.#beginFrame(this.#size.readInt32BE(0), inFlight.slabs)
+    else if (frame === null) this.#beginFrame(this.#size.readInt32BE(0), inFlight)
     else {
       this.#frame = null
       this.#inFlight = null
@@ -143,11 +158,16 @@ export class PeerConnection implements ConnectionEvents {
     }
   }
 
-  #beginFrame(size: number, slabs: SlabPool | null): void {
+  #beginFrame(size: number, { slabs, allowance }: InFlight): void {
     if (isTlsRecord(size)) this.close(new PeerError('closed', 'the peer uses TLS, but this node connects without it'))
-    else if (size < SIZE_LENGTH || size > MAX_RESPONSE_SIZE) {
+    else if (allowance !== undefined && size > allowance.size) {
+      this.close(new PeerError('too large', `a response of ${size} bytes is more than may be read at once`))
+    } else if (size < SIZE_LENGTH || size > MAX_RESPONSE_SIZE) {
       this.close(new PeerError('closed', `the peer announced a response of ${size} bytes; is it a Kafka listener?`))
-    } else this.#frame = slabs === null ? Buffer.allocUnsafe(size) : slabs.cut(size)
+    } else {
+      if (allowance !== undefined) allowance.size -= size
+      this.#frame = slabs === null ? Buffer.allocUnsafe(size) : slabs.cut(size)
+    }
   }
 
   #encode(api: Api, version: number, request: unknown): Uint8Array {
@@ -165,8 +185,7 @@ export class PeerConnection implements ConnectionEvents {
     return writer.toBytes()
   }
 
-  #decode(api: Api, version: number, frame: Uint8Array): unknown {
-    const reader = new Reader(frame)
+  #decode(api: Api, version: number, reader: Reader): unknown {
     const { correlationId } = ResponseHeader.decode(reader, api.responseHeaderVersion(version))
     if (correlationId !== this.#correlationId) {
       throw new MalformedRequest(`correlation id ${correlationId} where ${this.#correlationId} was sent`)

@@ -3,6 +3,7 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { MalformedRequest } from '../../protocol/errors.ts'
 import { ConsumerProtocolAssignment } from '../../protocol/messages/groups/consumer-protocol.ts'
+import { Reader } from '../../protocol/reader.ts'
 import { checked, hasCode, invalidArgument, responseError } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { comparePartitions, compareText, type TopicPartition } from '../partitions.ts'
@@ -92,6 +93,9 @@ export async function deleteGroup(client: KafkaClient, id: string): Promise<void
   checked((await client.toGroupCoordinator(id, 'DeleteGroups', { groupsNames: [id] })).results[0], `group ${id}`)
 }
 
+/** The topics and partitions of all members of a classic group. Assignments beyond it count as unreadable. */
+const MAX_ASSIGNED_ELEMENTS = 200_000
+
 type Describer = (
   client: KafkaClient,
   id: string,
@@ -103,8 +107,11 @@ const describers: Record<GroupType, Describer> = {
   async classic(client, id) {
     const response = await client.toGroupCoordinator(id, 'DescribeGroups', { groups: [id] })
     const group = checked(response.groups[0], `group ${id}`)
+    let elementsLeft = MAX_ASSIGNED_ELEMENTS
     const members = group.members.map((member) => {
-      const assigned = group.protocolType === 'consumer' ? classicAssignment(member.memberAssignment) : []
+      const reader = new Reader(member.memberAssignment, elementsLeft)
+      const assigned = group.protocolType === 'consumer' ? classicAssignment(reader) : []
+      elementsLeft = Math.max(0, reader.elementsLeft)
       return memberOf({ ...member, instanceId: member.groupInstanceId }, assigned)
     })
     return { state: group.groupState, assignor: group.protocolData, members }
@@ -158,11 +165,10 @@ function memberOf(
 }
 
 /** The bytes come from the group's leader, unchecked by the broker. All versions have the same layout. */
-function classicAssignment(bytes: Uint8Array): Assigned {
-  const VERSION_SIZE = 2
-  if (bytes.length <= VERSION_SIZE) return []
+function classicAssignment(reader: Reader): Assigned {
   try {
-    const { assignedPartitions } = ConsumerProtocolAssignment.decode(bytes.subarray(VERSION_SIZE), 0)
+    reader.int16()
+    const { assignedPartitions } = ConsumerProtocolAssignment.decode(reader, 0)
     return assignedPartitions.map(({ topic, partitions }) => ({ topicName: topic, partitions }))
   } catch (error) {
     if (!(error instanceof MalformedRequest)) throw error

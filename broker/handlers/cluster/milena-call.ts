@@ -7,13 +7,13 @@ import type { Guard } from '../authorization/guard.ts'
 import { handler } from '../handler.ts'
 import { isClientLeaseCall, serveClientLeaseCall } from '../share/client-leases.ts'
 
-/** The service measures an instance by this call (metrics/node-report.ts), without the proof of a broker. */
-const OPERATOR_CALL = 'DescribeNode'
+/** The service measures an instance by these calls (metrics/node-report.ts), without the proof of a broker. */
+const OPERATOR_CALLS: ReadonlySet<string> = new Set(['DescribeNode', 'MeasureNode', 'FirstGroups'])
 
 export const milenaCall = handler('MilenaCall', (services, request, context) => {
   if (isClientLeaseCall(request)) return serveClientLeaseCall(services, request, context)
   const isOperator = context.listener === services.config.get('milena.operator.listener')?.toUpperCase()
-  if (isOperator && request.callName === OPERATOR_CALL) return services.privateCalls.receiveTrusted(request)
+  if (isOperator && OPERATOR_CALLS.has(request.callName)) return services.privateCalls.receiveTrusted(request)
   return services.privateCalls.receive(request, context.listener)
 })
 

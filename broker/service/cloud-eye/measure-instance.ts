@@ -1,18 +1,19 @@
 // Measures an instance through its internal listener. What a broker does not tell is left out, and never guessed.
 
-import { listGroups } from '../../../client/admin/groups.ts'
 import { groupLags, type PartitionLag } from '../../../client/admin/lag.ts'
 import { describeLogDirs } from '../../../client/admin/log-dirs.ts'
 import { offsetRanges } from '../../../client/admin/offsets.ts'
 import { listTopics, type TopicDescription } from '../../../client/admin/topics.ts'
-import { ClientError, checked } from '../../../client/errors.ts'
+import { ClientError } from '../../../client/errors.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { isInternalTopic } from '../../metadata/internal-topics.ts'
-import { DescribeNode, type NodeReport } from '../../metrics/node-report.ts'
+import { UNKNOWN_LAG } from '../../metrics/instance-report.ts'
+import type { NodeMeasurement } from '../../metrics/node-report.ts'
 import { ApiFailure } from '../http/failure.ts'
 import { createInstanceContext, type InstanceContext } from '../instances/context.ts'
 import type { Instance } from '../instances/definition.ts'
 import { storagePerBroker } from '../instances/limits.ts'
+import { firstGroups, measureBroker } from '../instances/reports.ts'
 import type { ServiceParts } from '../parts.ts'
 import type { Measurement, MetricName } from './metrics.ts'
 import { type Growth, NO_GROWTH, type Traffic, type TrafficMeter } from './traffic.ts'
@@ -20,8 +21,6 @@ import { type Growth, NO_GROWTH, type Traffic, type TrafficMeter } from './traff
 /** The first by name get series of their own. */
 const MAX_TOPICS = 200
 const MAX_GROUPS = 100
-const MAX_GROUP_ID_LENGTH = 256
-const REPORT_TIMEOUT_MS = 10_000
 
 export interface InstanceRound {
   readonly instance: Instance
@@ -59,17 +58,17 @@ async function measure({ services, clients }: InstanceContext, round: InstanceRo
   const listing = Promise.resolve(client && ifServed(listTopics(client)))
   const detailed = async () => (await listing)?.slice(0, MAX_TOPICS) ?? []
 
-  const measureBroker = async (brokerId: number): Promise<NodeReport | null> => {
-    const report = client && (await ifServed(nodeReport(client, brokerId)))
+  const recordBroker = async (brokerId: number): Promise<NodeMeasurement | null> => {
+    const report = client && (await ifServed(measureBroker(client, brokerId)))
     record('broker_alive', [String(brokerId)], report === null ? 0 : 1)
     const traffic = report && meter.advance(brokerId, slot, report)
     if (traffic !== null) recordTraffic(record, brokerId, traffic, await detailed(), periodMs)
     return report
   }
   const measureBrokers = async () => {
-    const reports = await Promise.all(instance.brokers.map(({ id }) => measureBroker(id)))
-    if (reports.includes(null)) return
-    record('group_msgs', [], sum(reports.flatMap((report) => report!.groups.map(({ lag }) => lag))))
+    const reports = await Promise.all(instance.brokers.map(({ id }) => recordBroker(id)))
+    const lags = reports.map((report) => report?.lag ?? UNKNOWN_LAG)
+    if (!lags.includes(UNKNOWN_LAG)) record('group_msgs', [], sum(lags))
   }
   const measureContents = async () => {
     const [all, topics] = [await listing, await detailed()]
@@ -84,13 +83,6 @@ async function measure({ services, clients }: InstanceContext, round: InstanceRo
     ])
   }
   await Promise.all([measureBrokers(), measureContents()])
-}
-
-async function nodeReport(client: KafkaClient, brokerId: number): Promise<NodeReport> {
-  const body = DescribeNode.request.encodeBytes({}, 0)
-  const request = { brokerProof: null, callName: DescribeNode.name, callVersion: 0, body }
-  const response = await client.toBroker(brokerId, 'MilenaCall', request, { timeoutMs: REPORT_TIMEOUT_MS })
-  return DescribeNode.response.decode(checked(response, `the report of broker ${brokerId}`).body, 0)
 }
 
 function recordTraffic(
@@ -143,13 +135,13 @@ async function countMessages(record: Recorder, client: KafkaClient, topics: read
 }
 
 async function measureGroups(record: Recorder, client: KafkaClient): Promise<void> {
-  const groups = (await listGroups(client)).groups.filter(({ id }) => id.length <= MAX_GROUP_ID_LENGTH)
+  const { groups } = await firstGroups(client, MAX_GROUPS)
   const recordLag = (level: 'consumer' | 'topic', labels: string[], partitions: readonly PartitionLag[]) => {
     if (partitions.length === 0 || partitions.some(({ lag }) => lag === null)) return
     record(`${level}_messages_consumed`, labels, sum(partitions.map(({ end, lag }) => Number(end! - lag!))))
     record(`${level}_messages_remained`, labels, sum(partitions.map(({ lag }) => Number(lag))))
   }
-  for (const { id, partitions } of await groupLags(client, groups.slice(0, MAX_GROUPS))) {
+  for (const { id, partitions } of await groupLags(client, groups)) {
     recordLag('consumer', [id], partitions)
     for (const [name, own] of Map.groupBy(partitions, ({ topic }) => topic)) recordLag('topic', [id, name], own)
   }

@@ -5,6 +5,8 @@ import type { NodeReport } from '../../metrics/node-report.ts'
 /** Growth over a longer time says too little about any one period, and leaves a gap. */
 const MAX_SPAN_MS = 300_000
 
+type Counters = Pick<NodeReport, 'startedAtMs' | 'topics'>
+
 export interface Growth {
   readonly recordsIn: number
   readonly bytesIn: number
@@ -23,14 +25,14 @@ export interface Traffic {
 /** For the brokers of one cluster. */
 export class TrafficMeter {
   readonly #periodMs: number
-  readonly #previous = new Map<number, Pick<NodeReport, 'startedAtMs' | 'topics'> & { readonly slot: number }>()
+  readonly #previous = new Map<number, Counters & { readonly slot: number }>()
 
   constructor(periodMs: number) {
     this.#periodMs = periodMs
   }
 
   /** null if there is nothing recent to compare the report with. */
-  advance(brokerId: number, slot: number, { startedAtMs, topics }: NodeReport): Traffic | null {
+  advance(brokerId: number, slot: number, { startedAtMs, topics }: Counters): Traffic | null {
     const previous = this.#previous.get(brokerId)
     this.#previous.set(brokerId, { slot, startedAtMs, topics })
     // The counters of a new process begin at 0.

@@ -2,7 +2,6 @@
 
 import { type Static, Type } from 'typebox'
 import { describeCluster } from '../../../../../client/admin/cluster.ts'
-import { listGroups } from '../../../../../client/admin/groups.ts'
 import { describeLogDirs, type ReplicaSize } from '../../../../../client/admin/log-dirs.ts'
 import { isOffline, listTopics } from '../../../../../client/admin/topics.ts'
 import { isInternalTopic } from '../../../../metadata/internal-topics.ts'
@@ -10,6 +9,7 @@ import { jsonResponse } from '../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import { type InstanceContext, openInstance } from '../../context.ts'
 import { INSTANCE_ERROR } from '../../errors.ts'
+import { firstGroups } from '../../reports.ts'
 import { INSTANCE, InstanceParams, v2Paths } from '../schemas.ts'
 import { integer } from './common.ts'
 
@@ -76,10 +76,10 @@ export const clusterRoutes = (context: InstanceContext): Route[] => [
     responses: { 200: Type.Object({ cluster: Cluster }) },
     handle: async ({ caller, params }) => {
       const { instance, client } = await openInstance(context, caller, params.instance_id)
-      const [{ controllerId, brokers }, topics, { groups }] = await Promise.all([
+      const [{ controllerId, brokers }, topics, { totalCount }] = await Promise.all([
         describeCluster(client),
         listTopics(client),
-        listGroups(client),
+        firstGroups(client, 0),
       ])
       const partitions = topics.flatMap((topic) => topic.partitions)
       const cluster = {
@@ -96,7 +96,7 @@ export const clusterRoutes = (context: InstanceContext): Route[] => [
         online_partitions_count: partitions.filter((partition) => !isOffline(partition)).length,
         replicas_count: partitions.reduce((sum, { replicas }) => sum + replicas.length, 0),
         isr_replicas_count: partitions.reduce((sum, { isr }) => sum + isr.length, 0),
-        consumers_count: groups.length,
+        consumers_count: totalCount,
       }
       return jsonResponse(200, { cluster })
     },

@@ -2,18 +2,21 @@
 
 import { Type } from 'typebox'
 import { mapConcurrently } from '../../../../../client/admin/batches.ts'
-import { listGroups } from '../../../../../client/admin/groups.ts'
 import { groupLag, groupLags } from '../../../../../client/admin/lag.ts'
+import { listTopics } from '../../../../../client/admin/topics.ts'
 import type { KafkaClient } from '../../../../../client/kafka-client.ts'
-import { byTopic, compareText } from '../../../../../client/partitions.ts'
+import { byTopic, compareText, type TopicPartition } from '../../../../../client/partitions.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { type InstanceContext, openInstance } from '../../context.ts'
+import { firstGroups } from '../../reports.ts'
 import { INSTANCE, InstanceParams, v2Paths } from '../schemas.ts'
 import { GroupId, GroupParams, Paging, pageOf } from './common.ts'
 import { declaredGroupIds, groupAnnotations, requireGroup } from './declared-groups.ts'
 
 const UNKNOWN = -1
+/** Later groups are counted, and found by a part of their id. */
+const MAX_LISTED_GROUPS = 10_000
 
 const Summary = Type.Object({
   group_id: Type.String(),
@@ -60,10 +63,13 @@ export const groupViewRoutes = (context: InstanceContext): Route[] => [
     audit: null,
     handle: async ({ caller, params, query }) => {
       const { client } = await openInstance(context, caller, params.instance_id)
-      const [{ groups }, declared] = await Promise.all([listGroups(client), declaredGroupIds(client)])
+      const [{ groups, matchCount }, declared] = await Promise.all([
+        firstGroups(client, MAX_LISTED_GROUPS, query.group),
+        declaredGroupIds(client),
+      ])
       const listed = new Map(groups.map((group) => [group.id, group]))
       const ids = [...new Set([...listed.keys(), ...declared])].filter((id) => id.includes(query.group ?? ''))
-      const page = pageOf(ids.sort(compareText), query)
+      const page = pageOf(ids.sort(compareText).slice(0, MAX_LISTED_GROUPS), query)
       const known = page.flatMap((id) => listed.get(id) ?? [])
       const lags = await groupLags(client, known)
       const lagById = new Map(lags.map(({ id, lag, error }) => [id, error === null ? (lag ?? 0) : UNKNOWN]))
@@ -80,7 +86,7 @@ export const groupViewRoutes = (context: InstanceContext): Route[] => [
           createdAt: annotations?.createdAtMs,
         }
       })
-      return jsonResponse(200, { total: ids.length, groups: summaries })
+      return jsonResponse(200, { total: ids.length + matchCount - groups.length, groups: summaries })
     },
   }),
   route({
@@ -106,7 +112,12 @@ async function coordinatorOf(client: KafkaClient, id: string): Promise<number> {
 }
 
 async function groupView(client: KafkaClient, id: string) {
-  const group = await requireGroup(client, id)
+  const [found, topics] = await Promise.all([requireGroup(client, id), listTopics(client, { includeInternal: true })])
+  // The leader of a classic group can assign any number of partitions that do not exist.
+  const counts = new Map(topics.map(({ name, partitions }) => [name, partitions.length]))
+  const exists = ({ topic, partition }: TopicPartition) => partition >= 0 && partition < (counts.get(topic) ?? 0)
+  const members = found.members.map((member) => ({ ...member, assignment: member.assignment.filter(exists) }))
+  const group = { ...found, members }
   const [{ lag, partitions }, coordinator] = await Promise.all([groupLag(client, group), coordinatorOf(client, id)])
   return {
     group_id: id,
