@@ -34,6 +34,8 @@ export interface Host {
   readonly descriptors?: FileDescriptors
   /** The resource usage of the process; absent on a simulated host. */
   readonly usage?: () => Usage
+  /** Absent on a simulated host. */
+  readonly heap?: Heap
   /** Keeps the process alive until cancelled, for work that must finish and may wait on nothing but timers. */
   readonly hold?: () => Timer
   /** Absent on a simulated host, and where the disk is only in memory. */
@@ -61,6 +63,13 @@ export interface Usage {
   readonly residentBytes: number
   /** Since the Unix epoch. */
   readonly startedAtSeconds: number
+}
+
+export interface Heap {
+  /** Bytes outside the young generation, garbage included. */
+  oldSize(): number
+  /** Collects all garbage, and blocks meanwhile. */
+  collect(): void
 }
 
 export interface Clock {

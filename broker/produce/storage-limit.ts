@@ -1,13 +1,14 @@
 // milena.limit.storage.bytes: the limit for all logs of a broker together. At the limit producers are refused. With the
 // policy `delete` the oldest segments go first. A follower asks its leader to delete them, and then follows as usual,
 // so that all replicas start at the same offset. Under a leader of Kafka or of an earlier release, which cannot be
-// asked, it deletes its own copy.
+// asked, it deletes its own copy. overdraft.ts bounds the writes that go on at the limit.
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host, Timer } from '../../host/host.ts'
 import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
 import { every } from '../../host/scheduling/every.ts'
 import { int32, int64, uuid, versions } from '../../protocol/schema.ts'
+import { segmentOverhead } from '../../storage/limits/append-limit.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { delayTargetOf } from '../metadata/derived-topics.ts'
@@ -16,6 +17,7 @@ import { isInternalTopic } from '../metadata/internal-topics.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
 import { type PrivateCalls, privateCall, UNKNOWN_CALL } from '../peers/private-calls.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
+import { Overdraft } from './overdraft.ts'
 
 /** Parts of the limit. */
 const DELETE_FROM = 0.95
@@ -53,6 +55,7 @@ export class StorageLimit {
   readonly #options: StorageLimitOptions
   #log: RateLimitedLog | null = null
   #limit: number | null = null
+  #overdraft: Overdraft | null = null
   #timer: Timer | null = null
   #measuredSize = 0
   #addedSize = 0
@@ -102,6 +105,9 @@ export class StorageLimit {
     if (limit === this.#limit) return
     this.#limit = limit
     this.#timer?.cancel()
+    const warn = this.#warn.bind(this)
+    this.#overdraft = limit === null ? null : new Overdraft({ host, config, warn }, limit)
+    for (const { space } of this.#options.replicas.directories) space.limit = this.#overdraft
     if (limit === null) return
     this.#timer = every(host.timers, MEASURE_INTERVAL_MS, () => this.#measure(limit))
     this.#measure(limit)
@@ -113,13 +119,14 @@ export class StorageLimit {
     const logs = directories.flatMap((directory) => [...directory.logs()]).filter((log) => !log.isEnding)
     this.#measuredAtMs = host.clock.monotonic()
     try {
-      const sizeOnDisk = sum(logs)
+      const sizeOnDisk = logs.reduce((all, log) => all + log.size + (log.segments.length - 1) * overheadOf(log), 0)
       let size = sizeOnDisk < limit * DELETE_FROM ? sizeOnDisk : sum(logs.flatMap(piecesOf))
       if (size >= limit * DELETE_FROM && this.#deletes) size -= this.#deleteOldest(logs, size - limit * DELETE_TO)
       if (size < sizeOnDisk) for (const directory of directories) directory.applyRetention()
       if (size >= limit) this.#warn('the storage limit is reached, and producers are refused', { size, limit })
       this.#measuredSize = size
       this.#addedSize = 0
+      this.#overdraft?.onMeasured(logs, size)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       this.#warn('the size of the logs cannot be measured', { error: error.message })
@@ -172,14 +179,18 @@ export class StorageLimit {
 
 const sum = (items: readonly { readonly size: number }[]): number => items.reduce((all, { size }) => all + size, 0)
 
+/** Of each segment but the active one. The number of partitions has a limit of its own. */
+const overheadOf = (log: Log): number => (log.segments.length > 1 ? segmentOverhead(log.producers.state.size) : 0)
+
 /** Without the segments below the log start offset. The times never decrease, so sorting keeps a log's order. */
 function piecesOf(log: Log): Piece[] {
   const { segments } = log
+  const overhead = overheadOf(log)
   let timeMs = 0
   return segments.flatMap((segment, index) => {
     const endOffset = segments[index + 1]?.baseOffset ?? log.logEndOffset
     if (endOffset <= log.logStartOffset) return []
     timeMs = Math.max(timeMs, segment.maxTimestamp)
-    return { log, endOffset, size: segment.size, timeMs }
+    return { log, endOffset, size: segment.size + (index < segments.length - 1 ? overhead : 0), timeMs }
   })
 }

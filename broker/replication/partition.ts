@@ -24,7 +24,7 @@ export const NO_LEADER_EPOCH = -1
 type Offsets = 'logStartOffset' | 'lastStableOffset' | 'highWatermark' | 'writtenEndOffset' | 'logEndOffset'
 type Copies = 'readStored' | 'readStoredToSend'
 type Reads = 'read' | 'readToSend' | 'abortedTransactions' | 'offsetForTimestamp' | 'offsetOfMaxTimestamp'
-type DiskState = 'durableEndOffset' | 'isSyncing' | 'isSyncQueued' | 'writeFailure'
+type DiskState = 'appendLimit' | 'durableEndOffset' | 'isSyncing' | 'isSyncQueued' | 'writeFailure'
 type Epochs = 'endOffsetForEpoch' | 'epochForOffset'
 type Facts = 'directory' | 'config' | 'size' | 'segments' | 'isOffline' | 'producers' | 'cipher' | 'damage'
 

@@ -6,6 +6,7 @@ import { SlabPool } from '../memory/slab.ts'
 import { watchDescriptors } from './descriptors.ts'
 import { RealDisk } from './disk.ts'
 import { clearInterval, setInterval } from './globals.ts'
+import { realHeap } from './heap.ts'
 import { realHttp } from './http.ts'
 import { RealNetwork } from './network.ts'
 import { realRandom } from './random.ts'
@@ -45,6 +46,7 @@ export function realHost(options: RealHostOptions = {}): Host {
     logger,
     descriptors: watchDescriptors(),
     usage,
+    heap: realHeap,
     hold: holdProcess,
     startBroker: async (options) => (await import('./broker-process.ts')).startBrokerProcess(options),
   }

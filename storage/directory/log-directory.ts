@@ -20,6 +20,7 @@ import type { Timer } from '../../host/host.ts'
 import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
 import type { Journal } from '../durability/journal/journal.ts'
 import { type PartitionDirectoryName, partitionDirectoryName } from '../file-names.ts'
+import type { DiskSpace } from '../limits/disk-space.ts'
 import type { Log } from '../log/log.ts'
 import type { LogConfig } from '../log/log-config.ts'
 import { CheckpointWriter } from './checkpoint-writer.ts'
@@ -46,6 +47,8 @@ export class LogDirectory {
   readonly previousBrokerEpoch: number
   /** Called once, when the directory goes offline. */
   onOffline: ((directory: LogDirectory, error: Error) => void) | null = null
+  /** Shared by all directories of the broker. */
+  readonly space: DiskSpace
   readonly #lock: DiskLock
   readonly #state: DirectoryState
   readonly #directories: PartitionDirectories
@@ -63,6 +66,7 @@ export class LogDirectory {
     const { environment, path } = options
     const { host } = environment
     this.path = path
+    this.space = environment.space
     this.futures = new FutureLogs(environment, path)
     const { lock, properties } = claimDirectory(host, path, options)
     this.#lock = lock

@@ -2,6 +2,7 @@
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
+import type { AppendLimit } from './append-limit.ts'
 import { DiskReserve, type ReserveUse } from './disk-reserve.ts'
 
 export function isNoSpace(error: unknown): error is DiskError {
@@ -11,6 +12,8 @@ export function isNoSpace(error: unknown): error is DiskError {
 export class DiskSpace {
   /** Directories of the logs that are offline because an fsync found no space: they need a restart. */
   readonly offlineLogs = new Set<string>()
+  /** null while the broker has no limit for its storage. */
+  limit: AppendLimit | null = null
   readonly #host: Host
   readonly #reserves = new Map<string, DiskReserve>()
 

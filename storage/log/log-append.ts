@@ -8,6 +8,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as batch from '../../protocol/records/batch.ts'
 import { RECORDS } from '../../protocol/records/layout.ts'
 import { hasSealed, SEALED_OVERHEAD } from '../../protocol/records/sealed.ts'
+import { segmentOverhead } from '../limits/append-limit.ts'
 import type { LogCipher } from '../log-cipher.ts'
 import { assignOffsets, firstMaxTimestamp, followerOffsets, noteBatches } from './append-assign.ts'
 import { type AppendResult, appendError, appended } from './append-result.ts'
@@ -24,7 +25,7 @@ export function appendAsLeader(
   const { config } = log
   const now = log.environment.host.clock.now()
   const { cipher } = log
-  const rejection = log.gate.check() ?? (cipher && keyError(log, cipher, records))
+  const rejection = log.gate.check() ?? limitError(log, records) ?? (cipher && keyError(log, cipher, records))
   if (rejection !== null) {
     log.producers.refused(records)
     return rejection
@@ -50,7 +51,7 @@ export function appendAsLeader(
 }
 
 export function appendAsFollower(log: LogState, records: Uint8Array): AppendResult {
-  const rejection = log.gate.check()
+  const rejection = log.gate.check() ?? limitError(log, null)
   if (rejection !== null) return rejection
   const view = batch.viewOf(records)
   const result = followerOffsets(records, view, log.local.logEndOffset)
@@ -70,9 +71,19 @@ export function appendAsFollower(log: LogState, records: Uint8Array): AppendResu
   }
 }
 
+/** A leader's transaction markers pass, so that transactions end. `records` is null for a follower. */
+function limitError(log: LogState, records: Uint8Array | null): AppendResult | null {
+  const refusal = log.environment.space.limit?.refusal(log.topic) ?? null
+  if (refusal === null || (records !== null && isMarker(records))) return null
+  return appendError(ErrorCode.KAFKA_STORAGE_ERROR, refusal)
+}
+
+const isMarker = (records: Uint8Array): boolean =>
+  records.length >= RECORDS && batch.isControl(batch.viewOf(records), 0)
+
 /** Transaction markers hold no user data. They stay in the clear, so that transactions end without a key. */
 function keyError(log: LogState, cipher: LogCipher, records: Uint8Array): AppendResult | null {
-  if (records.length >= RECORDS && batch.isControl(batch.viewOf(records), 0)) return null
+  if (isMarker(records)) return null
   const problem = cipher.appendProblem
   if (problem === null) return null
   void cipher.loadKeys()
@@ -111,10 +122,15 @@ function appendAssigned(
   lastOffset: number,
 ): void {
   const { local, config } = log
+  const { limit } = log.environment.space
   if (log.truncation !== null) throw new Error(`assertion: ${local.directory} is appended to during a truncation`)
   if (local.isRollDue(config, bytes.length, firstMaxTimestamp(bytes, view), lastOffset)) {
-    if (!local.isActiveEmpty) local.beginSegment(config, log.producers.snapshotLater())
+    if (!local.isActiveEmpty) {
+      local.beginSegment(config, log.producers.snapshotLater())
+      limit?.charge(log.topic, segmentOverhead(log.producers.state.size))
+    }
   }
+  limit?.charge(log.topic, bytes.length)
   const segment = local.active
   const producers = log.producers.state
   segment.append(bytes)

@@ -13,6 +13,7 @@
 
 import { type Coroutine, runBlocking, TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { parentOf } from '../file-names.ts'
+import type { AppendLimit } from '../limits/append-limit.ts'
 import type { LogCipher } from '../log-cipher.ts'
 import type { Segment } from '../segment/segment.ts'
 import { abortedTransactions } from '../segment/segment-search.ts'
@@ -93,6 +94,10 @@ export class Log {
 
   set config(config: LogConfig) {
     this.#state.config = config
+  }
+
+  get appendLimit(): AppendLimit | null {
+    return this.#state.environment.space.limit
   }
 
   get listener(): LogListener {

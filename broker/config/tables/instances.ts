@@ -56,6 +56,11 @@ export const instanceConfigs = {
     dynamic: 'cluster',
     doc: 'Percent of one core beyond which requests wait, except on the inter-broker listener.',
   }),
+  'milena.limit.heap.bytes': long(null, {
+    min: 1,
+    internal: true,
+    doc: 'Size of the heap from which a broker with milena.limit.storage.bytes stores nothing more for clients.',
+  }),
   'milena.limit.metadata.bytes': long(null, {
     min: 1024,
     dynamic: 'cluster',

@@ -11,7 +11,12 @@ import { PackageUnavailable } from '../../../protocol/native-package.ts'
 import { GROUP_TOPIC } from '../../metadata/internal-topics.ts'
 import { coordinatorErrorOf } from '../runtime/coordinator-errors.ts'
 import type { CoordinatorPartition } from '../runtime/coordinator-partition.ts'
-import { CoordinatorRuntime, coordinatorPartition } from '../runtime/coordinator-runtime.ts'
+import {
+  ADDS_STATE,
+  CoordinatorRuntime,
+  coordinatorPartition,
+  type RunOptions,
+} from '../runtime/coordinator-runtime.ts'
 import { mapDistinct } from '../runtime/in-windows.ts'
 import type { Reply } from '../runtime/reply.ts'
 import { NOTHING } from '../runtime/state-machine.ts'
@@ -131,16 +136,18 @@ export class GroupCoordinator implements GroupShards {
     partition: number | undefined,
     event: (machine: GroupMachine, reply: Reply<T>) => GroupOutcome,
     onError: (errorCode: number) => T,
+    options?: RunOptions,
   ): Promise<T> {
-    return this.#runtime.run(partition, event, (errorCode) => onError(coordinatorErrorOf(errorCode)))
+    return this.#runtime.run(partition, event, (errorCode) => onError(coordinatorErrorOf(errorCode)), options)
   }
 
   run<T>(
     groupId: string,
     event: (machine: GroupMachine, reply: Reply<T>) => GroupOutcome,
     onError: (errorCode: number) => T,
+    options?: RunOptions,
   ): Promise<T> {
-    return this.runOn(this.partitionOf(groupId), event, onError)
+    return this.runOn(this.partitionOf(groupId), event, onError, options)
   }
 
   joinGroup(context: GroupRequestContext, request: RequestOf<'JoinGroup'>): Promise<ResponseInputOf<'JoinGroup'>> {
@@ -166,6 +173,7 @@ export class GroupCoordinator implements GroupShards {
       groupId,
       (machine, reply) => joinGroup(machine, join, reply),
       (errorCode) => joinError(errorCode, ''),
+      ADDS_STATE,
     ).then(word)
   }
 
@@ -178,6 +186,7 @@ export class GroupCoordinator implements GroupShards {
       // The client takes it for a reason to join again, which it may do as soon as the group is loaded.
       (errorCode) =>
         failed(errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCode.REBALANCE_IN_PROGRESS : errorCode),
+      ADDS_STATE,
     )
   }
 
@@ -234,6 +243,7 @@ export class GroupCoordinator implements GroupShards {
             groupId,
             (machine, reply) => commitOffsets(machine, commit, reply),
             (errorCode) => commitError(split.known, errorCode),
+            ADDS_STATE,
           )
     return { topics: assembleCommit(request.topics, split, codes) }
   }

@@ -22,6 +22,13 @@ export interface CoordinatorRuntimeOptions<M extends StateMachine<R>, R> {
   readonly compression: () => Codec
 }
 
+export interface RunOptions {
+  /** The event is a client's, and may make the state or its log grow. */
+  readonly addsState?: boolean
+}
+
+export const ADDS_STATE: RunOptions = { addsState: true }
+
 export class CoordinatorRuntime<M extends StateMachine<R>, R> {
   readonly #options: CoordinatorRuntimeOptions<M, R>
   readonly #shards = new Map<number, Shard<M, R>>()
@@ -82,14 +89,17 @@ export class CoordinatorRuntime<M extends StateMachine<R>, R> {
     this.#shards.delete(index)
   }
 
+  /** An event that `addsState` gets a retriable error while the broker has no room, since compaction may make some. */
   run<T>(
     partition: number | undefined,
     event: (machine: M, reply: Reply<T>) => Outcome<R>,
     onError: (errorCode: number) => T,
+    { addsState = false }: RunOptions = {},
   ): Promise<T> {
     // The internal topic is created by the first FindCoordinator request.
     const shard = partition === undefined ? undefined : this.#shards.get(partition)
     if (shard === undefined) return Promise.resolve(onError(ErrorCode.NOT_COORDINATOR))
+    if (addsState && shard.isFull) return Promise.resolve(onError(ErrorCode.COORDINATOR_NOT_AVAILABLE))
     return shard.run(event, onError)
   }
 

@@ -26,6 +26,10 @@ export class ReplicaPartition implements CoordinatorPartition {
     return Math.min(maxMessageBytes, segmentBytes)
   }
 
+  get isFull(): boolean {
+    return this.#partition.log.appendLimit?.refusesState() === true
+  }
+
   append(batch: Uint8Array): CoordinatorAppend {
     return this.#partition.appendAsLeader(batch, 'coordinator')
   }

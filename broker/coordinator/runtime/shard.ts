@@ -94,6 +94,10 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
     return this.#options.partition.leaderEpoch
   }
 
+  get isFull(): boolean {
+    return this.#options.partition.isFull === true
+  }
+
   /** The state, once it is fully loaded. */
   get machine(): M | undefined {
     return this.#phase === 'active' ? this.#machine : undefined

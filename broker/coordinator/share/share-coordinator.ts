@@ -9,7 +9,7 @@ import type { Codec } from '../../../protocol/records/layout.ts'
 import { SHARE_TOPIC } from '../../metadata/internal-topics.ts'
 import { coordinatorApiError, coordinatorErrorOf } from '../runtime/coordinator-errors.ts'
 import type { CoordinatorPartition } from '../runtime/coordinator-partition.ts'
-import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts'
+import { ADDS_STATE, CoordinatorRuntime, type RunOptions } from '../runtime/coordinator-runtime.ts'
 import { mapInWindows } from '../runtime/in-windows.ts'
 import type { Reply } from '../runtime/reply.ts'
 import { NOTHING } from '../runtime/state-machine.ts'
@@ -144,7 +144,7 @@ export class ShareCoordinator {
   write(key: ShareKey, asked: StateWrite): Promise<StateResponse> {
     const { hasPartition } = this.#options
     const event: Event<StateResponse> = (machine, reply) => writeState(machine, key, asked, hasPartition, reply)
-    return this.#run(key, event, stateError)
+    return this.#run(key, event, stateError, ADDS_STATE)
   }
 
   summarise(key: ShareKey): Promise<SummaryResponse> {
@@ -182,9 +182,14 @@ export class ShareCoordinator {
     return changed.errorCode === ErrorCode.NONE ? await this.#run(key, ifCurrent, onError) : onError(changed.errorCode)
   }
 
-  #run<T extends StateResponse>(key: ShareKey, event: Event<T>, onError: (errorCode: number) => T): Promise<T> {
+  #run<T extends StateResponse>(
+    key: ShareKey,
+    event: Event<T>,
+    onError: (errorCode: number) => T,
+    options?: RunOptions,
+  ): Promise<T> {
     const index = this.partitionOf(coordinatorKey(key))
-    return this.#runtime.run(index, event, (errorCode) => onError(coordinatorErrorOf(errorCode)))
+    return this.#runtime.run(index, event, (errorCode) => onError(coordinatorErrorOf(errorCode)), options)
   }
 }
 

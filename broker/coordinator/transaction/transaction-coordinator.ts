@@ -6,7 +6,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { TRANSACTION_TOPIC } from '../../metadata/internal-topics.ts'
 import { coordinatorErrorOf } from '../runtime/coordinator-errors.ts'
 import type { CoordinatorPartition } from '../runtime/coordinator-partition.ts'
-import { CoordinatorRuntime } from '../runtime/coordinator-runtime.ts'
+import { ADDS_STATE, CoordinatorRuntime, type RunOptions } from '../runtime/coordinator-runtime.ts'
 import type { Reply } from '../runtime/reply.ts'
 import { NOTHING } from '../runtime/state-machine.ts'
 import { type AddRequest, addPartitions, type VerifyRequest, verifyPartition } from './add-partitions.ts'
@@ -100,7 +100,11 @@ export class TransactionCoordinator {
     const { transactionalId, timeoutMs } = request
     if (transactionalId === '') return failed(ErrorCode.INVALID_REQUEST)
     if (timeoutMs <= 0 || timeoutMs > this.config.maxTimeoutMs) return failed(ErrorCode.INVALID_TRANSACTION_TIMEOUT)
-    return this.#withProducerIds(transactionalId, (machine, reply) => initProducerId(machine, request, reply))
+    return this.#withProducerIds(
+      transactionalId,
+      (machine, reply) => initProducerId(machine, request, reply),
+      ADDS_STATE,
+    )
   }
 
   async endTransaction(request: EndRequest): Promise<ProducerResponse> {
@@ -113,9 +117,10 @@ export class TransactionCoordinator {
   async #withProducerIds(
     transactionalId: string,
     event: (machine: TransactionMachine, reply: Reply<ProducerResponse | AwaitsProducerId>) => TransactionOutcome,
+    options?: RunOptions,
   ): Promise<ProducerResponse> {
     for (;;) {
-      const response = await this.#run<ProducerResponse | AwaitsProducerId>(transactionalId, event, failed)
+      const response = await this.#run<ProducerResponse | AwaitsProducerId>(transactionalId, event, failed, options)
       if (response !== AWAITS_PRODUCER_ID) return response
       const errorCode = await this.#options.producerIds.replenish()
       // Kafka hides the controller's reason: the coordinator is loading, try again.
@@ -129,6 +134,7 @@ export class TransactionCoordinator {
       request.transactionalId,
       (machine, reply) => addPartitions(machine, request, reply),
       (errorCode) => errorCode,
+      ADDS_STATE,
     )
   }
 
@@ -217,9 +223,13 @@ export class TransactionCoordinator {
     transactionalId: string,
     event: (machine: TransactionMachine, reply: Reply<T>) => TransactionOutcome,
     onError: (errorCode: number) => T,
+    options?: RunOptions,
   ): Promise<T> {
-    return this.#runtime.run(this.partitionOf(transactionalId), event, (errorCode) =>
-      onError(coordinatorErrorOf(errorCode)),
+    return this.#runtime.run(
+      this.partitionOf(transactionalId),
+      event,
+      (errorCode) => onError(coordinatorErrorOf(errorCode)),
+      options,
     )
   }
 }

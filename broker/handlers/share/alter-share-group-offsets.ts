@@ -15,6 +15,7 @@ import {
   stateInitialized,
 } from '../../coordinator/group/share/state-plans.ts'
 import { coordinatorApiError } from '../../coordinator/runtime/coordinator-errors.ts'
+import { ADDS_STATE } from '../../coordinator/runtime/coordinator-runtime.ts'
 import type { TopicsImage } from '../../metadata/image.ts'
 import { handler } from '../handler.ts'
 import { hasShareGroups, NO_SHARE_GROUPS } from './enabled.ts'
@@ -43,6 +44,7 @@ export const alterShareGroupOffsets = handler('AlterShareGroupOffsets', async (s
     groupId,
     (machine, reply) => beginAlteration(machine, groupId, known, reply),
     (errorCode) => ({ refusal: coordinatorApiError(errorCode), stateEpoch: -1 }),
+    ADDS_STATE,
   )
   if (refusal !== null) return { ...refusal, responses: [] }
   const isStart = request.topics.every(({ partitions }) =>

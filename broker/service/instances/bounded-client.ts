@@ -25,7 +25,10 @@ function allowanceOf({ partitionLimit }: Instance, name: ApiName, hasRecords: bo
   }
 }
 
-/** For one operation: the responses of each API share one allowance. Records are read piece by piece. */
+/**
+ * For one operation: the responses of each API share one allowance, except for records, which are read piece by piece.
+ * It replaces the allowances of a `client` that has some.
+ */
 export function boundedForOperation(client: KafkaClient, instance: Instance): KafkaClient {
   const allowances = new Map<ApiName, ResponseAllowance>()
   return withAllowances(client, (name) => {
@@ -40,7 +43,7 @@ export const boundedForSession = (client: KafkaClient, instance: Instance): Kafk
   withAllowances(client, (name) => allowanceOf(instance, name, name === 'Fetch' || name === 'MilenaCall'))
 
 function withAllowances(client: KafkaClient, allowanceFor: (name: ApiName) => ResponseAllowance): KafkaClient {
-  const bounded = (name: ApiName, options?: RequestOptions) => ({ ...options, allowance: allowanceFor(name) })
+  const bounded = (name: ApiName, options?: RequestOptions) => ({ allowance: allowanceFor(name), ...options })
   return {
     host: client.host,
     send: (name, request, options) => client.send(name, request, bounded(name, options)),

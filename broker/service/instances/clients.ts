@@ -7,6 +7,7 @@ import { fencedClientId } from '../../metadata/sender-fence.ts'
 import type { Services } from '../../services.ts'
 import { readSecret } from '../identity/stored-secrets.ts'
 import type { Authority } from './authority.ts'
+import { boundedForOperation, boundedForSession } from './bounded-client.ts'
 import { INSTANCES, type Instance, isEnding, SERVICE_USER, serviceSecretContext } from './definition.ts'
 import { badRequest, INSTANCE_ERROR, needsSasl } from './errors.ts'
 import { statusOf } from './status.ts'
@@ -32,16 +33,16 @@ export class InstanceClients {
     })
   }
 
-  /** A shared client on the internal listener, which no ACL restricts. Rejects with a 400 if no broker runs. */
+  /** For one operation on the internal listener, which no ACL restricts. Rejects with a 400 if no broker runs. */
   async service(instance: Instance): Promise<KafkaClient> {
     const { bootstrap, security } = await this.#internalListener(instance)
     const addresses = JSON.stringify(bootstrap)
     const known = this.#clients.get(instance.id)
-    if (known?.addresses === addresses) return known.client
+    if (known?.addresses === addresses) return boundedForOperation(known.client, instance)
     known?.client.close()
     const client = new WireClient(this.#services.host, { bootstrap, security, clientId: CLIENT_ID })
     this.#clients.set(instance.id, { addresses, client })
-    return client
+    return boundedForOperation(client, instance)
   }
 
   /** As `service`, but the instance refuses its changes after those for a later revision. The caller closes it. */
@@ -67,7 +68,10 @@ export class InstanceClients {
     const tls = trusted === undefined ? undefined : { trusted: trusted === null ? null : [trusted] }
     const currentTrust = tls && this.#authority.servesClients ? await this.#authority.trust() : undefined
     const security = { tls, currentTrust, sasl: { mechanism, user: login.user, password: login.password } }
-    return new WireClient(this.#services.host, { bootstrap, security, clientId: CLIENT_ID })
+    return boundedForSession(
+      new WireClient(this.#services.host, { bootstrap, security, clientId: CLIENT_ID }),
+      instance,
+    )
   }
 
   close(): void {

@@ -13,6 +13,8 @@ import { FirstGroups, MAX_LISTED_ID_LENGTH } from '../../metrics/instance-report
 import { DescribeNode, MeasureNode, type NodeMeasurement } from '../../metrics/node-report.ts'
 import type { Body, PrivateCall } from '../../peers/private-calls.ts'
 
+/** Later groups are counted, and can be found by a part of their id. */
+export const MAX_LISTED_GROUPS = 10_000
 const CALL_TIMEOUT_MS = 10_000
 
 async function call<Request extends Fields, Response extends Fields>(

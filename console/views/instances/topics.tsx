@@ -79,7 +79,11 @@ export function Topics({ instance }: InstanceProps) {
                 kind: 'number',
                 cell: ({ retention_time: hours }) => (hours < 0 ? 'No limit' : formatDuration(hours * HOUR_MS)),
               },
-              { title: 'Waits for fsync', kind: 'narrow', cell: (topic) => (topic.sync_message_flush ? 'Yes' : 'No') },
+              {
+                title: 'Flushes acks=0 and 1',
+                kind: 'narrow',
+                cell: (topic) => (topic.sync_message_flush ? 'Yes' : 'No'),
+              },
               canChange && {
                 title: 'Actions',
                 kind: 'actions',
@@ -135,8 +139,8 @@ function CreateTopic({ instance, onCreated, onClose }: InstanceProps & { onCreat
         <TextField label="Retention in hours" {...count} max={720} value={hours} onChange={setHours} />
       </Columns>
       <Checkbox
-        label="Wait for the fsync"
-        hint="Acknowledged records then survive a power failure."
+        label="Flush acks=0 and 1"
+        hint="Starts an fsync for these records at once. With acks=all a producer waits for the fsync either way."
         value={flushes}
         onChange={setFlushes}
       />

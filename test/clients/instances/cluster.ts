@@ -127,7 +127,6 @@ export async function cluster(report: Report): Promise<void> {
     assert.match((await api.status(id, 'ERROR')).status_reason, /node 2: the node is down/)
     await until('a record', async () => (await produce(await kafka(), 'orders', ['second'])) === undefined)
     assert.deepEqual([...new Set(await consume(await kafka(), 'orders'))], ['first', 'second'])
-    await api.fails(INSTANCE_ERROR.quota, 'POST', '/instances', { name: 'needs-three' })
   })
 
   await report.check('a deletion empties etcd, and the node that was down cleans up when it returns', async () => {

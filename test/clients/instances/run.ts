@@ -7,6 +7,7 @@ import { cluster } from './cluster.ts'
 import { crashes } from './crashes.ts'
 import { replicas } from './inside/replicas.ts'
 import { inside } from './inside/suite.ts'
+import { isolation } from './isolation.ts'
 import { lifeCycle } from './life-cycle.ts'
 import { limits } from './limits.ts'
 import { moves } from './moves.ts'
@@ -16,6 +17,7 @@ const suites: Readonly<Record<string, (report: Report) => Promise<void>>> = {
   'life-cycle': lifeCycle,
   inside,
   limits,
+  isolation,
   security,
   crashes,
   cluster,

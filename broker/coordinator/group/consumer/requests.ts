@@ -27,6 +27,8 @@ export async function consumerGroupHeartbeat(
     request.groupId,
     (machine, reply) => heartbeat(machine, withClient, reply),
     (errorCode) => heartbeatError(errorCode),
+    // A member can always leave.
+    { addsState: request.memberEpoch >= 0 },
   )
 }
 

@@ -2,6 +2,7 @@
 
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import type { RunOptions } from '../../runtime/coordinator-runtime.ts'
 import { mapDistinct } from '../../runtime/in-windows.ts'
 import type { Reply } from '../../runtime/reply.ts'
 import { NOTHING } from '../../runtime/state-machine.ts'
@@ -19,6 +20,7 @@ export interface GroupShards {
     groupId: string,
     event: (machine: GroupMachine, reply: Reply<T>) => GroupOutcome,
     onError: (errorCode: number) => T,
+    options?: RunOptions,
   ): Promise<T>
   /** Runs an event on the shard of a partition of `__consumer_offsets`; undefined: there is none. */
   runOn<T>(

@@ -4,6 +4,7 @@
 
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { ADDS_STATE } from '../../runtime/coordinator-runtime.ts'
 import type { TransactionEnd } from '../../runtime/state-machine.ts'
 import type { GroupShards } from '../model/group-shards.ts'
 import { type CommitResponse, commitError, commitOffsets } from './offset-commit.ts'
@@ -53,6 +54,7 @@ export async function commitTransactionalOffsets(
       return { records: [], refused: () => {} }
     },
     refuse,
+    ADDS_STATE,
   )
   return respondWith(apiVersion >= TOPIC_IDS_SINCE ? codes : codes.map((partitions) => partitions.map(wording)))
 }

@@ -37,6 +37,8 @@ export async function shareGroupHeartbeat(
       request.groupId,
       (machine, reply) => shareHeartbeat(machine, { ...withClient, memberEpoch: epoch }, reply),
       (errorCode) => shareHeartbeatError(errorCode),
+      // A member can always leave.
+      { addsState: epoch >= 0 },
     )
   const senderEpoch = shareState.senderEpoch(request.groupId)
   const { response, toInitialize } = await beat(request.memberEpoch)

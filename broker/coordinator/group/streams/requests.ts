@@ -25,6 +25,8 @@ export async function streamsGroupHeartbeat(
     request.groupId,
     (machine, reply) => heartbeat(machine, withClient, reply),
     (errorCode) => heartbeatError(errorCode),
+    // A member can always leave.
+    { addsState: request.memberEpoch >= 0 },
   )
 }
 

@@ -6,7 +6,7 @@ import { failsWith, type Route, route } from '../../http/route.ts'
 import { oneOf } from '../../queues/routes/schemas.ts'
 import { beginChange } from '../changes.ts'
 import type { InstanceContext } from '../context.ts'
-import type { Instance } from '../definition.ts'
+import { type Instance, leavingOf } from '../definition.ts'
 import { badRequest, INSTANCE_ERROR, notSupported } from '../errors.ts'
 import { maxBrokerCount, place } from '../placement.ts'
 import { MAX_BROKERS, MAX_STORAGE_GB, PRODUCTS, productOf, sizesOf } from '../products.ts'
@@ -110,7 +110,7 @@ function withBrokers({ services, store }: InstanceContext, instance: Instance, c
   return {
     ...instance,
     brokerCount: count,
-    brokers: place(services, store.all(), { zones, count, existing: brokers }),
+    brokers: place(services, store.all(), { zones, count, existing: brokers, leaving: leavingOf(instance) }),
     storageGb: askedGb ?? leastGb,
     bandwidthMb: Math.round(instance.bandwidthMb * factor),
     partitionLimit: Math.round(instance.partitionLimit * factor),

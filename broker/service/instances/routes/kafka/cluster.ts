@@ -9,7 +9,7 @@ import { jsonResponse } from '../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import { type InstanceContext, openInstance } from '../../context.ts'
 import { INSTANCE_ERROR } from '../../errors.ts'
-import { firstGroups } from '../../reports.ts'
+import { firstGroups, MAX_LISTED_GROUPS } from '../../reports.ts'
 import { INSTANCE, InstanceParams, v2Paths } from '../schemas.ts'
 import { integer } from './common.ts'
 
@@ -109,7 +109,7 @@ export const clusterRoutes = (context: InstanceContext): Route[] => [
     handle: async ({ caller, params }) => {
       const { instance, client } = await openInstance(context, caller, params.instance_id)
       const addresses = new Map(context.store.addressesOf(instance).map((address) => [address.id, address]))
-      const { groups } = await listGroups(client)
+      const { groups } = await firstGroups(client, MAX_LISTED_GROUPS)
       const coordinators = groups.map(({ id, coordinator }) => ({ group_id: id, ...addresses.get(coordinator) }))
       return jsonResponse(200, { coordinators })
     },

@@ -9,14 +9,12 @@ import { byTopic, compareText, type TopicPartition } from '../../../../../client
 import { jsonResponse } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { type InstanceContext, openInstance } from '../../context.ts'
-import { firstGroups } from '../../reports.ts'
+import { firstGroups, MAX_LISTED_GROUPS } from '../../reports.ts'
 import { INSTANCE, InstanceParams, v2Paths } from '../schemas.ts'
 import { GroupId, GroupParams, Paging, pageOf } from './common.ts'
 import { declaredGroupIds, groupAnnotations, requireGroup } from './declared-groups.ts'
 
 const UNKNOWN = -1
-/** Later groups are counted, and found by a part of their id. */
-const MAX_LISTED_GROUPS = 10_000
 
 const Summary = Type.Object({
   group_id: Type.String(),

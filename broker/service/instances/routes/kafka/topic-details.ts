@@ -4,7 +4,7 @@ import { Type } from 'typebox'
 import { mapConcurrently } from '../../../../../client/admin/batches.ts'
 import { fromBrokers, liveBrokerIds } from '../../../../../client/admin/cluster.ts'
 import { groupOffsets } from '../../../../../client/admin/group-offsets.ts'
-import { findGroup, listGroups } from '../../../../../client/admin/groups.ts'
+import { findGroup } from '../../../../../client/admin/groups.ts'
 import { replicaSizes } from '../../../../../client/admin/log-dirs.ts'
 import { flatten, listOffsets, offsetRanges, requireRanges } from '../../../../../client/admin/offsets.ts'
 import type { TopicDescription } from '../../../../../client/admin/topics.ts'
@@ -13,7 +13,10 @@ import { toLeaders } from '../../../../../client/leaders.ts'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'
+import { boundedForOperation } from '../../bounded-client.ts'
 import { type InstanceContext, openInstance } from '../../context.ts'
+import type { Instance } from '../../definition.ts'
+import { firstGroups, MAX_LISTED_GROUPS } from '../../reports.ts'
 import { INSTANCE, v2Paths } from '../schemas.ts'
 import { Paging, pageOf, requireTopic, TopicParams } from './common.ts'
 
@@ -21,6 +24,7 @@ import { Paging, pageOf, requireTopic, TopicParams } from './common.ts'
 const DEBUGGING_CONSUMER = -2
 const LATEST = -1n
 const UNKNOWN = -1
+const GROUPS_PER_BATCH = 25
 
 const Replica = Type.Object({
   broker: Type.Integer(),
@@ -72,9 +76,12 @@ export const topicDetailRoutes = (context: InstanceContext): Route[] => [
     },
     audit: null,
     handle: async ({ caller, params }) => {
-      const { client } = await openInstance(context, caller, params.instance_id)
+      const { instance, client } = await openInstance(context, caller, params.instance_id)
       const topic = await requireTopic(client, params.topic)
-      const [groups, partitions] = await Promise.all([groupsOf(client, topic.name), partitionViews(client, topic)])
+      const [groups, partitions] = await Promise.all([
+        groupsOf(client, instance, topic.name),
+        partitionViews(client, topic),
+      ])
       return jsonResponse(200, { topic: topic.name, group_subscribed: groups, partitions })
     },
   }),
@@ -122,14 +129,21 @@ export const topicDetailRoutes = (context: InstanceContext): Route[] => [
 ]
 
 /** Those with offsets in the topic, or with a member to which one of its partitions is assigned. */
-async function groupsOf(client: KafkaClient, name: string): Promise<string[]> {
-  const { groups } = await listGroups(client)
-  const reads = await mapConcurrently(groups, async (group) => {
-    if ((await groupOffsets(client, group)).some(({ topic }) => topic === name)) return true
-    const members = group.state === 'Empty' ? [] : ((await findGroup(client, group.id, group.type))?.members ?? [])
-    return members.some(({ assignment }) => assignment.some(({ topic }) => topic === name))
-  })
-  return groups.filter((_, index) => reads[index]).map(({ id }) => id)
+async function groupsOf(client: KafkaClient, instance: Instance, name: string): Promise<string[]> {
+  const { groups } = await firstGroups(client, MAX_LISTED_GROUPS)
+  const readers: string[] = []
+  // Only the ids are kept, so each batch has an allowance of its own.
+  for (let start = 0; start < groups.length; start += GROUPS_PER_BATCH) {
+    const own = boundedForOperation(client, instance)
+    const batch = groups.slice(start, start + GROUPS_PER_BATCH)
+    const reads = await mapConcurrently(batch, async (group) => {
+      if ((await groupOffsets(own, group)).some(({ topic }) => topic === name)) return true
+      const members = group.state === 'Empty' ? [] : ((await findGroup(own, group.id, group.type))?.members ?? [])
+      return members.some(({ assignment }) => assignment.some(({ topic }) => topic === name))
+    })
+    readers.push(...batch.filter((_, index) => reads[index]).map(({ id }) => id))
+  }
+  return readers
 }
 
 async function partitionViews(client: KafkaClient, topic: TopicDescription) {

@@ -1,0 +1,18 @@
+// A limit for all logs together, which the broker sets and measures (broker/produce/storage-limit.ts).
+
+export interface AppendLimit {
+  /** Why this topic's logs take no more records, as leaders or as followers; null if they do. */
+  refusal(topic: string): string | null
+  /** Coordinators must refuse the requests that add to their state. */
+  refusesState(): boolean
+  /** Called for every append. */
+  charge(topic: string, size: number): void
+}
+
+/** A block of the file system for each of a segment's four files. */
+const FILES_SIZE = 16 * 1024
+/** Of a producer in Kafka's snapshot files. */
+const ENTRY_SIZE = 46
+
+/** What a segment takes besides its records: its files, and a snapshot of the log's producers. */
+export const segmentOverhead = (producerCount: number): number => FILES_SIZE + producerCount * ENTRY_SIZE
