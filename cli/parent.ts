@@ -9,6 +9,8 @@ const EXIT_AFTER_MS = 30_000
 
 export interface Parent {
   readonly properties: Properties
+  /** The parent's latest value of a property that had `value` at the start. */
+  resolveAgain(name: string, value: string): string
   /** Resolves when the parent asks for a stop, or has died. */
   readonly gone: Promise<void>
 }
@@ -17,11 +19,19 @@ export interface Parent {
 export async function connectParent(): Promise<Parent | null> {
   const lines = createInterface({ input: process.stdin })
   const gone = new Promise<void>((resolve) => lines.once('close', resolve))
-  const line = await Promise.race([new Promise<string>((resolve) => lines.once('line', resolve)), gone])
-  if (line === undefined) return null
+  const first = Promise.withResolvers<Properties>()
+  let latest: Properties = {}
+  lines.on('line', (line) => {
+    latest = { ...latest, ...JSON.parse(line) }
+    first.resolve(latest)
+  })
+  const properties = await Promise.race([first.promise, gone])
+  if (properties === undefined) return null
   sendPulses()
   void gone.then(() => setTimeout(() => process.exit(1), EXIT_AFTER_MS).unref())
   // The open pipe must not keep a process alive whose start has failed.
   process.stdin.unref()
-  return { properties: JSON.parse(line), gone }
+  const resolveAgain = (name: string, value: string) =>
+    properties[name]?.trim() === value.trim() ? latest[name]! : value
+  return { properties, resolveAgain, gone }
 }

@@ -32,7 +32,8 @@ export async function serve(command: ServeCommand, whenUp: () => void): Promise<
   const { warnings, variables } = configuration
   const properties = { ...withDefaultService(command, configuration), ...parent?.properties }
   const machine = realHost({ logFormat: properties['milena.log.format']?.trim() === 'json' ? 'json' : 'text' })
-  const host = { ...machine, resolveAgain: renewedValues(configuration, process.env, machine.logger) }
+  const resolveAgain = parent?.resolveAgain ?? renewedValues(configuration, process.env, machine.logger)
+  const host = { ...machine, resolveAgain }
   for (const { variable, property, isUsed } of variables) {
     host.logger.info(`environment variable ${isUsed ? 'used' : 'overridden'}`, { variable, property })
   }

@@ -31,6 +31,8 @@ export const PULSE_PREFIX = 'milena pulse '
 export interface BrokerProcess {
   /** Resolves, to the reason, when the process has ended or could not be started. */
   readonly ended: Promise<string>
+  /** Replaces the values of TLS stores. The broker takes them over within five seconds, without a restart. */
+  renew(properties: Readonly<Record<string, string>>): void
   /** Asks for a clean shutdown, and kills the process if that takes too long. */
   stop(): void
   kill(): void
@@ -38,5 +40,8 @@ export interface BrokerProcess {
 
 export type StartBrokerProcess = (options: BrokerProcessOptions) => Promise<BrokerProcess>
 
-/** Set in the environment of such a process: its standard input has one line of properties, and its end means stop. */
+/**
+ * Set in the environment of such a process. Its standard input has one line of properties, then one for each renewal,
+ * and its end means stop.
+ */
 export const SUPERVISED_VARIABLE = 'MILENA_SUPERVISED'

@@ -28,7 +28,7 @@ export function startBrokerProcess(options: BrokerProcessOptions): BrokerProcess
   const command = commandPath()
   if (!existsSync(command)) {
     const ended = Promise.resolve(`${command} is missing: instances need the milena package as it is installed`)
-    return { ended, stop: () => {}, kill: () => {} }
+    return neverStarted(ended)
   }
   const isInherited = (name: string) => INHERITED.test(name) || (wrapper.length > 0 && INHERITED_BY_WRAPPER.test(name))
   const inherited = Object.entries(process.env).filter(([name]) => isInherited(name))
@@ -52,7 +52,7 @@ export function startBrokerProcess(options: BrokerProcessOptions): BrokerProcess
     child.on('close', (code, signal) => resolve(fatal ?? `its process ended with ${signal ?? `exit code ${code}`}`))
   })
   // Without a pid the process was not created, and it may have no pipes.
-  if (child.pid === undefined) return { ended, stop: () => {}, kill: () => {} }
+  if (child.pid === undefined) return neverStarted(ended)
   let hasClosed = false
   child.on('close', () => {
     hasClosed = true
@@ -62,7 +62,8 @@ export function startBrokerProcess(options: BrokerProcessOptions): BrokerProcess
   }
   // A child that has ended makes the write fail, and `ended` says why.
   child.stdin.on('error', () => {})
-  child.stdin.write(`${JSON.stringify(properties)}\n`)
+  const send = (values: typeof properties): void => void child.stdin.write(`${JSON.stringify(values)}\n`)
+  send(properties)
   readLines(child.stdout, (line) => {
     if (line.startsWith(PULSE_PREFIX)) {
       const [turnCount = 0, cpuMs = 0, residentSize = 0] = line.slice(PULSE_PREFIX.length).split(' ').map(Number)
@@ -82,8 +83,10 @@ export function startBrokerProcess(options: BrokerProcessOptions): BrokerProcess
     const timer = realTimers.after(STOP_TIMEOUT_MS, kill)
     void ended.then(() => timer.cancel())
   }
-  return { ended, stop, kill }
+  return { ended, renew: send, stop, kill }
 }
+
+const neverStarted = (ended: Promise<string>): BrokerProcess => ({ ended, renew() {}, stop() {}, kill() {} })
 
 /** A wrapper may have started the broker as a child of its own. */
 function killGroup(child: ChildProcess): void {

@@ -90,6 +90,9 @@ export class NodeTls {
   #useOf(name: string): EndpointUse {
     const { interBroker, toControllers, controller } = this.#setup
     const connects = name === interBroker || name === toControllers
+    // The service changes the stores of all brokers of an instance together, after a leak without an overlap. A broker
+    // that waited for its peers to accept the new ones would wait for ever.
+    const isChangedTogether = name === this.#config.get('milena.operator.listener')
     return {
       // Other nodes most likely ask for a client certificate if this one would.
       rolesOf: ({ server }) => [
@@ -97,9 +100,10 @@ export class NodeTls {
         ...(connects && server.clientAuth !== 'none' ? ['client' as const] : []),
       ],
       isBetweenNodes: connects || name === controller?.listen.name,
-      hasOtherNodes: () => this.#brokers.size > 1 || toControllers !== null,
+      hasOtherNodes: () => !isChangedTogether && (this.#brokers.size > 1 || toControllers !== null),
       peers: () => {
         if (name === toControllers) return controllersOf(Object.fromEntries(this.#config.staticValues))
+        if (isChangedTogether) return []
         return connects ? this.#brokers.endpoints(name).filter(({ nodeId }) => nodeId !== this.#config.nodeId) : []
       },
     }

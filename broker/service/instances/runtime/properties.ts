@@ -175,7 +175,13 @@ async function bootstrapUser(services: Services, { id, users }: Instance, name: 
   return `${hash.name}=[name=${name},${salting},saltedpassword=${base64(salted)}]`
 }
 
-async function tlsProperties(services: Services, authority: Authority, { protocol }: Instance, hosts: BrokerHosts) {
+/** They change while the broker runs, when the authority is rotated. */
+export async function tlsProperties(
+  services: Services,
+  authority: Authority,
+  { protocol }: Instance,
+  hosts: BrokerHosts,
+) {
   const issued = await authority.forServer([hosts.client.advertised, hosts.internal.advertised])
   return {
     ...pemKeyStore(INTERNAL, issued),

@@ -2,7 +2,7 @@
 // state and move its brokers while this node leads the catalog.
 
 import { RESOURCE } from '../../../metadata/image.ts'
-import { Authority } from '../authority.ts'
+import { AUTHORITIES, Authority } from '../authority.ts'
 import { InstanceClients } from '../clients.ts'
 import { BROKER_REPORTS, INSTANCE_FORMAT, INSTANCES } from '../definition.ts'
 import { InstanceStore } from '../store.ts'
@@ -36,6 +36,7 @@ export class InstanceRuntime {
     this.#clients = new InstanceClients(services, this.#store, this.#authority)
     catalog.subscribe(INSTANCES, (id) => this.#wake(id))
     catalog.subscribe(BROKER_REPORTS, (key) => this.#wake(key.slice(0, key.indexOf('/'))))
+    catalog.subscribe(AUTHORITIES, () => this.#wakeAll())
     catalog.onStatusChange(() => this.#wakeAll())
     metadata.subscribe((_image, { changedBrokers, changedConfigs }) => {
       // The controller notes in a node's configs that it is drained.

@@ -23,13 +23,15 @@ import type { BrokerView, InstanceStore } from '../store.ts'
 import { InstanceDirectory } from './directory.ts'
 import type { InstanceNode } from './node.ts'
 import { failCreation } from './progress.ts'
-import { type BrokerHosts, brokerHosts, brokerProperties } from './properties.ts'
+import { type BrokerHosts, brokerHosts, brokerProperties, tlsProperties } from './properties.ts'
 import { type Finding, Vitals } from './vitals.ts'
 import { Worker } from './worker.ts'
 
 const FIRST_BACKOFF_MS = 100
 /** A broker that has run for this long starts again from the first back-off. */
 const MAX_BACKOFF_MS = 30_000
+/** A rotation's overlap is longer than a timer can wait, and the clock may be corrected during it. */
+const MAX_ROTATION_WAIT_MS = 3_600_000
 const LOCK_POLL_MS = 100
 /** The broker of an earlier process of the node ends within 30 s, unless it is stopped. */
 const MAX_LOCK_POLLS = 400
@@ -40,6 +42,8 @@ interface Child {
   readonly handle: BrokerProcess
   readonly hosts: BrokerHosts
   readonly startedAtMs: number
+  /** Those that the process has been given. */
+  properties: Readonly<Record<string, string>>
   isReady: boolean
   isStopping: boolean
   /** What is wrong with the process while it exists. */
@@ -118,7 +122,20 @@ export class Supervisor {
     }
     const isRunning = this.#child?.isReady === true && this.#child.finding === null
     await this.#report(isRunning ? 'running' : this.#currentProblem === null ? 'starting' : 'down')
-    return this.#child === null ? Math.max(1, this.#retryAtMs - clock.monotonic()) : null
+    if (this.#child === null) return Math.max(1, this.#retryAtMs - clock.monotonic())
+    return this.#child.hosts.isInternalTls ? await this.#followAuthority(this.#child, instance) : null
+  }
+
+  /** Hands the running broker the certificates of a rotation. Resolves to the time until the rotation's next step. */
+  async #followAuthority(child: Child, instance: Instance): Promise<number | null> {
+    const { services } = this.#node
+    const wanted: Record<string, string> = await tlsProperties(services, this.#authority, instance, child.hosts)
+    if (Object.entries(wanted).some(([name, value]) => child.properties[name] !== value)) {
+      child.properties = { ...child.properties, ...wanted }
+      child.handle.renew(wanted)
+    }
+    const { dueAtMs } = this.#authority
+    return dueAtMs === null ? null : Math.min(MAX_ROTATION_WAIT_MS, Math.max(1, dueAtMs - services.host.clock.now()))
   }
 
   get #currentProblem(): string | null {
@@ -180,7 +197,7 @@ export class Supervisor {
       onReady,
     })
     const startedAtMs = clock.monotonic()
-    const child: Child = { handle, hosts, startedAtMs, isReady: false, isStopping: false, finding: null }
+    const child: Child = { handle, hosts, properties, startedAtMs, isReady: false, isStopping: false, finding: null }
     this.#child = child
     // On a timer of its own, because a step can wait long for the catalog.
     const checks = every(timers, PULSE_INTERVAL_MS, () => this.#onFinding(child, vitals.check(child.isReady)))

@@ -10,6 +10,8 @@ export type Behaviour = 'well' | 'stopped' | 'blocked' | 'busy'
 
 export class FakeBroker {
   readonly options: BrokerProcessOptions
+  /** With the renewals. */
+  properties: Properties
   behaviour: Behaviour = 'well'
   residentSize = 0
   isRunning = true
@@ -20,6 +22,11 @@ export class FakeBroker {
 
   constructor(options: BrokerProcessOptions) {
     this.options = options
+    this.properties = options.properties
+  }
+
+  renew(properties: Properties): void {
+    this.properties = { ...this.properties, ...properties }
   }
 
   pulse(): void {
