@@ -3,6 +3,7 @@
 //   node --conditions=milena-source test/clients/instances/run.ts [SUITE …]
 
 import { Report } from '../harness.ts'
+import { authority } from './authority.ts'
 import { cluster } from './cluster.ts'
 import { crashes } from './crashes.ts'
 import { replicas } from './inside/replicas.ts'
@@ -23,6 +24,7 @@ const suites: Readonly<Record<string, (report: Report) => Promise<void>>> = {
   cluster,
   replicas,
   moves,
+  authority,
 }
 
 const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(suites)
