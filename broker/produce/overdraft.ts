@@ -27,6 +27,7 @@ const CEILING = 2.5
 const HEAP_CHECK_SIZE = MEBIBYTE
 /** A collection stops the broker for up to seconds. */
 const MIN_COLLECTION_INTERVAL_MS = 30_000
+const PURGE_INTERVAL_MS = 60_000
 /** A smaller active segment is not worth a roll. */
 const MIN_ROLLED_SIZE = 8 * 1024
 
@@ -48,6 +49,7 @@ export class Overdraft implements AppendLimit {
   #size = 0
   #stateSize = 0
   #sizeSinceHeapCheck = 0
+  #purgedAtMs = 0
   #isHeapFull = false
   #collectedAtMs = Number.NEGATIVE_INFINITY
 
@@ -88,6 +90,7 @@ export class Overdraft implements AppendLimit {
     if (this.refusesState()) {
       const fields = { size, stateSize: this.#stateSize, limit: this.#limit, isHeapFull: this.#isHeapFull }
       this.#options.warn('groups and transactions have no room, and are refused', fields)
+      this.#askForPurging(stateLogs)
     }
     for (const log of stateLogs) this.#fitCompaction(log, this.#stateSize >= this.#marginSize / 2)
   }
@@ -102,6 +105,14 @@ export class Overdraft implements AppendLimit {
     }
     const leastSize = this.refusesState() ? 1 : Math.max(MIN_ROLLED_SIZE, log.size / 4)
     if (isUrgent && log.segments.at(-1)!.size >= leastSize) log.roll()
+  }
+
+  /** Tombstones go in a later round of compaction, which a log that takes nothing new would never get. */
+  #askForPurging(logs: readonly Log[]): void {
+    const nowMs = this.#options.host.clock.monotonic()
+    if (nowMs - this.#purgedAtMs < PURGE_INTERVAL_MS) return
+    this.#purgedAtMs = nowMs
+    for (const log of logs) log.wantsPurging = true
   }
 
   #checkHeap(): void {

@@ -128,7 +128,7 @@ export class LogCleaner {
         if (target === null) continue
         this.dirtiestRatio = Math.max(this.dirtiestRatio, target.ratio)
         const rank = target.ratio - (this.#postponed.has(log) ? 1 : 0)
-        const isReleased = this.#heldBack.has(log) && log.mayPurge
+        const isReleased = (this.#heldBack.has(log) || log.wantsPurging) && log.mayPurge
         if (!(isDirtyEnough(target) || isReleased) || rank <= bestRank) continue
         best = { target, directory }
         bestRank = rank
@@ -170,6 +170,7 @@ export class LogCleaner {
       const result = await cleanChecked(this.#environment, target, this.#settings(), pace)
       if (log.cutCount !== cutCount) throw new CleaningAborted()
       log.cleanedOffset = Math.max(result.endOffset, target.firstDirtyOffset)
+      log.wantsPurging = false
       this.#noteHeldBack(log, result.isHeldBack)
       this.#postponed.delete(log)
       directory.checkpointCleanedOffsets()

@@ -48,6 +48,8 @@ export class Log {
   readonly recoveryReport: RecoveryReport | null
   /** The log is being copied to another directory. Compaction would remove tombstones and markers the copy needs. */
   isCopied = false
+  /** The cleaner is to visit the log even if nothing in it is new, to remove the tombstones that are due. */
+  wantsPurging = false
   /**
    * No tombstone or transaction marker at or above this offset was removed from the log, or was missing when the log
    * was copied. The offset is not stored, so it begins at the log's end.

@@ -18,7 +18,7 @@ import {
   userSecretContext,
 } from '../definition.ts'
 import { masterKeyOf } from '../disk-key.ts'
-import { limitProperties, resourcesPerBroker, storagePerBroker } from '../limits.ts'
+import { heapSizeWithin, limitProperties, resourcesPerBroker, storagePerBroker } from '../limits.ts'
 import type { InstanceNode, NodeListener } from './node.ts'
 
 type Properties = Record<string, string>
@@ -43,6 +43,8 @@ const MAX_REPLICAS = 3
 /** Enough for about 70,000 ACLs. A hundred full instances fit in etcd's default quota of 2 GiB. */
 const MAX_METADATA_SIZE = 8 * MEBIBYTE
 const MAX_SEGMENT_SIZE = 1024 * MEBIBYTE
+/** The rest is for requests, and for loading the stored state at the next start. */
+const STORED_PART_OF_HEAP = 0.6
 /** The memory that is set aside for each connection, with its TLS buffers. */
 const CONNECTION_SIZE = 64 * 1024
 /** Per second. A TLS handshake takes up to 2 ms, and comes before any request that the CPU limit could hold back. */
@@ -109,7 +111,11 @@ function budgetProperties(config: BrokerConfig, instance: Instance): Properties 
     'log.cleaner.dedupe.buffer.size': partOf(memorySize, 32, 128),
     [`${CLIENT}max.connections`]: String(Math.floor(memorySize / CONNECTION_SIZE)),
     [`${CLIENT}max.connection.creation.rate`]: String(cpuPercent * CONNECTIONS_PER_CPU_PERCENT),
+    'milena.limit.heap.bytes': String(Math.floor(heapSizeWithin(memorySize) * STORED_PART_OF_HEAP)),
     'milena.journal.size': partOf(Math.max(64 * MEBIBYTE, storagePerBroker(config, instance)), 16, 64),
+    // The log of share groups is cut only this often.
+    'share.coordinator.state.topic.prune.interval.ms': '30000',
+    'share.coordinator.cold.partition.snapshot.interval.ms': '60000',
     'metadata.log.segment.bytes': String(MAX_METADATA_SIZE * 2),
   }
 }
