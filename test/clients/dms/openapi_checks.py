@@ -1,4 +1,4 @@
-"""Validates /openapi.json, generates a client from it as docs/OPENAPI.md says, and works a queue through that client."""
+"""Validates /openapi.json, generates a client from it as docs/OPENAPI.md says, and works a queue with it."""
 
 import json
 import os
@@ -27,7 +27,8 @@ def _():
     (directory / "openapi.json").write_text(json.dumps(document))
     (directory / "settings.json").write_text(json.dumps(SETTINGS))
     options = "--path openapi.json --config settings.json --meta none --output-path milena_client --fail-on-warning"
-    subprocess.run([sys.executable, "-m", "openapi_python_client", "generate", *options.split()], cwd=directory, check=True)
+    command = [sys.executable, "-m", "openapi_python_client", "generate", *options.split()]
+    subprocess.run(command, cwd=directory, check=True)
     functions = [file for file in directory.glob("milena_client/api/*/*.py") if file.name != "__init__.py"]
     equal(len(functions), sum(len(methods) for methods in document["paths"].values()))
 

@@ -29,7 +29,13 @@ const KEYS = '/v3.0/OS-CREDENTIAL/credentials'
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567'
 
 const Status = Type.Enum(['active', 'inactive'])
-const keyView = { access: Type.String(), user_id: Type.String(), status: Status, create_time: Type.String() }
+const keyView = {
+  access: Type.String(),
+  user_id: Type.String(),
+  status: Status,
+  create_time: Type.String(),
+  description: Type.String(),
+}
 const OneKey = Type.Object({ credential: Type.Object(keyView) })
 
 const viewOf = ({ key, value }: Entry<AccessKey>) => ({

@@ -24,6 +24,7 @@ import {
 } from './common.ts'
 
 const ROLE_VIEWS = ROLES.map((role) => ({ id: role, name: role }))
+const Scope = Type.Object({ project: Type.Optional(NamedView), domain: Type.Optional(NamedView) })
 const RoleList = Type.Object({ roles: Type.Array(NamedView) })
 /** `id` is a project's or the domain's. */
 const ASSIGNED = ['/v3/projects/{id}/users/{user_id}/roles', '/v3/domains/{id}/users/{user_id}/roles']
@@ -152,7 +153,9 @@ export const roleRoutes = ({ identity }: IdentityContext): Route[] => [
     access: 'admin',
     query: Type.Object({ 'user.id': Type.Optional(Text), 'scope.project.id': Type.Optional(Text) }),
     responses: {
-      200: Type.Object({ role_assignments: Type.Array(Type.Object({ role: NamedView, user: NamedView })) }),
+      200: Type.Object({
+        role_assignments: Type.Array(Type.Object({ role: NamedView, user: NamedView, scope: Scope })),
+      }),
     },
     audit: null,
     handle: async ({ query: { 'user.id': userId, 'scope.project.id': projectId } }) => {
