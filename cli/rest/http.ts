@@ -121,7 +121,8 @@ export class HttpService {
   async #send({ method, path, headers, body, signal }: HttpCall) {
     const isSecure = this.url.startsWith('https:')
     const { Agent, request } = isSecure ? await import('node:https') : await import('node:http')
-    this.#agent ??= new Agent({ keepAlive: true, ...(isSecure && this.#tlsFiles()) })
+    const tls = isSecure && this.#agent === undefined ? await this.#tlsOptions() : {}
+    this.#agent ??= new Agent({ keepAlive: true, ...tls })
     const content = body && { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) }
     const options = { method, agent: this.#agent, headers: { ...content, ...headers }, ...(signal && { signal }) }
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
@@ -133,10 +134,13 @@ export class HttpService {
     return { status: response.statusCode ?? 0, headers: response.headers, text: (await buffer(response)).toString() }
   }
 
-  #tlsFiles() {
+  async #tlsOptions() {
     const { ca, cert, key = cert } = this.#settings
+    const { checkPrivateName } = await import('../../host/real/tls/context.ts')
+    // As on connections to Kafka listeners.
+    const ofPrivateAuthority = { allowPartialTrustChain: true, checkServerIdentity: checkPrivateName }
     return {
-      ...(ca !== undefined && { ca: readPemFile(ca, 'certificate') }),
+      ...(ca !== undefined && { ca: readPemFile(ca, 'certificate'), ...ofPrivateAuthority }),
       ...(cert !== undefined &&
         key !== undefined && { cert: readPemFile(cert, 'certificate'), key: readPemFile(key, 'private key') }),
     }

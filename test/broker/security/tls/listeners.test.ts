@@ -312,3 +312,22 @@ t.test('the static trust store does not stand in for a dynamic one that cannot b
   await wait(cluster, 2 * RENEWAL_CHECK_MS)
   t.ok(await isServed())
 })
+
+t.test('an authority stays trusted while another node has a certificate from it', async (t) => {
+  const cluster = new SimulatedCluster(SECURED)
+  const both = authority.certificate + foreign.certificate
+  await cluster.start(1, pemProperties({ ...nodeCredentials(1), authority: both }))
+  await cluster.start(2, pemProperties({ ...nodeCredentials(2, foreign), authority: both }))
+  await wait(cluster, 2000)
+  const { client } = await connectTo(cluster, 1)
+  const name = 'listener.name.plaintext.ssl.truststore.certificates'
+  const configs = [{ name, value: authority.certificate, configOperation: 0 }]
+  const resources = [{ resourceType: RESOURCE.broker, resourceName: '1', configs }]
+  const alter = async () =>
+    (await client.request('IncrementalAlterConfigs', 1, { resources, validateOnly: false })).responses[0]
+  t.match(await alter(), { errorMessage: /a connection to node2:9092 works only with the previous settings/ })
+  await cluster.stop(2)
+  await cluster.start(2, pemProperties(nodeCredentials(2)))
+  await wait(cluster, 2000)
+  t.match(await alter(), { errorCode: ErrorCode.NONE })
+})
