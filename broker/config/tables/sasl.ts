@@ -5,7 +5,6 @@ import { boolean, className, double, int, list, long, password, short, string } 
 import { parseBootstrapUsers } from '../scram-bootstrap.ts'
 
 const ONLY_BUILT_IN = "Only Kafka's own classes are accepted; another stops the start."
-
 /** A property of Kafka's clients, which also acts on a node's own login. DescribeConfigs does not list it. */
 export const URL_ENCODE = 'sasl.oauthbearer.header.urlencode'
 
@@ -62,8 +61,10 @@ export const saslConfigs = {
     doc: "The part of an access token's lifetime after which this node gets a new one.",
   }),
   'sasl.login.refresh.window.jitter': double(0.05, { dynamic: 'broker' }),
-  'sasl.login.retry.backoff.max.ms': long(10_000),
-  'sasl.login.retry.backoff.ms': long(100),
+  'sasl.login.retry.backoff.max.ms': long(10_000, {
+    doc: 'How long a token request is repeated while the endpoint is overloaded.',
+  }),
+  'sasl.login.retry.backoff.ms': long(100, { doc: 'Delay before a token request is repeated; it doubles each time.' }),
   'sasl.mechanism.controller.protocol': string('GSSAPI', {
     doc: 'The mechanism by which this broker logs in to controllers.',
   }),
@@ -77,17 +78,39 @@ export const saslConfigs = {
   'sasl.oauthbearer.allow.unverified.issuer': boolean(false, {
     doc: 'Whether OAUTHBEARER may run without an expected issuer.',
   }),
-  'sasl.oauthbearer.assertion.algorithm': string('RS256', { values: ['ES256', 'RS256'], ignoreCase: true }),
-  'sasl.oauthbearer.assertion.claim.aud': string(null),
-  'sasl.oauthbearer.assertion.claim.exp.seconds': int(300, { min: 0, max: 86_400 }),
-  'sasl.oauthbearer.assertion.claim.iss': string(null),
-  'sasl.oauthbearer.assertion.claim.jti.include': boolean(false),
-  'sasl.oauthbearer.assertion.claim.nbf.seconds': int(60, { min: 0, max: 3600 }),
-  'sasl.oauthbearer.assertion.claim.sub': string(null),
-  'sasl.oauthbearer.assertion.file': string(null),
-  'sasl.oauthbearer.assertion.private.key.file': string(null),
-  'sasl.oauthbearer.assertion.private.key.passphrase': password(null),
-  'sasl.oauthbearer.assertion.template.file': string(null),
+  'sasl.oauthbearer.assertion.algorithm': string('RS256', {
+    values: ['ES256', 'RS256'],
+    ignoreCase: true,
+    doc: 'The signature of an assertion.',
+  }),
+  'sasl.oauthbearer.assertion.claim.aud': string(null, { doc: 'The audience of an assertion.' }),
+  'sasl.oauthbearer.assertion.claim.exp.seconds': int(300, {
+    min: 0,
+    max: 86_400,
+    doc: 'How long an assertion is valid.',
+  }),
+  'sasl.oauthbearer.assertion.claim.iss': string(null, {
+    doc: 'The issuer of an assertion. If it is set, an assertion replaces the client secret.',
+  }),
+  'sasl.oauthbearer.assertion.claim.jti.include': boolean(false, { doc: 'Whether each assertion gets a unique id.' }),
+  'sasl.oauthbearer.assertion.claim.nbf.seconds': int(60, {
+    min: 0,
+    max: 3600,
+    doc: 'How long before its creation an assertion is valid.',
+  }),
+  'sasl.oauthbearer.assertion.claim.sub': string(null, { doc: 'The subject of an assertion.' }),
+  'sasl.oauthbearer.assertion.file': string(null, {
+    doc: 'A file with a signed assertion, which replaces the client secret.',
+  }),
+  'sasl.oauthbearer.assertion.private.key.file': string(null, {
+    doc: 'The PEM file of the key that signs assertions.',
+  }),
+  'sasl.oauthbearer.assertion.private.key.passphrase': password(null, {
+    doc: 'The password of the key that signs assertions.',
+  }),
+  'sasl.oauthbearer.assertion.template.file': string(null, {
+    doc: 'A JSON file with a header and a payload that assertions start from.',
+  }),
   'sasl.oauthbearer.client.credentials.client.id': string(null, {
     doc: "This node's client id at the token endpoint.",
   }),
