@@ -36,6 +36,13 @@ const WINDOW = 1000n
 /** An operation whose outcome comes later than this is shown with the outcome `unknown`. */
 const LOOKAHEAD = 5000n
 const MAX_SCAN_BYTES = 64 * 1024 * 1024
+/**
+ * A record can name 64 KiB of resources, which take several times that as objects. A window with more bytes than this
+ * is given up for a smaller one, and a scan ends once its events have as many.
+ */
+const MAX_HELD_BYTES = 2 * 1024 * 1024
+/** Of a window and its lookahead. The largest operation has 4 MiB. */
+const MAX_READ_BYTES = 8 * 1024 * 1024
 /** As LOOKAHEAD, for a reader that follows. It is longer than the timeout of any request. */
 const MAX_OUTCOME_WAIT_MS = 120_000
 
@@ -53,20 +60,30 @@ export async function scanAudit(client: KafkaClient, options: ScanOptions): Prom
   const events: AuditEvent[] = []
   let cursor = min(before ?? endOffset, endOffset)
   const lowest = max(first, cursor - BigInt(maxRecords))
-  for (let size = 0; cursor > lowest && events.length < limit && size < MAX_SCAN_BYTES; ) {
-    const start = max(lowest, cursor - WINDOW)
+  let width = WINDOW
+  let heldSize = 0
+  for (let size = 0; cursor > lowest && events.length < limit && size < MAX_SCAN_BYTES && heldSize < MAX_HELD_BYTES; ) {
+    const start = max(lowest, cursor - width)
     const window = await readWindow(client, start, cursor, min(cursor + LOOKAHEAD, endOffset), signal)
-    const found = window.events.filter(matches).reverse()
-    events.push(...found.slice(0, limit - events.length))
-    cursor = events.length < limit || events.at(-1) === found.at(-1) ? start : events.at(-1)!.offset
     size += window.size
-    // Inside a broker, cached records arrive without I/O, and other requests must not wait for the whole scan.
-    await new Promise<void>((resolve) => client.host.timers.endOfTurn(resolve))
+    if (window.events === null) {
+      width = max(1n, (cursor - start) / 4n)
+      continue
+    }
+    if (window.size < MAX_HELD_BYTES / 4) width = min(WINDOW, 2n * width)
+    const found = window.events.filter(matches).reverse()
+    const taken = found.slice(0, limit - events.length)
+    events.push(...taken)
+    for (const { resources } of taken) heldSize += JSON.stringify(resources).length
+    cursor = events.length < limit || events.at(-1) === found.at(-1) ? start : events.at(-1)!.offset
   }
   return { events, next: cursor > first ? cursor : null, remaining: max(0n, cursor - first), endOffset }
 }
 
-/** The events that begin from `start` to before `end`. Reads on, up to `endOffset`, for their outcomes. */
+/**
+ * The events that begin from `start` to before `end`, or null if they are too large together. Reads on, up to
+ * `endOffset`, for their outcomes.
+ */
 async function readWindow(client: KafkaClient, start: bigint, end: bigint, endOffset: bigint, signal?: AbortSignal) {
   const assembler = new EventAssembler()
   const events: AuditEvent[] = []
@@ -76,7 +93,9 @@ async function readWindow(client: KafkaClient, start: bigint, end: bigint, endOf
       const event = assembler.add(record.offset, Number(record.timestamp), lineOf(record))
       if (event !== null && event.offset < end) events.push(event)
       size += record.value?.length ?? 0
+      if (size > MAX_HELD_BYTES && record.offset + 1n < end) return { events: null, size }
     }
+    if (size > MAX_READ_BYTES) break
     if (chunk.nextOffset >= end && !events.some((event) => assembler.isOpen(event))) break
   }
   return { events, size }

@@ -45,35 +45,39 @@ export function formatRecord(record: ConsumedRecord): string {
   const write = (text: string) => {
     line += text
   }
-  writeRecord({ write }, record)
+  writeRecord({ write }, record, Infinity)
   return line
 }
 
-/** A line for each record, with its line feed. Unlike a string, the result can be as large as any record needs. */
-export function encodeRecords(records: readonly ConsumedRecord[]): Uint8Array {
+/**
+ * A line for each record, with its line feed. Unlike a string, the result can be as large as any record needs. A key or
+ * value of more than `maxTextSize` bytes is base64.
+ */
+export function encodeRecords(records: readonly ConsumedRecord[], maxTextSize = Infinity): Uint8Array {
   const writer = new TextWriter()
   for (const record of records) {
-    writeRecord(writer, record)
+    writeRecord(writer, record, maxTextSize)
     writer.write('\n')
   }
   return writer.finish()
 }
 
-function writeRecord(sink: TextSink, record: ConsumedRecord): void {
+function writeRecord(sink: TextSink, record: ConsumedRecord, maxTextSize: number): void {
+  const isText = (bytes: Uint8Array) => bytes.length <= maxTextSize && isUtf8(bytes) && !hasControlCharacters(bytes)
   const { topic, partition, offset, timestamp, headers, encodedHeaders } = record
   const place = `"topic":${JSON.stringify(topic)},"partition":${partition},"offset":${integerText(offset)}`
   sink.write(`${MARK}${place},"timestamp":${integerText(timestamp)},`)
-  writeMember(sink, 'key', record.key)
+  writeMember(sink, 'key', record.key, isText)
   sink.write(',')
-  writeMember(sink, 'value', record.value)
+  writeMember(sink, 'value', record.value, isText)
   sink.write(',"headers":[')
   let opening = '{'
   const writeHeader = (key: Uint8Array | string, value: Uint8Array | null) => {
     sink.write(opening)
     if (typeof key === 'string') sink.write(`"key":${JSON.stringify(key)}`)
-    else writeMember(sink, 'key', key, isUtf8(key))
+    else writeMember(sink, 'key', key, isUtf8)
     sink.write(',')
-    writeMember(sink, 'value', value)
+    writeMember(sink, 'value', value, isText)
     sink.write('}')
     opening = ',{'
   }
@@ -84,16 +88,12 @@ function writeRecord(sink: TextSink, record: ConsumedRecord): void {
 
 const integerText = (integer: bigint): string => (Number.isSafeInteger(Number(integer)) ? `${integer}` : `"${integer}"`)
 
-function writeMember(
-  sink: TextSink,
-  name: string,
-  bytes: Uint8Array | null,
-  isText = bytes !== null && isUtf8(bytes) && !hasControlCharacters(bytes),
-): void {
+function writeMember(sink: TextSink, name: string, bytes: Uint8Array | null, isText: (bytes: Uint8Array) => boolean) {
   sink.write(`"${name}":`)
-  if (bytes === null) sink.write('null')
-  else writeJsonString(sink, bytes, isText ? 'utf8' : 'base64')
-  if (bytes !== null && !isText) sink.write(`,"${name}_encoding":"base64"`)
+  if (bytes === null) return sink.write('null')
+  const encoding = isText(bytes) ? 'utf8' : 'base64'
+  writeJsonString(sink, bytes, encoding)
+  if (encoding === 'base64') sink.write(`,"${name}_encoding":"base64"`)
 }
 
 /**

@@ -16,6 +16,8 @@ import type { ScanRequest } from './schemas.ts'
 type Options = Pick<ScanOptions<unknown>, 'accepts' | 'signal'>
 
 const MAX_EXPORT_STEP = 10_000
+/** A line is JSON inside a JSON string, where a quote takes four bytes. Larger values are exported as base64. */
+const MAX_EXPORTED_TEXT_SIZE = 2 * 1024 * 1024
 
 /** As ScanResponse. */
 export async function searchResponse(kafka: KafkaClient, topic: string, request: ScanRequest, options: Options) {
@@ -34,7 +36,7 @@ export async function exportResponse(kafka: KafkaClient, topic: string, request:
 /** An export is a backup, so it fails where it would have to leave something out. */
 function exportedLine(record: ConsumedRecord): Uint8Array {
   const [size, headerCount] = [contentSizeOf(record), headerCountOf(record)]
-  if (size <= MAX_SHOWN_SIZE && headerCount <= MAX_LINE_HEADERS) return encodeRecords([record])
+  if (size <= MAX_SHOWN_SIZE && headerCount <= MAX_LINE_HEADERS) return encodeRecords([record], MAX_EXPORTED_TEXT_SIZE)
   const message =
     `The message at offset ${record.offset} of partition ${record.partition} has ${size} bytes and ${headerCount} ` +
     `headers; an export takes ${MAX_SHOWN_SIZE} and ${MAX_LINE_HEADERS}. Export the offsets before and after it, ` +

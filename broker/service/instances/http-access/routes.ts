@@ -53,7 +53,11 @@ const PollQuery = Type.Object({
 })
 const Received = Type.Object({
   handler: Type.String(),
-  message: Type.Object({ content: Type.Unknown(), content_encoding: Type.Optional(Type.Literal('base64')) }),
+  message: Type.Object({
+    content: Type.Unknown(),
+    content_encoding: Type.Optional(Type.Literal('base64')),
+    truncated: Type.Optional(Type.Boolean()),
+  }),
   partition: Type.Integer(),
   message_offset: Type.Integer(),
   timestamp: Type.Integer(),

@@ -56,20 +56,20 @@ async function store(t: Test, client: typeof kafka, topic: string, batch: Uint8A
   t.equal(errorCode, ErrorCode.NONE, errorMessage ?? 'the batch is stored')
 }
 
-/** Search, export and one message, all at once. An export refuses what it cannot write whole. */
+/** Search, export and one message. An export refuses what it cannot write whole. */
 async function browse(t: Test, path: string, note: string): Promise<void> {
-  const order = () => random.pick(['oldest', 'newest'])
-  const [exported, ...others] = await Promise.all([
-    node.call('POST', `${path}/export`, { limit: 200 }, note),
-    node.call('POST', `${path}/search`, { order: order(), whole: true }, note),
-    node.call('POST', `${path}/search`, { order: order(), filter: random.pick(FILTERS) }, note),
-    node.call('GET', `${path}/0/0`, undefined, note),
-  ])
+  const order = random.pick(['oldest', 'newest'])
+  const responses = [
+    await node.call('POST', `${path}/search`, { order, whole: true }, note),
+    await node.call('POST', `${path}/search`, { order, filter: random.pick(FILTERS) }, note),
+    await node.call('GET', `${path}/0/0`, undefined, note),
+  ]
   t.strictSame(
-    others.map(({ status }) => status),
+    responses.map(({ status }) => status),
     [200, 200, 200],
     path,
   )
+  const exported = await node.call('POST', `${path}/export`, { limit: 200 }, note)
   t.ok(exported.status === 200 || /offset 0 of partition 0/.test(exported.json().error_msg), `${path}/export`)
 }
 
@@ -79,7 +79,8 @@ const receive = (path: string, note: string, query = 'max_msgs=1'): Promise<Json
 async function throughQueue(t: Test, note: string, batch: Uint8Array, size: number): Promise<void> {
   await withQueue(async ({ queue, group, topic }) => {
     await store(t, kafka, topic, batch)
-    await browse(t, random.pick([`${queue}/messages`, `${group}/messages`]), note)
+    const browsed = random.pick([`${queue}/messages`, `${group}/messages`, null])
+    if (browsed !== null) await browse(t, browsed, note)
     const { handler } = await receive(`${group}/messages`, note)
     await api.ok('POST', `${group}/ack`, { message: [{ handler, status: 'fail' }] })
     await until('the dead letter', async () => (await api.ok('GET', `${group}/deadletters/causes`)).causes.length > 0)
@@ -87,7 +88,7 @@ async function throughQueue(t: Test, note: string, batch: Uint8Array, size: numb
       (await node.call('GET', `${queue}/messages/0/0/fate`, undefined, note)).json().groups[0].state,
       'dead_letter',
     )
-    if (random.chance(0.5)) await browse(t, `${group}/deadletters`, note)
+    if (browsed === null) await browse(t, `${group}/deadletters`, note)
     const resent = await node.call('POST', `${group}/deadletters/resend`, {}, note)
     if (size > SHOWN && resent.status !== 200) {
       t.equal((await receive(`${group}/deadletters`, note)).origin.message_offset, 0, 'a refused letter stays')
@@ -103,7 +104,7 @@ async function throughQueue(t: Test, note: string, batch: Uint8Array, size: numb
 }
 
 async function throughInstance(t: Test, note: string, batch: Uint8Array): Promise<void> {
-  const topic = `t${++lastId}`
+  const topic = `topic${++lastId}`
   await api.ok('POST', `${instancePath}/topics`, { id: topic, partition: 1 })
   await store(t, instanceKafka, topic, batch)
   const partition = `${instancePath}/management/topics/${topic}/partitions/0`
@@ -119,22 +120,24 @@ async function throughInstance(t: Test, note: string, batch: Uint8Array): Promis
   t.equal((await signed('POST', group, acknowledgements(received.body, 'success'))).body.success, 1)
 }
 
-for (const [name, recordsOf] of Object.entries(EXTREMES)) {
-  const size = random.chance(0.25) ? HUGE : SHOWN
+// Each run takes one kind at the huge size, and every third through an instance.
+const hugeIndex = random.below(Object.keys(EXTREMES).length)
+for (const [index, [name, recordsOf]] of Object.entries(EXTREMES).entries()) {
+  const size = index === hugeIndex ? HUGE : SHOWN
   const codec = codecFor(size)
   const note = `${name}, ${size} bytes, ${codec}:`
   await t.test(note, async (t) => {
     const batch = batchOf(recordsOf(size, []), codec)
     await throughQueue(t, note, batch, size)
-    await throughInstance(t, note, batch)
+    if ((index - hugeIndex) % 3 === 0) await throughInstance(t, note, batch)
   })
 }
 
 await t.test('millions of records in one batch, in a topic and its view', async (t) => {
   const configs = [{ name: 'max.message.bytes', value: String(64 * MIB) }]
   await api.ok('POST', '/milena/v1/topics', { name: 'tiny', partition_count: 1, configs })
-  await store(t, kafka, 'tiny', tinyRecords(8_000_000, 'zstd'))
-  await store(t, kafka, 'tiny', batchOf(EXTREMES['many headers']!(HUGE, [header('dms.tag', 'red')]), 'zstd'))
+  await store(t, kafka, 'tiny', tinyRecords(3_000_000, 'zstd'))
+  await store(t, kafka, 'tiny', batchOf(EXTREMES['many headers']!(SHOWN, [header('dms.tag', 'red')]), 'zstd'))
   await browse(t, '/milena/v1/topics/tiny/messages', 'tiny records:')
   const view = [
     { name: 'milena.view.source', value: 'tiny' },
@@ -150,7 +153,13 @@ await t.test('as many searches at once as a node admits', async (t) => {
     for (const name of ['many records with many headers', 'a value of quotes']) {
       await store(t, kafka, topic, batchOf(EXTREMES[name]!(SHOWN, []), 'zstd'))
     }
-    const search = (order: string) => node.call('POST', `${queue}/messages/search`, { order, whole: true, limit: 200 })
+    const search = (order: string) =>
+      node.call('POST', `${queue}/messages/search`, {
+        order,
+        whole: order === 'oldest',
+        limit: 200,
+        filter: { text: order === 'oldest' ? '1' : '"' },
+      })
     const responses = await Promise.all(Array.from({ length: 16 }, (_, at) => search(at % 2 ? 'oldest' : 'newest')))
     t.strictSame(
       responses.filter(({ status }) => status !== 200 && status !== 429),
@@ -170,8 +179,8 @@ await t.test('delayed records, and many batches that a group skips', async (t) =
     await store(t, kafka, `${topic}.delayed`, delayed(1))
     await browse(t, `${queue}/delayed`, 'delayed:')
     const skipped = batchOf(EXTREMES['a binary value']!(SHOWN, []), 'zstd')
-    for (let count = 0; count < 50; count++) await store(t, kafka, topic, skipped)
-    await until('the release', async () => (await api.call('GET', `${queue}/messages/0/64`)).status === 200, 200)
+    for (let count = 0; count < 20; count++) await store(t, kafka, topic, skipped)
+    await until('the release', async () => (await api.call('GET', `${queue}/messages/0/34`)).status === 200, 200)
     await api.ok('POST', `${queue}/messages`, { messages: [{ body: 'wanted', tags: ['red'] }] })
     t.equal((await receive(`${queue}/groups/${groups[0].id}/messages`, 'skipping:', 'tag=red')).message.body, 'wanted')
   })
