@@ -74,9 +74,13 @@ export async function isolation(report: Report): Promise<void> {
 
   await report.check('clients get no more than the CPU time that is ordered, and the broker is kept', async () => {
     const [pid, startedAtMs, usedMs] = [brokerPid(), performance.now(), cpuMsOf(brokerPid())]
-    const resources = Array.from({ length: 500 }, () => ({ resourceType: 2, resourceName: 'orders' }))
+    const resources = Array.from({ length: 100 }, () => ({
+      resourceType: 2,
+      resourceName: 'orders',
+      configurationKeys: null,
+    }))
     const load = async () => {
-      while (cpuMsOf(pid) - usedMs < 3000) await client.send('DescribeConfigs', { resources })
+      while (cpuMsOf(pid) - usedMs < 4000) await client.send('DescribeConfigs', { resources })
     }
     await Promise.all([load(), load(), load(), load()])
     // A busy machine can only lower this share. The burst and the last requests come on top of the limit.
@@ -85,14 +89,13 @@ export async function isolation(report: Report): Promise<void> {
     assert.equal(brokerPid(), pid)
   })
 
+  const commit = async (groupId: string) => {
+    const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, committedOffset: 0n, committedMetadata: '' }] }]
+    const response = await client.toBroker(0, 'OffsetCommit', { groupId, memberId: '', topics }, { maxVersion: 8 })
+    return response.topics[0]!.partitions[0]!.errorCode
+  }
+
   await report.check('groups neither fill the disk nor reach the memory of the node', async () => {
-    const commit = async (groupId: string) => {
-      const topics = [
-        { name: 'orders', partitions: [{ partitionIndex: 0, committedOffset: 0n, committedMetadata: '' }] },
-      ]
-      const response = await client.toBroker(0, 'OffsetCommit', { groupId, memberId: '', topics }, { maxVersion: 8 })
-      return response.topics[0]!.partitions[0]!.errorCode
-    }
     await commit('small')
     const indexes = Array.from({ length: 4000 }, (_, index) => index)
     const codes = await mapConcurrently(indexes, (index) => commit(String(index).padEnd(32_000, 'x')))
@@ -108,5 +111,26 @@ export async function isolation(report: Report): Promise<void> {
     const series = `namespace=SYS.DMS&metric_name=group_msgs&dim.0=kafka_instance_id,${id}&period=1&filter=max`
     const read = () => api.ok('GET', `/V1.0/{p}/metric-data?${series}&from=0&to=${Date.now()}`)
     await until('a sample', async () => (await read()).datapoints.some(({ max }: Json) => max > storedCount), POLL_MS)
+  })
+
+  await report.check('groups do not fill the heap, so the broker can start again', async () => {
+    await api.ok('POST', `${path}/extend`, { oper_type: 'storage', new_storage_space: 100 })
+    await api.status(id, 'RUNNING', POLL_MS)
+    const pid = brokerPid()
+    await until('room', async () => (await commit('small')) === ErrorCode.NONE, POLL_MS)
+    const indexes = Array.from({ length: 6000 }, (_, index) => index)
+    const codes = await mapConcurrently(indexes, (index) => commit(String(index).padEnd(32_000, 'y')))
+    assert.deepEqual([...new Set(codes)], [ErrorCode.NONE, ErrorCode.COORDINATOR_NOT_AVAILABLE])
+    assert.equal(brokerPid(), pid)
+    await api.ok('POST', '/instances/action', { action: 'restart', instances: [id] })
+    await api.status(id, 'RUNNING', POLL_MS)
+    const restartedPid = brokerPid()
+    const count = async () => (await api.ok('GET', `${path}/management/cluster`)).cluster.consumers_count
+    await until(
+      'all groups',
+      async () => (await count()) > codes.filter((code) => code === ErrorCode.NONE).length,
+      POLL_MS,
+    )
+    assert.equal(brokerPid(), restartedPid)
   })
 }
