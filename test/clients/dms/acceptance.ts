@@ -19,6 +19,8 @@ const SUITES = [
   { name: 'kms/v1', pattern: '^TestKmsKeysLifecycle$', results: ['PASS: TestKmsKeysLifecycle'] },
 ]
 
+export const ACCEPTANCE_PACKAGES = SUITES.map(({ name }) => `${PACKAGES}/${name}`)
+
 export async function checkAcceptance(report: Report, session: Session, directory: string): Promise<void> {
   // Nothing is inherited: the SDK also takes credentials from AWS_ variables and from the home directory.
   const environment = [

@@ -8,7 +8,7 @@ import { expect, type Report, run } from '../harness.ts'
 import type { Session } from './session.ts'
 
 const TOFU_VERSION = '1.11.5'
-const PROVIDER = 'github.com/Mongey/terraform-provider-kafka'
+export const PROVIDER = 'github.com/Mongey/terraform-provider-kafka'
 const INSTALL_LIMIT_MS = 600_000
 const ROOT_PASSWORD = 'Secret-pass-1'
 const MANUAL = join(import.meta.dirname, '..', '..', '..', 'docs', 'TERRAFORM.md')
@@ -22,7 +22,7 @@ const BUILD_FLAGS = [
 /** With parallel operations, the provider's Kafka client sometimes sends a request before it has connected. */
 const TOFU_FLAGS = ['-no-color', '-input=false', '-parallelism=1']
 
-async function installTofu(): Promise<string> {
+export async function installTofu(): Promise<string> {
   const prefix = join(cacheDir(), `opentofu-${TOFU_VERSION}`)
   const program = join(prefix, 'bin', 'tofu')
   const install = ['create', '-y', '-q', '-p', prefix, '-c', 'conda-forge', `opentofu=${TOFU_VERSION}`]

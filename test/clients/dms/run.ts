@@ -1,5 +1,6 @@
 // Unpatched clients of the message service against one broker: the SDKs and tools of the REST API, OpenTofu, and
-// Kafka's share consumers.
+// Kafka's share consumers. They run in a network namespace with loopback alone, so that no SDK can reach a real cloud.
+// That needs root.
 //
 //   node test/clients/dms/run.ts [--except] [SUITE …]
 
@@ -8,10 +9,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { freePorts, reservePorts, startBroker } from '../brokers.ts'
+import { isInsidePrivateNetwork, rerunInPrivateNetwork } from '../cluster/network.ts'
 import { Report, run } from '../harness.ts'
 import { jars, toolJvm } from '../java/kafka.ts'
 import { python } from '../python/suite.ts'
 import { checkAcceptance } from './acceptance.ts'
+import { install } from './install.ts'
 import { checkOpenTofu } from './opentofu.ts'
 import { ADMIN_PASSWORD, BRISK_METRICS, logIn, METRICS_PERIOD_MS, serviceProperties } from './session.ts'
 import { checkShareConsumer } from './share-consumers.ts'
@@ -74,6 +77,12 @@ const names = values.except || positionals.length === 0 ? others : positionals
 const unknown = positionals.filter((name) => !(name in suites))
 if (unknown.length > 0) throw new Error(`no suite named ${unknown}; there are ${Object.keys(suites).join(', ')}`)
 
+if (!isInsidePrivateNetwork()) {
+  for (const name of names) await install(name)
+  process.exit(await rerunInPrivateNetwork())
+}
+await run('ip', ['link', 'set', 'lo', 'up'])
+
 const directory = mkdtempSync(join(tmpdir(), 'milena-dms-'))
 const address = `127.0.0.1:${await freePorts(1)}`
 const firstPort = await reservePorts(INSTANCE_PORT_COUNT)
@@ -89,8 +98,9 @@ const session = await logIn(address)
 const { access, secret } = await session.createAccessKey()
 
 // The clients read their settings from the environment. Inherited ones could lead them to a real cloud.
-for (const name of Object.keys(process.env)) if (/^(OS|HUAWEICLOUD)_/.test(name)) delete process.env[name]
+for (const name of Object.keys(process.env)) if (/^(OS|HUAWEICLOUD|AWS)_/.test(name)) delete process.env[name]
 Object.assign(process.env, {
+  AWS_EC2_METADATA_DISABLED: 'true',
   OS_CLOUD: 'envvars',
   OS_AUTH_URL: `${session.url}/v3`,
   OS_USERNAME: 'admin',
@@ -106,12 +116,11 @@ Object.assign(process.env, {
 
 async function runSuite(name: string): Promise<Report> {
   const report = new Report(name)
-  await report.check('installed and run', () => suites[name]!(report))
+  await report.check('built and run', () => suites[name]!(report))
   return report
 }
 
 const reports: Report[] = []
-if (names.includes('otcextensions')) await python(here('requirements.txt'))
 // One of otcextensions' tests sleeps for 50 s, so the other suites run meanwhile.
 const beside = names.filter((name) => name === 'otcextensions').map(runSuite)
 for (const name of names) if (name !== 'otcextensions') reports.push(await runSuite(name))
