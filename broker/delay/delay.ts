@@ -20,6 +20,8 @@ export interface WaitingCount {
   readonly count: number
   /** False if a partition has no leader that responds, or is still being indexed: `count` is then a lower bound. */
   readonly isExact: boolean
+  /** False if a partition has no leader that responds. */
+  readonly isAnswered: boolean
   /** The buckets of due times that hold records, ascending. Each starts at a multiple of its length. */
   readonly buckets: readonly { readonly startMs: number; readonly count: number }[]
 }
@@ -44,7 +46,7 @@ export class Delay {
     const { metadata, calls } = this.#parts
     const { configs, topics } = metadata.image
     const inlet = hasInlet(configs, topic) ? topics.byName(inletName(topic)) : undefined
-    if (inlet === undefined) return { count: 0, isExact: true, buckets: [] }
+    if (inlet === undefined) return { count: 0, isExact: true, isAnswered: true, buckets: [] }
     const byLeader = Map.groupBy(inlet.partitions.keys(), (index) => inlet.partitions[index]!.leader)
     const responses = await Promise.all(
       [...byLeader].map(([leader, partitions]) =>
@@ -58,6 +60,7 @@ export class Delay {
     return {
       count: responses.reduce((sum, response) => sum + Number(response?.count ?? 0), 0),
       isExact: responses.every((response) => response?.isExact),
+      isAnswered: !responses.includes(null),
       buckets: [...buckets].sort(([a], [b]) => a - b).map(([startMs, count]) => ({ startMs, count })),
     }
   }

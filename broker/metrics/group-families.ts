@@ -5,11 +5,12 @@ import type { Group } from '../coordinator/group/model/group.ts'
 import type { EndOffsetOf } from '../replication/end-offsets.ts'
 import type { Partition } from '../replication/partition.ts'
 import { type Family, family, type Labels, type Sample, single } from './exposition.ts'
-import { groupPositions, lag, type Position } from './group-positions.ts'
+import { type Gap, groupGaps, groupPositions, isMisleading, lag, type Position, sumKey } from './group-positions.ts'
 import type { MetricSources } from './sources.ts'
 
 export function groupFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf): Family[] {
   const positions = () => groupPositions(sources, endOffsetOf)
+  const gaps = () => groupGaps(sources, endOffsetOf)
   return [
     ...topicFamilies(sources),
     family(
@@ -24,7 +25,7 @@ export function groupFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf):
       'kafka_consumergroup_current_offset_sum',
       'gauge',
       "Sum of a group's committed offsets over the partitions of a topic.",
-      () => byTopic(positions(), ({ offset }) => offset),
+      () => byTopic(positions(), gaps(), ({ offset }) => offset),
     ),
     family(
       'kafka_consumergroup_lag',
@@ -35,7 +36,15 @@ export function groupFamilies(sources: MetricSources, endOffsetOf: EndOffsetOf):
       },
     ),
     family('kafka_consumergroup_lag_sum', 'gauge', "Sum of a group's lag over the partitions of a topic.", () =>
-      byTopic(positions(), lag),
+      byTopic(positions(), gaps(), lag),
+    ),
+    family(
+      'milena_consumergroup_uncounted_partitions',
+      'gauge',
+      "Partitions that a group's lag leaves out: offline, or with records and no commit. Absent if there are none.",
+      function* () {
+        for (const gap of gaps()) yield gap && { labels: gap.labels, value: gap.unreadableCount + gap.uncommittedCount }
+      },
     ),
     family('kafka_consumergroup_members', 'gauge', 'Number of members of a group.', function* () {
       for (const group of groups(sources)) {
@@ -90,16 +99,23 @@ function topicFamilies({ metadata, replicas }: MetricSources): Family[] {
   ]
 }
 
-function* byTopic(positions: Iterable<Position>, value: (position: Position) => number): Generator<Sample | null> {
+function* byTopic(
+  positions: Iterable<Position>,
+  gaps: Iterable<Gap | null>,
+  value: (position: Position) => number,
+): Generator<Sample | null> {
   const sums = new Map<string, { readonly labels: Labels; value: number }>()
   let count = 0
   for (const position of positions) {
     const { consumergroup, type, topic } = position.labels
-    // Topics and types have no slash.
-    const key = `${topic}/${type}/${consumergroup}`
+    const key = sumKey(position.labels)
     const sum = sums.get(key)
     if (sum === undefined) sums.set(key, { labels: { consumergroup, type, topic }, value: value(position) })
     else sum.value += value(position)
+    if (++count % 1000 === 0) yield null
+  }
+  for (const gap of gaps) {
+    if (gap !== null && isMisleading(sums.get(sumKey(gap.labels))?.value ?? 0, gap)) sums.delete(sumKey(gap.labels))
     if (++count % 1000 === 0) yield null
   }
   yield* sums.values()

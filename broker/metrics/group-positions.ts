@@ -16,7 +16,7 @@ export interface Position {
   readonly committedAtMs: number | null
 }
 
-/** The end offsets of the partitions in which groups coordinated here have a position. */
+/** The end offsets of the topics in which groups coordinated here have a position. */
 export function groupEndOffsets(sources: GroupSources): Promise<EndOffsetOf> {
   // A scrape does not wait for these writes. The next one shows their result.
   void sources.shareCoordinator.refresh()
@@ -25,8 +25,8 @@ export function groupEndOffsets(sources: GroupSources): Promise<EndOffsetOf> {
     if (sources.metadata.image.brokers.size < 2) return
     for (const machine of machinesOf(sources.groups)) {
       for (const groupId of machine.groups.keys()) {
-        for (const [topic, offsets] of machine.offsets.of(groupId)) {
-          for (const index of offsets.keys()) yield { topic, index }
+        for (const [topic] of machine.offsets.of(groupId)) {
+          for (const index of indexesOf(sources, topic)) yield { topic, index }
         }
       }
     }
@@ -44,6 +44,54 @@ export function* groupPositions(sources: GroupSources, endOffsetOf: EndOffsetOf)
   yield* committed(sources, endOffsetOf)
   yield* shared(sources, endOffsetOf)
 }
+
+/** Partitions of one topic that a group's lag leaves out. */
+export interface Gap {
+  readonly labels: { consumergroup: string; type: string; topic: string }
+  /** Their leader does not tell their end. */
+  readonly unreadableCount: number
+  /** They have had records, and the group, which has members, has not committed in them. */
+  readonly uncommittedCount: number
+}
+
+/** Of the topics in which a group has a position. Yields null where there is no gap, so that a scrape can pause. */
+export function* groupGaps(sources: GroupSources, endOffsetOf: EndOffsetOf): Generator<Gap | null> {
+  for (const machine of machinesOf(sources.groups)) {
+    for (const { groupId, type, members } of machine.groups.values()) {
+      if (type === 'share') continue
+      for (const [topic, offsets] of machine.offsets.of(groupId)) {
+        const gap = { labels: { consumergroup: groupId, type, topic }, unreadableCount: 0, uncommittedCount: 0 }
+        for (const index of indexesOf(sources, topic)) {
+          const endOffset = endOffsetOf(topic, index)
+          if (offsets.has(index)) gap.unreadableCount += Number(endOffset === undefined)
+          else gap.uncommittedCount += Number(members.size > 0 && endOffset !== 0)
+        }
+        yield gap.unreadableCount + gap.uncommittedCount > 0 ? gap : null
+      }
+    }
+  }
+  const shared = new Map<string, Gap>()
+  for (const machine of machinesOf(sources.shareCoordinator)) {
+    for (const { key } of machine.states.values()) {
+      const topic = sources.metadata.image.topics.byId(key.topicId)?.name
+      if (topic === undefined || endOffsetOf(topic, key.partition) !== undefined) continue
+      const labels = { consumergroup: key.groupId, type: 'share', topic }
+      const unreadableCount = (shared.get(sumKey(labels))?.unreadableCount ?? 0) + 1
+      shared.set(sumKey(labels), { labels, unreadableCount, uncommittedCount: 0 })
+    }
+  }
+  yield* shared.values()
+}
+
+/** Topics and types have no slash. */
+export const sumKey = ({ consumergroup, type, topic }: Gap['labels']): string => `${topic}/${type}/${consumergroup}`
+
+/** A sum that has lost partitions would look like progress, and one of 0 would look like no lag. */
+export const isMisleading = (sum: number, { unreadableCount, uncommittedCount }: Omit<Gap, 'labels'>): boolean =>
+  unreadableCount > 0 || (uncommittedCount > 0 && sum === 0)
+
+const indexesOf = ({ metadata }: GroupSources, topic: string): Iterable<number> =>
+  metadata.image.topics.byName(topic)?.partitions.keys() ?? []
 
 export const lag = ({ offset, endOffset, doneCount }: Position): number => Math.max(0, endOffset - offset - doneCount)
 

@@ -4,7 +4,7 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { array, int16, int32, string, versions } from '../../protocol/schema.ts'
 import { type PrivateCalls, privateCall } from '../peers/private-calls.ts'
-import { type GroupSources, groupEndOffsets, groupPositions, lag } from './group-positions.ts'
+import { type GroupSources, groupEndOffsets, groupGaps, groupPositions, isMisleading, lag } from './group-positions.ts'
 
 /** Groups with longer ids are counted, and not listed. */
 export const MAX_LISTED_ID_LENGTH = 256
@@ -35,17 +35,13 @@ export function serveInstanceReports(sources: GroupSources & { readonly privateC
   })
 }
 
-/** Of all groups that this broker coordinates; UNKNOWN_LAG while one is loading or one of its partitions is offline. */
+/** Of all groups that this broker coordinates; UNKNOWN_LAG while one is loading or the sum would mislead. */
 export async function totalLag(sources: GroupSources): Promise<number> {
   const endOffsetOf = await groupEndOffsets(sources)
   const { errorCode } = await sources.groups.listGroups({ statesFilter: [], typesFilter: [] })
-  let isComplete = errorCode === ErrorCode.NONE
+  if (errorCode !== ErrorCode.NONE) return UNKNOWN_LAG
   let sum = 0
-  const notingGaps = (topic: string, index: number) => {
-    const endOffset = endOffsetOf(topic, index)
-    isComplete &&= endOffset !== undefined || sources.metadata.image.topics.partition(topic, index) === undefined
-    return endOffset
-  }
-  for (const position of groupPositions(sources, notingGaps)) sum += lag(position)
-  return isComplete ? sum : UNKNOWN_LAG
+  for (const position of groupPositions(sources, endOffsetOf)) sum += lag(position)
+  for (const gap of groupGaps(sources, endOffsetOf)) if (gap !== null && isMisleading(sum, gap)) return UNKNOWN_LAG
+  return sum
 }

@@ -3,7 +3,7 @@
 import { DiskError } from '../../host/disk.ts'
 import { array, bool, float64, int32, string, versions } from '../../protocol/schema.ts'
 import { type Body, type PrivateCalls, privateCall } from '../peers/private-calls.ts'
-import { type GroupSources, groupEndOffsets, groupPositions, lag } from './group-positions.ts'
+import { type GroupSources, groupEndOffsets, groupGaps, groupPositions, lag } from './group-positions.ts'
 import { serveInstanceReports, totalLag } from './instance-report.ts'
 import type { MetricSources } from './sources.ts'
 
@@ -25,6 +25,9 @@ const report = {
     lag: float64(),
     /** The longest time for which a partition with lag has not advanced. */
     stalledForMs: float64(),
+    /** The partitions that `lag` leaves out, as in `Gap`. The first release does not tell them. */
+    unreadableCount: int32({ tag: 0 }),
+    uncommittedCount: int32({ tag: 1 }),
   }),
   /** Sizes are -1 if they are unknown. */
   logDirs: array({ path: string(), isOffline: bool(), totalSize: float64(), freeSize: float64() }),
@@ -81,18 +84,33 @@ async function groupsOf(sources: Sources, progress: Progress): Promise<NodeRepor
   const endOffsetOf = await groupEndOffsets(sources)
   const nowMs = sources.host.clock.now()
   const groups = new Map<string, Mutable<NodeReport['groups'][number]>>()
-  sources.groups.forEachMachine((machine) => {
-    for (const { groupId: id, members } of machine.groups.values()) {
-      groups.set(id, { id, memberCount: members.size, lag: 0, stalledForMs: 0 })
+  const groupOf = (id: string) => {
+    const group = groups.get(id) ?? {
+      id,
+      memberCount: 0,
+      lag: 0,
+      stalledForMs: 0,
+      unreadableCount: 0,
+      uncommittedCount: 0,
     }
+    groups.set(id, group)
+    return group
+  }
+  sources.groups.forEachMachine((machine) => {
+    for (const { groupId, members } of machine.groups.values()) groupOf(groupId).memberCount = members.size
   })
+  for (const gap of groupGaps(sources, endOffsetOf)) {
+    if (gap === null) continue
+    const group = groupOf(gap.labels.consumergroup)
+    group.unreadableCount += gap.unreadableCount
+    group.uncommittedCount += gap.uncommittedCount
+  }
   const previous = new Map(progress)
   progress.clear()
   for (const position of groupPositions(sources, endOffsetOf)) {
     if (lag(position) === 0) continue
     const { consumergroup: id, topic, partition } = position.labels
-    const group = groups.get(id) ?? { id, memberCount: 0, lag: 0, stalledForMs: 0 }
-    groups.set(id, group)
+    const group = groupOf(id)
     const key = `${topic}/${partition}/${id}`
     const done = position.offset + position.doneCount
     const seen = previous.get(key)

@@ -146,9 +146,10 @@ async function execute(context: Context, options: PlanOptions, goal: Goal): Prom
   if (!isDryRun) await cleanUpThrottles(context)
   const moves = await plan(client, options, goal)
   const bytes = moves.reduce((sum, move) => sum + (move.bytes ?? 0), 0)
+  const bytesComplete = moves.every((move) => move.bytes !== null)
   const throttle = options.throttle === false ? null : (options.throttle ?? DEFAULT_THROTTLE)
   const result = (state: string, text: () => void) =>
-    output.result(snakeCase({ state, moves, bytes, throttle, dryRun: isDryRun }), text)
+    output.result(snakeCase({ state, moves, bytes, bytesComplete, throttle, dryRun: isDryRun }), text)
   if (moves.length === 0) {
     if (goal.electsLeaders) await electLeaders(context, options)
     return result('done', () => output.line(goal.whenNothingToDo))
@@ -157,7 +158,8 @@ async function execute(context: Context, options: PlanOptions, goal: Goal): Prom
   if (!output.isJson) printMoves(output, moves, isDryRun ? moves.length : MAX_SHOWN_MOVES)
   const copies = countOf(moves.flatMap(addedReplicas).length, 'new replica')
   const speed = throttle === null ? 'without a throttle' : `at up to ${sizeText(throttle)}/s for each broker`
-  output.note(`${countOf(moves.length, 'partition')}, ${copies}, ${sizeText(bytes)} to copy ${speed}.`)
+  const size = bytesComplete ? sizeText(bytes) : bytes === 0 ? 'an unknown amount' : `at least ${sizeText(bytes)}`
+  output.note(`${countOf(moves.length, 'partition')}, ${copies}, ${size} to copy ${speed}.`)
   const shrinking = moves.filter(({ from, to }) => to.length < from.length)
   if (shrinking.length > 0) {
     const topics = countOf(byTopic(shrinking).length, 'topic')

@@ -146,9 +146,13 @@ const isTransient = ({ isConnectionLoss, errorCode }: ClientError): boolean =>
 function progressText(moves: readonly SizedMove[], running: readonly ReassignmentProgress[]): string {
   const runningKeys = new Set(running.map(partitionKey))
   const finished = moves.filter((move) => !runningKeys.has(partitionKey(move)))
+  const moved = `${finished.length} of ${moves.length} partitions moved`
+  const isSized =
+    finished.every(({ bytes }) => bytes !== null) && running.every(({ totalBytes }) => totalBytes !== null)
+  if (!isSized) return `${moved}; not all sizes are known`
   const finishedBytes = finished.reduce((sum, { bytes }) => sum + (bytes ?? 0), 0)
   const copied = running.reduce((sum, { copiedBytes }) => sum + copiedBytes, finishedBytes)
   const total = running.reduce((sum, { totalBytes }) => sum + (totalBytes ?? 0), finishedBytes)
   const percent = total === 0 ? '' : ` (${Math.floor((100 * copied) / total)} %)`
-  return `${finished.length} of ${moves.length} partitions moved, ${sizeText(copied)} of ${sizeText(total)}${percent}`
+  return `${moved}, ${sizeText(copied)} of ${sizeText(total)}${percent}`
 }

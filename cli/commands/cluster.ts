@@ -74,10 +74,10 @@ async function describe(context: Context): Promise<void> {
         state: isFenced ? 'down' : 'up',
         leaders: partitions.filter(({ leader }) => leader === id).length,
         replicas: partitions.filter(({ replicas }) => replicas.includes(id)).length,
-        sizeBytes: dirs.length === 0 ? null : sum(dirs.map(sizeOf)),
+        sizeBytes: dirs.length === 0 || dirs.some(({ isOffline }) => isOffline) ? null : sum(dirs.map(sizeOf)),
         logDirs: dirs.map((dir) => {
           const { path, isOffline: offline, totalBytes, usableBytes } = dir
-          return { path, offline, sizeBytes: sizeOf(dir), totalBytes, usableBytes }
+          return { path, offline, sizeBytes: offline ? null : sizeOf(dir), totalBytes, usableBytes }
         }),
       }
     })

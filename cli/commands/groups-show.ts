@@ -2,7 +2,14 @@
 
 import { type Command, Option } from 'commander'
 import { describeGroup, GROUP_TYPES, type GroupType, listGroups } from '../../client/admin/groups.ts'
-import { type GroupLag, groupLag, groupLags, type PartitionLag, totalLag } from '../../client/admin/lag.ts'
+import {
+  type GroupLag,
+  groupLag,
+  groupLags,
+  lagByTopic,
+  type PartitionLag,
+  type TotalLag,
+} from '../../client/admin/lag.ts'
 import { byTopic } from '../../client/partitions.ts'
 import type { Context } from '../context.ts'
 import { examples } from '../options.ts'
@@ -39,6 +46,12 @@ export function registerDescribe(command: Command, context: Context): void {
 
 const errorsOf = ({ error, partitions }: GroupLag) => [error, ...partitions.map((one) => one.error)]
 
+/** A sum that leaves partitions out is marked as a lower bound. */
+const lagCell = ({ lag, lagComplete = true }: { [Key in keyof TotalLag]?: TotalLag[Key] | undefined }) =>
+  lagComplete || lag == null ? lag : `>=${lag}`
+
+const INCOMPLETE = 'A lag of >=N or - leaves out partitions that have no commit or are offline.'
+
 async function list(context: Context, text: string, options: ListOptions) {
   const { output } = context
   const client = await context.kafka()
@@ -52,11 +65,12 @@ async function list(context: Context, text: string, options: ListOptions) {
   const lags = options.lag ? await groupLags(client, groups) : []
   const rows = groups.map((group, index) => {
     const found = lags[index]
-    return { ...group, lag: found?.lag, topics: found && byTopic(found.partitions).map(([topic]) => topic) }
+    const topics = found && byTopic(found.partitions).map(([topic]) => topic)
+    return { ...group, lag: found?.lag, lagComplete: found?.lagComplete, topics }
   })
   type Row = (typeof rows)[number]
   const lagColumns: Column<Row>[] = [
-    ['LAG', (row) => row.lag, 'right'],
+    ['LAG', lagCell, 'right'],
     ['TOPICS', (row) => row.topics],
   ]
   const columns: Column<Row>[] = [
@@ -67,7 +81,10 @@ async function list(context: Context, text: string, options: ListOptions) {
   ]
   const whenEmpty = all.length === 0 ? 'There are no groups.' : 'No group matches.'
   return () => {
-    output.result(snakeCase(rows), () => output.table(rows, columns, whenEmpty))
+    output.result(snakeCase(rows), () => {
+      output.table(rows, columns, whenEmpty)
+      if (lags.some(({ lagComplete }) => !lagComplete)) output.note(INCOMPLETE)
+    })
     reportErrors(context, [...failures.map(({ error }) => error), ...lags.flatMap(errorsOf)])
   }
 }
@@ -77,12 +94,13 @@ async function describe(context: Context, id: string) {
   const client = await context.kafka()
   const group = await describeGroup(client, id)
   const lag = await groupLag(client, group, { inSeconds: true })
-  const topics = byTopic(lag.partitions).map(([topic, own]) => ({ topic, ...totalLag(own) }))
+  const topics = lagByTopic(lag).map(({ own: _, ...total }) => total)
   const partitions = lag.partitions.map(({ topic, partition, offset, start, end, lag, lagSeconds, members }) => {
     const memberIds = members.map((member) => member.id)
     return { topic, partition, offset, startOffset: start, endOffset: end, lag, lagSeconds, memberIds }
   })
-  const data = { ...group, lag: lag.lag, lagSeconds: lag.lagSeconds, topics, partitions }
+  const age = ageText(lag.lagSeconds)
+  const data = { ...group, lag: lag.lag, lagSeconds: lag.lagSeconds, lagComplete: lag.lagComplete, topics, partitions }
   return () => {
     output.result(snakeCase(data), () => {
       output.fields([
@@ -90,10 +108,11 @@ async function describe(context: Context, id: string) {
         ['Type', group.type],
         ['State', group.state],
         ['Members', group.members.length],
-        ['Total lag', lag.lag],
-        ['Oldest unread', ageText(lag.lagSeconds)],
+        ['Total lag', lagCell(lag)],
+        ['Oldest unread', age && !lag.lagComplete ? `>=${age}` : age],
       ])
-      if (lag.partitions.length > 0) printPartitions(output, lag.partitions)
+      if (!lag.lagComplete) output.note(INCOMPLETE)
+      if (lag.partitions.length > 0) printPartitions(output, lag)
       if (group.members.length === 0) return
       output.line()
       output.table(group.members, [
@@ -107,11 +126,11 @@ async function describe(context: Context, id: string) {
   }
 }
 
-function printPartitions(output: Output, partitions: readonly PartitionLag[]): void {
-  const topics = byTopic(partitions)
-  type Row = Partial<Omit<PartitionLag, 'partition'>> & { readonly partition: number | 'total' }
-  const rows = topics.flatMap(([topic, own]): Row[] =>
-    topics.length > 1 && own.length > 1 ? [...own, { topic, partition: 'total', ...totalLag(own) }] : own,
+function printPartitions(output: Output, lag: GroupLag): void {
+  const topics = lagByTopic(lag)
+  type Row = Partial<Omit<PartitionLag, 'partition'> & TotalLag> & { readonly partition: number | 'total' }
+  const rows = topics.flatMap(({ own, ...total }): Row[] =>
+    topics.length > 1 && own.length > 1 ? [...own, { ...total, partition: 'total' }] : own,
   )
   output.line()
   output.table(rows, [
@@ -119,7 +138,7 @@ function printPartitions(output: Output, partitions: readonly PartitionLag[]): v
     ['PARTITION', (row) => row.partition],
     ['OFFSET', (row) => row.offset, 'right'],
     ['END', (row) => row.end, 'right'],
-    ['LAG', (row) => row.lag, 'right'],
+    ['LAG', lagCell, 'right'],
     ['AGE', (row) => ageText(row.lagSeconds ?? null), 'right'],
     ['CLIENT', (row) => row.members?.map(({ clientId }) => clientId)],
   ])

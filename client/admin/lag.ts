@@ -7,10 +7,10 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as layout from '../../protocol/records/layout.ts'
 import { ClientError } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
-import { comparePartitions, partitionKey, type TopicPartition } from '../partitions.ts'
+import { byTopic, comparePartitions, partitionKey, type TopicPartition } from '../partitions.ts'
 import { mapConcurrently } from './batches.ts'
 import { type GroupOffset, type GroupRef, groupOffsets } from './group-offsets.ts'
-import type { GroupMember } from './groups.ts'
+import { findGroup, type GroupMember } from './groups.ts'
 import { type OffsetRange, offsetRanges } from './offsets.ts'
 import { findTopics } from './topics.ts'
 
@@ -29,19 +29,26 @@ export interface PartitionLag extends TopicPartition {
   readonly error: ClientError | null
 }
 
-export interface GroupLag {
-  readonly id: string
-  readonly partitions: readonly PartitionLag[]
-  /** The sum over the partitions whose lag is known; null if there is none. */
+export interface TotalLag {
+  /** The sum over the partitions whose lag is known; null if there is none, or if it is 0 while a lag is unknown. */
   readonly lag: bigint | null
   /** The greatest of any partition. */
   readonly lagSeconds: number | null
+  /** false: records may wait that `lag` does not count, so both figures are lower bounds. */
+  readonly lagComplete: boolean
+}
+
+export interface GroupLag extends TotalLag {
+  readonly id: string
+  readonly partitions: readonly PartitionLag[]
+  /** The group's topics that may have records in a partition which it has neither committed nor been assigned. */
+  readonly partlyReadTopics: ReadonlySet<string>
   /** Why the group's offsets could not be read. */
   readonly error: ClientError | null
 }
 
-/** With `members`, as from describeGroup, the assigned partitions without an offset are listed too. */
-export type LagGroup = GroupRef & { readonly members?: readonly GroupMember[] }
+/** Assigned partitions without an offset are listed too. Without `members` that takes a request, unless it is empty. */
+export type LagGroup = GroupRef & { readonly state?: string; readonly members?: readonly GroupMember[] }
 
 export interface LagOptions {
   /** A function chooses the topics, so that those which the caller may not read cause no denials. */
@@ -73,24 +80,51 @@ export async function groupLags(
     const { positions, error } = await readPositions(client, group)
     return { positions: positions.filter(({ topic }) => topics?.has(topic) ?? true), error }
   })
-  const distinct = new Map(read.flatMap(({ positions }) => positions.map((one) => [partitionKey(one), one] as const)))
+  const listed = read.flatMap(({ positions }) => positions)
+  const names = [...new Set(listed.map(({ topic }) => topic))]
+  const siblings = names.length === 0 ? [] : (await findTopics(client, names)).flatMap(({ partitions }) => partitions)
+  // A partition that no group has is not waited for while it is offline.
+  const wanted: TopicPartition[] = [...siblings.filter(({ leader }) => leader !== null), ...listed]
+  const distinct = new Map(wanted.map((one) => [partitionKey(one), one]))
   const ranges = new Map((await offsetRanges(client, [...distinct.values()])).map((one) => [partitionKey(one), one]))
+  const filled = Map.groupBy(
+    siblings.filter((one) => !isEmpty(ranges.get(partitionKey(one)))),
+    ({ topic }) => topic,
+  )
   const rows = read.map(({ positions }) => positions.map((one) => lagOf(one, ranges.get(partitionKey(one))!)))
   const timed = rows.flat().filter(({ topic }) => (typeof inSeconds === 'function' ? inSeconds(topic) : inSeconds))
   const seconds = await ages(client, timed, maxTimedPartitions)
   return rows.map((own, index) => {
     const partitions = own.map((row) => ({ ...row, lagSeconds: seconds.get(row) ?? null }))
-    return { id: groups[index]!.id, partitions, ...totalLag(partitions), error: read[index]!.error }
+    const keys = new Set(own.map(partitionKey))
+    const isPartlyRead = (topic: string) => filled.get(topic)?.some((one) => !keys.has(partitionKey(one)))
+    const partlyReadTopics = new Set([...new Set(own.map(({ topic }) => topic))].filter(isPartlyRead))
+    const { error } = read[index]!
+    const total = totalLag(partitions, error !== null || partlyReadTopics.size > 0)
+    return { id: groups[index]!.id, partitions, partlyReadTopics, ...total, error }
   })
 }
 
-export function totalLag(partitions: readonly PartitionLag[]): Pick<GroupLag, 'lag' | 'lagSeconds'> {
+export function lagByTopic({ partitions, partlyReadTopics }: GroupLag) {
+  return byTopic(partitions).map(([topic, own]) => ({ topic, own, ...totalLag(own, partlyReadTopics.has(topic)) }))
+}
+
+const isEmpty = (range: Pick<OffsetRange, 'start' | 'end'> | undefined): boolean =>
+  range !== undefined && range.end !== null && range.start === range.end
+
+/** Nothing waits in an empty partition, wherever a group without an offset would start. */
+export const isUncounted = (partition: PartitionLag): boolean => partition.lag === null && !isEmpty(partition)
+
+function totalLag(partitions: readonly PartitionLag[], isPartial: boolean): TotalLag {
   const lags = partitions.flatMap(({ lag }) => lag ?? [])
   const seconds = partitions.flatMap(({ lagSeconds }) => lagSeconds ?? [])
-  const lag = lags.length === 0 ? null : lags.reduce((sum, one) => sum + one)
+  const sum = lags.reduce((total, one) => total + one, 0n)
+  const hasUncounted = partitions.some(isUncounted)
+  const lag = lags.length === 0 || (hasUncounted && sum === 0n) ? null : sum
   // The zeros of the partitions that do not lag say nothing about one whose age is unknown.
   const isAgeKnown = partitions.some((one) => one.lagSeconds !== null && (lag === 0n || one.lag !== 0n))
-  return { lag, lagSeconds: isAgeKnown ? seconds.reduce((most, one) => Math.max(most, one)) : null }
+  const lagSeconds = isAgeKnown ? seconds.reduce((most, one) => Math.max(most, one)) : null
+  return { lag, lagSeconds, lagComplete: !hasUncounted && !isPartial }
 }
 
 interface Position extends TopicPartition {
@@ -100,7 +134,9 @@ interface Position extends TopicPartition {
 
 async function readPositions(client: KafkaClient, group: LagGroup) {
   const positions = new Map<string, Position>()
+  let { members } = group
   try {
+    if (group.state !== 'Empty') members ??= (await findGroup(client, group.id, group.type))?.members
     for (const stored of await groupOffsets(client, group)) {
       positions.set(partitionKey(stored), { topic: stored.topic, partition: stored.partition, stored, members: [] })
     }
@@ -108,7 +144,7 @@ async function readPositions(client: KafkaClient, group: LagGroup) {
     if (!(error instanceof ClientError)) throw error
     return { positions: [], error }
   }
-  for (const member of group.members ?? []) {
+  for (const member of members ?? []) {
     for (const assigned of member.assignment) {
       const position = positions.get(partitionKey(assigned)) ?? { ...assigned, stored: null, members: [] }
       position.members.push(member)

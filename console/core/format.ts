@@ -22,6 +22,12 @@ export const formatCompact = (value: Numeric): string =>
 export const formatCount = (count: number | bigint | string, noun: string, plural = `${noun}s`): string =>
   `${formatNumber(count)} ${Number(count) === 1 ? noun : plural}`
 
+/** A sum that may leave something out: 1,234 if it is complete, otherwise ≥ 1,234, or a dash in place of 0. */
+export function formatSum(value: Numeric, isComplete: boolean, format = formatNumber): string {
+  if (isComplete) return format(value)
+  return Number(value) > 0 ? `≥ ${format(value)}` : NONE
+}
+
 const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB', 'EiB']
 
 /** 1.5 MiB */

@@ -1,6 +1,6 @@
 // Measures an instance through its internal listener. What a broker does not tell is left out, and never guessed.
 
-import { groupLags, type PartitionLag } from '../../../client/admin/lag.ts'
+import { groupLags, isUncounted, type PartitionLag } from '../../../client/admin/lag.ts'
 import { describeLogDirs } from '../../../client/admin/log-dirs.ts'
 import { offsetRanges } from '../../../client/admin/offsets.ts'
 import { listTopics, type TopicDescription } from '../../../client/admin/topics.ts'
@@ -16,7 +16,7 @@ import { storagePerBroker } from '../instances/limits.ts'
 import { firstGroups, measureBroker } from '../instances/reports.ts'
 import type { ServiceParts } from '../parts.ts'
 import type { Measurement, MetricName } from './metrics.ts'
-import { type Growth, NO_GROWTH, type Traffic, type TrafficMeter } from './traffic.ts'
+import { type Growth, NO_GROWTH, ofLeaders, type Traffic, type TrafficMeter } from './traffic.ts'
 
 /** The first by name get series of their own. */
 const MAX_TOPICS = 200
@@ -58,17 +58,22 @@ async function measure({ services, clients }: InstanceContext, round: InstanceRo
   const listing = Promise.resolve(client && ifServed(listTopics(client)))
   const detailed = async () => (await listing)?.slice(0, MAX_TOPICS) ?? []
 
+  const byBroker = new Map<number, Traffic>()
   const recordBroker = async (brokerId: number): Promise<NodeMeasurement | null> => {
     const report = client && (await ifServed(measureBroker(client, brokerId)))
     record('broker_alive', [String(brokerId)], report === null ? 0 : 1)
     const traffic = report && meter.advance(brokerId, slot, report)
-    if (traffic !== null) recordTraffic(record, brokerId, traffic, await detailed(), periodMs)
+    if (traffic === null) return report
+    byBroker.set(brokerId, traffic)
+    recordRates(record, 'broker', [String(brokerId)], ofUsers(traffic), traffic.periodCount, periodMs)
     return report
   }
   const measureBrokers = async () => {
     const reports = await Promise.all(instance.brokers.map(({ id }) => recordBroker(id)))
     const lags = reports.map((report) => report?.lag ?? UNKNOWN_LAG)
     if (!lags.includes(UNKNOWN_LAG)) record('group_msgs', [], sum(lags))
+    const topics = await listing
+    if (topics !== null) recordSums(record, byBroker, topics, periodMs)
   }
   const measureContents = async () => {
     const [all, topics] = [await listing, await detailed()]
@@ -85,24 +90,46 @@ async function measure({ services, clients }: InstanceContext, round: InstanceRo
   await Promise.all([measureBrokers(), measureContents()])
 }
 
-function recordTraffic(
+const ofUsers = ({ topics }: Traffic): Growth[] =>
+  [...topics].flatMap(([name, growth]) => (isInternalTopic(name) ? [] : growth))
+
+/** `grown` took `periodCount` periods. */
+function recordRates(
   record: Recorder,
-  brokerId: number,
-  { periodCount, topics }: Traffic,
-  detailed: readonly TopicDescription[],
+  level: 'instance' | 'broker' | 'topic',
+  labels: string[],
+  grown: readonly Growth[],
+  periodCount: number,
   periodMs: number,
 ): void {
-  const seconds = (periodCount * periodMs) / 1000
-  const recordRates = (level: 'instance' | 'broker' | 'topic', labels: string[], grown: readonly Growth[]) => {
-    const rate = (counter: keyof Growth) => sum(grown.map((one) => one[counter])) / seconds
-    record(`${level}_messages_in_rate`, labels, rate('recordsIn'), periodCount)
-    record(`${level}_bytes_in_rate`, labels, rate('bytesIn'), periodCount)
-    record(`${level}_bytes_out_rate`, labels, rate('bytesOut'), periodCount)
+  const rate = (counter: keyof Growth) => sum(grown.map((one) => one[counter])) / ((periodCount * periodMs) / 1000)
+  record(`${level}_messages_in_rate`, labels, rate('recordsIn'), periodCount)
+  record(`${level}_bytes_in_rate`, labels, rate('bytesIn'), periodCount)
+  record(`${level}_bytes_out_rate`, labels, rate('bytesOut'), periodCount)
+}
+
+/** The rates that several brokers contribute to. */
+function recordSums(
+  record: Recorder,
+  byBroker: ReadonlyMap<number, Traffic>,
+  topics: readonly TopicDescription[],
+  periodMs: number,
+): void {
+  const add = (over: readonly TopicDescription[], labels: string[], grownIn: (traffic: Traffic) => Growth[]) => {
+    const whole = ofLeaders(
+      byBroker,
+      over.flatMap(({ partitions }) => partitions),
+    )
+    if (whole === null) return
+    const inCommonPeriods: Recorder = (metric, own, value) => record(metric, own, value, whole.periodCount)
+    const level = labels.length === 0 ? 'instance' : 'topic'
+    for (const part of whole.parts)
+      recordRates(inCommonPeriods, level, labels, grownIn(part), part.periodCount, periodMs)
   }
-  const ofUsers = [...topics].flatMap(([name, growth]) => (isInternalTopic(name) ? [] : growth))
-  recordRates('instance', [], ofUsers)
-  recordRates('broker', [String(brokerId)], ofUsers)
-  for (const { name } of detailed) recordRates('topic', [name], [topics.get(name) ?? NO_GROWTH])
+  add(topics, [], ofUsers)
+  for (const topic of topics.slice(0, MAX_TOPICS)) {
+    add([topic], [topic.name], (traffic) => [traffic.topics.get(topic.name) ?? NO_GROWTH])
+  }
 }
 
 async function measureStorage(
@@ -115,11 +142,12 @@ async function measureStorage(
   const { logDirs, failures } = await describeLogDirs(client, { brokerIds: brokers.map(({ id }) => id) })
   const sizeOf = (replicas: readonly { sizeBytes: number }[]) => sum(replicas.map(({ sizeBytes }) => sizeBytes))
   for (const [brokerId, own] of Map.groupBy(logDirs, (logDir) => logDir.brokerId)) {
+    if (own.some(({ isOffline }) => isOffline)) continue
     const size = sizeOf(own.flatMap(({ replicas }) => replicas))
     record('broker_data_size', [String(brokerId)], size)
     record('broker_disk_usage', [String(brokerId)], (100 * size) / capacity)
   }
-  if (failures.length > 0) return
+  if (failures.length > 0 || logDirs.some(({ isOffline }) => isOffline)) return
   const all = logDirs.flatMap(({ replicas }) => replicas)
   record('instance_data_size', [], sizeOf(all))
   const byTopic = Map.groupBy(all, ({ topic }) => topic)
@@ -136,8 +164,9 @@ async function countMessages(record: Recorder, client: KafkaClient, topics: read
 
 async function measureGroups(record: Recorder, client: KafkaClient): Promise<void> {
   const { groups } = await firstGroups(client, MAX_GROUPS)
-  const recordLag = (level: 'consumer' | 'topic', labels: string[], partitions: readonly PartitionLag[]) => {
-    if (partitions.length === 0 || partitions.some(({ lag }) => lag === null)) return
+  const recordLag = (level: 'consumer' | 'topic', labels: string[], all: readonly PartitionLag[]) => {
+    const partitions = all.filter(({ lag }) => lag !== null)
+    if (partitions.length === 0 || all.some(isUncounted)) return
     record(`${level}_messages_consumed`, labels, sum(partitions.map(({ end, lag }) => Number(end! - lag!))))
     record(`${level}_messages_remained`, labels, sum(partitions.map(({ lag }) => Number(lag))))
   }

@@ -7,24 +7,27 @@ import { groupCounters } from '../queues/counters.ts'
 import { type Group, type Queue, topicOf } from '../queues/definition.ts'
 import { extentOf } from '../queues/offsets.ts'
 import type { Measurement } from './metrics.ts'
-import type { Traffic, TrafficMeter } from './traffic.ts'
+import { ofLeaders, type Traffic, type TrafficMeter } from './traffic.ts'
 
 const REPORT_TIMEOUT_MS = 10_000
 
-/** Of each node that responds. */
-export async function nodeTraffic({ services }: QueueContext, meter: TrafficMeter, slot: number): Promise<Traffic[]> {
+/** By node id, of each node that responds. */
+export async function nodeTraffic({ services }: QueueContext, meter: TrafficMeter, slot: number) {
   const live = [...services.metadata.image.brokers.values()].filter(({ fenced }) => !fenced)
   const measured = live.map(async ({ id }) => {
     const report = await services.privateCalls.toBroker(id, DescribeNode, {}, REPORT_TIMEOUT_MS)
-    return (report && meter.advance(id, slot, report)) ?? []
+    const traffic = report && meter.advance(id, slot, report)
+    return traffic === null ? [] : [[id, traffic] as const]
   })
-  return (await Promise.all(measured)).flat()
+  return new Map((await Promise.all(measured)).flat())
 }
 
-export async function measureQueue(context: QueueContext, queue: Queue, traffic: readonly Traffic[]) {
-  const sizes = traffic.map(({ periodCount, topics }): Measurement => {
-    const size = topics.get(topicOf(queue))?.bytesIn ?? 0
-    return { metric: 'message_size', labels: [queue.id], value: size / periodCount, periodCount }
+export async function measureQueue(context: QueueContext, queue: Queue, traffic: ReadonlyMap<number, Traffic>) {
+  const topic = topicOf(queue)
+  const whole = ofLeaders(traffic, context.services.metadata.image.topics.byName(topic)?.partitions ?? [])
+  const sizes = (whole?.parts ?? []).map(({ periodCount, topics }): Measurement => {
+    const size = topics.get(topic)?.bytesIn ?? 0
+    return { metric: 'message_size', labels: [queue.id], value: size / periodCount, periodCount: whole!.periodCount }
   })
   // Each subscriber of a broadcast group has a position of its own.
   const groups = queue.groups.filter(({ isBroadcast }) => !isBroadcast)

@@ -96,7 +96,8 @@ export class Sampler {
     let isOver = false
     const record = (owner: Owner, measurement: Measurement) => void (isOver || measured.push([owner, measurement]))
     const measureQueues = async () => {
-      const traffic = queues.length === 0 ? [] : await nodeTraffic(this.#context, term.nodeMeter, slot)
+      if (queues.length === 0) return
+      const traffic = await nodeTraffic(this.#context, term.nodeMeter, slot)
       await mapConcurrently(queues, async (queue) => {
         if (!isOver) for (const one of await measureQueue(this.#context, queue, traffic)) record(queue, one)
       })

@@ -22,6 +22,16 @@ export interface Traffic {
   readonly topics: ReadonlyMap<string, Growth>
 }
 
+/**
+ * The brokers' traffic for a sum over these partitions, and the periods that all of it covers. null if one of their
+ * leaders has not reported, since the sum would pass for less traffic.
+ */
+export function ofLeaders(byBroker: ReadonlyMap<number, Traffic>, partitions: readonly { leader: number | null }[]) {
+  if (partitions.some(({ leader }) => leader !== null && leader >= 0 && !byBroker.has(leader))) return null
+  const parts = [...byBroker.values()]
+  return { parts, periodCount: Math.min(...parts.map(({ periodCount }) => periodCount)) }
+}
+
 /** For the brokers of one cluster. */
 export class TrafficMeter {
   readonly #periodMs: number

@@ -14,7 +14,8 @@ const TIME_LIMIT_MS = 5000
 
 export interface QueueCounters {
   readonly produced: number
-  readonly delayed: number
+  /** undefined while a leader of the delayed messages does not respond. */
+  readonly delayed: number | undefined
 }
 
 export interface GroupCounters {
@@ -35,7 +36,7 @@ export function queueCounters(context: QueueContext, queue: Queue): Promise<Queu
       offsetsAt(context, topic, END),
       context.services.delay.countWaiting(topic.name),
     ])
-    return { produced: sum(ends), delayed: waiting.count }
+    return { produced: sum(ends), delayed: waiting.isAnswered ? waiting.count : undefined }
   })
 }
 

@@ -49,7 +49,7 @@ export async function countQueues(context: QueueContext): Promise<Counted> {
 
 export function queueFamilies({ queues, groups, projects }: Counted): Family[] {
   const ofQueues = (name: keyof QueueCounters) => () =>
-    queues.map(({ labels, counters }) => ({ labels, value: counters[name] }))
+    queues.flatMap(({ labels, counters: { [name]: value } }) => (value === undefined ? [] : { labels, value }))
   const ofGroups = (name: keyof GroupCounters) => () =>
     groups.map(({ labels, counters }) => ({ labels, value: counters[name] }))
   return [

@@ -109,7 +109,9 @@ function BrokerTable({ brokers, controller_id }: Cluster) {
   const outOfSync = ({ out_of_sync_replicas: count }: Broker) =>
     count === 0 ? 0 : <Badge tone="warning">{formatNumber(count)}</Badge>
   const logBytes = ({ disks }: Broker) =>
-    disks.length === 0 ? null : disks.reduce((sum, disk) => sum + (disk.log_bytes ?? 0), 0)
+    disks.length === 0 || disks.some((disk) => disk.log_bytes === null)
+      ? null
+      : disks.reduce((sum, disk) => sum + (disk.log_bytes ?? 0), 0)
   const fullest = ({ disks, disks_error }: Broker) => {
     const [disk] = disks.toSorted((a, b) => fillOf(b) - fillOf(a))
     return disk ? <DiskUse disk={disk} /> : <span title={disks_error ?? undefined}>{NONE}</span>

@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks'
 import { api } from '../../core/api.ts'
 import type { ViewProps } from '../../core/area.ts'
-import { formatBytes, formatCount, formatNumber } from '../../core/format.ts'
+import { formatBytes, formatCount, formatNumber, formatSum } from '../../core/format.ts'
 import { ApiError, messageOf } from '../../core/http.ts'
 import { pageLocally, useList } from '../../core/list.ts'
 import { href, navigate } from '../../core/location.ts'
@@ -28,6 +28,7 @@ interface Plan {
   readonly plan_id: string
   readonly move_count: number
   readonly copy_bytes: number
+  readonly bytes_complete: boolean
   readonly brokers: readonly {
     readonly id: number
     readonly replicas_before: number
@@ -112,14 +113,14 @@ export function PlanPage({ params: { id } }: ViewProps) {
   )
 }
 
-function Preview({ move_count, copy_bytes, brokers, moves }: Plan) {
+function Preview({ move_count, copy_bytes, bytes_complete, brokers, moves }: Plan) {
   const list = useList({ sort: 'topic' })
   const isCut = moves.length < move_count
   return (
     <>
       <Stats>
         <Stat label="Partitions that change" value={formatNumber(move_count)} />
-        <Stat label="To copy" value={formatBytes(copy_bytes)} />
+        <Stat label="To copy" value={formatSum(copy_bytes, bytes_complete, formatBytes)} />
       </Stats>
       <Card title="Replicas by broker" flush>
         <Table

@@ -2,7 +2,7 @@
 
 import { useState } from 'preact/hooks'
 import { api } from '../../core/api.ts'
-import { formatBytes, formatNumber } from '../../core/format.ts'
+import { formatBytes, formatNumber, formatSum } from '../../core/format.ts'
 import { useList } from '../../core/list.ts'
 import { href } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
@@ -25,6 +25,7 @@ interface Ongoing {
   readonly total: number
   readonly reassignments: readonly Reassignment[]
   readonly remaining_bytes: number
+  readonly bytes_complete: boolean
   readonly throttle: number | null
 }
 
@@ -72,12 +73,12 @@ export function Reassignments() {
       actions={ongoing.data?.total ? cancelAll : null}
     >
       <Loaded resource={ongoing}>
-        {({ total, reassignments, remaining_bytes, throttle }) => (
+        {({ total, reassignments, remaining_bytes, bytes_complete, throttle }) => (
           <>
             {total > 0 && (
               <Stats>
                 <Stat label="Partitions left" value={formatNumber(total)} />
-                <Stat label="Left to copy" value={formatBytes(remaining_bytes)} />
+                <Stat label="Left to copy" value={formatSum(remaining_bytes, bytes_complete, formatBytes)} />
                 {throttle !== null && (
                   <Stat label="Throttle" value={`${formatBytes(throttle)}/s`} hint="Removed when the last move ends" />
                 )}

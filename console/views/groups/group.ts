@@ -10,6 +10,7 @@ export interface Group {
   readonly state: string
   readonly queue: OwningQueue | null
   readonly lag: string | null
+  readonly lag_complete: boolean
 }
 
 export interface ListedGroup extends Group {

@@ -1,7 +1,7 @@
 // The list of groups: of the cluster, or of one topic.
 
 import { api } from '../../core/api.ts'
-import { formatNumber } from '../../core/format.ts'
+import { formatNumber, formatSum } from '../../core/format.ts'
 import { useList } from '../../core/list.ts'
 import { queryParam } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
@@ -100,7 +100,7 @@ const columnsOf = (topic: string | undefined): (Column<ListedGroup> | false)[] =
   { title: 'State', sort: 'state', cell: ({ state }) => <StateBadge state={state} /> },
   topic === undefined && { title: 'Reads', cell: (group) => <Sources group={group} /> },
   { title: 'Members', kind: 'number', cell: (group) => formatNumber(group.member_count) },
-  { title: 'Lag', sort: 'lag', kind: 'number', cell: ({ lag }) => formatNumber(lag) },
+  { title: 'Lag', sort: 'lag', kind: 'number', cell: ({ lag, lag_complete }) => formatSum(lag, lag_complete) },
   { title: 'Trend', kind: 'narrow', cell: ({ id }) => <Trend samples={samplesOf(id, topic)} /> },
 ]
 

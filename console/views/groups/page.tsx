@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks'
 import { api } from '../../core/api.ts'
 import type { ViewProps } from '../../core/area.ts'
-import { formatCompact, formatDuration, formatNumber, NONE } from '../../core/format.ts'
+import { formatCompact, formatDuration, formatNumber, formatSum, NONE } from '../../core/format.ts'
 import { href, navigate } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
 import { canInCluster } from '../../core/session.ts'
@@ -66,9 +66,18 @@ function Content({ group, showsMembers }: { group: GroupDetails; showsMembers: b
           This group belongs to the queue <QueueLink queue={queue} />. Reset and delete it there.
         </Notice>
       )}
+      {!group.lag_complete && (
+        <Notice tone="warning">
+          Some partitions have no commit or are offline. The lag leaves them out, so it has no trend.
+        </Notice>
+      )}
       <Stats>
-        <Stat label="Lag" value={formatNumber(group.lag)} hint="messages" />
-        <Stat label="Time behind" value={formatLagTime(group.lag_seconds)} hint="age of the oldest waiting message" />
+        <Stat label="Lag" value={formatSum(group.lag, group.lag_complete)} hint="messages" />
+        <Stat
+          label="Time behind"
+          value={formatSum(group.lag_seconds, group.lag_complete, () => formatLagTime(group.lag_seconds))}
+          hint="age of the oldest waiting message"
+        />
         <TrendStat samples={samples} />
         <Stat
           label="Members"

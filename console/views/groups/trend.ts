@@ -1,5 +1,7 @@
 // The lag of groups over time. The broker keeps no history, so these are the samples that this page has loaded.
 
+import type { Group } from './group.ts'
+
 export interface Sample {
   readonly time: number
   readonly lag: number
@@ -14,13 +16,15 @@ const histories = new Map<string, readonly Sample[]>()
 
 export const samplesOf = (id: string, topic = ''): readonly Sample[] => histories.get(`${topic}/${id}`) ?? []
 
-export function recordLags(groups: readonly { id: string; lag: string | null }[], topic = ''): void {
+/** An incomplete lag ends a group's history, because no trend can be read from it or across it. */
+export function recordLags(groups: readonly Group[], topic = ''): void {
   const time = Date.now()
   const isKept = (sample: Sample) => sample.time > time - TREND_SPAN_MS
   for (const [key, samples] of histories) if (!samples.some(isKept)) histories.delete(key)
-  for (const { id, lag } of groups) {
-    if (lag !== null)
-      histories.set(`${topic}/${id}`, [...samplesOf(id, topic).filter(isKept), { time, lag: Number(lag) }])
+  for (const { id, lag, lag_complete } of groups) {
+    const key = `${topic}/${id}`
+    if (lag === null || !lag_complete) histories.delete(key)
+    else histories.set(key, [...samplesOf(id, topic).filter(isKept), { time, lag: Number(lag) }])
   }
 }
 

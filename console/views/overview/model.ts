@@ -34,6 +34,7 @@ export interface Point {
   readonly bytes_in: number | null
   readonly bytes_out: number | null
   readonly lag: number
+  readonly lag_complete: boolean
 }
 
 export interface ClusterOverview {
@@ -43,7 +44,7 @@ export interface ClusterOverview {
   readonly problems: readonly Problem[]
   readonly history: readonly Point[]
   readonly busiest: readonly { subject: Subject; messages_in: number; bytes_in: number }[]
-  readonly lagging: readonly { subject: Subject; lag: number; stalled: boolean }[]
+  readonly lagging: readonly { subject: Subject; lag: number; lag_complete: boolean; stalled: boolean }[]
 }
 
 export interface ProjectOverview {
@@ -54,6 +55,8 @@ export interface ProjectOverview {
     messages_in: number
     lag: number
     dead_letters: number
+    rate_complete: boolean
+    lag_complete: boolean
   }[]
 }
 

@@ -1,7 +1,7 @@
 // The home page: that of the cluster for a user with a role on the domain, and otherwise that of the project.
 
 import { api } from '../../core/api.ts'
-import { formatBytes, formatCompact, formatCount, formatNumber } from '../../core/format.ts'
+import { formatBytes, formatCompact, formatCount, formatNumber, formatSum } from '../../core/format.ts'
 import { ApiError } from '../../core/http.ts'
 import { href } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
@@ -85,7 +85,17 @@ function Dashboard({ overview }: { overview: ClusterOverview }) {
 
 function Charts({ history }: { history: readonly Point[] }) {
   const common = { times: history.map(({ time }) => time), spanMs: MIN_SPAN_MS, height: CHART_HEIGHT }
-  const series = (label: string, member: keyof Point) => ({ label, values: history.map((point) => point[member]) })
+  const series = (label: string, member: 'messages_in' | 'bytes_in' | 'bytes_out') => ({
+    label,
+    values: history.map((point) => point[member]),
+  })
+  const lags = (label: string, isComplete: boolean) => ({
+    label,
+    values: history.map(({ lag, lag_complete }) =>
+      lag_complete === isComplete && (isComplete || lag > 0) ? lag : null,
+    ),
+  })
+  const hasIncomplete = history.some(({ lag_complete }) => !lag_complete)
   return (
     <Columns>
       <Card title="Messages per second">
@@ -101,13 +111,21 @@ function Charts({ history }: { history: readonly Point[] }) {
         />
       </Card>
       <Card title="Lag of all groups">
-        <Chart {...common} label="Lag of all groups" series={[series('Messages', 'lag')]} />
+        <Chart
+          {...common}
+          label="Lag of all groups"
+          series={[lags('Messages', true), ...(hasIncomplete ? [lags('At least', false)] : [])]}
+        />
       </Card>
     </Columns>
   )
 }
 
-function Rankings({ overview: { busiest, lagging } }: { overview: ClusterOverview }) {
+function Rankings({ overview: { busiest, lagging, history } }: { overview: ClusterOverview }) {
+  const latest = history.at(-1)
+  const noTraffic =
+    latest?.messages_in == null ? 'The rates are not known yet.' : 'Nothing is being produced at the moment.'
+  const noLag = latest?.lag_complete ? 'No group is behind.' : 'Some partitions have no commit or cannot be counted.'
   return (
     <Columns>
       <Card flush title="Busiest topics and queues">
@@ -115,7 +133,7 @@ function Rankings({ overview: { busiest, lagging } }: { overview: ClusterOvervie
           label="Busiest topics and queues"
           rows={busiest}
           rowKey={({ subject }) => `${subject.id}/${subject.name}`}
-          empty={<p class="table-note">Nothing is being produced at the moment.</p>}
+          empty={<p class="table-note">{noTraffic}</p>}
           columns={[
             { title: 'Name', kind: 'fill', cell: ({ subject }) => <SubjectLink subject={subject} /> },
             { title: 'Messages', kind: 'number', cell: (row) => `${formatCompact(row.messages_in)}/s` },
@@ -128,7 +146,7 @@ function Rankings({ overview: { busiest, lagging } }: { overview: ClusterOvervie
           label="Groups with the most lag"
           rows={lagging}
           rowKey={(row) => lagging.indexOf(row)}
-          empty={<p class="table-note">No group is behind.</p>}
+          empty={<p class="table-note">{noLag}</p>}
           columns={[
             { title: 'Name', kind: 'fill', cell: ({ subject }) => <SubjectLink subject={subject} /> },
             {
@@ -141,7 +159,7 @@ function Rankings({ overview: { busiest, lagging } }: { overview: ClusterOvervie
                   </Badge>
                 ),
             },
-            { title: 'Lag', kind: 'number', cell: ({ lag }) => formatNumber(lag) },
+            { title: 'Lag', kind: 'number', cell: ({ lag, lag_complete }) => formatSum(lag, lag_complete) },
           ]}
         />
       </Card>

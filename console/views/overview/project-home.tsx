@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from 'preact'
 import { api, inProject } from '../../core/api.ts'
-import { formatCompact, formatNumber } from '../../core/format.ts'
+import { formatCompact, formatNumber, formatSum } from '../../core/format.ts'
 import { pageLocally, useList } from '../../core/list.ts'
 import { href } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
@@ -32,6 +32,8 @@ export function ProjectHome({ notice }: { notice?: ComponentChildren }) {
 function Queues({ queues, problems }: ProjectOverview) {
   const list = useList({ sort: 'lag', order: 'desc', limit: 15 })
   const sum = (member: 'messages_in' | 'lag' | 'dead_letters') => queues.reduce((total, row) => total + row[member], 0)
+  const hasRates = queues.every((row) => row.rate_complete)
+  const hasLags = queues.every((row) => row.lag_complete)
   const page = pageLocally(queues, list, ({ subject }) => subject.name, {
     name: ({ subject }) => subject.name,
     rate: (row) => row.messages_in,
@@ -43,9 +45,9 @@ function Queues({ queues, problems }: ProjectOverview) {
       <Problems problems={problems} allClear="Partitions, groups and dead letters of this project are checked." />
       <Stats>
         <Stat label="Queues" value={formatNumber(queues.length)} href={href('/queues')} />
-        <Stat label="Messages per second" value={formatCompact(sum('messages_in'))} />
-        <Stat label="Waiting for groups" value={formatNumber(sum('lag'))} />
-        <Stat label="Dead letters" value={formatNumber(sum('dead_letters'))} />
+        <Stat label="Messages per second" value={formatSum(sum('messages_in'), hasRates, formatCompact)} />
+        <Stat label="Waiting for groups" value={formatSum(sum('lag'), hasLags)} />
+        <Stat label="Dead letters" value={formatSum(sum('dead_letters'), hasLags)} />
       </Stats>
       <Table
         {...page}
@@ -54,9 +56,19 @@ function Queues({ queues, problems }: ProjectOverview) {
         columns={[
           { title: 'Queue', sort: 'name', kind: 'fill', cell: ({ subject }) => <SubjectLink subject={subject} /> },
           { title: 'Groups', kind: 'number', cell: (row) => formatNumber(row.groups) },
-          { title: 'Messages', sort: 'rate', kind: 'number', cell: (row) => `${formatCompact(row.messages_in)}/s` },
-          { title: 'Waiting', sort: 'lag', kind: 'number', cell: (row) => formatNumber(row.lag) },
-          { title: 'Dead letters', sort: 'dead', kind: 'number', cell: (row) => formatNumber(row.dead_letters) },
+          {
+            title: 'Messages',
+            sort: 'rate',
+            kind: 'number',
+            cell: (row) => formatSum(row.messages_in, row.rate_complete, (rate) => `${formatCompact(rate)}/s`),
+          },
+          { title: 'Waiting', sort: 'lag', kind: 'number', cell: (row) => formatSum(row.lag, row.lag_complete) },
+          {
+            title: 'Dead letters',
+            sort: 'dead',
+            kind: 'number',
+            cell: (row) => formatSum(row.dead_letters, row.lag_complete),
+          },
         ]}
       />
     </>

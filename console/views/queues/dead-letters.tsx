@@ -119,11 +119,14 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
       </Button>
     </>
   )
-  const empty = (
-    <EmptyState icon="success" title={`No dead letters in ${group.name}${cause && ' with this cause'}`}>
-      A message comes here when it has failed or timed out {formatCount(queue.max_consume_count ?? 0, 'time')}.
-    </EmptyState>
-  )
+  const empty =
+    group.available_deadletters === undefined ? (
+      <EmptyState icon="clock" title="The dead letters cannot be counted at present" />
+    ) : (
+      <EmptyState icon="success" title={`No dead letters in ${group.name}${cause && ' with this cause'}`}>
+        A message comes here when it has failed or timed out {formatCount(queue.max_consume_count ?? 0, 'time')}.
+      </EmptyState>
+    )
   const changeCause = (value: string) => {
     setKeys(new Set())
     setQuery({ cause: value })

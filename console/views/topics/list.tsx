@@ -1,7 +1,7 @@
 // The list of topics.
 
 import { api } from '../../core/api.ts'
-import { formatBytes, formatNumber } from '../../core/format.ts'
+import { formatBytes, formatNumber, formatSum } from '../../core/format.ts'
 import { useList } from '../../core/list.ts'
 import { queryParam, setQuery } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
@@ -22,7 +22,7 @@ const COLUMNS: Column<ListedTopic>[] = [
   { title: 'Size', sort: 'size', kind: 'number', cell: (topic) => formatBytes(topic.size) },
   { title: 'Messages', kind: 'number', cell: (topic) => formatNumber(topic.messages) },
   { title: 'Groups', kind: 'number', cell: (topic) => formatNumber(topic.group_count) },
-  { title: 'Lag', kind: 'number', cell: (topic) => formatNumber(topic.lag) },
+  { title: 'Lag', kind: 'number', cell: (topic) => formatSum(topic.lag, topic.lag_complete) },
 ]
 
 function Name({ topic }: { topic: ListedTopic }) {

@@ -26,6 +26,7 @@ export interface Topic {
 export interface ListedTopic extends Topic {
   readonly group_count: number | null
   readonly lag: string | null
+  readonly lag_complete: boolean
 }
 
 export interface Partition {

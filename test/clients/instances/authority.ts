@@ -28,7 +28,11 @@ export async function authority(report: Report): Promise<void> {
   const etcd = await RealEtcd.start()
   cleanUp.defer(() => etcd.stop())
   const command = milenaCommand(ROOT)
-  const properties = [`milena.etcd.endpoints=${etcd.endpoints}`, 'broker.session.timeout.ms=9000']
+  const properties = [
+    `milena.etcd.endpoints=${etcd.endpoints}`,
+    'broker.session.timeout.ms=9000',
+    'offsets.topic.replication.factor=2',
+  ]
   const service = cleanUp.use(await Service.start({ command, properties, nodes: [['node.id=1'], ['node.id=2']] }))
   const { api, nodes } = service
   const secrets = async (...words: string[]) => {

@@ -33,6 +33,7 @@ const Plan = Type.Object({
   plan_id: Type.String(),
   move_count: Type.Integer(),
   copy_bytes: Type.Integer({ description: 'Without partitions whose size no broker reports' }),
+  bytes_complete: Type.Boolean({ description: 'false: there are such partitions' }),
   brokers: Type.Array(
     Type.Object({ id: Type.Integer(), replicas_before: Type.Integer(), replicas_after: Type.Integer() }),
   ),
@@ -85,6 +86,7 @@ export const planRoutes = (context: AdminContext): Route[] => [
         plan_id: id,
         move_count: moves.length,
         copy_bytes: sized.reduce((sum, move) => sum + (move.copy_bytes ?? 0), 0),
+        bytes_complete: sized.every((move) => move.copy_bytes !== null),
         brokers,
         moves: sized.slice(0, MAX_SHOWN_MOVES),
       })

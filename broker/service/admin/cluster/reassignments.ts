@@ -45,6 +45,7 @@ const Reassignment = Type.Object({
 const Progress = Type.Object({
   ...pageSchema('reassignments', Reassignment).properties,
   remaining_bytes: Type.Integer(),
+  bytes_complete: Type.Boolean({ description: 'false: remaining_bytes leaves out partitions of unknown size' }),
   throttle: nullable(Type.Integer({ description: 'Bytes per second, if it was set through this API' })),
 })
 
@@ -69,6 +70,7 @@ export const reassignmentRoutes = (context: AdminContext): Route[] => [
         total,
         reassignments: items,
         remaining_bytes: found.reduce((sum, one) => sum + Math.max(0, (one.total_bytes ?? 0) - one.copied_bytes), 0),
+        bytes_complete: found.every((one) => one.total_bytes !== null),
         throttle: context.services.catalog.get(THROTTLES, THROTTLE_KEY)?.value.bytesPerSecond ?? null,
       })
     },

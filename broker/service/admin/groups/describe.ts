@@ -41,12 +41,13 @@ const common = {
   state: Type.String(),
   queue: OwningQueue,
   lag: nullable(Decimal),
+  lag_complete: Type.Boolean({ description: 'false: a partition has no commit or is offline; lag is a lower bound' }),
 }
 
 export const ListedGroup = Type.Object({
   ...common,
   member_count: nullable(Type.Integer()),
-  topics: Type.Array(Type.String(), { description: 'Those in which it has offsets' }),
+  topics: Type.Array(Type.String(), { description: 'Those in which it has offsets or assigned partitions' }),
 })
 
 export const GroupDetails = Type.Object({
@@ -110,6 +111,7 @@ export async function groupPage({ services, localClient }: AdminContext, caller:
     state,
     queue: ownership.shownQueue('group', id),
     lag: decimal(lags.get(id)?.lag),
+    lag_complete: lags.get(id)?.lagComplete ?? false,
     member_count: memberCounts[index] ?? null,
     topics: [...new Set(lags.get(id)?.partitions.map((one) => one.topic))],
   }))
@@ -131,7 +133,7 @@ export async function groupDetails({ services, localClient }: AdminContext, call
   const kafka = localClient.as(caller)
   const access = new Access(services, caller, 'REST')
   const group = await describeGroup(kafka, id)
-  const { lag, lagSeconds, partitions } = await groupLag(kafka, group, {
+  const { lag, lagSeconds, lagComplete, partitions } = await groupLag(kafka, group, {
     topics: new Visibility(services, caller).topicsOfOffsets(),
     inSeconds: (topic) => access.allows('read', 'topic', topic),
     maxTimedPartitions: MAX_TIMED_PARTITIONS,
@@ -142,6 +144,7 @@ export async function groupDetails({ services, localClient }: AdminContext, call
     state: group.state,
     queue: new Ownership(services).shownQueue('group', id),
     lag: decimal(lag),
+    lag_complete: lagComplete,
     lag_seconds: lagSeconds,
     assignor: group.assignor,
     members: group.members.map((member) => ({

@@ -49,6 +49,8 @@ export function overviewRoutes(context: QueueContext): Route[] {
 
 const rounded = (rate: number): number => Math.round(rate * 100) / 100
 const lagOf = (groups: readonly GroupSample[]): number => groups.reduce((sum, { lag }) => sum + lag, 0)
+const isComplete = ({ hasAllGroups }: Sample, groups: readonly GroupSample[]): boolean =>
+  hasAllGroups && groups.every(({ uncountedCount }) => uncountedCount === 0)
 
 /** Names and counts cover what the caller may describe. The history covers the whole cluster. */
 function clusterOverview(
@@ -84,12 +86,13 @@ function clusterOverview(
       ...partitionFindings(image, latest, subjects, isVisible),
       ...groupFindings(groups, latest, subjects),
     ]),
-    history: history.map(({ timeMs, rates, lag }) => ({
+    history: history.map(({ timeMs, rates, lag, isLagComplete }) => ({
       time: timeMs,
       messages_in: rates && rounded(rates.recordsIn),
       bytes_in: rates && rounded(rates.bytesIn),
       bytes_out: rates && rounded(rates.bytesOut),
       lag,
+      lag_complete: isLagComplete,
     })),
     busiest: [...latest.rates]
       .filter(([name, { recordsIn }]) => recordsIn > 0 && isUserTopic(image, name) && isVisible(name))
@@ -104,7 +107,12 @@ function clusterOverview(
       .filter(({ id, lag }) => lag > 0 && !isDeadLetterName(id))
       .sort((a, b) => b.lag - a.lag)
       .slice(0, TOP_COUNT)
-      .map((group) => ({ subject: subjects.group(group.id), lag: group.lag, stalled: isStalled(group) })),
+      .map((group) => ({
+        subject: subjects.group(group.id),
+        lag: group.lag,
+        lag_complete: isComplete(latest, [group]),
+        stalled: isStalled(group),
+      })),
   }
 }
 
@@ -135,6 +143,8 @@ function projectOverview(context: QueueContext, caller: ProjectCaller, sample: S
       messages_in: rounded(sample.rates.get(topic)?.recordsIn ?? 0),
       lag: lagOf(readers),
       dead_letters: lagOf(deadLetters),
+      rate_complete: sample.totals.rates !== null,
+      lag_complete: isComplete(sample, [...readers, ...deadLetters]),
     })),
   }
 }

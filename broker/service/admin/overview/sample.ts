@@ -3,7 +3,7 @@
 import type { Host } from '../../../../host/host.ts'
 import { delayTargetOf, viewSourceOf } from '../../../metadata/derived-topics.ts'
 import type { MetadataImage } from '../../../metadata/image.ts'
-import { isInternalTopic } from '../../../metadata/internal-topics.ts'
+import { GROUP_TOPIC, isInternalTopic, SHARE_TOPIC } from '../../../metadata/internal-topics.ts'
 import type { NodeReport } from '../../../metrics/node-report.ts'
 
 /** How long dead letters count as growing after the last one has arrived. */
@@ -21,6 +21,8 @@ export interface GroupSample {
   memberCount: number
   lag: number
   stalledForMs: number
+  /** Partitions that `lag` leaves out. */
+  uncountedCount: number
 }
 
 export interface Sample {
@@ -32,8 +34,15 @@ export interface Sample {
   readonly groups: ReadonlyMap<string, GroupSample>
   /** When a dead letter topic last received a record, on the monotonic clock. */
   readonly deadLettersGrewAt: ReadonlyMap<string, number>
-  /** The first sample has no rates. */
-  readonly totals: { readonly timeMs: number; readonly rates: Rates | null; readonly lag: number }
+  /** Every coordinator has reported. Otherwise whole groups, or partitions of share groups, may be missing. */
+  readonly hasAllGroups: boolean
+  readonly totals: {
+    readonly timeMs: number
+    /** null unless every live broker has reported now and in the previous sample. */
+    readonly rates: Rates | null
+    readonly lag: number
+    readonly isLagComplete: boolean
+  }
 }
 
 /** The topic with the dead letters of a queue's group, and the share group that reads it, have the same name. */
@@ -68,8 +77,12 @@ export function nextSample(
   }
   let lag = 0
   for (const group of groups.values()) if (!isDeadLetterName(group.id)) lag += group.lag
-  const totals = { timeMs: clock.now(), rates: previous === null ? null : total, lag }
-  return { monotonicMs, reports, rates, groups, deadLettersGrewAt: grewAt, totals }
+  const hasRates = previous !== null && [...reports].every(([id, report]) => report && previous.reports.get(id))
+  const shards = [GROUP_TOPIC, SHARE_TOPIC].flatMap((name) => image.topics.byName(name)?.partitions ?? [])
+  const hasAllGroups = shards.every(({ leader }) => reports.get(leader))
+  const isLagComplete = hasAllGroups && [...groups.values()].every(({ uncountedCount }) => uncountedCount === 0)
+  const totals = { timeMs: clock.now(), rates: hasRates ? total : null, lag, isLagComplete }
+  return { monotonicMs, reports, rates, groups, deadLettersGrewAt: grewAt, hasAllGroups, totals }
 }
 
 function ratesSince(previous: Sample, reports: Sample['reports'], monotonicMs: number): Map<string, Rates> {
@@ -95,13 +108,14 @@ function ratesSince(previous: Sample, reports: Sample['reports'], monotonicMs: n
 
 function groupsOf(reports: Sample['reports']): Map<string, GroupSample> {
   const groups = new Map<string, GroupSample>()
-  for (const { id, memberCount, lag, stalledForMs } of [...reports.values()].flatMap(
+  for (const { id, memberCount, lag, stalledForMs, unreadableCount, uncommittedCount } of [...reports.values()].flatMap(
     (report) => report?.groups ?? [],
   )) {
-    const group = groups.get(id) ?? { id, memberCount: 0, lag: 0, stalledForMs: 0 }
+    const group = groups.get(id) ?? { id, memberCount: 0, lag: 0, stalledForMs: 0, uncountedCount: 0 }
     groups.set(id, group)
     group.memberCount += memberCount
     group.lag += lag
+    group.uncountedCount += unreadableCount + uncommittedCount
     group.stalledForMs = Math.max(group.stalledForMs, stalledForMs)
   }
   return groups

@@ -48,7 +48,8 @@ const Problem = Type.Object({
 })
 export type Problem = Static<typeof Problem>
 
-const Rate = nullable(Type.Number({ description: 'Per second; null in the first sample' }))
+const Rate = nullable(Type.Number({ description: 'Per second; null in the first sample, or if a broker is silent' }))
+const Complete = Type.Boolean({ description: 'false: the figure leaves something out, and is a lower bound' })
 
 export const ClusterOverview = Type.Object({
   cluster_id: Type.String(),
@@ -63,10 +64,19 @@ export const ClusterOverview = Type.Object({
   }),
   problems: Type.Array(Problem),
   history: Type.Array(
-    Type.Object({ time: Type.Integer(), messages_in: Rate, bytes_in: Rate, bytes_out: Rate, lag: Type.Number() }),
+    Type.Object({
+      time: Type.Integer(),
+      messages_in: Rate,
+      bytes_in: Rate,
+      bytes_out: Rate,
+      lag: Type.Number(),
+      lag_complete: Complete,
+    }),
   ),
   busiest: Type.Array(Type.Object({ subject: Subject, messages_in: Type.Number(), bytes_in: Type.Number() })),
-  lagging: Type.Array(Type.Object({ subject: Subject, lag: Type.Number(), stalled: Type.Boolean() })),
+  lagging: Type.Array(
+    Type.Object({ subject: Subject, lag: Type.Number(), lag_complete: Complete, stalled: Type.Boolean() }),
+  ),
 })
 
 export const ProjectOverview = Type.Object({
@@ -78,6 +88,8 @@ export const ProjectOverview = Type.Object({
       messages_in: Type.Number({ description: 'Per second' }),
       lag: Type.Number({ description: 'Summed over the groups' }),
       dead_letters: Type.Number(),
+      rate_complete: Complete,
+      lag_complete: Type.Boolean({ description: 'false: lag and dead_letters are lower bounds' }),
     }),
   ),
 })

@@ -1,6 +1,6 @@
 // What the routes say about topics. Offsets, sizes and lag cost requests, so a list has them for one page only.
 
-import { groupLags, totalLag } from '../../../../client/admin/lag.ts'
+import { groupLags, lagByTopic, type TotalLag } from '../../../../client/admin/lag.ts'
 import { type ReplicaSizes, replicaSizes } from '../../../../client/admin/log-dirs.ts'
 import { type OffsetRange, offsetRanges } from '../../../../client/admin/offsets.ts'
 import {
@@ -11,7 +11,8 @@ import {
   type TopicDescription,
 } from '../../../../client/admin/topics.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
-import { byTopic, partitionKey, type TopicPartition } from '../../../../client/partitions.ts'
+import { partitionKey, type TopicPartition } from '../../../../client/partitions.ts'
+import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { DELAY_ENABLE, delayTargetOf, enablesDelay, viewSourceOf } from '../../../metadata/derived-topics.ts'
 import { RESOURCE } from '../../../metadata/image.ts'
 import { isInternalTopic } from '../../../metadata/internal-topics.ts'
@@ -68,8 +69,15 @@ export async function topicPage(context: AdminContext, caller: Caller, query: To
   ])
   const rows = topics.map((topic) => {
     const ofGroups = lags === null ? null : (lags.get(topic.name) ?? [])
-    const lag = ofGroups?.reduce((most, one) => (one !== null && one > (most ?? -1n) ? one : most), null)
-    const groups = { group_count: ofGroups?.length ?? null, lag: lag?.toString() ?? null }
+    const most = (ofGroups ?? []).reduce((found, { lag }) => (lag !== null && lag > found ? lag : found), -1n)
+    const isComplete = ofGroups?.every(({ lagComplete }) => lagComplete) ?? false
+    const isKnown =
+      most > 0n || (most === 0n && !ofGroups?.some(({ lag, lagComplete }) => lag === null && !lagComplete))
+    const groups = {
+      group_count: ofGroups?.length ?? null,
+      lag: isKnown ? String(most) : null,
+      lag_complete: isComplete,
+    }
     return { ...summaryOf(services, ownership, topic, sizes, ranges), ...groups }
   })
   return { total, topics: rows }
@@ -160,9 +168,10 @@ async function lagsOf(
   const { groups, unavailableBrokers } = await knownGroups(services, kafka)
   if (groups.length > MAX_GROUPS_FOR_LAG || unavailableBrokers.length > 0) return null
   const shown = groups.filter(({ id }) => !visibility.isDeniedByPolicy('group', id))
-  const lags = new Map<string, (bigint | null)[]>()
-  for (const { partitions } of await groupLags(kafka, shown, { topics: new Set(topics.map(({ name }) => name)) })) {
-    for (const [topic, own] of byTopic(partitions)) lags.set(topic, [...(lags.get(topic) ?? []), totalLag(own).lag])
+  const lags = new Map<string, TotalLag[]>()
+  for (const group of await groupLags(kafka, shown, { topics: new Set(topics.map(({ name }) => name)) })) {
+    if (group.error !== null && group.error.errorCode !== ErrorCode.GROUP_AUTHORIZATION_FAILED) return null
+    for (const total of lagByTopic(group)) lags.set(total.topic, [...(lags.get(total.topic) ?? []), total])
   }
   return lags
 }

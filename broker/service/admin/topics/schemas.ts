@@ -27,7 +27,12 @@ const common = {
   messages: nullable(Decimal),
 }
 
-export const ListedTopic = Type.Object({ ...common, group_count: nullable(Type.Integer()), lag: nullable(Decimal) })
+export const ListedTopic = Type.Object({
+  ...common,
+  group_count: nullable(Type.Integer()),
+  lag: nullable(Decimal),
+  lag_complete: Type.Boolean({ description: 'false: lag is a lower bound' }),
+})
 
 export const TopicDetails = Type.Object({
   ...common,

@@ -2,7 +2,7 @@
 
 import { Type } from 'typebox'
 import { mapConcurrently } from '../../../../../client/admin/batches.ts'
-import { groupLag, groupLags } from '../../../../../client/admin/lag.ts'
+import { type GroupLag, groupLag, groupLags } from '../../../../../client/admin/lag.ts'
 import { listTopics } from '../../../../../client/admin/topics.ts'
 import type { KafkaClient } from '../../../../../client/kafka-client.ts'
 import { byTopic, compareText, type TopicPartition } from '../../../../../client/partitions.ts'
@@ -22,6 +22,7 @@ const Summary = Type.Object({
   state: Type.String(),
   coordinator_id: Type.Integer(),
   lag: Type.Integer({ description: '-1: unknown' }),
+  lag_complete: Type.Boolean({ description: 'false: a partition has no commit or is offline; lag is a lower bound' }),
   group_desc: Type.String(),
   createdAt: Type.Optional(Type.Integer()),
 })
@@ -70,7 +71,7 @@ export const groupViewRoutes = (context: InstanceContext): Route[] => [
       const page = pageOf(ids.sort(compareText).slice(0, MAX_LISTED_GROUPS), query)
       const known = page.flatMap((id) => listed.get(id) ?? [])
       const lags = await groupLags(client, known)
-      const lagById = new Map(lags.map(({ id, lag, error }) => [id, error === null ? (lag ?? 0) : UNKNOWN]))
+      const lagById = new Map(lags.map((lag) => [lag.id, lag]))
       const summaries = await mapConcurrently(page, async (id) => {
         const group = listed.get(id)
         const annotations = declared.includes(id) ? await groupAnnotations(client, id) : null
@@ -79,7 +80,7 @@ export const groupViewRoutes = (context: InstanceContext): Route[] => [
           group_type: group?.type ?? 'classic',
           state: group?.state ?? 'Empty',
           coordinator_id: group?.coordinator ?? (await coordinatorOf(client, id)),
-          lag: lagById.get(id) ?? 0,
+          ...lagView(lagById.get(id) ?? (await unlistedLag(client, id))),
           group_desc: annotations?.description ?? '',
           createdAt: annotations?.createdAtMs,
         }
@@ -104,6 +105,16 @@ export const groupViewRoutes = (context: InstanceContext): Route[] => [
   }),
 ]
 
+/** A group that has neither offsets nor partitions with records has no lag. */
+const lagView = ({ lag, lagComplete }: Pick<GroupLag, 'lag' | 'lagComplete'>) => ({
+  lag: lag ?? (lagComplete ? 0 : UNKNOWN),
+  lag_complete: lagComplete,
+})
+
+/** A declared group is not listed before its first use, nor while its coordinator does not respond. */
+const unlistedLag = async (client: KafkaClient, id: string): Promise<GroupLag> =>
+  (await groupLags(client, [{ id, type: 'classic', members: [] }]))[0]!
+
 async function coordinatorOf(client: KafkaClient, id: string): Promise<number> {
   const { coordinators } = await client.send('FindCoordinator', { coordinatorKeys: [id] }, { minVersion: 4 })
   return coordinators[0]?.nodeId ?? UNKNOWN
@@ -116,13 +127,13 @@ async function groupView(client: KafkaClient, id: string) {
   const exists = ({ topic, partition }: TopicPartition) => partition >= 0 && partition < (counts.get(topic) ?? 0)
   const members = found.members.map((member) => ({ ...member, assignment: member.assignment.filter(exists) }))
   const group = { ...found, members }
-  const [{ lag, partitions }, coordinator] = await Promise.all([groupLag(client, group), coordinatorOf(client, id)])
+  const [{ partitions, ...lag }, coordinator] = await Promise.all([groupLag(client, group), coordinatorOf(client, id)])
   return {
     group_id: id,
     group_type: group.type,
     state: group.state,
     coordinator_id: coordinator,
-    lag: lag ?? 0,
+    ...lagView(lag),
     group_desc: group.annotations.description ?? '',
     createdAt: group.annotations.createdAtMs,
     assignment_strategy: group.assignor ?? '',

@@ -62,7 +62,7 @@ const Replicas = Type.Object({
 
 const Started = Type.Object({
   job_id: Type.Optional(Type.String()),
-  reassignment_time: Type.Optional(Type.Integer({ description: 'Seconds, with time_estimate' })),
+  reassignment_time: Type.Optional(Type.Integer({ description: 'Seconds, with time_estimate; -1: a size is unknown' })),
 })
 
 export function reassignmentRoutes(context: InstanceContext): Route[] {
@@ -189,6 +189,7 @@ function computedMoves(topic: TopicDescription, brokers: Layout['brokers'], fact
 /** The time that the broker with the most to send or to receive needs at this rate. */
 async function estimateSeconds(client: KafkaClient, moves: readonly Move[], bytesPerSecond: number): Promise<number> {
   const sizes = await replicaSizes(client, moves)
+  if (moves.some((move) => addedReplicas(move).length > 0 && sizes.of(move) === null)) return -1
   const loads = new Map<string, number>()
   for (const move of moves) {
     const directions = addedReplicas(move).flatMap((brokerId) => [`from ${move.from[0]}`, `to ${brokerId}`])
