@@ -71,16 +71,20 @@ export class LogDirectory {
     const { lock, properties } = claimDirectory(host, path, options)
     this.#lock = lock
     this.properties = properties
+    let state: DirectoryState | undefined
     try {
       const epoch = cleanShutdownEpoch(host.disk, path)
       this.wasCleanShutdown = epoch !== null
       this.previousBrokerEpoch = epoch ?? -1
       const onOffline = (error: DiskError): void => this.onOffline?.(this, error)
-      this.#state = new DirectoryState(environment, path, this.wasCleanShutdown, onOffline)
+      state = new DirectoryState(environment, path, this.wasCleanShutdown, onOffline)
+      this.#state = state
       this.#directories = new PartitionDirectories(this.#state, () => this.#checkpointWriter.dropDeletedEndOffsets())
       this.#directories.scan(this.futures)
       if (this.wasCleanShutdown) removeCleanShutdown(host.disk, path)
     } catch (error) {
+      // The scan may have scheduled the removal of deleted partitions.
+      if (state !== undefined) state.isClosed = true
       lock.release()
       throw error
     }

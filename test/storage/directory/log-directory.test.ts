@@ -165,6 +165,23 @@ t.test('what waits for its removal is removed by the next start', async (t) => {
   )
 })
 
+t.test('a directory that fails to open removes no deleted partition afterwards', async (t) => {
+  const simulation = simulate(6)
+  const node = simulation.node('a')
+  const first = open(node)
+  const log = first.openLog('a', id, 0, config)
+  append(log, 3)
+  log.requestSync()
+  await simulation.run(10)
+  first.deleteLog(log)
+  await close(simulation, first)
+  node.restart()
+  node.disk.fault = (operation, path) => (operation === 'remove' && path.endsWith('cleanshutdown') ? 'failed' : null)
+  t.throws(() => open(node), /input.output error/)
+  await simulation.run(2000)
+  t.ok(names(node).some((name) => name.endsWith('-delete')))
+})
+
 t.test('a partition of another topic with the same name is set aside, never deleted', async (t) => {
   const simulation = simulate(8)
   const node = simulation.node('a')
