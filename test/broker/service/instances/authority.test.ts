@@ -13,6 +13,7 @@ import { seed } from '../../../host/implementations.ts'
 let nowMs = Date.now()
 const host = { clock: { now: () => nowMs }, random: new SeededRandom(seed) }
 const first = await newAuthority(host, 'first')
+const ALLOWED = { confirm() {} }
 
 function authorityWith({ certificate, key }) {
   let entry = { value: { certificate, key: `clear:${key}` }, revision: 0 }
@@ -33,8 +34,8 @@ function hasIssued(authority: string, server: string): boolean {
 t.test('the next authority is trusted before it issues, and the previous one for a minute after', async (t) => {
   const authority = authorityWith(first)
   const trust = await authority.trust()
-  t.equal(await authority.finishRotation(), false)
-  await authority.rotate(1000)
+  t.equal(await authority.finishRotation(ALLOWED), false)
+  await authority.rotate(ALLOWED, 1000)
   const next = trust().slice(first.certificate.length)
   t.ok(hasIssued(first.certificate, (await authority.forServer(['host'])).certificate))
   t.equal(authority.dueAtMs, nowMs + 1000)
@@ -58,4 +59,19 @@ t.test('an underscore in a PrintableString is repaired, and both certificates ac
   t.strictSame([old, repaired].map(hasMisencodedName), [true, false])
   t.equal(pki.certificateFromPem(server).issuer.getField('CN').valueTagClass, asn1.Type.UTF8)
   t.strictSame([hasIssued(old, server), hasIssued(repaired, server)], [true, true])
+})
+
+t.test('a caller who has lost the right meanwhile neither begins nor finishes a rotation', async (t) => {
+  const authority = authorityWith(first)
+  const trust = await authority.trust()
+  const revoked = {
+    confirm() {
+      throw new Error('revoked')
+    },
+  }
+  await t.rejects(authority.rotate(revoked, 0), /revoked/)
+  t.equal(trust(), first.certificate)
+  await authority.rotate(ALLOWED, 1000)
+  await t.rejects(authority.finishRotation(revoked), /revoked/)
+  t.equal(authority.dueAtMs, nowMs + 1000)
 })

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { QUEUES } from '../../../../broker/service/queues/definition.ts'
 import { MAX_DELETED_QUEUES } from '../../../../broker/service/queues/store.ts'
+import { holdNext } from '../hold-next.ts'
 import type { RestClient } from '../rest-client.ts'
 import { bodies, failure, QueueCluster } from './queue-cluster.ts'
 
@@ -118,22 +119,6 @@ const LOSSES: Record<
   },
 }
 
-/** Makes the next call of an asynchronous method wait. Resolves, once it does, to the function that lets it go on. */
-async function holdNext(object: object, method: string, begin: () => void): Promise<() => void> {
-  const original = Reflect.get(object, method).bind(object)
-  const gate = Promise.withResolvers<void>()
-  let isHeld = false
-  Reflect.set(object, method, async (...args: unknown[]) => {
-    Reflect.deleteProperty(object, method)
-    isHeld = true
-    await gate.promise
-    return original(...args)
-  })
-  begin()
-  await simulation.runUntil(() => isHeld)
-  return gate.resolve
-}
-
 let userCount = 0
 for (const [loss, { status, cause }] of Object.entries(LOSSES)) {
   await t.test(`calls that wait do nothing more once their user ${loss}`, async (t) => {
@@ -149,12 +134,17 @@ for (const [loss, { status, cause }] of Object.entries(LOSSES)) {
     const { catalog, leases } = nodes.services(1)
     const client = nodes.localClient(1)
     const gates = [
-      await holdNext(leases, 'receive', begin('POST', `${other.group}/deadletters/discard`, { all: true })),
-      await holdNext(client, 'toBroker', begin('POST', `${queue}/messages/search`, {})),
-      await holdNext(client, 'toBroker', begin('POST', `${group}/deadletters/export`, {})),
-      await holdNext(client, 'toBroker', begin('POST', `${queue}/messages/import`, '{"value":"1"}')),
-      await holdNext(client, 'toBroker', begin('POST', `${other.group}/reset-message-offset`, { position: 'begin' })),
-      await holdNext(catalog, 'sync', begin('POST', `${queue}/groups`, { groups: [{ name: 'late' }] })),
+      await holdNext(simulation, leases, 'receive', begin('POST', `${other.group}/deadletters/discard`, { all: true })),
+      await holdNext(simulation, client, 'toBroker', begin('POST', `${queue}/messages/search`, {})),
+      await holdNext(simulation, client, 'toBroker', begin('POST', `${group}/deadletters/export`, {})),
+      await holdNext(simulation, client, 'toBroker', begin('POST', `${queue}/messages/import`, '{"value":"1"}')),
+      await holdNext(
+        simulation,
+        client,
+        'toBroker',
+        begin('POST', `${other.group}/reset-message-offset`, { position: 'begin' }),
+      ),
+      await holdNext(simulation, catalog, 'sync', begin('POST', `${queue}/groups`, { groups: [{ name: 'late' }] })),
     ]
     begin('GET', `${other.group}/messages?time_wait=60`)()
     begin('POST', `${group}/deadletters/resend`, { rate: 1 })()
