@@ -40,7 +40,7 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
   const isRepair = hasReplicaId(request, REPAIRING_REPLICA)
   const isBroker = follower !== null || isRepair
   const mayRead = fetchAccess(services, call, isBroker)
-  const { acls } = services.metadata.image
+  const { changeCount } = services.authorizer
   if (follower !== null && mayRead === null) call.exemptFromQuotas()
   const quota = follower === null ? quotas.fetch : null
   const quotaSize = quota === null ? Number.POSITIVE_INFINITY : quota.maxAtOnce(call.quotaClient)
@@ -56,7 +56,7 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
     readsStored: isRepair,
   }
   const respond = (): void => {
-    if (services.metadata.image.acls !== acls) dropRevoked(targets, fetchAccess(services, call, isBroker))
+    if (services.authorizer.changeCount !== changeCount) dropRevoked(targets, fetchAccess(services, call, isBroker))
     if (quotas.isActive && follower === null && respondIfThrottled(services, context, call)) return
     const included = context.responseTargets()
     let hasFailed = false

@@ -101,8 +101,8 @@ function serve(
   session: ShareSession,
   access: Access,
 ): void {
-  const { shares, replicas, host } = services
-  const { acls } = access.image
+  const { shares, replicas, host, authorizer } = services
+  const { changeCount } = authorizer
   const isFinal = request.shareSessionEpoch === FINAL_EPOCH
   let acknowledged: readonly AcknowledgedPartition[] | null = null
   let fetched: readonly ShareFetchTarget[] | null = null
@@ -110,7 +110,7 @@ function serve(
   const response = () => {
     if (acknowledged === null || fetched === null) return
     reading?.release()
-    const targets = access.image.acls === acls ? fetched : withoutRevoked(access, session.groupId, fetched)
+    const targets = authorizer.changeCount === changeCount ? fetched : withoutRevoked(access, session.groupId, fetched)
     const responses = acknowledged
     const end = () => sendResponse(services, request, call, session, targets, responses)
     if (isFinal) shares.sessions.close(session, end)

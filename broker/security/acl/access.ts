@@ -2,6 +2,7 @@
 // caller asked for, and audits a denial. `allows` is silent: for filtering lists, and for the first of two
 // alternatives.
 
+import type { ApiName } from '../../../protocol/apis.ts'
 import type { Audit, Caller } from '../../audit/audit.ts'
 import { owningGroup } from '../../coordinator/share/subscribers.ts'
 import { CLUSTER_NAME, OPERATION, type Operation, type ResourceType } from '../../metadata/acl.ts'
@@ -19,6 +20,17 @@ export interface AccessServices {
 
 const RESERVED: AccessDecision = { isAllowed: false, reason: 'reserved topic', acl: null }
 const OPERATOR_ONLY: AccessDecision = { isAllowed: false, reason: 'operator only', acl: null }
+
+/** The APIs that create the group that they name. */
+const CREATE_GROUPS: ReadonlySet<string> = new Set<ApiName>([
+  'JoinGroup',
+  'ConsumerGroupHeartbeat',
+  'ShareGroupHeartbeat',
+  'StreamsGroupHeartbeat',
+  'OffsetCommit',
+  'TxnOffsetCommit',
+  'AlterShareGroupOffsets',
+])
 
 const CONFIGS = ['describeConfigs', 'alterConfigs'] as const
 /** The operations that responses report for each resource type (KIP-430). */
@@ -54,9 +66,8 @@ export class Access {
     if (type === 'topic' && isReservedOperation(operation, name)) return RESERVED
     if (this.#isOperatorOnly(operation, type, name)) return OPERATOR_ONLY
     if (type === 'topic' && this.isRestricted) return this.#decideOnTopic(operation, name)
-    // The subscribers of a broadcast group have ids of their own, and the ACLs of that group.
-    const resource = type === 'group' ? owningGroup(name) : name
-    return this.#services.authorizer.decide(this.#caller, operation, type, resource)
+    if (type === 'group') return this.#decideOnGroup(operation, name)
+    return this.#services.authorizer.decide(this.#caller, operation, type, name)
   }
 
   allows(operation: Operation, type: ResourceType, name: string): boolean {
@@ -111,6 +122,18 @@ export class Access {
   #isOperatorOnly(operation: Operation, type: ResourceType, name: string): boolean {
     const isTenant = this.#services.authorizer.isTenant(this.#caller.principal)
     return isTenant && isOperatorOnly(this.#api, operation, type, name)
+  }
+
+  /**
+   * The subscribers of a broadcast group have ids of their own, and the ACLs of that group. A request that would create
+   * a group with such an id also needs the right for the id itself, or the right for one group would cover any number.
+   */
+  #decideOnGroup(operation: Operation, name: string): AccessDecision {
+    const { authorizer } = this.#services
+    const owner = owningGroup(name)
+    const decision = authorizer.decide(this.#caller, operation, 'group', owner)
+    const needsOwnRight = decision.isAllowed && owner !== name && CREATE_GROUPS.has(this.#api)
+    return needsOwnRight ? authorizer.decide(this.#caller, operation, 'group', name) : decision
   }
 
   /** An inlet has the ACLs of its topic. A view holds its source's records, so reading it needs Read on both. */

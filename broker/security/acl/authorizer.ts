@@ -22,6 +22,7 @@ import {
 } from '../../metadata/acl.ts'
 import { matchesHost } from '../../metadata/acl-hosts.ts'
 import type { AclsImage, PatternAcls } from '../../metadata/acls-image.ts'
+import { isQueueGroup } from '../../metadata/derived-topics.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { needsAcl } from './tenants.ts'
 
@@ -51,6 +52,8 @@ export interface AccessDecision {
 export interface AclSource {
   /** It is about to know ACLs that it does not know yet. */
   readonly isLoading: boolean
+  /** Grows whenever `replace` may give another result. */
+  readonly changeCount: number
   /** The principal's ACLs for the pattern that has `forEverybody`; null if those in the metadata apply. */
   replace(forEverybody: readonly Acl[], principal: string): readonly Acl[] | null
 }
@@ -81,6 +84,8 @@ export class Authorizer {
   /** The patterns that apply to each topic, valid for `#cachedAcls`. Produce and Fetch ask for every request. */
   readonly #topicPatterns = new Map<string, readonly PatternAcls[]>()
   #cachedAcls: AclsImage | null = null
+  #countedAcls: AclsImage | null = null
+  #aclChangeCount = 0
 
   constructor(config: BrokerConfig, metadata: { readonly image: MetadataImage }) {
     this.isEnabled = config.get('authorizer.class.name') !== ''
@@ -89,6 +94,14 @@ export class Authorizer {
     this.#superUsers = new Set([BROKER_PRINCIPAL, ...parseSuperUsers(config.get('super.users'))])
     const isAllowed = config.get('allow.everyone.if.no.acl.found')
     this.#withoutAcls = { isAllowed, reason: 'resource without ACLs', acl: null }
+  }
+
+  /** Grows whenever decisions may change. A request that has waited meanwhile has to be authorized again. */
+  get changeCount(): number {
+    const { acls } = this.#metadata.image
+    if (acls !== this.#countedAcls) this.#aclChangeCount++
+    this.#countedAcls = acls
+    return this.#aclChangeCount + (this.source?.changeCount ?? 0)
   }
 
   /** False if this principal can be denied nothing but a change of a reserved topic. */
@@ -124,7 +137,8 @@ export class Authorizer {
       if (own?.permissionType === PERMISSION.deny) return { isAllowed: false, reason: 'ACL', acl: own }
       const common = replaced ? null : decidingAcl(forEverybody ?? NO_ACLS, code, clientHost)
       if (common?.permissionType === PERMISSION.deny) return { isAllowed: false, reason: 'ACL', acl: common }
-      allowing ??= own ?? common
+      const acl = own ?? common
+      if (acl !== null && !(type === 'group' && extendsQueueGroup(pattern, acl, name))) allowing ??= acl
     }
     return allowing === null ? NO_MATCH : { isAllowed: true, reason: 'ACL', acl: allowing }
   }
@@ -157,6 +171,14 @@ export class Authorizer {
     }
     return patterns
   }
+}
+
+/**
+ * The ACLs of a queue's group are prefixed only to tell them from the operator's. If they allowed longer names, a
+ * member could create any number of groups. A queue's patterns are those that also have an ACL for the broker.
+ */
+function extendsQueueGroup(pattern: PatternAcls, { resourceName }: Acl, name: string): boolean {
+  return resourceName !== name && pattern.has(BROKER_PRINCIPAL) && isQueueGroup(resourceName)
 }
 
 /** A matching deny, or else a matching allow. */

@@ -1,6 +1,9 @@
 import t from 'tap'
+import { CatalogUnavailable } from '../../../../broker/catalog/entries.ts'
 import { BROKER } from '../../../../broker/local-client/local-client.ts'
+import { Access } from '../../../../broker/security/acl/access.ts'
 import { Authorizer } from '../../../../broker/security/acl/authorizer.ts'
+import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { QueueCluster } from './queue-cluster.ts'
 
 const LIMIT = 100
@@ -19,7 +22,7 @@ await t.test('the ACLs of a queue are bounded, and its policies keep their meani
   const cluster = await QueueCluster.start(1, PROPERTIES)
   const { nodes, admin } = cluster
   await cluster.startNode(2, { 'milena.service.listeners': '' })
-  const { queue, topic, groupId } = await cluster.createQueue(REDRIVE)
+  const { queue, topic, group, groupId } = await cluster.createQueue(REDRIVE)
   const storedAcls = () =>
     [...nodes.services(1).metadata.image.acls.patterns()].flatMap((one) => [...one.values()].flat())
   const rightsBy = (authorizer: Authorizer, name: string) =>
@@ -64,6 +67,17 @@ await t.test('the ACLs of a queue are bounded, and its policies keep their meani
   ]
   t.strictSame(table(), expected, 'by stored ACLs')
 
+  const callerNamed = (name: string) => ({ ...BROKER, principal: `User:${name}` })
+  const otherGroups = () => {
+    const names = [`${groupId}x`, `dlq.${groupId}x`, `${groupId}#subscriber=x`]
+    return ['JoinGroup', 'OffsetCommit', 'ShareFetch'].map((api) => {
+      const access = new Access(nodes.services(2), callerNamed('admin'), api)
+      return names.filter((name) => access.allows('read', 'group', name))
+    })
+  }
+  const onlySubscribers = [[], [], [`${groupId}#subscriber=x`]]
+  t.strictSame(otherGroups(), onlySubscribers, "the right for a queue's group creates no other group")
+
   await t.test('users and groups that are added later add no ACLs beyond the limit', async (t) => {
     const seen = new Set<string>()
     nodes.services(2).metadata.subscribe(() => void seen.add(JSON.stringify(table())))
@@ -73,6 +87,7 @@ await t.test('the ACLs of a queue are bounded, and its policies keep their meani
     t.equal(storedAcls().length, 1 + 10 + 15, "the operator's, the broker's, and a denial of each right")
     t.strictSame([...seen], [JSON.stringify(expected)], 'no right changes at any step')
     t.strictSame(table(1), expected)
+    t.strictSame(otherGroups(), onlySubscribers)
     t.strictSame(rightsBy(nodes.services(2).authorizer, 'user13'), expected[2])
     t.ok(nodes.services(2).authorizer.mayWriteSomeTopic({ principal: 'User:admin', clientHost: '::1' }))
     const send = { messages: [{ body: 1 }] }
@@ -95,6 +110,65 @@ await t.test('the ACLs of a queue are bounded, and its policies keep their meani
     }
   })
 
+  await t.test('fetches that wait return nothing once their user has lost the right', async (t) => {
+    const { id: topicId, partitions } = nodes.services(1).metadata.image.topics.byName(topic)!
+    const indexes = [...partitions.keys()].filter((index) => partitions[index]!.leader === 1)
+    const limits = { maxWaitMs: 3000, minBytes: 1, maxBytes: 1_000_000 }
+    const client = nodes.localClient(1)
+    const fetchOffsetOf = (index: number) => BigInt(nodes.services(1).replicas.partition(topic, index)!.highWatermark)
+    const wanted = indexes.map((at) => ({ partition: at, fetchOffset: fetchOffsetOf(at), partitionMaxBytes: 1000 }))
+    await cluster.ack(group, await cluster.receive(group))
+    const fetches = Promise.all([
+      client.toBroker(callerNamed('stranger'), 1, 'Fetch', {
+        ...limits,
+        isolationLevel: 0,
+        topics: [{ topicId, partitions: wanted }],
+        forgottenTopicsData: [],
+      }),
+      client.toBroker(callerNamed('stranger'), 1, 'ShareFetch', {
+        ...limits,
+        groupId,
+        memberId: 'member',
+        shareSessionEpoch: 0,
+        maxRecords: 10,
+        batchSize: 10,
+        topics: [{ topicId, partitions: indexes.map((at) => ({ partitionIndex: at, acknowledgementBatches: [] })) }],
+        forgottenTopicsData: [],
+      }),
+    ])
+    await settle()
+    const denial = { effect: 'Deny', users: ['stranger'], actions: ['DMS:*'] }
+    await cluster.ok('PUT', `${queue}/policies`, { policies: [...policies, denial] })
+    for (const response of await cluster.complete(fetches)) {
+      t.strictSame(
+        response!.responses[0]!.partitions.map(({ errorCode }) => errorCode),
+        indexes.map(() => ErrorCode.TOPIC_AUTHORIZATION_FAILED),
+      )
+    }
+    await cluster.ok('PUT', `${queue}/policies`, { policies })
+    await settle()
+  })
+
+  await t.test(
+    'a node that could miss a revocation denies everybody, but not in an outage of the controller',
+    async (t) => {
+      const { catalog, metadata } = nodes.services(2)
+      catalog.sync = () => Promise.reject(new CatalogUnavailable('its leader does not respond'))
+      metadata.catchUp = async () => false
+      await nodes.simulation.run(20_000)
+      t.strictSame(table(), expected)
+      Reflect.deleteProperty(metadata, 'catchUp')
+      await nodes.simulation.run(20_000)
+      t.strictSame(
+        table(),
+        NAMES.map(() => NOTHING),
+      )
+      Reflect.deleteProperty(catalog, 'sync')
+      await nodes.simulation.run(6000)
+      t.strictSame(table(), expected)
+    },
+  )
+
   await t.test('a node without the catalog disconnects clients for a while, and then denies them', async (t) => {
     const { resourceName: _name, ...rest } = creations[0]!
     const onCluster = { ...rest, resourceType: 4, resourceName: 'kafka-cluster', principal: 'User:operator' }
@@ -103,7 +177,7 @@ await t.test('the ACLs of a queue are bounded, and its policies keep their meani
     const { catalog } = nodes.services(2)
     await nodes.simulation.runUntil(() => catalog.isLoaded)
     const isServed = async (name: string) => {
-      const caller = { ...BROKER, principal: `User:${name}` }
+      const caller = callerNamed(name)
       return (await cluster.complete(nodes.localClient(2).send(caller, 'Metadata', { topics: [] }))) !== null
     }
     t.ok(await isServed('admin'))
