@@ -1,3 +1,5 @@
+// Stops a call at one of its waits, so that a test can change something meanwhile.
+
 import type { Simulation } from '../../../host/simulated/simulation.ts'
 
 /** Makes the next call of an asynchronous method wait. Resolves, once it does, to the function that lets it go on. */
