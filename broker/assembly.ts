@@ -317,7 +317,7 @@ async function takePorts(
   const { network, clock, timers, slabs, logger } = hostOf('network')
   const protectedListener = plan.clients.length > 1 ? interBroker : null
   const limits = serverLimits(config, { clock, network, logger }, protectedListener)
-  const createServer = () => {
+  const createServer = (isController = false) => {
     const admission = quotas.connections
     const options = {
       network,
@@ -326,6 +326,7 @@ async function takePorts(
       slabs,
       logger,
       descriptors: host.descriptors,
+      isController,
       ...budgets,
       limits,
       admission,
@@ -350,7 +351,7 @@ async function takePorts(
   const clients = createServer()
   const listeners: OpenListener[] = []
   for (const planned of plan.clients) listeners.push(await open(clients, planned))
-  const controller = plan.controller === null ? null : createServer()
+  const controller = plan.controller === null ? null : createServer(true)
   const controllerListener = plan.controller && controller && (await open(controller, plan.controller)).advertised
   const advertised = [...listeners.map((one) => one.advertised), controllerListener]
   config.setAdvertisedPorts((name) => advertised.find((one) => one?.name === name)?.port)

@@ -45,8 +45,10 @@ export interface Host {
 /** The process's limit of open files (ulimit -n), which files and connections share. */
 export interface FileDescriptors {
   readonly limit: number
-  /** False: one more connection would take a descriptor that is reserved for files. */
+  /** False: one more connection of a Kafka client would be refused. */
   readonly acceptsConnections: boolean
+  /** Like `hasTooManyConnections`, but true earlier, so that Kafka clients leave room for other nodes and for REST. */
+  readonly hasTooManyClients: boolean
   /** The connection that was just accepted has taken a reserved descriptor, and has to be closed. */
   readonly hasTooManyConnections: boolean
   /**

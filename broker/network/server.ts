@@ -62,6 +62,8 @@ export interface ServerOptions {
   readonly slabs: SlabPool
   readonly logger: Logger
   readonly descriptors?: FileDescriptors | undefined
+  /** The controller's listener may use the descriptors that clients have to leave. */
+  readonly isController?: boolean
   /** The memory budgets of requests and of unsent responses. */
   readonly requests: MemoryBudget
   readonly responses: MemoryBudget
@@ -242,9 +244,11 @@ export class Server {
   }
 
   #limitReached(host: string, fromHost: number, listener: string): string | null {
-    const { limits, descriptors } = this.#options
+    const { limits, descriptors, isController } = this.#options
     const { size: open } = this.#connections
-    if (descriptors?.hasTooManyConnections) return 'open files (ulimit -n)'
+    const isForNodes = isController || listener === limits.protectedListener
+    if (isForNodes ? descriptors?.hasTooManyConnections : descriptors?.hasTooManyClients)
+      return 'open files (ulimit -n)'
     if (fromHost >= (limits.maxConnectionsPerIpOverrides.get(host) ?? limits.maxConnectionsPerIp)) {
       return 'max.connections.per.ip'
     }

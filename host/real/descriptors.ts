@@ -14,6 +14,9 @@ import { setInterval, setTimeout } from './globals.ts'
 const RESERVE_SHARE = 1 / 16
 const MIN_RESERVE = 16
 const MAX_RESERVE = 64
+/** Kafka clients leave this share of the limit, up to the bound, to other nodes and to the REST API. */
+const HEADROOM_SHARE = 1 / 32
+const MAX_HEADROOM = 256
 /** Other code in the process opens descriptors too, and prlimit(1) can change the limit. */
 const RECOUNT_MS = 1000
 /** Before Linux 6.2 a count lists every descriptor, which takes milliseconds for ten thousand connections. */
@@ -32,7 +35,11 @@ export class DescriptorBudget implements FileDescriptors {
   readonly #shedders = new Set<() => boolean>()
 
   get acceptsConnections(): boolean {
-    return this.#countLeftForFiles > this.#reserve
+    return this.#countLeftForFiles > this.#reserve + this.#headroom
+  }
+
+  get hasTooManyClients(): boolean {
+    return this.#countLeftForFiles < this.#reserve + this.#headroom
   }
 
   get hasTooManyConnections(): boolean {
@@ -91,6 +98,10 @@ export class DescriptorBudget implements FileDescriptors {
 
   get #reserve(): number {
     return Math.min(MAX_RESERVE, Math.max(MIN_RESERVE, Math.floor(this.limit * RESERVE_SHARE)))
+  }
+
+  get #headroom(): number {
+    return Math.min(MAX_HEADROOM, Math.floor(this.limit * HEADROOM_SHARE))
   }
 
   get #countLeftForFiles(): number {

@@ -36,7 +36,12 @@ t.test('a broker short of descriptors closes idle files, then refuses clients, a
   const directory = mkdtempSync(join(tmpdir(), 'milena-file-limit-'))
   t.teardown(() => rmSync(directory, { recursive: true, force: true }))
   const module = new URL('./file-limit-broker.ts', import.meta.url)
-  const broker = await startWithFileLimit<{ kafka: number; http: number }>(t, FILE_LIMIT, module, directory)
+  const broker = await startWithFileLimit<{ kafka: number; http: number; rest: string }>(
+    t,
+    FILE_LIMIT,
+    module,
+    directory,
+  )
   const { network } = realHost()
   /** null: the broker has closed the connection. */
   const connect = async (): Promise<WireClient | null> => {
@@ -65,6 +70,7 @@ t.test('a broker short of descriptors closes idle files, then refuses clients, a
   t.ok(await eventually(() => /connection refused .*open files \(ulimit -n\)/.test(broker.log())), 'logs the refusal')
   t.strictSame(await readiness(), { status: 503, text: 'too many open files: new connections are refused' })
   t.strictSame(await produceToAll(producer), accepted(1n), 'a connected client is still served')
+  t.equal((await fetch(`${broker.printed.rest}/v3`)).status, 200, 'Kafka clients leave room for the REST API')
 
   for (const client of clients) client.close()
   t.ok(await eventually(async () => (await readiness()).status === 200), 'ready again when the clients have left')
