@@ -15,6 +15,8 @@ export class PasswordChecks {
   readonly #identity: Identity
   readonly #failures: LoginFailures
   readonly #pool: Pool
+  /** The networks with a pending check that was entitled to the administrators' reserve. */
+  readonly #reserveUsers = new Set<string>()
 
   constructor(identity: Identity, shares: Shares) {
     this.#identity = identity
@@ -41,7 +43,9 @@ export class PasswordChecks {
     this.#failures.admit(network, userName, isAdmin)
     // Names cost a stranger nothing, so those that are new at an address have one share together.
     const user = `${network} ${userName}`
-    const holder = { user, project: isAdmin || this.#failures.isFamiliar(network, userName) ? user : network, isAdmin }
+    const project = isAdmin || this.#failures.isFamiliar(network, userName) ? user : network
+    // Anybody can give an administrator's name, so a network gets only one place of the reserve.
+    const holder = { user, project, isAdmin: isAdmin && !this.#reserveUsers.has(network) }
     const verify = async () => {
       // Again, since the attempts that were ahead in the queue may have failed.
       this.#failures.admit(network, userName, isAdmin)
@@ -50,7 +54,13 @@ export class PasswordChecks {
       throw new ApiFailure(401, DMS_ERROR.invalidToken, 'The user name or the password is wrong.')
     }
     const release = this.#pool.take(holder)
-    await passwords.inTurn(verify, () => this.#pool.heldBy(holder)).finally(release)
+    if (holder.isAdmin) this.#reserveUsers.add(network)
+    try {
+      await passwords.inTurn(verify, () => this.#pool.heldBy(holder))
+    } finally {
+      release()
+      if (holder.isAdmin) this.#reserveUsers.delete(network)
+    }
   }
 }
 

@@ -128,10 +128,33 @@ await t.test('a user has half of the search slots', async (t) => {
   t.strictSame([await tally(many), await tally(others)], [{ 200: 8, searches: 12 }, { 200: 2 }])
 })
 
+await t.test('the slots of resends and of audit searches come back after a failure too', async (t) => {
+  const resend = () =>
+    cluster.begin(
+      'POST',
+      `${shop.queue}/groups/g-00000000-0000-4000-8000-000000000000/deadletters/resend`,
+      {},
+      { as: greedy },
+    )
+  const search = () => admin.send('GET', '/milena/v1/audit/events')
+  for (const _ of [1, 2]) {
+    t.strictSame(await tally(times(20, resend)), { 404: 16, dead_letter_changes: 4 })
+    t.strictSame(await tally(times(8, search)), { 200: 5, audit_searches: 3 })
+  }
+})
+
 await t.test('many logins of one user leave room for those of others', async (t) => {
   const logins = times(50, () => logIn('greedy'))
   const others = [logIn('neighbour'), logIn('admin', ADMIN_PASSWORD)]
   t.strictSame([Object.keys(await tally(logins)), await tally(others)], [['201', 'password_checks'], { 201: 2 }])
+})
+
+await t.test("strangers who give an administrator's name do not use up the reserve for logins", async (t) => {
+  const attempt = (from: string, password: string) =>
+    new RestClient(nodes).send('POST', TOKENS, loginBody('admin', password), { from })
+  const guesses = times(5, (host) => times(10, () => attempt(`10.8.8.${host}`, 'guess'))).flat()
+  t.strictSame(await tally([attempt('10.9.9.9', ADMIN_PASSWORD)]), { 201: 1 })
+  t.ok((await tally(guesses)).password_checks)
 })
 
 await t.test('failed logins do not lock out administrators, or users who are known at the address', async (t) => {
@@ -161,4 +184,22 @@ await t.test('a fixed rate limits users and projects, but not administrators', a
   t.strictSame([await burst(neighbour), await burst(admin)], [{ 200: 11, rate: 9 }, { 200: 20 }])
   await simulation.run(2000)
   t.strictSame(await burst(greedy), { 200: 11, rate: 9 })
+})
+
+await t.test('unread responses refuse the next calls of their user only, until they are read', async (t) => {
+  await cluster.startNode(1, { 'milena.service.max.connections': '1000' })
+  const { queue } = await cluster.createQueue({ queue_mode: 'FIFO' }, undefined, { as: greedy })
+  await cluster.send(queue, ['x'.repeat(500_000)], { as: greedy })
+  const http = nodes.node(1).host.http as SimulatedHttp
+  const { promise: finished, resolve } = Promise.withResolvers<void>()
+  const target = `/v2/${greedy.projectId}${queue}/messages/0/0`
+  const read = () =>
+    http.call(SERVICE_PORT, { method: 'GET', target, headers: { 'x-auth-token': greedy.token }, finished })
+  const outcomes: string[] = []
+  while (outcomes.length < 70) outcomes.push(outcomeOf(await cluster.complete(read())))
+  t.strictSame([...new Set(outcomes)], ['200', 'responses'])
+  await othersAreServed(t)
+  resolve()
+  await simulation.run(1000)
+  t.strictSame(await tally([read()]), { 200: 1 })
 })
