@@ -85,13 +85,16 @@ function withSelection(command: Command): Command {
     .option('-g, --group <group>', 'A group', names)
     .option('--transactional-id <id>', 'A transactional id', names)
     .option('--delegation-token <id>', 'A delegation token', names)
-    .option('--user-resource <principal>', 'A user, for whom tokens are created or described', repeated(principal))
+    .option('--user-resource <principal>', 'A user, for whom tokens are created or described', repeated(userResource))
     .option('--cluster', 'The cluster')
     .option('--prefix', 'The names are prefixes')
     .option('--host <address>', "The client's IP address, or a CIDR block (default: any)", names)
     .option('--allow', 'Entries that allow; the default of create')
     .addOption(new Option('--deny', 'Entries that deny').conflicts('allow'))
 }
+
+/** As a resource, `User:*` is an ordinary name. */
+const userResource = (text: string): string => (text === WILDCARD ? text : principal(text))
 
 function principal(text: string): string {
   if (/^(User:)?$/.test(text)) throw new InvalidArgumentError('Write a name, such as User:ada.')

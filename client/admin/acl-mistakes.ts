@@ -62,7 +62,7 @@ export function nameMistake(name: string): string | null {
   if (/[\p{Cc}\p{Cf}\u00a0\ufffd]/u.test(name)) return 'has an invisible character; type it again'
   if (/^["'“‘].*["'”’]$/.test(name)) return 'has quotes, which would be part of the name; remove them'
   // The subject of a wildcard certificate has a real asterisk.
-  return name.replace('CN=*.', '').includes(WILDCARD) ? 'has a *, which is no wildcard there' : null
+  return name.replace(/CN=\*\./i, '').includes(WILDCARD) ? 'has a *, which is no wildcard there' : null
 }
 
 /** For a principal without its type, as quotas and credentials have it. */
@@ -97,8 +97,11 @@ function hostMistake(host: string): string | null {
 
 function resourceMistake(name: string, { resourceType, patternType }: AclQuery): string | null {
   const isPrefix = patternType === 'prefixed'
-  if (resourceType === 'user') return principalMistake(name)
   if (name === WILDCARD) return isPrefix ? 'stands for all names only if it is not a prefix' : null
+  if (resourceType === 'user') {
+    if (name === USER + WILDCARD) return 'is a wildcard only as a principal; as a resource, write *'
+    return isPrefix && USER.startsWith(name) ? null : principalMistake(name)
+  }
   if (name.includes(WILDCARD)) return 'has a *, which is a wildcard only by itself; give what precedes it as a prefix'
   if (resourceType !== 'topic') return nameMistake(name)
   const isValid = /^[\w.-]+$/.test(name) && name.length <= MAX_TOPIC_NAME_LENGTH && (isPrefix || !/^\.\.?$/.test(name))

@@ -34,6 +34,7 @@ t.test('an entry that can match nobody has a reason with the cure', async (t) =>
     [{ ...topic('*'), patternType: 'prefixed' }, /not a prefix/],
     [{ resourceType: 'group', resourceName: 'shop-*' }, /as a prefix/],
     [{ resourceType: 'transactionalId', resourceName: 'tx ' }, /blank/],
+    [{ resourceType: 'user', resourceName: 'User:*' }, /as a resource, write \*/],
   ]
   for (const [query, reason] of cases) t.match(aclMistake(query), reason, JSON.stringify(query))
 })
@@ -46,6 +47,9 @@ t.test('unusual names that logins and resources do have are no mistakes', async 
     topic('*'),
     { ...topic('.'), patternType: 'prefixed' },
     { resourceType: 'group', resourceName: 'shop:billing v2' },
+    { resourceType: 'user', resourceName: '*' },
+    { resourceType: 'user', resourceName: 'User:', patternType: 'prefixed' },
+    { principal: 'User:cn=*.shop.example' },
   ]
   for (const query of queries) t.equal(aclMistake(query), null, JSON.stringify(query))
 })
