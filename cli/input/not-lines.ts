@@ -13,9 +13,14 @@ export interface TextRules {
   readonly onWarning?: ((text: string) => void) | undefined
 }
 
-const [TAB, LF, SPACE] = [0x09, 0x0a, 0x20]
-/** The delimiter of FIX and Hive, bell, vertical tab, form feed, CR, the escape of colours, and ASCII's separators. */
-const CONTROLS_OF_TEXT = [0x01, 0x07, 0x0b, 0x0c, 0x0d, 0x1b, 0x1c, 0x1d, 0x1e, 0x1f]
+const [TAB, LF, FF, SPACE] = [0x09, 0x0a, 0x0c, 0x20]
+/** The delimiter of FIX and Hive, bell, vertical tab, CR, the escape of colours, and ASCII's separators. */
+const CONTROLS_OF_TEXT = [0x01, 0x07, 0x0b, 0x0d, 0x1b, 0x1c, 0x1d, 0x1e, 0x1f]
+/** Terminal output has backspaces and shifts too. It may be in any encoding, or be cut within a character. */
+const CONTROLS_OF_TERMINALS = [...CONTROLS_OF_TEXT, 0x08, 0x0e, 0x0f]
+const ESCAPE_SEQUENCE = '\x1b['
+/** After this many lines of UTF-8 the input is known to be text, and a stray control character must not end a pipe. */
+const LINES_OF_PROOF = 100
 /** A small map and its first key, in MessagePack or CBOR. */
 const BINARY_MAP = /^([\x81-\x8f][\xa1-\xbf]|[\xa1-\xa9][\x61-\x78])\w/
 /** Each is tried on the first line, and then on the first two. */
@@ -41,17 +46,23 @@ export function checkStart(head: Buffer): void {
 /** Returns a check for the lines of one input that are not blank, in their order. The check throws CommandFailure. */
 export function lineCheck(rules: TextRules): (number: number, line: Buffer) => void {
   const { keySeparator, needsUtf8, onWarning } = rules
-  const delimiters = [TAB, ...(keySeparator ?? [])]
+  const delimiters = [TAB, FF, ...(keySeparator ?? [])]
   const mayBeDocument = keySeparator === undefined && !rules.isAnyText
   const firstLines: string[] = []
+  let unicodeCount = 0
   let hasWarned = false
+  let hasWarnedOfControl = false
   return (number, line) => {
     const isUnicode = isUtf8(line)
-    for (let at = 0; at < line.length; at++) {
-      const byte = line[at]!
-      if (byte >= SPACE || delimiters.includes(byte) || (isUnicode && CONTROLS_OF_TEXT.includes(byte))) continue
-      throw notLines(`line ${number} is not text: it has the byte 0x${byte.toString(16).padStart(2, '0')}`)
+    const byte = strayControl(line, delimiters, isUnicode)
+    if (byte !== undefined) {
+      const hex = `0x${byte.toString(16).padStart(2, '0')}`
+      if (!isUnicode || unicodeCount < LINES_OF_PROOF)
+        throw notLines(`line ${number} is not text: it has the byte ${hex}`)
+      if (!hasWarnedOfControl) onWarning?.(`line ${number} has the control character ${hex}, which is kept`)
+      hasWarnedOfControl = true
     }
+    if (isUnicode) unicodeCount++
     if (mayBeDocument && firstLines.length < 2) {
       firstLines.push(line.toString().trimEnd())
       checkNoDocument(firstLines.join('\n').trimStart())
@@ -61,6 +72,18 @@ export function lineCheck(rules: TextRules): (number: number, line: Buffer) => v
     onWarning?.(`line ${number} is not UTF-8, and its bytes are kept; if the input is binary, it needs --whole`)
     hasWarned = true
   }
+}
+
+/** The first control character that a line of text would not have. */
+function strayControl(line: Buffer, delimiters: readonly number[], isUnicode: boolean): number | undefined {
+  let allowed: readonly number[] | undefined
+  for (let at = 0; at < line.length; at++) {
+    const byte = line[at]!
+    if (byte >= SPACE || delimiters.includes(byte)) continue
+    allowed ??= line.includes(ESCAPE_SEQUENCE) ? CONTROLS_OF_TERMINALS : isUnicode ? CONTROLS_OF_TEXT : []
+    if (!allowed.includes(byte)) return byte
+  }
+  return undefined
 }
 
 export const notUtf8 = (place: string): CommandFailure =>

@@ -48,6 +48,9 @@ t.test('lines of text pass, whatever they look like', async (t) => {
     '<34>Oct 11',
     '8=FIX\x019=5',
     '\x1b[1ma\tb',
+    '\x1b[1ma\x1b[m\x0f 9%\b\b10%',
+    '\x1b[31m\xe9chec\x1b[0m',
+    '\fR\xe9sum\xe9',
   ]
   for (const line of lines) t.strictSame(await read(`\n${line}\n{\n`), [line, '{'])
   t.strictSame(await read('k\0v\n', { keySeparator: Buffer.of(0) }), ['k\0v'])
@@ -63,4 +66,15 @@ t.test('text that is not UTF-8 keeps its bytes, with one warning', async (t) => 
   ])
   t.match(warnings.join('\n'), /^line 2 is not UTF-8.*$/)
   await t.rejects(read('a\n\xe9t\xe9\n', { needsUtf8: true }), { message: /^line 2 is not valid UTF-8/ })
+})
+
+t.test('a stray control character in a long text is kept, with one warning', async (t) => {
+  const warnings: string[] = []
+  const text = 'text\n'.repeat(100)
+  const lines = await read(`${text}a\bb\nc\0\n`, { onWarning: (one) => warnings.push(one) })
+  t.strictSame(
+    [lines.slice(100), warnings],
+    [['a\bb', 'c\0'], ['line 101 has the control character 0x08, which is kept']],
+  )
+  await t.rejects(read(`${text}\0\xff\n`), { message: /^line 101 is not text/ })
 })
