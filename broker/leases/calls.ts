@@ -29,6 +29,8 @@ const leasedRecord = {
   headers: array({ key: string(), value: bytes({ nullable: true }) }),
   /** All headers as a batch holds them, if `headers` lacks any (protocol/records/headers.ts). */
   encodedHeaders: bytes({ tag: 0, nullable: true, default: null }),
+  /** `value` is only the beginning of the record's. Set by ReceiveRecords alone. */
+  isTruncated: bool({ tag: 1 }),
 }
 
 const acquired = { errorCode: int16(), records: array(leasedRecord) }

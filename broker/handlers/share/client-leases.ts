@@ -9,6 +9,7 @@ import {
   type AcknowledgeRequest,
   type Acquired,
   type Lease,
+  type LeasedRecord,
   OUTCOME,
   ReceiveRecords,
   type ReceiveRequest,
@@ -22,6 +23,10 @@ import { type HandlerResponse, NOT_THROTTLED, type RequestContext } from '../han
 
 const MAX_RECORDS = 100
 const MAX_PAYLOAD_SIZE = 2 * 1024 * 1024
+/** Half of the response that a node reads from an instance. A compressed batch can hold a value of 128 MiB. */
+const MAX_VALUE_SIZE = 16 * 1024 * 1024
+const TRUNCATED_VALUE_SIZE = 8 * 1024
+const MAX_FIELD_SIZE = 4096
 const MIN_LOCK_DURATION_MS = 1000
 const MAX_LOCK_DURATION_MS = 300_000
 /** Between the clocks of the leader that issued a lease and of this broker. */
@@ -63,7 +68,25 @@ async function receive({ leases }: Services, access: Access, request: ReceiveReq
   const errorCode = isValid ? subscriptionError(access, request) : ErrorCode.INVALID_REQUEST
   if (errorCode !== ErrorCode.NONE || maxRecords === 0) return { errorCode, records: [] }
   const options = { maxRecords, lockDurationMs, maxPayloadSize: MAX_PAYLOAD_SIZE, waitMs: 0 }
-  return await leases.receive({ groupId, topicId }, options)
+  const acquired = await leases.receive({ groupId, topicId }, options)
+  return { ...acquired, records: acquired.records.map(withinLimits) }
+}
+
+/**
+ * A record that the client cannot read could never be acknowledged. HTTP access shows neither keys nor headers, so
+ * large ones are left out.
+ */
+function withinLimits(record: LeasedRecord): LeasedRecord {
+  const { key, value, headers } = record
+  const isTruncated = value !== null && value.length > MAX_VALUE_SIZE
+  return {
+    ...record,
+    key: key !== null && key.length <= MAX_FIELD_SIZE ? key : null,
+    value: isTruncated ? value.subarray(0, TRUNCATED_VALUE_SIZE) : value,
+    headers: headers.filter((header) => header.key.length + (header.value?.length ?? 0) <= MAX_FIELD_SIZE),
+    encodedHeaders: null,
+    isTruncated,
+  }
 }
 
 async function acknowledge({ leases, host }: Services, access: Access, request: AcknowledgeRequest) {

@@ -34,6 +34,8 @@ export interface SentMessage {
 }
 
 export interface MessageRecord extends Headers {
+  /** `value` is only the beginning of the record's. */
+  readonly isTruncated?: boolean
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
 }
@@ -56,7 +58,7 @@ export function payloadSize({ value, headers }: MessageRecord): number {
 
 /** The `message` member of a response. `truncated` is there if the response lacks some of the record. */
 export function toMessage(record: MessageRecord) {
-  const isTooLarge = contentSizeOf(record) > MAX_SHOWN_SIZE
+  const isTooLarge = record.isTruncated === true || contentSizeOf(record) > MAX_SHOWN_SIZE
   const cut = (bytes: Uint8Array | null) => bytes && beginningOf(bytes, TRUNCATED_SIZE)
   const value = isTooLarge ? cut(record.value) : record.value
   const headers = isTooLarge ? record.headers.map(({ key, value }) => ({ key, value: cut(value) })) : record.headers

@@ -2,6 +2,10 @@
 
 import t from 'tap'
 import { MAX_SHOWN_SIZE } from '../../../broker/service/http/record-text.ts'
+import { toMessage } from '../../../broker/service/queues/message-format.ts'
+import { applyFormat, parseFormat } from '../../../cli/records/format-string.ts'
+import type { AuditEvent } from '../../../client/audit/events.ts'
+import { type Scan, scanAudit } from '../../../client/audit/trail.ts'
 import { formatRecord, parseRecord } from '../../../client/records/json-lines.ts'
 import { readRecords } from '../../../client/records/reader.ts'
 import type { ConsumedRecord } from '../../../client/records/record.ts'
@@ -66,6 +70,8 @@ await t.test('a record keeps all its headers through the dead letters, and shows
   }
   const records = await readAll(topic)
   t.strictSame(records.map(headerCountOf), [5002, 5003, 5003])
+  const printed = Buffer.from(applyFormat(parseFormat('%h'), [records[0]!], false)).toString()
+  t.ok(printed === `${'=NULL,'.repeat(5000)}${'n'.repeat(40_000)}=long,dms.tag=last`)
   const exported = (await cluster.ok('POST', `${queue}/messages/export`, {})).lines.split('\n')[2]
   t.ok(exported === formatRecord(records[2]!))
   t.ok(Buffer.from(encodedHeaders).equals(encodeHeaders(parseRecord(exported).headers!.slice(0, -1))))
@@ -126,5 +132,34 @@ await t.test('a large batch is read in pieces, from any offset', async (t) => {
   t.strictSame(
     records.map(({ offset }) => Number(offset) - 399_998),
     [0, 1, 2, 3, 4, 5, 6],
+  )
+})
+
+await t.test('a message that is too large to show is the beginning of its value, and says so', async (t) => {
+  const value = Buffer.alloc(MAX_SHOWN_SIZE + 1, '1')
+  const { body, truncated } = toMessage({ key: null, value, headers: [] })
+  t.strictSame([body, truncated], ['1'.repeat(4096), true])
+})
+
+await t.test('a search of large audit records takes several steps, and misses none', async (t) => {
+  const { audit } = cluster.nodes.services(1)
+  const caller = { principal: 'User:big', clientHost: '10.0.0.1', clientPort: 1, listener: 'REST', clientId: null }
+  const resources = Array.from({ length: 60 }, (_, index) => ({ type: 'topic', name: `${index}`.padEnd(1000, 'x') }))
+  for (let index = 0; index < 80; index++) {
+    const outcome = () => ({ outcome: 'success' as const, errors: [] })
+    await cluster.complete(audit.operation(caller, { api: `big${index}`, resources }, async () => null, outcome))
+  }
+  await simulation.run(5000)
+  const steps: string[][] = []
+  for (let before: bigint | null | undefined; before !== null; ) {
+    const options = { matches: ({ user }: AuditEvent) => user === 'big', limit: 200, maxRecords: 20_000, before }
+    const { events, next }: Scan = await cluster.complete(scanAudit(kafka, options))
+    steps.push(events.map(({ operation, outcome }) => `${operation} ${outcome}`))
+    before = next
+  }
+  t.ok(steps.length > 1, `${steps.length} steps`)
+  t.strictSame(
+    steps.flat(),
+    Array.from({ length: 80 }, (_, index) => `big${79 - index} success`),
   )
 })

@@ -18,11 +18,11 @@ export function toRecord(content: unknown, source: JsonSource): OutgoingRecord {
 /** Without the header, a value is JSON if it parses, else a string, and base64 if it is not UTF-8. */
 export function toContent(record: MessageRecord) {
   const isString = record.headers.some(({ key, value }) => key === TYPE_HEADER && value && shortText(value) === STRING)
-  const { value } = record
-  const text =
-    isString && value !== null && value.length <= MAX_SHOWN_SIZE && encodingOf(value) === 'utf8' ? value : null
-  if (text !== null) return { content: jsonString(text, 'utf8') }
+  const { value, isTruncated = false } = record
+  if (isString && !isTruncated && value !== null && value.length <= MAX_SHOWN_SIZE && encodingOf(value) === 'utf8') {
+    return { content: jsonString(value, 'utf8') }
+  }
   // Headers are not shown, so they do not count towards the size.
-  const { body, body_encoding, truncated } = toMessage({ key: null, value, headers: [] })
+  const { body, body_encoding, truncated } = toMessage({ key: null, value, headers: [], isTruncated })
   return { content: body, content_encoding: body_encoding, truncated }
 }

@@ -2,7 +2,7 @@
 
 import { WireClient } from '../../../../client/wire-client.ts'
 import { realHost } from '../../../../host/real/host.ts'
-import { milenaCommand } from '../../../clients/built.ts'
+import { sourceCommand } from '../../../clients/built.ts'
 import { type Json, ROOT, Service } from '../../../clients/instances/service.ts'
 
 const HEAP_MIB = 160
@@ -25,7 +25,7 @@ export class CappedNode {
   }
 
   static async start(properties: readonly string[] = []): Promise<CappedNode> {
-    const command = [`--max-old-space-size=${HEAP_MIB}`, ...milenaCommand(ROOT)]
+    const command = [`--max-old-space-size=${HEAP_MIB}`, ...sourceCommand(ROOT)]
     return new CappedNode(await Service.start({ command, properties }))
   }
 

@@ -117,6 +117,7 @@ async function throughInstance(t: Test, note: string, batch: Uint8Array): Promis
   t.ok(download.status === 200 || /use a Kafka client/.test(download.json().error_msg), 'a download')
   const group = `${topic}/group/g${lastId}/messages`
   const received = await node.timed(`${note} HTTP access`, () => signed('GET', `${group}?max_msgs=1&time_wait=30`))
+  t.equal(received.status, 200, received.text.slice(0, 200))
   t.equal((await signed('POST', group, acknowledgements(received.body, 'success'))).body.success, 1)
 }
 
