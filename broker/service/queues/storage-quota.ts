@@ -23,11 +23,6 @@ const INTERVAL_MS = 1000
 /** Nodes that disagree on a full project make each other measure, but not more often than this. */
 const MIN_INTERVAL_MS = 50
 const CALL_TIMEOUT_MS = 2000
-/**
- * Consumers cause dead letters and must go on in a full project, so dead letters have a higher limit. They need one,
- * because each reset of a group lets the same messages fail again. A refused letter stays in its queue and is retried.
- */
-const DEAD_LETTER_FACTOR = 2
 
 /** The response has the sizes of the partitions that the receiver leads. */
 const MeasureQueues = privateCall(
@@ -88,7 +83,7 @@ export class StorageQuota implements TopicQuota {
     if (this.#ageMs >= INTERVAL_MS) void this.#measure()
     const quota = this.#quota
     const used = this.#sizes.get(owner.projectId) ?? 0
-    if (used >= (owner.isDeadLetters ? quota * DEAD_LETTER_FACTOR : quota)) return this.#refuse(owner.projectId)
+    if (used >= (owner.isDeadLetters ? this.#deadLetterLimit : quota)) return this.#refuse(owner.projectId)
     this.#sizes.set(owner.projectId, used + size)
     if (used < quota && used + size >= quota) void this.#measure()
     return null
@@ -109,6 +104,14 @@ export class StorageQuota implements TopicQuota {
 
   get #quota(): number {
     return this.#options.config.get(STORAGE_QUOTA)
+  }
+
+  /**
+   * Consumers must go on in a full project, so every group has room for a dead letter of every message. Only resets,
+   * which let the same messages fail again, can reach this limit. A refused letter stays in its queue and is retried.
+   */
+  get #deadLetterLimit(): number {
+    return this.#quota * (1 + this.#options.config.get('milena.queues.max.groups'))
   }
 
   get #ageMs(): number {

@@ -69,7 +69,7 @@ await t.test('three nodes', async (t) => {
 })
 
 await t.test('one node', async (t) => {
-  const cluster = await QueueCluster.start(1, { [STORAGE_QUOTA]: String(MIB) })
+  const cluster = await QueueCluster.start(1, { [STORAGE_QUOTA]: String(MIB), 'milena.queues.max.groups': '1' })
   const { nodes } = cluster
   const send = sender(cluster)
   const { queue, group } = await cluster.createQueue({ ...FIFO, ...REDRIVE })
@@ -94,16 +94,19 @@ await t.test('one node', async (t) => {
     t.strictSame(failure(await send(queue)), FULL)
   })
 
-  await t.test('beyond twice the quota dead letters wait, until the operator raises it', async (t) => {
-    await cluster.ok('POST', `${group}/reset-message-offset`, { position: 'begin' })
-    await cluster.ack(group, await cluster.receive(group), ['fail'])
-    await nodes.simulation.run(1500)
-    t.equal(await deadLetterCount(), 4)
-    const configs = [{ name: STORAGE_QUOTA, value: String(10 * MIB), configOperation: 0 }]
-    const resources = [{ resourceType: 4, resourceName: '', configs }]
-    await (await nodes.connect(1)).request('IncrementalAlterConfigs', 1, { resources, validateOnly: false })
-    await nodes.simulation.run(10_000)
-    t.equal(await deadLetterCount(), 5)
-    t.equal((await send(queue)).status, 201)
-  })
+  await t.test(
+    'dead letters that a reset repeats wait beyond their own limit, until the operator raises it',
+    async (t) => {
+      await cluster.ok('POST', `${group}/reset-message-offset`, { position: 'begin' })
+      await cluster.ack(group, await cluster.receive(group), ['fail'])
+      await nodes.simulation.run(1500)
+      t.equal(await deadLetterCount(), 4)
+      const configs = [{ name: STORAGE_QUOTA, value: String(10 * MIB), configOperation: 0 }]
+      const resources = [{ resourceType: 4, resourceName: '', configs }]
+      await (await nodes.connect(1)).request('IncrementalAlterConfigs', 1, { resources, validateOnly: false })
+      await nodes.simulation.run(10_000)
+      t.equal(await deadLetterCount(), 5)
+      t.equal((await send(queue)).status, 201)
+    },
+  )
 })
