@@ -79,7 +79,7 @@ export async function lifeCycle(report: Report): Promise<void> {
   await report.check("a broker has its own directory and log, and none of the node's environment", () => {
     const [pid] = node.brokerPids(first.instance_id)
     const directory = join(node.instancesPath, first.instance_id)
-    assert.deepEqual(processFile(pid!, 'cmdline').split('\0').slice(2), ['serve', `--data=${directory}/data`, ''])
+    assert.deepEqual(processFile(pid!, 'cmdline').split('\0').slice(3), ['serve', `--data=${directory}/data`, ''])
     assert.doesNotMatch(processFile(pid!, 'environ'), /KAFKA_/)
     assert.match(readFileSync(join(directory, 'broker.log'), 'utf8'), /ready in \d+ ms/)
     const others = readdirSync(node.dataPath, { withFileTypes: true }).filter((entry) => entry.isDirectory())
