@@ -39,7 +39,8 @@ type Environment = Pick<Services, 'host' | 'config'>
 
 /** Of each listener. A quarter of the process's descriptors stays for files and for the Kafka listeners. */
 export function maxConnectionsOf({ host, config }: Environment): number {
-  const ofDescriptors = Math.floor(0.75 * (host.descriptors?.limit ?? Number.POSITIVE_INFINITY))
+  const listenerCount = config.get('milena.service.listeners')?.length || 1
+  const ofDescriptors = Math.floor((0.75 * (host.descriptors?.limit ?? Number.POSITIVE_INFINITY)) / listenerCount)
   return Math.min(config.get('milena.service.max.connections'), ofDescriptors)
 }
 

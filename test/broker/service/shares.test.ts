@@ -1,6 +1,7 @@
 // No user or project can use up a pool of the REST service. All requests come from one address, as behind a proxy.
 
 import t, { type Test } from 'tap'
+import { maxConnectionsOf } from '../../../broker/service/shares/shares.ts'
 import { signatureHeaders } from '../../../cli/rest/signing.ts'
 import type { SimulatedHttp } from '../../../host/simulated/http.ts'
 import { QueueCluster } from './queues/queue-cluster.ts'
@@ -202,4 +203,13 @@ await t.test('unread responses refuse the next calls of their user only, until t
   resolve()
   await simulation.run(1000)
   t.strictSame(await tally([read()]), { 200: 1 })
+})
+
+await t.test('all listeners together leave a quarter of the descriptors', async (t) => {
+  const values: Record<string, unknown> = {
+    'milena.service.max.connections': 10_000,
+    'milena.service.listeners': ['http://127.0.0.1:0', 'https://127.0.0.1:0'],
+  }
+  const environment = { host: { descriptors: { limit: 1024 } }, config: { get: (name: string) => values[name] } }
+  t.equal(maxConnectionsOf(environment as never), 384)
 })
