@@ -22,6 +22,7 @@ export function namesHost(certificate: X509Certificate, host: string): boolean {
   const labels = host.toLowerCase().replace(/\.$/, '').split('.')
   return dnsNamesOf(certificate).some((name) => {
     if (!name.includes('*')) return name === labels.join('.')
+    if (serverNameOf(host) === null) return false
     const patterns = name.split('.')
     if (patterns.at(-1)!.includes('*') || !DNS_NAME.test(name.replaceAll('*', 'z'))) return false
     return patterns.length === labels.length && patterns.every((pattern, index) => matches(pattern, labels[index]!))
@@ -48,7 +49,9 @@ function matches(pattern: string, label: string): boolean {
   const [first = '', ...others] = pattern.split('*')
   const last = others.pop()
   if (last === undefined) return label === first
-  if (label === '' || !label.startsWith(first)) return false
+  // Java compares an international label in Unicode, so a pattern must not match a part of its encoding.
+  if (label.startsWith('xn--')) return pattern === '*'
+  if (!label.startsWith(first)) return false
   let position = first.length
   for (const part of others) {
     const found = label.indexOf(part, position)

@@ -45,6 +45,8 @@ export class ListenerTls {
   /** Of the properties and files that were read last, successfully or not. */
   #fingerprint: string
   #candidate: Candidate | null = null
+  /** Resolves when the renewals that have begun have ended. */
+  #renewals: Promise<void> = Promise.resolve()
   /** The last one logged for this fingerprint. */
   #refusal: string | null = null
   readonly #staticProperties: string
@@ -82,6 +84,8 @@ export class ListenerTls {
   /** Why a renewal with these settings would be refused; null if it would not. */
   async problemWith(settings: TlsSettings): Promise<string | null> {
     const { host, side } = this.#options
+    // The previous change may still be being proved, and this one may need it, as a certificate needs its authority.
+    await this.#renewals
     try {
       return await this.#problemOf(await loadOptions(host, withCurrentFiles(host, settings), side))
     } catch (error) {
@@ -95,6 +99,12 @@ export class ListenerTls {
    * the dynamic configuration of an earlier run replaces the static one, and need not be compatible with it.
    */
   async renew(isStarting: boolean): Promise<void> {
+    const renewal = this.#renew(isStarting)
+    this.#renewals = Promise.allSettled([this.#renewals, renewal]).then(() => {})
+    await renewal
+  }
+
+  async #renew(isStarting: boolean): Promise<void> {
     const { host, side } = this.#options
     const settings = withCurrentFiles(host, this.#options.settings)
     const fingerprint = fingerprintOf(host, settings)
@@ -136,7 +146,7 @@ export class ListenerTls {
     const mayLoseHost = !isHostNeeded && (use.allowsSubjectChange || use.allowsAlternativeNameChange)
     const ownHost = mayLoseHost ? undefined : use.advertisedHost()
     return (
-      renewalProblem(current[side], next[side], use) ??
+      renewalProblem(current[side], next[side], use, host.clock.now()) ??
       (ownHost === undefined ? null : lostHostProblem(current.server, next.server, ownHost)) ??
       validityProblem(next[side], host.clock.now()) ??
       proofProblem(host, use, current, next)

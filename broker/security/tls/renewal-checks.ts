@@ -32,7 +32,12 @@ export function roleProblem(options: TlsOptions, role: Role): string | null {
 }
 
 /** Why `next` must not replace `current`; null if it may. */
-export function renewalProblem(current: TlsOptions, next: TlsOptions, policy: RenewalPolicy): string | null {
+export function renewalProblem(
+  current: TlsOptions,
+  next: TlsOptions,
+  policy: RenewalPolicy,
+  nowMs: number,
+): string | null {
   if (current.trusted !== null && next.trusted === null) return 'the trust store cannot be removed from a listener'
   if (current.identities.length > 0 && next.identities.length === 0) return 'the new key store has no private key'
   const [before, after] = [current, next].map(subjectsOf)
@@ -44,7 +49,8 @@ export function renewalProblem(current: TlsOptions, next: TlsOptions, policy: Re
   if (!policy.allowsAlternativeNameChange && lost.length > 0) {
     return `the new certificate lacks ${lost.join(', ')}; ssl.allow.san.changes=true permits that`
   }
-  return missingIssuer(current, next)
+  // A missing issuer is only a guess, which must not keep an expired certificate in use.
+  return validityProblem(current, nowMs) === null ? missingIssuer(current, next) : null
 }
 
 /** Also finds a host that only the common name gave: that name stops counting once there is an alternative name. */

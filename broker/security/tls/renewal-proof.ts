@@ -61,8 +61,9 @@ async function changeProblem(
   const misuse = roleProblem(after, role)
   if (misuse !== null && roleProblem(before, role) === null) return misuse
   const alone = await aloneProblem(host, role, after)
+  if (before.identities.length === 0) return alone
   if (alone !== null && (await aloneProblem(host, role, before)) === null) return alone
-  if (!use.isBetweenNodes || before.identities.length === 0) return null
+  if (!use.isBetweenNodes) return null
   const problem = await amongNodesProblem(host, role, before, after, use.hasOtherNodes())
   return problem !== null && (await verify(host, role, before, before)) === null ? problem : null
 }

@@ -20,11 +20,9 @@ const FOR_CLIENTS = { rolesOf: () => ['server'], isBetweenNodes: false } as cons
 const TO_ETCD = { side: 'client', rolesOf: () => ['client'], isBetweenNodes: false } as const
 
 /** By default the listener between the nodes of a cluster, which ask each other for certificates. */
-async function listener(first: Credentials, use: Partial<ListenerTlsOptions> = {}, more = {}) {
-  const lines: string[] = []
-  const properties = { ...pemProperties(first), ...more }
-  const tls = await ListenerTls.load({
-    host: realHost({ writeLog: (line) => lines.push(line) }),
+function load(properties: Record<string, string>, use: Partial<ListenerTlsOptions>) {
+  return ListenerTls.load({
+    host: realHost({ writeLog() {} }),
     name: 'TEST',
     side: 'server',
     settings: underPrefix(properties, ''),
@@ -37,6 +35,12 @@ async function listener(first: Credentials, use: Partial<ListenerTlsOptions> = {
     advertisedHost: () => 'localhost',
     ...use,
   })
+}
+
+async function listener(first: Credentials, use: Partial<ListenerTlsOptions> = {}, more = {}) {
+  const lines: string[] = []
+  const properties = { ...pemProperties(first), ...more }
+  const tls = await load(properties, { host: realHost({ writeLog: (line) => lines.push(line) }), ...use })
   await tls.renew(true)
   /** Resolves to what is logged. */
   return async (next: Credentials): Promise<string> => {
@@ -110,6 +114,32 @@ t.test('an expired certificate does not block its renewal', async (t) => {
   const renew = await listener(root.issue('CN=node', { validity: EXPIRED }))
   t.match(await renew(root.issue('CN=node', { onlyFor: 'server' })), /lacks clientAuth/)
   t.match(await renew(root.issue('CN=node')), /renewed/)
+})
+
+t.test('a chain that only looks incomplete is used once the current certificate has expired', async (t) => {
+  const direct = { ...other.issue('CN=node'), authority: root.certificate }
+  const valid = await listener(intermediate.issue('CN=node'), FOR_CLIENTS)
+  t.match(await valid(direct), /lacks the certificate of its issuer/)
+  const expired = await listener(intermediate.issue('CN=node', { validity: EXPIRED }), FOR_CLIENTS)
+  t.match(await expired(direct), /renewed/)
+})
+
+t.test("a client's first certificate is proved too", async (t) => {
+  const tls = await load({ 'ssl.truststore.certificates': root.certificate }, TO_ETCD)
+  const problemWith = (next: Credentials) => tls.problemWith(underPrefix(pemProperties(next), ''))
+  t.match(await problemWith(new Authority('CN=Old', root, EXPIRED).issue('CN=node')), /certificate has expired/)
+  t.equal(await problemWith(root.issue('CN=node')), null)
+})
+
+t.test('a change is judged after the one before it, which may still be being proved', async (t) => {
+  const first = root.issue('CN=node')
+  const properties = pemProperties(first)
+  const tls = await load(properties, {})
+  await tls.renew(true)
+  Object.assign(properties, pemProperties({ ...first, authority: BOTH }))
+  const renewals = [tls.renew(false), tls.renew(false)]
+  t.equal(await tls.problemWith(underPrefix(pemProperties({ ...other.issue('CN=node'), authority: BOTH }), '')), null)
+  await Promise.all(renewals)
 })
 
 t.test('the name by which nodes reach this one is never lost', async (t) => {
