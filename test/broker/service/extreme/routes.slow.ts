@@ -87,7 +87,9 @@ await t.test('every route responds to extreme parameters and bodies', async (t) 
   for (const { path, method, operation } of operations.sort((a, b) => rank(a) - rank(b))) {
     const requests = new ExtremeRequests(random, known, path, operation)
     const send = async (target: string, body?: string) => {
-      if ((await call(method, target, body)).status < 300) successCount++
+      // This member would end the token of the test.
+      const harmless = path.endsWith('/token-key/rotate') ? body?.replaceAll('true', 'null') : body
+      if ((await call(method, target, harmless)).status < 300) successCount++
     }
     const names = operation.parameters
       .map(({ name }) => name)
