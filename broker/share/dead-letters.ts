@@ -160,13 +160,22 @@ export class DeadLetters {
           builder.sizeOf(whole) <= this.#dependencies.maxDecompressedSize(target.topic)
         // A record too large for the topic is written without its content, so that it does not block the others.
         if (fits) batch = alone
-        else builder.append({ key: null, value: null, headers })
+        else {
+          builder.append({ key: null, value: null, headers })
+          this.#warnOfEmptyLetter(letter, offset)
+        }
       }
       next = after(letters, next)
     }
     const errorCode = await this.#dependencies.produce(target.topic, target.index, batch ?? builder.build())
     if (errorCode !== ErrorCode.NONE) throw new Error(`${target.topic}-${target.index}: ${errorName(errorCode)}`)
     return next
+  }
+
+  #warnOfEmptyLetter({ groupId, partition }: DeadLetter, offset: number): void {
+    if (!this.#errors.take()) return
+    const fields = { group: groupId, topic: partition.topic, partition: partition.index, offset }
+    this.#dependencies.host.logger.warn('share: a dead letter is too large, and is written without its content', fields)
   }
 }
 

@@ -48,6 +48,8 @@ export class SourceRecords {
   /** Reads the chunk that starts at this offset. Rejects if the disk or a key fails, or the log is damaged. */
   async read(offset: number): Promise<void> {
     this.#records = new Map()
+    // If the read fails, the records of the last chunk must be read again, or they would count as deleted.
+    this.#end = this.#from
     const { log } = this.#partition
     const from = Math.max(offset, log.logStartOffset)
     let isOvertaken = false

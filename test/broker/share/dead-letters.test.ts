@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto'
 import t from 'tap'
 import { ACCEPT, REJECT } from '../../../broker/share/record-state.ts'
+import { SourceRecords } from '../../../broker/share/source-records.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { batchOf, type Client, World } from '../harness.ts'
 import { batch, joined, prepareGroup } from './harness.ts'
@@ -148,9 +149,22 @@ t.test(
       read.map(({ value }) => value && Buffer.from(value).toString()),
       [null, 'b', 'c'],
     )
+    t.match(world.logLines(), /is written without its content/)
     await world.stop()
   },
 )
+
+t.test('after a read has failed, the records before it are not taken for deleted', async (t) => {
+  const read = (from, _size, _end, _needsOne, done) =>
+    from === 0 ? done(ErrorCode.NONE, [batchOf(['a'])], 0, 1) : done(ErrorCode.KAFKA_STORAGE_ERROR, [], 0, from)
+  const log = { logStartOffset: 0, highWatermark: 2, read }
+  const sources = new SourceRecords({ log } as never, [{ firstOffset: 0, lastOffset: 1 }])
+  await sources.read(0)
+  await t.rejects(sources.read(1), /cannot be read/)
+  // The retry of a batch of dead letters begins again with its first record.
+  if (!sources.has(0)) await sources.read(0)
+  t.equal(Buffer.from(sources.get(0)?.value ?? []).toString(), 'a')
+})
 
 t.test('what is rejected with the last words of a group is a dead letter once', async (t) => {
   const { world, client, topicId } = await withLetters(t)
