@@ -144,7 +144,7 @@ function bytesOf(object: JsonObject, name: 'key' | 'value', source: Source): Uin
   if (value === null) return null
   if (encoding === 'utf8') return utf8Of(typeof value === 'string' ? value : source().member(name)!.text)
   // Node's decoder skips what is not base64.
-  const bytes = Buffer.from(String(value), 'base64')
+  const bytes = Buffer.from(typeof value === 'string' ? value : '', 'base64')
   const unpadded = (text: string) => text.replace(/={1,2}$/, '')
   if (typeof value === 'string' && unpadded(bytes.toString('base64')) === unpadded(value)) return bytes
   throw invalidArgument(`"${name}" is not valid base64`)

@@ -108,6 +108,7 @@ t.test('the JSON form keeps numbers as written and header keys as bytes, and ref
   for (const [members, message] of [
     ['"value":"a","header":[]', /no member "header"/],
     ['"value":"a!","value_encoding":"base64"', /not valid base64/],
+    ['"value":{"toString":1},"value_encoding":"base64"', /not valid base64/],
     ['"value":"\\ud800"', /surrogate/],
     ['"value":"a","timestamp":1.5', /whole milliseconds/],
   ] as const) {
