@@ -15,6 +15,7 @@ import {
   filterOptions,
   firstMessages,
   type Message,
+  noteTruncated,
   type Position,
   position,
   positionText,
@@ -126,6 +127,7 @@ async function fate(context: Context, queue: string, { partition, message_offset
   const found = await rest.call<Message & { groups: Fate[] }>('GET', `${path}/messages/${partition}/${offset}/fate`, {
     revive: withSources,
   })
+  noteTruncated(context, [found])
   output.result(found, () => {
     output.fields([
       ['Message', positionText(found)],

@@ -23,6 +23,8 @@ export interface Message extends Position {
     readonly body_encoding?: 'base64'
     readonly attributes: JsonSource
     readonly tags: readonly string[]
+    /** The response lacks some of the record's value or headers. */
+    readonly truncated?: boolean
   }
   readonly message_id?: string
   readonly timestamp: number
@@ -94,7 +96,17 @@ export async function firstMessages(context: Context, rest: RestClient, path: st
   const found: Message[] = []
   for await (const page of scan(context, rest, path, request, max + 1)) found.push(...page)
   if (found.length > max) context.output.note(`Only the first ${max} are shown; raise --max for more.`)
-  return found.slice(0, max)
+  const shown = found.slice(0, max)
+  noteTruncated(context, shown)
+  return shown
+}
+
+export const isTruncated = ({ message }: Message): boolean => message.truncated === true
+
+export function noteTruncated({ output }: Context, messages: readonly Message[]): void {
+  for (const one of messages.filter(isTruncated)) {
+    output.note(`Message ${positionText(one)} is too large to show whole; milena consume --json reads all of it.`)
+  }
 }
 
 /** Parses a repeated --label that is to be stored. */

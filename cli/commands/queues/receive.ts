@@ -11,7 +11,16 @@ import { toJson } from '../../output/json.ts'
 import { countOf } from '../../output/units.ts'
 import { fitsInLine } from '../../records/plain-lines.ts'
 import { findGroup, type GroupRef, groupOption } from './api.ts'
-import { bodyText, isString, type Message, positionText, sentText, withSources } from './messages.ts'
+import {
+  bodyText,
+  isString,
+  isTruncated,
+  type Message,
+  noteTruncated,
+  positionText,
+  sentText,
+  withSources,
+} from './messages.ts'
 
 /** The limits of one request. */
 const MAX_RECEIVED = 10
@@ -75,7 +84,7 @@ export function registerReceive(queues: Command, context: Context): void {
     .action(async (queue: string, given: string[], options: { group?: string; fail?: boolean }) => {
       if (given.length === 0 && process.stdin.isTTY) throw new UsageError('give the handles that receive has printed')
       const target = await findGroup(context, queue, options.group)
-      const handles = given.length > 0 ? given : handlesIn(await text(process.stdin))
+      const handles = given.length > 0 ? given : handlesIn(await text(process.stdin), options.fail === true)
       await settle(target, handles, options.fail === true)
       const verb = options.fail ? 'Failed' : 'Acknowledged'
       context.output.result({ [verb.toLowerCase()]: handles.length }, `${verb} ${countOf(handles.length, 'message')}.`)
@@ -114,13 +123,23 @@ async function receive(context: Context, target: GroupRef, options: ReceiveOptio
     // A message that did not reach the output is not acknowledged, and comes again when its lock ends.
     if (!(await output.write(Buffer.concat(bodies)))) return
     count += received.length
-    const handles = received.map(({ handler }) => handler)
+    noteTruncated(context, received)
+    // A message of which only a part was printed is not acknowledged either.
+    const handles = received.filter((one) => fail || !isTruncated(one)).map(({ handler }) => handler)
     if (ack || fail) await settle(target, handles, fail === true)
     if (fail) for (const one of received) output.note(failureText(target, one))
     else if (!ack && !output.isJson) for (const one of received) output.note(lockText(target, one, lock))
+    const partial = received.filter(isTruncated)
+    if (partial.length > 0 && (ack || options.whole)) throw partialFailure(target, partial)
   }
   if (count === 0) output.note(`No message is available to the group ${group.name}.`)
   else if (ack) output.note(`Acknowledged ${countOf(count, 'message')}.`)
+}
+
+function partialFailure({ words }: GroupRef, partial: readonly Received[]): CommandFailure {
+  const problem = `only a part of ${partial.map(positionText).join(', ')} was printed, so it is not acknowledged`
+  const handles = partial.map(({ handler }) => handler).join(' ')
+  return new CommandFailure(`${problem}. To acknowledge it all the same:\n  milena queues ack ${words} ${handles}`)
 }
 
 /** One line. In a pipe, a string that a line cannot carry is printed as JSON, which `send` reads. */
@@ -176,17 +195,21 @@ async function settle({ rest, path }: GroupRef, handles: readonly string[], isFa
   }
 }
 
-function handlesIn(input: string): string[] {
+function handlesIn(input: string, isFailure: boolean): string[] {
   const lines = input.split('\n').map((line) => line.trim())
   return lines.flatMap((line, index) => {
     if (!line.startsWith('{')) return line === '' ? [] : line
-    const handler = parsed(line)?.handler
+    const { handler, message } = parsed(line) ?? {}
+    if (message?.truncated === true && !isFailure) {
+      const problem = `line ${index + 1} has only a part of its message, so nothing is acknowledged`
+      throw new CommandFailure(`${problem}; give its handle instead to acknowledge it all the same`)
+    }
     if (typeof handler === 'string') return handler
     throw new CommandFailure(`line ${index + 1} has no handle; it must come from milena queues receive --json`)
   })
 }
 
-function parsed(line: string): { handler?: unknown } | null {
+function parsed(line: string): { handler?: unknown; message?: { truncated?: unknown } } | null {
   try {
     return JSON.parse(line)
   } catch (error) {

@@ -96,6 +96,20 @@ export const suite: CliSuite = async (cli, report) => {
     assert.equal((await queues('receive cli-exact --ack --whole')).stdout, 'two\nlines\n')
   })
 
+  await report.check('a message that is shown in part is acknowledged only by its handle', async () => {
+    await queues('create cli-partial --fifo')
+    const { id } = await cli.json<Row>('queues describe cli-partial')
+    const headers = Array.from({ length: 1100 }, (_, index) => ({ key: `h${index}`, value: '' }))
+    const admin = await logIn(new URL(url).host)
+    await admin.call('POST', `/queues/${id}/messages/import`, { value: 'part', headers }, 'v2')
+    assert.match((await queues('peek cli-partial')).stderr, /0:0 is too large to show whole/)
+    const { stdout, stderr } = await queues('receive cli-partial --ack --json', { exitCode: 1 })
+    assert.match(stderr, /only a part of 0:0 was printed/)
+    assert.match((await queues('ack cli-partial', { input: stdout, exitCode: 1 })).stderr, /line 1 has only a part/)
+    assert.match((await queues('locks cli-partial')).stdout, /0:0/)
+    await queues(`ack cli-partial ${JSON.parse(stdout).handler}`)
+  })
+
   await report.check('a held message shows in locks and fate, and ack takes its handle', async () => {
     const { stdout: input } = await queues('receive cli-lines -g b --lock 300s --json')
     assert.match((await queues('locks cli-lines')).stdout, /\nb +0:0 +1 +\S+ +admin at 127\.0\.0\.1\n$/)
