@@ -28,6 +28,9 @@ export const PULSE_INTERVAL_MS = 1000
 /** A pulse is a line of the standard output: this prefix and the three numbers. */
 export const PULSE_PREFIX = 'milena pulse '
 
+/** The reason of a process that has ended because it needed more than its `heapSize`. */
+export const heapFullReason = (heapSize: number): string => `its heap of ${Math.floor(heapSize / 2 ** 20)} MiB was full`
+
 export interface BrokerProcess {
   /** Resolves, to the reason, when the process has ended or could not be started. */
   readonly ended: Promise<string>

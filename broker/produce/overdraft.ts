@@ -25,8 +25,10 @@ const MIN_MARGIN_SIZE = 4 * MEBIBYTE
 const CEILING = 2.5
 /** Offsets take ten times as much in the heap as in a log, so the heap is looked at after this many appended bytes. */
 const HEAP_CHECK_SIZE = MEBIBYTE
-/** A collection stops the broker for up to seconds. */
-const MIN_COLLECTION_INTERVAL_MS = 30_000
+/** A collection stops the broker for up to seconds, so one that has not made room is repeated only after this time. */
+const FULL_COLLECTION_INTERVAL_MS = 30_000
+/** After a collection that has made room, the next one waits this many times as long as that one took. */
+const COLLECTION_SPACING = 10
 const PURGE_INTERVAL_MS = 60_000
 /** A smaller active segment is not worth a roll. */
 const MIN_ROLLED_SIZE = 8 * 1024
@@ -51,7 +53,7 @@ export class Overdraft implements AppendLimit {
   #sizeSinceHeapCheck = 0
   #purgedAtMs = 0
   #isHeapFull = false
-  #collectedAtMs = Number.NEGATIVE_INFINITY
+  #nextCollectionAtMs = Number.NEGATIVE_INFINITY
 
   constructor(options: OverdraftOptions, limit: number) {
     this.#options = options
@@ -122,9 +124,12 @@ export class Overdraft implements AppendLimit {
     this.#sizeSinceHeapCheck = 0
     if (limit === null || heap === undefined) return
     // Garbage must not keep the broker closed, and one that refuses its clients has no other reason to collect it.
-    if (heap.oldSize() >= limit && clock.monotonic() - this.#collectedAtMs >= MIN_COLLECTION_INTERVAL_MS) {
+    const startMs = clock.monotonic()
+    if (heap.oldSize() >= limit && startMs >= this.#nextCollectionAtMs) {
       heap.collect()
-      this.#collectedAtMs = clock.monotonic()
+      const endMs = clock.monotonic()
+      const waitMs = heap.oldSize() >= limit ? FULL_COLLECTION_INTERVAL_MS : (endMs - startMs) * COLLECTION_SPACING
+      this.#nextCollectionAtMs = endMs + waitMs
     }
     this.#isHeapFull = heap.oldSize() >= limit
   }

@@ -5,7 +5,13 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { type BrokerProcess, type BrokerProcessOptions, PULSE_PREFIX, SUPERVISED_VARIABLE } from '../broker-process.ts'
+import {
+  type BrokerProcess,
+  type BrokerProcessOptions,
+  heapFullReason,
+  PULSE_PREFIX,
+  SUPERVISED_VARIABLE,
+} from '../broker-process.ts'
 import { readLines } from './bounded-lines.ts'
 import { realTimers } from './time.ts'
 
@@ -76,7 +82,7 @@ export function startBrokerProcess(options: BrokerProcessOptions): BrokerProcess
   readLines(child.stderr, (line) => {
     onLine(line)
     if (line.startsWith(FATAL)) fatal ??= line.slice(FATAL.length, MAX_REASON_LENGTH)
-    if (HEAP_IS_FULL.test(line)) fatal ??= `its heap of ${heapMb} MiB was full`
+    if (HEAP_IS_FULL.test(line)) fatal ??= heapFullReason(options.heapSize)
   })
   const stop = (): void => {
     child.stdin.end()

@@ -140,6 +140,8 @@ export interface BrokerReport {
   readonly host: string
   readonly internalHost: string
   readonly isInternalTls: boolean
+  /** Absent at a node of a release that does not know `leaving`, and would kill a broker that is moved there. */
+  readonly servesWhileLeaving?: true
 }
 
 /** By the instance's id. */

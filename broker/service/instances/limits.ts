@@ -8,6 +8,9 @@ const MEGABYTE = 1024 * 1024
 /** What a broker gets however little bandwidth is ordered. */
 const MIN_CPU_PERCENT = 50
 const MIN_MEMORY_MB = 1024
+const SHORTAGES_PER_DOUBLING = 3
+/** The smallest broker then has a heap of 4 GiB, which is the most that Node gives a process by default. */
+const MAX_MEMORY_FACTOR = 8
 
 export const gigabyteSize = (config: BrokerConfig): number => config.get('milena.instances.gigabyte.size')
 
@@ -28,12 +31,23 @@ export function resourcesPerBroker(config: BrokerConfig, { productId, brokerCoun
   }
 }
 
+/**
+ * The memory of a process whose predecessors have run out of it this many times in a row. An earlier release stored
+ * state without a limit, and a broker takes over the groups of those that are down. Only a broker that runs lets its
+ * users delete that state. The limit for what is stored stays as ordered, so the loan is not room for more.
+ */
+export function memoryAfter(config: BrokerConfig, instance: Instance, shortageCount: number): number {
+  const factor = Math.min(MAX_MEMORY_FACTOR, 2 ** Math.floor(shortageCount / SHORTAGES_PER_DOUBLING))
+  const size = resourcesPerBroker(config, instance).memorySize * factor
+  return Math.min(size, config.get('milena.instances.max.memory.bytes') ?? size)
+}
+
 /** The other half of a broker's memory is for its buffers and for Node itself. */
 export const heapSizeWithin = (memorySize: number): number => Math.floor(memorySize / 2)
 
 /** The words of milena.instances.wrapper. No text of a request becomes one. */
-export function wrapperOf(config: BrokerConfig, instance: Instance): string[] {
-  const { cpuPercent, memorySize } = resourcesPerBroker(config, instance)
+export function wrapperOf(config: BrokerConfig, instance: Instance, memorySize: number): string[] {
+  const { cpuPercent } = resourcesPerBroker(config, instance)
   const words = config.get('milena.instances.wrapper')?.match(/\S+/g) ?? []
   return words.map((word) =>
     word

@@ -1,14 +1,24 @@
 // Chooses the nodes and the ports of an instance's brokers. A zone is a rack.
 
+import { versions } from '../../../protocol/schema.ts'
 import { parsePortRange } from '../../config/tables/instances.ts'
 import { brokerNotes } from '../../metadata/controller-notes.ts'
 import { isMilena } from '../../metadata/features.ts'
 import type { BrokerImage } from '../../metadata/image.ts'
+import { privateCall } from '../../peers/private-calls.ts'
 import type { Services } from '../../services.ts'
 import { allBrokersOf, type Instance, type InstanceBroker, type LeavingBroker } from './definition.ts'
 import { badRequest, INSTANCE_ERROR } from './errors.ts'
 
-type PlacementServices = Pick<Services, 'config' | 'metadata' | 'host'>
+interface PlacementServices extends Pick<Services, 'config' | 'metadata' | 'host'> {
+  /** Nodes that are down, but may not be fenced yet. */
+  readonly silentNodeIds?: readonly number[]
+}
+
+/** No node serves this call: the reply that it is unknown shows that the node lives, in any release. */
+const ProbeNode = privateCall('ProbeNode', versions(0, 0, { flexible: 0 }), {}, {})
+/** About a broker's session, so that a node that is only slow is not passed over. */
+const PROBE_TIMEOUT_MS = 9000
 
 export interface Demand {
   readonly zones: readonly string[]
@@ -29,7 +39,18 @@ export const isDrained = ({ metadata }: PlacementServices, nodeId: number): bool
   brokerNotes(metadata.image.configs, nodeId).isDrained === true
 
 const isUsable = (services: PlacementServices, { id, fenced, inControlledShutdown }: BrokerImage): boolean =>
-  !fenced && !inControlledShutdown && !isDrained(services, id)
+  !fenced && !inControlledShutdown && !isDrained(services, id) && !services.silentNodeIds?.includes(id)
+
+export const responds = async ({ privateCalls, nodeId }: Services, id: number): Promise<boolean> =>
+  id === nodeId || (await privateCalls.attempt(id, ProbeNode, {}, PROBE_TIMEOUT_MS)) !== null
+
+/** A node that has died stays unfenced until its session ends, and a broker that is placed there would never start. */
+export async function withoutSilentNodes(services: Services, zones: readonly string[]): Promise<PlacementServices> {
+  const { config, metadata, host } = services
+  const nodes = nodesIn(services, zones).filter((node) => isUsable(services, node))
+  const silent = await Promise.all(nodes.map(async ({ id }) => ((await responds(services, id)) ? [] : [id])))
+  return { config, metadata, host, silentNodeIds: silent.flat() }
+}
 
 /** The nodes that can run instances, by zone, in the order of the zones' names. */
 export function nodesByZone(services: PlacementServices): Map<string, BrokerImage[]> {

@@ -124,11 +124,12 @@ t.test('a full heap refuses records and state, but garbage does not', async (t) 
   const client = await nodes.connect(1)
   await client.createTopic('a')
   await client.request('FindCoordinator', 3, { key: 'any', keyType: 0 })
-  const errorsWith = async (liveSize: number, garbageSize: number) => {
+  const errorsWith = async (liveSize: number, garbageSize: number, afterMs = 35_000) => {
     Object.assign(heap, { liveSize, garbageSize })
-    await nodes.simulation.run(35_000)
+    await nodes.simulation.run(afterMs)
     return [await commit(client, 'group'), await produce(client, 'a', 10)]
   }
   t.strictSame(await errorsWith(1000, 0), [NO_ROOM, ErrorCode.KAFKA_STORAGE_ERROR])
   t.strictSame(await errorsWith(500, 500), [NONE, NONE])
+  for (const round of [1, 2]) t.strictSame(await errorsWith(500, 500, 2000), [NONE, NONE], `more garbage ${round}`)
 })

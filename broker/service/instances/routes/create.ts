@@ -17,7 +17,7 @@ import {
 } from '../definition.ts'
 import { newDiskKey, requireKey } from '../disk-key.ts'
 import { badRequest, INSTANCE_ERROR, notSupported } from '../errors.ts'
-import { availableBrokerCount, maxBrokerCount, nodesByZone, place, usesEtcd } from '../placement.ts'
+import { availableBrokerCount, maxBrokerCount, nodesByZone, place, usesEtcd, withoutSilentNodes } from '../placement.ts'
 import { ENGINE_VERSIONS, MAX_BROKERS, MAX_STORAGE_GB, PRODUCTS, productOf, sizesOf } from '../products.ts'
 import { checkName, labelsOf, UpdatableLabels } from './members.ts'
 import { allPaths, checkPassword, Description, InstanceName, Label, Password, UserName } from './schemas.ts'
@@ -130,6 +130,7 @@ async function create(context: InstanceContext, caller: ProjectCaller, order: Or
     labels: labelsOf(Labels, order),
     tasks: [],
   }
+  const live = await withoutSilentNodes(services, zones)
   return await store.create(owner.projectId, () => {
     caller.confirm()
     const quota = config.get('milena.instances.max.per.project')
@@ -139,8 +140,8 @@ async function create(context: InstanceContext, caller: ProjectCaller, order: Or
     }
     if (defined.diskKey !== null) requireKey(services, owner.projectId, defined.diskKey.keyId)
     const plannedBrokerCount = Math.min(sizes.brokerCount, maxBrokerCount(services, zones))
-    const count = Math.min(plannedBrokerCount, availableBrokerCount(services, zones))
-    return { ...defined, plannedBrokerCount, brokers: place(services, store.all(), { zones, count, existing: [] }) }
+    const count = Math.min(plannedBrokerCount, availableBrokerCount(live, zones))
+    return { ...defined, plannedBrokerCount, brokers: place(live, store.all(), { zones, count, existing: [] }) }
   })
 }
 

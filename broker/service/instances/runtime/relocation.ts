@@ -13,7 +13,7 @@ import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { ANY_REVISION, put, remove } from '../../../catalog/entries.ts'
 import type { InstanceClients } from '../clients.ts'
 import { BROKER_REPORTS, INSTANCES, type Instance, type LeavingBroker, leavingOf, reportKey } from '../definition.ts'
-import { isDrained, placeOneMore } from '../placement.ts'
+import { isDrained, placeOneMore, responds } from '../placement.ts'
 import type { BrokerView, InstanceStore } from '../store.ts'
 import { type Contents, evacuationMoves, problemWithout } from './evacuation.ts'
 import type { InstanceNode } from './node.ts'
@@ -60,10 +60,11 @@ export class Relocation {
     return isEvacuating || down.length > 0 || due.length > 0 || isShort ? POLL_MS : null
   }
 
-  #hasToLeave({ nodeId, state }: BrokerView): boolean {
+  #hasToLeave({ nodeId, state, report }: BrokerView): boolean {
     const { services } = this.#node
     const sinceMs = this.#downSinceMs.get(nodeId)
-    if (sinceMs === undefined) return state === 'running' && isDrained(services, nodeId)
+    const canHandOver = state === 'running' && report?.servesWhileLeaving === true
+    if (sinceMs === undefined) return canHandOver && isDrained(services, nodeId)
     const delayMs = services.config.get('milena.auto.balance.delay.ms')
     const isRemoved = !services.metadata.image.brokers.has(nodeId)
     return services.host.clock.monotonic() - sinceMs >= (isRemoved ? Math.min(delayMs, REMOVED_AFTER_MS) : delayMs)
@@ -98,7 +99,8 @@ export class Relocation {
   async #grow(instance: Instance): Promise<void> {
     const { brokers } = instance
     const place = () => placeOneMore(this.#node.services, this.#store.all(), instance, brokers, brokers.length)
-    if (place() === null) return
+    const planned = place()
+    if (planned === null || !(await responds(this.#node.services, planned.nodeId))) return
     await this.#update(instance, () => {
       const added = place()
       return added && { ...instance, state: 'extending', brokers: [...brokers, added] }

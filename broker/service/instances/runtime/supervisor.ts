@@ -1,7 +1,7 @@
 // Keeps this node's broker of one instance as the definition says: started, restarted after a crash, a hang or in its
 // turn, or removed with its directory. It reports the broker's state in the catalog.
 
-import { type BrokerProcess, PULSE_INTERVAL_MS } from '../../../../host/broker-process.ts'
+import { type BrokerProcess, heapFullReason, PULSE_INTERVAL_MS } from '../../../../host/broker-process.ts'
 import { NetworkError } from '../../../../host/network.ts'
 import { every } from '../../../../host/scheduling/every.ts'
 import { ANY_REVISION, CatalogUnavailable, check, put } from '../../../catalog/entries.ts'
@@ -16,7 +16,7 @@ import {
   isEnding,
   reportKey,
 } from '../definition.ts'
-import { heapSizeWithin, resourcesPerBroker, wrapperOf } from '../limits.ts'
+import { heapSizeWithin, memoryAfter, wrapperOf } from '../limits.ts'
 import { freePorts } from '../placement.ts'
 import { hasSettled } from '../status.ts'
 import type { BrokerView, InstanceStore } from '../store.ts'
@@ -32,6 +32,8 @@ const FIRST_BACKOFF_MS = 100
 const MAX_BACKOFF_MS = 30_000
 /** A rotation's overlap is longer than a timer can wait, and the clock may be corrected during it. */
 const MAX_ROTATION_WAIT_MS = 3_600_000
+/** A broker that has served for this long has loaded its stored state. */
+const MAX_LOAD_MS = 300_000
 const LOCK_POLL_MS = 100
 /** The broker of an earlier process of the node ends within 30 s, unless it is stopped. */
 const MAX_LOCK_POLLS = 400
@@ -67,6 +69,8 @@ export class Supervisor {
   /** Why the broker has last failed; null once it serves again. */
   #problem: string | null = null
   #failureCount = 0
+  /** The processes in a row that have run out of memory before, or soon after, they began to serve. */
+  #shortageCount = 0
   #lockPollCount = 0
   #retryAtMs = 0
   #isStopped = false
@@ -179,19 +183,22 @@ export class Supervisor {
     if (restoreOffset !== null) properties['milena.etcd.restore.offset'] = restoreOffset
     if (this.#isStopped) return
     directory.create()
+    let readyAtMs = Number.POSITIVE_INFINITY
     const onReady = (): void => {
+      readyAtMs = clock.monotonic()
       child.isReady = true
       this.#hasServed = true
       this.#problem = null
       this.worker.wake()
     }
-    const resources = resourcesPerBroker(config, instance)
-    const vitals = new Vitals(resources.memorySize, () => this.#node.starvation.slowdown)
+    const memorySize = memoryAfter(config, instance, this.#shortageCount)
+    const heapSize = heapSizeWithin(memorySize)
+    const vitals = new Vitals(memorySize, () => this.#node.starvation.slowdown)
     const handle = await startBroker({
       directory: directory.dataPath,
       properties,
-      wrapper: wrapperOf(config, instance),
-      heapSize: heapSizeWithin(resources.memorySize),
+      wrapper: wrapperOf(config, instance, memorySize),
+      heapSize,
       onLine: (line) => directory.appendToLog(line),
       onPulse: (pulse) => vitals.onPulse(pulse),
       onReady,
@@ -203,6 +210,8 @@ export class Supervisor {
     const checks = every(timers, PULSE_INTERVAL_MS, () => this.#onFinding(child, vitals.check(child.isReady)))
     void handle.ended.then((reason) => {
       checks.cancel()
+      if (clock.monotonic() - readyAtMs >= MAX_LOAD_MS) this.#shortageCount = 0
+      else if (child.finding?.isOutOfMemory || reason === heapFullReason(heapSize)) this.#shortageCount++
       this.#onEnded(child, child.finding?.isFatal ? child.finding.problem : reason)
     })
     if (this.#isStopped) await this.#end('stop')
@@ -298,6 +307,7 @@ export class Supervisor {
       host: client.advertised,
       internalHost: internal.advertised,
       isInternalTls,
+      servesWhileLeaving: true,
     }
     if (JSON.stringify(report) === JSON.stringify(broker.report)) return
     // A report must not outlive its instance. After a conflict, the changed definition wakes the worker.

@@ -36,6 +36,7 @@ export interface Finding {
   readonly problem: string
   /** The process has to be replaced. */
   readonly isFatal: boolean
+  readonly isOutOfMemory?: boolean
 }
 
 export class Vitals {
@@ -82,7 +83,7 @@ export class Vitals {
     const size = this.#latest?.residentSize ?? 0
     if (this.#oversizedCount < MAX_OVERSIZED_PULSES && size <= this.#memorySize * MAX_OVERSIZE) return null
     const [used, limit] = [size, this.#memorySize].map((one) => Math.ceil(one / MEBIBYTE))
-    return { problem: `it used ${used} MiB of memory, and may use ${limit} MiB`, isFatal: true }
+    return { problem: `it used ${used} MiB of memory, and may use ${limit} MiB`, isFatal: true, isOutOfMemory: true }
   }
 
   #hang(isServing: boolean): Finding | null {

@@ -40,9 +40,9 @@ export class FakeBroker {
     this.kill()
   }
 
-  kill(): void {
+  kill(reason = 'it has ended'): void {
     this.isRunning = false
-    this.#end.resolve('it has ended')
+    this.#end.resolve(reason)
   }
 }
 

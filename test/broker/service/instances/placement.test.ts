@@ -2,7 +2,12 @@ import t from 'tap'
 import { BrokerConfig } from '../../../../broker/config/broker-config.ts'
 import type { Instance } from '../../../../broker/service/instances/definition.ts'
 import { storagePerBroker } from '../../../../broker/service/instances/limits.ts'
-import { availableBrokerCount, place, placeOneMore } from '../../../../broker/service/instances/placement.ts'
+import {
+  availableBrokerCount,
+  place,
+  placeOneMore,
+  withoutSilentNodes,
+} from '../../../../broker/service/instances/placement.ts'
 import { evacuationMoves, problemWithout } from '../../../../broker/service/instances/runtime/evacuation.ts'
 import { statusOf } from '../../../../broker/service/instances/status.ts'
 import { Nodes } from '../../encryption/nodes.ts'
@@ -32,6 +37,19 @@ t.test('brokers go only to nodes that are up and have no directory of the instan
   t.equal(placeOneMore(services, [], { zones, brokers: staying, leaving }, staying, 101), null)
   const short = { storageGb: 4, brokers, plannedBrokerCount: 4 } as unknown as Instance
   t.equal(storagePerBroker(config, short), 2 ** 30, 'the missing broker takes nothing from the others later')
+})
+
+t.test('an order passes over a node that has died and is not fenced yet', async (t) => {
+  const nodes = await Nodes.start(3, { 'broker.session.timeout.ms': '60000' })
+  nodes.node(2).kill()
+  const config = new BrokerConfig({ 'milena.etcd.endpoints': 'http://etcd:2379' })
+  const services = { ...nodes.services(1), config }
+  const live = await nodes.simulation.complete(withoutSilentNodes(services, zones))
+  t.strictSame([availableBrokerCount(services, zones), availableBrokerCount(live, zones)], [3, 2])
+  t.strictSame(
+    place(live, [], { zones, count: 2, existing: [] }).map(({ nodeId }) => nodeId),
+    [1, 3],
+  )
 })
 
 const partition = (index: number, replicas: number[], leader: number | null = replicas[0]!) => ({

@@ -1,5 +1,6 @@
 import t from 'tap'
 import { Vitals } from '../../../../broker/service/instances/runtime/vitals.ts'
+import { heapFullReason } from '../../../../host/broker-process.ts'
 import { MAX_SLOWDOWN } from '../../../../host/scheduling/slowdown.ts'
 import { FakeService } from './fake-brokers.ts'
 
@@ -72,6 +73,25 @@ t.test('a broker may exceed its memory for a moment, and is replaced if that las
   await service.run(7)
   t.equal(first.isRunning, false)
   t.strictSame(await status(), error('it used 1100 MiB of memory, and may use 1024 MiB'))
+})
+
+t.test('a broker whose stored state does not fit is lent memory, but may not store more', async (t) => {
+  const service = await FakeService.start({ 'milena.instances.max.memory.bytes': String(3072 * MEBIBYTE) })
+  await service.order({ specification: '1MB' })
+  const fillHeap = async () => {
+    const broker = service.brokers.at(-1)!
+    broker.kill(heapFullReason(broker.options.heapSize))
+    await service.run(15)
+  }
+  for (let count = 0; count < 5; count++) await fillHeap()
+  service.brokers.at(-1)!.residentSize = 3000 * MEBIBYTE
+  await service.run(300 + 15)
+  await fillHeap()
+  t.strictSame(
+    service.brokers.map(({ options }) => options.heapSize / MEBIBYTE),
+    [512, 512, 512, 1024, 1024, 1024, 1536, 512],
+  )
+  t.equal(new Set(service.brokers.map(({ properties }) => properties['milena.limit.heap.bytes'])).size, 1)
 })
 
 t.test("CPU and memory follow the order, within the operator's bounds, and reach the wrapper", async (t) => {
