@@ -23,8 +23,10 @@ export function evacuationMoves(
 ): Move[] {
   const ongoing = new Map(reassignments.map((one) => [partitionKey(one), one.to]))
   const isLeaving = (id: number) => leaving.some((one) => one.id === id)
+  // A move that waits for its only source must not keep other partitions short of a replica.
+  const offline = new Set(partitions.filter(({ leader }) => leader === null).map(partitionKey))
   const runningCount = reassignments.filter(
-    ({ removing, to }) => removing.some(isLeaving) && !to.some(isLeaving),
+    (one) => one.removing.some(isLeaving) && !one.to.some(isLeaving) && !offline.has(partitionKey(one)),
   ).length
   const moves = partitions.flatMap(({ topic, partition, leader, replicas }) => {
     const from = ongoing.get(partitionKey({ topic, partition })) ?? replicas

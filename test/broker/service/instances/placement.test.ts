@@ -85,6 +85,8 @@ t.test('each replica of a leaving broker goes to its successor, if there is a le
   )
   const many = Array.from({ length: 200 }, (_, index) => partition(index + 7, [0, 1]))
   t.equal(evacuationMoves({ partitions: many, reassignments }, LEAVING, [0, 100]).length, 49)
+  const withOffline = [...many, partition(6, [0, 100, 1], null)]
+  t.equal(evacuationMoves({ partitions: withOffline, reassignments }, LEAVING, [0, 100]).length, 50)
 })
 
 t.test('the status is ERROR until a broker that is down holds nothing', async (t) => {
