@@ -25,7 +25,7 @@ export const instanceConfigs = {
     doc: "Upper bound for the CPU time of an instance's broker, in percent of one core, whatever its product allows.",
   }),
   'milena.instances.max.memory.bytes': long(null, {
-    min: 268_435_456,
+    min: 402_653_184,
     doc: "Upper bound for the resident memory of an instance's broker, whatever its product allows.",
   }),
   'milena.instances.wrapper': string(null, {

@@ -39,7 +39,7 @@ export async function isolation(report: Report): Promise<void> {
   const properties = [
     BRISK_METRICS,
     `milena.instances.max.cpu.percent=${CPU_PERCENT}`,
-    `milena.instances.max.memory.bytes=${256 * MEBIBYTE}`,
+    `milena.instances.max.memory.bytes=${384 * MEBIBYTE}`,
     `milena.instances.gigabyte.size=${GIGABYTE_SIZE}`,
     `milena.instances.wrapper=/bin/sh ${wrapper} {cpu.percent} {memory.bytes}`,
   ]
@@ -58,8 +58,8 @@ export async function isolation(report: Report): Promise<void> {
   cleanUp.defer(() => client.close())
 
   await report.check('the wrapper gets the limits, and the broker its heap', async () => {
-    assert.equal(readFileSync(`${wrapper}.arguments`, 'utf8'), `${CPU_PERCENT} ${256 * MEBIBYTE}\n`)
-    assert.match(processFile(brokerPid(), 'cmdline'), /--max-old-space-size=128\0/)
+    assert.equal(readFileSync(`${wrapper}.arguments`, 'utf8'), `${CPU_PERCENT} ${384 * MEBIBYTE}\n`)
+    assert.match(processFile(brokerPid(), 'cmdline'), /--max-old-space-size=192\0/)
   })
 
   await report.check('a broker that is stopped is shown and replaced', async () => {
@@ -118,7 +118,7 @@ export async function isolation(report: Report): Promise<void> {
     await api.status(id, 'RUNNING', POLL_MS)
     const pid = brokerPid()
     await until('room', async () => (await commit('small')) === ErrorCode.NONE, POLL_MS)
-    const indexes = Array.from({ length: 2500 }, (_, index) => index)
+    const indexes = Array.from({ length: 4000 }, (_, index) => index)
     const codes = await mapConcurrently(indexes, (index) => commit(String(index).padEnd(32_000, 'y')))
     assert.deepEqual([...new Set(codes)], [ErrorCode.NONE, ErrorCode.COORDINATOR_NOT_AVAILABLE])
     assert.equal(brokerPid(), pid)
