@@ -9,16 +9,16 @@
 import { DiskError } from '../host/disk.ts'
 import { NetworkError } from '../host/network.ts'
 import { StorageFault } from '../storage/storage-fault.ts'
-import { ConfigError } from './options.ts'
+import { ConfigError } from './assembly/options.ts'
 
 export type { DiskErrorReason } from '../host/disk.ts'
 export type { Address } from '../host/network.ts'
-export type { OpenListener as BrokerListener } from './assembly.ts'
-export { type AuditChain, type AuditReport, verifyAuditLog } from './audit/verify.ts'
-export { Broker } from './broker.ts'
-export { Cluster, type ClusterOptions } from './cluster.ts'
+export type { OpenListener as BrokerListener } from './assembly/assembly.ts'
+export { Broker } from './assembly/broker.ts'
+export { Cluster, type ClusterOptions } from './assembly/cluster.ts'
+export type { BrokerOptions, PropertyValue } from './assembly/options.ts'
 export type { ListenerAddress as Listener } from './network/listeners.ts'
-export type { BrokerOptions, PropertyValue } from './options.ts'
+export { type AuditChain, type AuditReport, verifyAuditLog } from './security/audit/verify.ts'
 export { ConfigError, DiskError, NetworkError, StorageFault }
 
 // A process may load both the ES module and the CommonJS build, each with its own copy of these classes. A mark from

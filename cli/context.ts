@@ -73,7 +73,7 @@ export class Context {
       this.host(),
       this.settings(),
       import('./connection/kafka-target.ts'),
-      import('../client/wire-client.ts'),
+      import('../client/connection/wire-client.ts'),
     ])
     return new WireClient(host, await kafkaTarget(host, settings, this.surroundings))
   }

@@ -1,9 +1,9 @@
 // `milena serve`: a broker from the command line until a signal.
 
 import { relative } from 'node:path'
-import { Broker, hostAndPort } from '../broker/broker.ts'
+import { Broker, hostAndPort } from '../broker/assembly/broker.ts'
+import { ConfigError } from '../broker/assembly/options.ts'
 import { printable } from '../broker/config/properties.ts'
-import { ConfigError } from '../broker/options.ts'
 import { SUPERVISED_VARIABLE } from '../host/broker-process.ts'
 import { DiskError, type DiskErrorReason } from '../host/disk.ts'
 import { NetworkError } from '../host/network.ts'

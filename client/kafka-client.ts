@@ -3,9 +3,9 @@
 //
 // A method rejects with ClientError when no response arrives. Error codes inside a response are the caller's to check.
 
-import type { ResponseAllowance } from '../broker/peers/connection.ts'
 import type { Host } from '../host/host.ts'
 import type { ApiName, RequestInputOf, ResponseOf } from '../protocol/apis.ts'
+import type { ResponseAllowance } from './connection/connection.ts'
 
 export type ClientHost = Pick<Host, 'clock' | 'timers' | 'random' | 'offload' | 'hold'>
 

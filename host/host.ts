@@ -109,7 +109,7 @@ export const logLevels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal'] as
 export type LogLevel = (typeof logLevels)[number]
 
 /**
- * One line per event. Only the request log (broker/served-call.ts) writes one per request. `fields` are appended as
+ * One line per event. Only the request log (broker/api/served-call.ts) writes one per request. `fields` are appended as
  * key=value.
  */
 export interface Logger {

@@ -1,8 +1,8 @@
 // One large request for every array of every API that the broker serves. The cases are derived from the request
 // schemas, so a new API or field is covered without a change here.
 
-import { servedVersions } from '../../broker/handlers/handler.ts'
-import { handlers } from '../../broker/handlers/table.ts'
+import { servedVersions } from '../../broker/api/handlers/handler.ts'
+import { handlers } from '../../broker/api/handlers/table.ts'
 import { type Api, type ApiName, apis } from '../../protocol/apis.ts'
 import type { Field, Fields } from '../../protocol/field.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'

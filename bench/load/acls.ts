@@ -1,7 +1,7 @@
 // Fills a broker with ACLs, of which one lets the anonymous load use its topics.
 
 import { STANDARD_AUTHORIZER } from '../../broker/config/authorizer-settings.ts'
-import { OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../broker/metadata/acl.ts'
+import { OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../protocol/acl.ts'
 import { Admin } from './admin.ts'
 
 /** The load is no super user, so that every request is decided by ACLs. The default lets it create them. */

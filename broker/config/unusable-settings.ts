@@ -1,8 +1,8 @@
 // Settings that are valid but cannot work with the number of brokers that the cluster has. They are logged at the
 // start and listed by /readyz until enough brokers have registered.
 
+import { GROUP_TOPIC, SHARE_TOPIC, TRANSACTION_TOPIC } from '../../protocol/internal-topics.ts'
 import type { MetadataImage } from '../metadata/image.ts'
-import { GROUP_TOPIC, SHARE_TOPIC, TRANSACTION_TOPIC } from '../metadata/internal-topics.ts'
 import type { BrokerConfig } from './broker-config.ts'
 
 /** The replication factor of an internal topic matters only until that topic exists. */

@@ -1,9 +1,6 @@
 // Creates and deletes ACLs. Each binding or filter of a request succeeds or fails on its own. Source:
 // AclControlManager.
 
-import { type ApiError, apiError } from '../../protocol/api-error.ts'
-import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
-import { ErrorCode } from '../../protocol/error-codes.ts'
 import {
   type AclBinding,
   CLUSTER_NAME,
@@ -13,7 +10,10 @@ import {
   PATTERN_TYPE,
   PERMISSION,
   RESOURCE_TYPE,
-} from '../metadata/acl.ts'
+} from '../../protocol/acl.ts'
+import { type ApiError, apiError } from '../../protocol/api-error.ts'
+import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import { parseCidr } from '../metadata/acl-hosts.ts'
 import { checkCount } from '../metadata/controller-channel.ts'
 import { CIDR_METADATA_VERSION } from '../metadata/features.ts'

@@ -17,7 +17,7 @@ import { type ControllerApi, type Mutations, NotCommitted } from '../metadata/co
 import { MetadataImage } from '../metadata/image.ts'
 import { type MetadataRecord, newRecord } from '../metadata/records.ts'
 import { MetadataReplay } from '../metadata/replay.ts'
-import { UNLIMITED } from '../quotas/mutation-quota.ts'
+import { UNLIMITED } from '../network/quotas/mutation-quota.ts'
 import { AbsentReplicas, absenceCheckIntervalMs } from './absent-replicas.ts'
 import { createAcls, deleteAcls } from './acls.ts'
 import { alterPartition } from './alter-partition.ts'

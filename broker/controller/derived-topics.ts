@@ -3,6 +3,7 @@
 
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { isInternalTopic } from '../../protocol/internal-topics.ts'
 import { NOTES } from '../metadata/controller-notes.ts'
 import {
   DELAY_ENABLE,
@@ -16,7 +17,6 @@ import {
   viewSourceOf,
 } from '../metadata/derived-topics.ts'
 import { type MetadataImage, RESOURCE } from '../metadata/image.ts'
-import { isInternalTopic } from '../metadata/internal-topics.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { type ControllerState, isActive, QUOTA_EXCEEDED, recordMaker } from './decision.ts'
 import { clearElr } from './partition-change.ts'

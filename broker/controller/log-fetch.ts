@@ -5,7 +5,7 @@
 import type { Host } from '../../host/host.ts'
 import type { RequestInputOf, RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../metadata/internal-topics.ts'
+import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../../protocol/internal-topics.ts'
 import type { Controller } from './controller.ts'
 import type { Quorum, SnapshotId } from './quorum.ts'
 

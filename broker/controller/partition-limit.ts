@@ -2,7 +2,7 @@
 
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { isInternalTopic } from '../metadata/internal-topics.ts'
+import { isInternalTopic } from '../../protocol/internal-topics.ts'
 import type { ControllerState } from './decision.ts'
 
 /** For one request. The function takes the new partitions of a topic from what is left, or returns the error. */

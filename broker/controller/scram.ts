@@ -1,6 +1,14 @@
 // SCRAM credentials of users (KIP-554). The metadata log stores derived keys, never the password. Source:
 // ScramControlManager.
 
+import {
+  keysOf,
+  MAX_ITERATIONS,
+  MIN_ITERATIONS,
+  SALT_SIZE,
+  SCRAM_HASHES,
+  saltPasswordSync,
+} from '../../client/connection/sasl/scram-keys.ts'
 import type { Random } from '../../host/host.ts'
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
@@ -11,14 +19,6 @@ import { checkCount } from '../metadata/controller-channel.ts'
 import { SCRAM_METADATA_VERSION } from '../metadata/features.ts'
 import { scramKey } from '../metadata/kept.ts'
 import { type MetadataRecord, newRecord } from '../metadata/records.ts'
-import {
-  keysOf,
-  MAX_ITERATIONS,
-  MIN_ITERATIONS,
-  SALT_SIZE,
-  SCRAM_HASHES,
-  saltPasswordSync,
-} from '../security/scram-keys.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
 import { metadataAllowance } from './metadata-limit.ts'
 

@@ -1,7 +1,7 @@
 // The host of an ACL: `*`, an IP address, or a CIDR block (KIP-1276). Names are not resolved, as in Kafka.
 
 import { canonicalAddress } from '../../host/network.ts'
-import { WILDCARD } from './acl.ts'
+import { WILDCARD } from '../../protocol/acl.ts'
 import { encodeAddress } from './envelope.ts'
 
 export interface CidrBlock {

@@ -1,7 +1,7 @@
 // The ACLs of a metadata image, indexed by resource pattern and then by principal. Finding the ACLs of a resource takes
 // one lookup for its name, one for the wildcard and one for each distinct prefix length, however many ACLs there are.
 
-import { type Acl, type AclFilter, ANY, MATCH, matchesFilter, PATTERN_TYPE, WILDCARD } from './acl.ts'
+import { type Acl, type AclFilter, ANY, MATCH, matchesFilter, PATTERN_TYPE, WILDCARD } from '../../protocol/acl.ts'
 import { type MapEdit, PersistentMap } from './persistent-map.ts'
 
 /** The ACLs of one resource pattern, by principal. Never empty. */

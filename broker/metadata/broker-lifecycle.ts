@@ -7,6 +7,7 @@
 
 import type { Host, Timer } from '../../host/host.ts'
 import { randomUuid } from '../../host/random/random-uuid.ts'
+import { pause } from '../../host/scheduling/sleep.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { healthFeature, heartbeatFields } from './broker-health.ts'
@@ -15,7 +16,6 @@ import { CORDONED_METADATA_VERSION, DIRECTORIES_METADATA_VERSION, FEATURES, MILE
 import type { EndPoint, MetadataImage } from './image.ts'
 import type { MetadataLoader } from './loader.ts'
 import { OutageLog } from './outage-log.ts'
-import { pause } from './pause.ts'
 
 const RETRY_MS = 100
 /** For one registration or heartbeat, the search for the controller included. */

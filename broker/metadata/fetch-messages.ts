@@ -3,13 +3,13 @@
 
 import type { ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
+import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../../protocol/internal-topics.ts'
 import {
   ControllerUnavailable,
   type FetchedMetadata,
   type LogPosition,
   type SnapshotPart,
 } from './controller-channel.ts'
-import { METADATA_TOPIC, METADATA_TOPIC_ID } from './internal-topics.ts'
 
 /** No log has this position. By a fetch from it a broker says that the controller lacks the cluster's metadata. */
 export const OBJECTION: LogPosition = { endOffset: Number.MAX_SAFE_INTEGER, epoch: 0 }

@@ -3,12 +3,12 @@
 // broker goes on serving from the last image meanwhile.
 
 import type { Host } from '../../host/host.ts'
+import { pause } from '../../host/scheduling/sleep.ts'
 import { type ControllerChannel, NotCommitted } from './controller-channel.ts'
 import type { MetadataDelta } from './delta.ts'
 import { MetadataImage, type TopicImage } from './image.ts'
 import { type LogMark, MetadataLost, MetadataObserver } from './observer.ts'
 import { OutageLog } from './outage-log.ts'
-import { pause } from './pause.ts'
 
 export type MetadataSubscriber = (image: MetadataImage, delta: MetadataDelta) => void
 

@@ -1,7 +1,7 @@
 // The configs with which brokers create the reserved topics. No request can change them later, and a client can pose
 // as a broker where nobody is authenticated, so a creation with any others is refused.
 
-import { AUDIT_TOPIC } from './internal-topics.ts'
+import { AUDIT_TOPIC } from '../../protocol/internal-topics.ts'
 
 type Configs = Readonly<Record<string, string>>
 

@@ -6,9 +6,9 @@
 //
 //   milena-fence:SCOPE:EPOCH:ATTEMPT[:TOPIC_ID]
 
-import { BROKER_PRINCIPAL } from './acl.ts'
+import { BROKER_PRINCIPAL } from '../../protocol/acl.ts'
+import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
 import type { MetadataImage } from './image.ts'
-import { CATALOG_TOPIC } from './internal-topics.ts'
 
 export interface FencingToken {
   /** `catalog`: the epoch is the catalog's leader epoch. `instance`: it is the revision of an instance's definition. */

@@ -1,4 +1,4 @@
-// All metrics of a broker. The prefixes of its own families are reserved in broker/telemetry/series-names.ts.
+// All metrics of a broker. The prefixes of its own families are reserved in broker/metrics/telemetry/series-names.ts.
 
 import type { EndOffsetOf } from '../replication/end-offsets.ts'
 import { balanceFamilies } from './balance-families.ts'

@@ -3,7 +3,7 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { array, int16, int32, string, versions } from '../../protocol/schema.ts'
-import { type PrivateCalls, privateCall } from '../peers/private-calls.ts'
+import { type PrivateCalls, privateCall } from '../network/peers/private-calls.ts'
 import { type GroupSources, groupEndOffsets, groupGaps, groupPositions, isMisleading, lag } from './group-positions.ts'
 
 /** Groups with longer ids are counted, and not listed. */

@@ -2,7 +2,7 @@
 
 import { DiskError } from '../../host/disk.ts'
 import { array, bool, float64, int32, string, versions } from '../../protocol/schema.ts'
-import { type Body, type PrivateCalls, privateCall } from '../peers/private-calls.ts'
+import { type Body, type PrivateCalls, privateCall } from '../network/peers/private-calls.ts'
 import { type GroupSources, groupEndOffsets, groupGaps, groupPositions, lag } from './group-positions.ts'
 import { serveInstanceReports, totalLag } from './instance-report.ts'
 import type { MetricSources } from './sources.ts'

@@ -10,15 +10,15 @@ import type { TransactionCoordinator } from '../coordinator/transaction/transact
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
 import type { MemoryBudget } from '../network/memory-budget.ts'
+import type { Router } from '../network/peers/router.ts'
 import type { Server } from '../network/server.ts'
-import type { Router } from '../peers/router.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 import type { Logins } from '../security/logins.ts'
-import type { ClientTelemetry } from '../telemetry/client-telemetry.ts'
 import type { ClockReport } from './clock-families.ts'
 import type { DelayReport } from './delay-families.ts'
 import type { Family } from './exposition.ts'
 import type { RequestMetrics } from './request-metrics.ts'
+import type { ClientTelemetry } from './telemetry/client-telemetry.ts'
 
 export interface MetricSources {
   readonly host: Host

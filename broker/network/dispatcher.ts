@@ -1,4 +1,4 @@
-// The interfaces between a connection and the code that handles its requests (broker/dispatch.ts).
+// The interfaces between a connection and the code that handles its requests (broker/api/dispatch.ts).
 
 import type { Chunk } from '../../host/file-part.ts'
 import type { SecurityProtocol } from './security-protocol.ts'

@@ -5,7 +5,7 @@ import { DiskError } from '../../host/disk.ts'
 import { bytes, float64, type Infer, int32, uuid, versions } from '../../protocol/schema.ts'
 import { isMilena } from '../metadata/features.ts'
 import type { MetadataImage } from '../metadata/image.ts'
-import { type PrivateCalls, privateCall, UNKNOWN_CALL } from '../peers/private-calls.ts'
+import { type PrivateCalls, privateCall, UNKNOWN_CALL } from '../network/peers/private-calls.ts'
 
 const TIMEOUT_MS = 5000
 const NO_PRODUCERS = new Uint8Array(0)

@@ -1,7 +1,7 @@
 // The high watermarks of partitions, wherever they are led: the lag of a group is computed by its coordinator.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import type { Router } from '../peers/router.ts'
+import type { Router } from '../network/peers/router.ts'
 import type { ReplicaManager } from './replica-manager.ts'
 
 const CONSUMER = -1

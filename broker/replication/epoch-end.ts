@@ -3,7 +3,7 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { TopicImage } from '../metadata/image.ts'
-import type { Router } from '../peers/router.ts'
+import type { Router } from '../network/peers/router.ts'
 import type { ReplicaManager } from './replica-manager.ts'
 
 const CONSUMER = -1

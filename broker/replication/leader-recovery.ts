@@ -15,7 +15,7 @@ import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { isMilena } from '../metadata/features.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
-import { type PrivateCalls, UNKNOWN_CALL } from '../peers/private-calls.ts'
+import { type PrivateCalls, UNKNOWN_CALL } from '../network/peers/private-calls.ts'
 import {
   type BegunCopy,
   beginCopy,

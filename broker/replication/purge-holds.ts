@@ -8,7 +8,7 @@
 import type { Host, Timer } from '../../host/host.ts'
 import { every } from '../../host/scheduling/every.ts'
 import { bool, int32, string, uuid, versions } from '../../protocol/schema.ts'
-import { type Body, type PrivateCalls, privateCall } from '../peers/private-calls.ts'
+import { type Body, type PrivateCalls, privateCall } from '../network/peers/private-calls.ts'
 
 const HOLD_MS = 30_000
 const RENEW_MS = HOLD_MS / 4

@@ -3,7 +3,7 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type Infer, int16, int32, int64, uuid, versions } from '../../protocol/schema.ts'
-import { privateCall } from '../peers/private-calls.ts'
+import { privateCall } from '../network/peers/private-calls.ts'
 
 export const GetPurgedOffset = privateCall(
   'GetPurgedOffset',

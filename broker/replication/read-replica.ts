@@ -1,10 +1,10 @@
 // Reads committed batches from another replica of a partition, leader or follower, without being its follower.
 
+import type { PeerClient } from '../../client/connection/peer-client.ts'
+import { PeerError } from '../../client/connection/peer-error.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { batchBaseOffset, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
-import type { PeerClient } from '../peers/client.ts'
-import { PeerError } from '../peers/peer-error.ts'
 
 /**
  * The replica id of such a read. Milena serves it on any replica, with the batches as they are stored, to a principal

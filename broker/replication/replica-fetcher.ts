@@ -5,15 +5,15 @@
 // A partition is left out of the rounds while it is truncated, and for a short, growing time after a failure. Source:
 // ReplicaFetcherThread.
 
+import type { PeerClient } from '../../client/connection/peer-client.ts'
+import { PeerError } from '../../client/connection/peer-error.ts'
 import { DiskError } from '../../host/disk.ts'
 import type { Host, Timer } from '../../host/host.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import { release } from '../../host/memory/slab.ts'
 import type { RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
-import type { PeerClient } from '../peers/client.ts'
-import { PeerError } from '../peers/peer-error.ts'
-import type { ReplicationThrottle } from '../quotas/replication-throttle.ts'
+import type { ReplicationThrottle } from '../network/quotas/replication-throttle.ts'
 import type { Follower } from './follower.ts'
 import { FollowerSession, type Position } from './follower-session.ts'
 import type { TruncationQueue } from './truncation-queue.ts'

@@ -3,8 +3,8 @@
 
 import type { Host } from '../../host/host.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
-import type { Router } from '../peers/router.ts'
-import { ReplicationThrottle } from '../quotas/replication-throttle.ts'
+import type { Router } from '../network/peers/router.ts'
+import { ReplicationThrottle } from '../network/quotas/replication-throttle.ts'
 import type { Follower } from './follower.ts'
 import { type FetchSettings, ReplicaFetcher, type ReplicaFetcherOptions } from './replica-fetcher.ts'
 import { TruncationQueue } from './truncation-queue.ts'

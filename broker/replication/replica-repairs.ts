@@ -12,6 +12,7 @@
 // Nothing is discarded unless another replica has just served it with valid checksums. A repair that fails is tried
 // again, with a growing delay.
 
+import type { PeerClient } from '../../client/connection/peer-client.ts'
 import { DiskError } from '../../host/disk.ts'
 import type { Host, Timer } from '../../host/host.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
@@ -21,10 +22,9 @@ import type { Log } from '../../storage/log/log.ts'
 import type { SegmentDamage } from '../../storage/log/segment-patch.ts'
 import { type BatchSource, copyClosedSegments, fillDamage } from '../../storage/scrub/segment-rewrite.ts'
 import type { Damage } from '../../storage/segment/segment-damage.ts'
-import type { IncompleteReplicas } from '../log-dirs/incomplete-replicas.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
-import type { PeerClient } from '../peers/client.ts'
-import type { Router } from '../peers/router.ts'
+import type { Router } from '../network/peers/router.ts'
+import type { IncompleteReplicas } from './log-dirs/incomplete-replicas.ts'
 import type { Partition } from './partition.ts'
 import type { PurgeHolds } from './purge-holds.ts'
 import { type OffsetRange, ReplicaUnavailable, readReplica } from './read-replica.ts'

@@ -5,7 +5,7 @@ import type { Host, Timer } from '../../host/host.ts'
 import { every } from '../../host/scheduling/every.ts'
 import { versions } from '../../protocol/schema.ts'
 import type { DiskSpace } from '../../storage/limits/disk-space.ts'
-import { type PrivateCalls, privateCall } from '../peers/private-calls.ts'
+import { type PrivateCalls, privateCall } from '../network/peers/private-calls.ts'
 import type { ReplicaManager } from './replica-manager.ts'
 
 const CheckRetention = privateCall('CheckRetention', versions(0, 0, { flexible: 0 }), {}, {})

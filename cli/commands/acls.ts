@@ -1,10 +1,10 @@
 // milena acls: who may do what. All three verbs select entries with the same options.
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { CLUSTER_NAME, OPERATION, WILDCARD } from '../../broker/metadata/acl.ts'
 import { aclMistake, appliesTo } from '../../client/admin/acl-mistakes.ts'
 import { type AclEntry, type AclQuery, createAcls, deleteAcls, listAcls } from '../../client/admin/acls.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
+import { CLUSTER_NAME, OPERATION, WILDCARD } from '../../protocol/acl.ts'
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'

@@ -1,7 +1,6 @@
 // milena cluster rebalance, drain and replicate: each makes a plan, shows it, and has cluster-run.ts carry it out.
 
 import type { Command } from 'commander'
-import { addedReplicas, type Layout, type Move, type PlanPartition } from '../../broker/metadata/planner/layout.ts'
 import { describeAutomaticMoves } from '../../client/admin/automatic-moves.ts'
 import { describeCluster } from '../../client/admin/cluster.ts'
 import { replicaSizes } from '../../client/admin/log-dirs.ts'
@@ -11,6 +10,7 @@ import { describeTopics, isOffline, listTopics } from '../../client/admin/topics
 import { ClientError } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { byTopic, partitionKey } from '../../client/partitions.ts'
+import { addedReplicas, type Layout, type Move, type PlanPartition } from '../../client/planner/layout.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { destructive, examples, integer, repeated } from '../options.ts'

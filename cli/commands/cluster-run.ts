@@ -3,7 +3,6 @@
 // The controller carries the moves out, so they survive this process. Throttles stay while any user's move runs, and
 // whichever `milena cluster` command next finds none running removes them.
 
-import type { Move } from '../../broker/metadata/planner/layout.ts'
 import {
   cancelReassignments,
   electPreferredLeaders,
@@ -17,6 +16,7 @@ import { findTopics } from '../../client/admin/topics.ts'
 import { ClientError } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { partitionKey } from '../../client/partitions.ts'
+import type { Move } from '../../client/planner/layout.ts'
 import { abortable, Backoff } from '../../client/retries.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Context } from '../context.ts'

@@ -1,8 +1,8 @@
 // milena doctor: goes the way of a client's connection, and names the cause and the cure of what fails.
 
 import type { Command } from 'commander'
+import { formatAddress, WireClient } from '../../client/connection/wire-client.ts'
 import { ClientError } from '../../client/errors.ts'
-import { formatAddress, WireClient } from '../../client/wire-client.ts'
 import type { Address } from '../../host/network.ts'
 import { type KafkaTarget, kafkaTarget } from '../connection/kafka-target.ts'
 import { DEFAULT_SERVICE, type Settings } from '../connection/settings.ts'

@@ -1,7 +1,6 @@
 // milena users: the users that log in to Kafka listeners by SCRAM. A password is never an argument.
 
 import { type Command, InvalidArgumentError } from 'commander'
-import { MAX_ITERATIONS, MIN_ITERATIONS } from '../../broker/security/scram-keys.ts'
 import { userNameMistake } from '../../client/admin/acl-mistakes.ts'
 import {
   deleteScramUser,
@@ -10,6 +9,7 @@ import {
   type ScramMechanism,
   setScramPassword,
 } from '../../client/admin/scram.ts'
+import { MAX_ITERATIONS, MIN_ITERATIONS } from '../../client/connection/sasl/scram-keys.ts'
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'

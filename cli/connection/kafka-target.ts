@@ -1,6 +1,6 @@
 // From settings to the addresses and the security of Kafka connections. TLS and SASL are loaded only if they are used.
 
-import type { SaslClient } from '../../broker/peers/sasl-login.ts'
+import type { SaslClient } from '../../client/connection/sasl-login.ts'
 import type { Host } from '../../host/host.ts'
 import type { Address } from '../../host/network.ts'
 import type { TlsClientOptions } from '../../host/tls.ts'

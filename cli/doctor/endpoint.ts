@@ -1,7 +1,7 @@
 // Examines one Kafka address: connects as any command would, and if that fails, finds out why.
 
+import { formatAddress, WireClient } from '../../client/connection/wire-client.ts'
 import { ClientError } from '../../client/errors.ts'
-import { formatAddress, WireClient } from '../../client/wire-client.ts'
 import type { Host } from '../../host/host.ts'
 import type { Address } from '../../host/network.ts'
 import type { ResponseOf } from '../../protocol/apis.ts'

@@ -2,7 +2,7 @@
 
 import { X509Certificate } from 'node:crypto'
 import { usageProblem } from '../../broker/security/tls/certificate-usage.ts'
-import { formatAddress } from '../../client/wire-client.ts'
+import { formatAddress } from '../../client/connection/wire-client.ts'
 import type { Address } from '../../host/network.ts'
 import type { TlsClientOptions } from '../../host/tls.ts'
 import type { Diagnosis } from './finding.ts'

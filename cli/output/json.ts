@@ -1,6 +1,6 @@
 // What `--json` prints.
 
-import { JsonSource } from '../../broker/service/http/json-source.ts'
+import { JsonSource } from '../../client/records/json-source.ts'
 import { escapeControlsInLines } from './escape.ts'
 
 const { rawJSON, isRawJSON } = JSON as JSON & { rawJSON(text: string): unknown; isRawJSON(value: unknown): boolean }

@@ -1,14 +1,6 @@
 // Lists, creates and deletes access control entries, with names in place of the protocol's codes.
 
-import {
-  type AclBinding,
-  ANY,
-  MATCH,
-  OPERATION,
-  PATTERN_TYPE,
-  PERMISSION,
-  RESOURCE_TYPE,
-} from '../../broker/metadata/acl.ts'
+import { type AclBinding, ANY, MATCH, OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../protocol/acl.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ClientError, checked } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'

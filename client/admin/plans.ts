@@ -1,9 +1,9 @@
 // Plans the reassignments that a user asks for. A plan moves a replica only where its goal needs it.
 
-import { Draft, type Slot } from '../../broker/metadata/planner/draft.ts'
-import type { Layout, Move } from '../../broker/metadata/planner/layout.ts'
-import { runToEnd } from '../../broker/metadata/planner/steps.ts'
 import { invalidArgument } from '../errors.ts'
+import { Draft, type Slot } from '../planner/draft.ts'
+import type { Layout, Move } from '../planner/layout.ts'
+import { runToEnd } from '../planner/steps.ts'
 
 /** Spreads partitions over racks, then evens out replicas and preferred leaders, of each topic and in all. */
 export function planRebalance(layout: Layout): Move[] {

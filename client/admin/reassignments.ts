@@ -1,11 +1,11 @@
 // Starts, lists and cancels reassignments, and hands leaderships to the preferred replicas. Plans come from plans.ts.
 
-import type { Move } from '../../broker/metadata/planner/layout.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type ClientError, type Coded, checked, responseError } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { subjectOf } from '../leaders.ts'
 import { byTopic, comparePartitions, partitionKey, type TopicPartition } from '../partitions.ts'
+import type { Move } from '../planner/layout.ts'
 import { Backoff } from '../retries.ts'
 import { describeAutomaticMoves } from './automatic-moves.ts'
 import { batchesOf } from './batches.ts'

@@ -1,13 +1,7 @@
 // Lists, sets and deletes SCRAM credentials. A password is salted here, and never sent.
 
-import {
-  MAX_ITERATIONS,
-  MIN_ITERATIONS,
-  SALT_SIZE,
-  SCRAM_HASHES,
-  saltPassword,
-} from '../../broker/security/scram-keys.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { MAX_ITERATIONS, MIN_ITERATIONS, SALT_SIZE, SCRAM_HASHES, saltPassword } from '../connection/sasl/scram-keys.ts'
 import { ClientError, checked, invalidArgument } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { compareText } from '../partitions.ts'

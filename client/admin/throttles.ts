@@ -12,10 +12,10 @@
 //
 // The list `*` is an operator's permanent throttle, and is never changed.
 
-import { addedReplicas, type Move } from '../../broker/metadata/planner/layout.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { byTopic } from '../partitions.ts'
+import { addedReplicas, type Move } from '../planner/layout.ts'
 import { liveBrokerIds } from './cluster.ts'
 import { alterConfigs, alterTopicConfigs, describeConfigs, describeTopicConfigs } from './configs.ts'
 import { listTopics } from './topics.ts'

@@ -3,9 +3,9 @@
 // A listing is one Metadata request, however many topics there are. Offsets (offsets.ts), sizes (log-dirs.ts) and
 // configs (configs.ts) cost more, so callers ask for those of one page only.
 
-import { isInternalTopic } from '../../broker/metadata/internal-topics.ts'
 import type { ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { isInternalTopic } from '../../protocol/internal-topics.ts'
 import { checked, invalidArgument } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { compareText, type TopicPartition } from '../partitions.ts'

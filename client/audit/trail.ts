@@ -1,7 +1,7 @@
 // Reads the audit topic as events: backwards in bounded steps, or forwards as they happen.
 
-import { AUDIT_TOPIC } from '../../broker/metadata/internal-topics.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { AUDIT_TOPIC } from '../../protocol/internal-topics.ts'
 import { hasCode } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { resolveRanges } from '../records/ranges.ts'

@@ -8,10 +8,10 @@
 // tells such a line from a plain value.
 
 import { isUtf8 } from 'node:buffer'
-import { BadJson, type JsonLimits, parseJson, type Shape } from '../../broker/service/http/json-parse.ts'
-import { JsonSource } from '../../broker/service/http/json-source.ts'
 import { forEachHeader } from '../../protocol/records/headers.ts'
 import { invalidArgument } from '../errors.ts'
+import { BadJson, type JsonLimits, parseJson, type Shape } from './json-parse.ts'
+import { JsonSource } from './json-source.ts'
 import { type ConsumedRecord, headerOf, type OutgoingRecord, type RecordHeader } from './record.ts'
 import { hasControlCharacters, type TextSink, TextWriter, writeJsonString } from './text-writer.ts'
 

@@ -1,7 +1,7 @@
 // The table of APIs and versions in docs/PROTOCOL.md, from the message declarations and the handler table.
 
-import { servedApis } from '../../broker/handlers/handler.ts'
-import { handlers } from '../../broker/handlers/table.ts'
+import { servedApis } from '../../broker/api/handlers/handler.ts'
+import { handlers } from '../../broker/api/handlers/table.ts'
 import { type Api, apis } from '../../protocol/apis.ts'
 import { type Sections, table } from './markdown.ts'
 

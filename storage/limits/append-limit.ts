@@ -1,4 +1,4 @@
-// A limit for all logs together, which the broker sets and measures (broker/produce/storage-limit.ts).
+// A limit for all logs together, which the broker sets and measures (broker/data/produce/storage-limit.ts).
 
 export interface AppendLimit {
   /** Why this topic's logs take no more records, as leaders or as followers; null if they do. */

@@ -2,9 +2,9 @@
 // Apache Kafka: test/conformance.
 
 import t from 'tap'
+import { partitionView } from '../../broker/api/handlers/topics/describe-topic.ts'
 import { CONFIG_SOURCE } from '../../broker/config/describe.ts'
 import { ALTER } from '../../broker/controller/configs.ts'
-import { partitionView } from '../../broker/handlers/topics/describe-topic.ts'
 import {
   type BrokerImage,
   BrokersImage,

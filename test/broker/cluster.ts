@@ -1,9 +1,9 @@
 // Several brokers on simulated machines `node1`, `node2`, …. Node 1 is also the controller, which the others join; or,
 // with the option `etcdMembers`, the metadata is in a model of etcd and any node may be the controller.
 
-import { Broker } from '../../broker/broker.ts'
+import { Broker } from '../../broker/assembly/broker.ts'
+import type { PropertyValue } from '../../broker/assembly/options.ts'
 import { loadBalancer } from '../../broker/controller/balance/upkeep.ts'
-import type { PropertyValue } from '../../broker/options.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
 import { EtcdModel } from '../etcd/model.ts'

@@ -1,7 +1,7 @@
 // Settings that forbid something, or bound it, on a whole broker.
 
 import t from 'tap'
-import { RELEASE, RENEW } from '../../broker/share/record-state.ts'
+import { RELEASE, RENEW } from '../../broker/delivery/share/record-state.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { subtopology } from './coordinator/group/streams/stream-thread.ts'
 import { batchOf, World } from './harness.ts'

@@ -1,7 +1,7 @@
 // The way of requests to their handlers, as bytes of clients: their headers, and what cannot be answered.
 
 import t from 'tap'
-import { handlers } from '../../broker/handlers/table.ts'
+import { handlers } from '../../broker/api/handlers/table.ts'
 import { apis } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ApiVersionsResponse } from '../../protocol/messages/cluster/api-versions.ts'

@@ -1,7 +1,7 @@
 // A broker inside a test that has put timers of its own in the place of Node's, as Jest does.
 
 import t from 'tap'
-import { Broker } from '../../broker/broker.ts'
+import { Broker } from '../../broker/assembly/broker.ts'
 import { realHost } from '../../host/real/host.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { WireClient } from '../wire-client.ts'

@@ -2,7 +2,7 @@
 // kind is not there yet. Field by field against Apache Kafka: test/conformance, `levels`.
 
 import t from 'tap'
-import { Broker } from '../../broker/broker.ts'
+import { Broker } from '../../broker/assembly/broker.ts'
 import { snapshotBatches, snapshotFileName } from '../../broker/controller/snapshot-file.ts'
 import { newRecord } from '../../broker/metadata/records.ts'
 import { simulate } from '../../host/simulated/simulation.ts'

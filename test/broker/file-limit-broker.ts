@@ -1,6 +1,6 @@
 // A child process of file-limit.test.ts: a broker on the directory in its argument. It prints its ports.
 
-import { Broker } from '../../broker/broker.ts'
+import { Broker } from '../../broker/assembly/broker.ts'
 
 const broker = await Broker.start({
   properties: {

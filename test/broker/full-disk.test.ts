@@ -2,7 +2,7 @@
 // again so do appends, without a restart.
 
 import t from 'tap'
-import { Broker } from '../../broker/broker.ts'
+import { Broker } from '../../broker/assembly/broker.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'

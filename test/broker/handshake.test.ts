@@ -1,8 +1,8 @@
 // What breaks clients before their first record: the handshake.
 
 import t from 'tap'
-import { Broker } from '../../broker/broker.ts'
-import { handlers } from '../../broker/handlers/table.ts'
+import { handlers } from '../../broker/api/handlers/table.ts'
+import { Broker } from '../../broker/assembly/broker.ts'
 import { apis } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { oracleText } from '../protocol/oracle.ts'

@@ -1,7 +1,7 @@
 // A whole broker on a simulated machine, and a client that speaks to it in requests of any API and version.
 
 import type { Test } from 'tap'
-import { Broker } from '../../broker/broker.ts'
+import { Broker } from '../../broker/assembly/broker.ts'
 import type { Properties } from '../../broker/config/properties.ts'
 import type { Host } from '../../host/host.ts'
 import type { Connection } from '../../host/network.ts'

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { gunzipSync } from 'node:zlib'
 import t, { type Test } from 'tap'
-import { Broker } from '../../broker/broker.ts'
+import { Broker } from '../../broker/assembly/broker.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
 import { type Served, served } from '../clients/served.ts'
 import { seed } from '../host/implementations.ts'

@@ -5,8 +5,8 @@ import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t from 'tap'
+import { checkNodeVersion } from '../../broker/assembly/node-version.ts'
 import { Broker, type BrokerOptions, ConfigError, NetworkError, StorageFault } from '../../broker/index.ts'
-import { checkNodeVersion } from '../../broker/node-version.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'milena-library-'))
 t.teardown(() => rmSync(directory, { recursive: true, force: true }))

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { ConfigError } from '../../broker/options.ts'
+import { ConfigError } from '../../broker/assembly/options.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { batchOf, Client, World } from './harness.ts'
 

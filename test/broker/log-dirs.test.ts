@@ -1,7 +1,7 @@
 // Several log directories: where partitions go, and one that fails alone.
 
 import t from 'tap'
-import { Broker } from '../../broker/broker.ts'
+import { Broker } from '../../broker/assembly/broker.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { readMetaProperties } from '../../storage/directory/meta-properties.ts'

@@ -1,7 +1,7 @@
 // Loggers of a broker: their levels by requests and by property.
 
 import t from 'tap'
-import { Broker } from '../../broker/broker.ts'
+import { Broker } from '../../broker/assembly/broker.ts'
 import { LOGGERS } from '../../broker/config/loggers.ts'
 import { ALTER } from '../../broker/controller/configs.ts'
 import { RESOURCE } from '../../broker/metadata/image.ts'

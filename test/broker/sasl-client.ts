@@ -2,8 +2,8 @@
 
 // A simulation does not wait for a module to load, so the one that a broker imports on demand is loaded here.
 import '../../broker/security/sasl/sasl.ts'
-import type { SaslClient } from '../../broker/peers/sasl-login.ts'
-import { plainClient } from '../../broker/security/sasl/client.ts'
+import { plainClient } from '../../client/connection/sasl/client.ts'
+import type { SaslClient } from '../../client/connection/sasl-login.ts'
 import type { Client } from './harness.ts'
 
 export const PLAIN_MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule required'

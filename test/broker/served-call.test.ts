@@ -2,10 +2,10 @@
 // quotas/throttling.test.ts, acks=0 in data.test.ts, connections that go in http/operator-http.test.ts.)
 
 import t from 'tap'
+import { expectedResponseSize } from '../../broker/api/served-call.ts'
 import { LOGGERS } from '../../broker/config/loggers.ts'
 import { ALTER } from '../../broker/controller/configs.ts'
 import { RESOURCE } from '../../broker/metadata/image.ts'
-import { expectedResponseSize } from '../../broker/served-call.ts'
 import { apis } from '../../protocol/apis.ts'
 import { World } from './harness.ts'
 

@@ -1,7 +1,7 @@
 // Characters that reorder or hide text are written as escapes wherever people read what a user has supplied.
 
 import t from 'tap'
-import { formatRecord, parseRecord } from '../../broker/audit/record.ts'
+import { formatRecord, parseRecord } from '../../broker/security/audit/record.ts'
 import { escapeControls } from '../../cli/output/escape.ts'
 
 const TEXT = 'a\u202eb\u2066c\u200fd\u061ce\u009bf\u001bg'

@@ -7,7 +7,7 @@ import { type AddressInfo, connect, createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t from 'tap'
-import { Broker } from '../../broker/broker.ts'
+import { Broker } from '../../broker/assembly/broker.ts'
 import { HttpService } from '../../cli/rest/http.ts'
 import { logIn } from '../../cli/rest/keystone.ts'
 

@@ -1,11 +1,11 @@
 // What the command line does with a 429.
 
 import t, { type Test } from 'tap'
-import { ApiFailure, DMS_ERROR, failureResponse, shareFailure } from '../../broker/service/http/failure.ts'
-import { jsonResponse } from '../../broker/service/http/json-response.ts'
-import { ShareExceeded } from '../../broker/service/shares/pool.ts'
 import { HttpService } from '../../cli/rest/http.ts'
 import { realHttp } from '../../host/real/http.ts'
+import { ApiFailure, DMS_ERROR, failureResponse, shareFailure } from '../../service/http/failure.ts'
+import { jsonResponse } from '../../service/http/json-response.ts'
+import { ShareExceeded } from '../../service/shares/pool.ts'
 
 /** Sends one call to a server that refuses only the first. */
 async function callAfter(t: Test, refusal: ApiFailure) {

@@ -10,7 +10,7 @@
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { ACCEPT } from '../../broker/share/record-state.ts'
+import { ACCEPT } from '../../broker/delivery/share/record-state.ts'
 import { realHost } from '../../host/real/host.ts'
 import type { RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'

@@ -2,7 +2,7 @@
 // this order, beginning with authentication disabled.
 
 import assert from 'node:assert/strict'
-import type { EtcdClient } from '../../broker/etcd/client.ts'
+import type { EtcdClient } from '../../broker/controller/backends/etcd/client.ts'
 import type { Subject } from './suite.ts'
 
 export const LOGIN = { name: 'milena', password: 'secret' }

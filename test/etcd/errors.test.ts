@@ -2,9 +2,9 @@
 
 import t from 'tap'
 import { etcdEndpoints } from '../../broker/config/etcd.ts'
-import { EtcdClient } from '../../broker/etcd/client.ts'
-import { outcomeOf } from '../../broker/etcd/response.ts'
-import { pause } from '../../broker/metadata/pause.ts'
+import { EtcdClient } from '../../broker/controller/backends/etcd/client.ts'
+import { outcomeOf } from '../../broker/controller/backends/etcd/response.ts'
+import { pause } from '../../host/scheduling/sleep.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { seed } from '../host/implementations.ts'

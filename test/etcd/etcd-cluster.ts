@@ -1,7 +1,7 @@
 // A simulated cluster on the etcd model, and what its tests do as a client.
 
 import assert from 'node:assert/strict'
-import type { PropertyValue } from '../../broker/options.ts'
+import type { PropertyValue } from '../../broker/assembly/options.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { SimulatedCluster } from '../broker/cluster.ts'
 import { createTopicsRequest, topicOf } from '../broker/controller/harness.ts'

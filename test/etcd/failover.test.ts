@@ -2,10 +2,10 @@
 
 import t from 'tap'
 import { etcdEndpoints } from '../../broker/config/etcd.ts'
-import { EtcdClient } from '../../broker/etcd/client.ts'
-import { LeaseBackoff } from '../../broker/etcd/lease-backoff.ts'
+import { EtcdClient } from '../../broker/controller/backends/etcd/client.ts'
+import { LeaseBackoff } from '../../broker/controller/backends/etcd/lease-backoff.ts'
 import { fetchRequest } from '../../broker/metadata/fetch-messages.ts'
-import { pause } from '../../broker/metadata/pause.ts'
+import { pause } from '../../host/scheduling/sleep.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { createTopicsRequest, topicOf } from '../broker/controller/harness.ts'

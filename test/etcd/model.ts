@@ -3,7 +3,7 @@
 
 import { HTTPParser } from 'http-parser-js'
 // A broker imports this module on demand, which a simulation cannot wait for.
-import '../../broker/control-plane/etcd-home.ts'
+import '../../broker/controller/backends/etcd-backend.ts'
 import type { Host } from '../../host/host.ts'
 import type { Connection } from '../../host/network.ts'
 import type { Simulation } from '../../host/simulated/simulation.ts'

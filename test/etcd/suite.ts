@@ -1,9 +1,9 @@
 // What Milena relies on in etcd. The same checks run on the model and on a real etcd.
 
 import assert from 'node:assert/strict'
-import { ABSENT, type EtcdClient } from '../../broker/etcd/client.ts'
-import type { Head, LeaderRecord } from '../../broker/etcd/layout.ts'
-import { LogStore, PART_SIZE, partsOf } from '../../broker/etcd/store.ts'
+import { ABSENT, type EtcdClient } from '../../broker/controller/backends/etcd/client.ts'
+import type { Head, LeaderRecord } from '../../broker/controller/backends/etcd/layout.ts'
+import { LogStore, PART_SIZE, partsOf } from '../../broker/controller/backends/etcd/store.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
 
 export interface Subject {

@@ -1,7 +1,7 @@
 // What run.ts does to a broker process, small, on virtual time.
 
 import t from 'tap'
-import { Broker } from '../../broker/broker.ts'
+import { Broker } from '../../broker/assembly/broker.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
 import { batchOf, World } from '../broker/harness.ts'
 import { seed } from '../host/implementations.ts'

@@ -1,6 +1,6 @@
 // A broker process on a slow disk: slow-broker.ts RATE key=value…, RATE in bytes per second. Ends with SIGKILL alone.
 
-import { Broker } from '../../broker/broker.ts'
+import { Broker } from '../../broker/assembly/broker.ts'
 import { realHost } from '../../host/real/host.ts'
 import { slowDisk } from './slow-disk.ts'
 

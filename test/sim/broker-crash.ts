@@ -2,7 +2,7 @@
 // workload that is checked in the end.
 
 import { strict as assert } from 'node:assert'
-import { Broker } from '../../broker/broker.ts'
+import { Broker } from '../../broker/assembly/broker.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
 import { RecreatedTopic } from './recreated-topic.ts'

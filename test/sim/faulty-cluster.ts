@@ -2,7 +2,7 @@
 // have to wait for another node, so neither is awaited; what goes wrong in them is thrown by `check`.
 
 import { strict as assert } from 'node:assert'
-import type { Broker } from '../../broker/broker.ts'
+import type { Broker } from '../../broker/assembly/broker.ts'
 import type { Disk } from '../../host/disk.ts'
 import type { Host, LogFields } from '../../host/host.ts'
 import { logLine } from '../../host/logging/log-line.ts'

@@ -1,7 +1,7 @@
 // A whole broker through loss of power, kill -9, clean stops and disks that fail, under applications that consume,
 // transform and produce exactly once.
 
-import { Broker } from '../../broker/broker.ts'
+import { Broker } from '../../broker/assembly/broker.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
 import { type ChainReport, ChainWorkload } from './chain-workload.ts'

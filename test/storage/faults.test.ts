@@ -1,7 +1,7 @@
 // What must hold when a start fails, a deletion is cut short, or a log directory does not take what is written.
 
 import t from 'tap'
-import { Broker } from '../../broker/broker.ts'
+import { Broker } from '../../broker/assembly/broker.ts'
 import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { LogDirectory } from '../../storage/directory/log-directory.ts'

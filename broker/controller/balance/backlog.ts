@@ -1,9 +1,9 @@
 // Planned moves that wait for their turn. A plan is made from one image, over as many rounds as it needs; moves.ts
 // checks each move against the current image before it starts.
 
+import type { Steps } from '../../../client/planner/steps.ts'
 import type { Clock } from '../../../host/host.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
-import type { Steps } from '../../metadata/planner/steps.ts'
 import type { PlannedMove } from './plans.ts'
 
 /** How long planning may occupy the controller in one round. */

@@ -3,11 +3,11 @@
 // is carried out or its nodes change, and only the moves in progress are stored, so a new controller simply plans
 // again.
 
+import type { Steps } from '../../../client/planner/steps.ts'
 import type { Host } from '../../../host/host.ts'
 import { hasFault } from '../../metadata/broker-health.ts'
 import { brokerNotes } from '../../metadata/controller-notes.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
-import type { Steps } from '../../metadata/planner/steps.ts'
 import type { Decision } from '../decision.ts'
 import type { ClusterState } from '../partition-change.ts'
 import { Backlog } from './backlog.ts'

@@ -2,10 +2,6 @@
 // the replicas and the min.insync.replicas that they would get today, unless a user has chosen otherwise.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import type { BrokerConfig } from '../../config/broker-config.ts'
-import { brokerNotes, topicNotes } from '../../metadata/controller-notes.ts'
-import { delayTargetOf, hasInlet, inletName, isQueueTopic } from '../../metadata/derived-topics.ts'
-import { type MetadataImage, type PartitionImage, RESOURCE, type TopicImage } from '../../metadata/image.ts'
 import {
   AUDIT_TOPIC,
   CATALOG_TOPIC,
@@ -13,7 +9,11 @@ import {
   MOVES_TOPIC,
   SHARE_TOPIC,
   TRANSACTION_TOPIC,
-} from '../../metadata/internal-topics.ts'
+} from '../../../protocol/internal-topics.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { brokerNotes, topicNotes } from '../../metadata/controller-notes.ts'
+import { delayTargetOf, hasInlet, inletName, isQueueTopic } from '../../metadata/derived-topics.ts'
+import { type MetadataImage, type PartitionImage, RESOURCE, type TopicImage } from '../../metadata/image.ts'
 import { MIN_ISR } from '../bootstrap.ts'
 import { ALTER, incrementalAlterConfigs } from '../configs.ts'
 import type { ControllerState, Decision } from '../decision.ts'

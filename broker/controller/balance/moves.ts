@@ -7,11 +7,11 @@
 //                         │  └── withdraw: a target has failed, or a node is back   │
 //                         └── a user cancels it ────────────────────────────────────┘
 
+import { addedReplicas } from '../../../client/planner/layout.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { automaticMoves, brokerNotes, notesText, topicNotes } from '../../metadata/controller-notes.ts'
 import { hasInlet, inletName } from '../../metadata/derived-topics.ts'
 import { type MetadataImage, type PartitionImage, RESOURCE } from '../../metadata/image.ts'
-import { addedReplicas } from '../../metadata/planner/layout.ts'
 import type { MetadataRecord } from '../../metadata/records.ts'
 import type { Decision } from '../decision.ts'
 import { type ClusterState, changePartition, NO_LEADER, sameList } from '../partition-change.ts'

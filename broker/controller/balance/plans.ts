@@ -1,12 +1,12 @@
 // The controller's own plans. An inlet that lies on the same brokers as its topic is left out of them: moves.ts makes
 // it follow its topic.
 
+import { Draft } from '../../../client/planner/draft.ts'
+import { addedReplicas, type Layout, type Move, type PlanPartition } from '../../../client/planner/layout.ts'
+import type { Steps } from '../../../client/planner/steps.ts'
 import { automaticMoves, type MoveReason, topicNotes } from '../../metadata/controller-notes.ts'
 import { delayTargetOf } from '../../metadata/derived-topics.ts'
 import type { MetadataImage, PartitionImage } from '../../metadata/image.ts'
-import { Draft } from '../../metadata/planner/draft.ts'
-import { addedReplicas, type Layout, type Move, type PlanPartition } from '../../metadata/planner/layout.ts'
-import type { Steps } from '../../metadata/planner/steps.ts'
 import { type ClusterState, NO_LEADER, partitionsOf } from '../partition-change.ts'
 import { finalReplicas, isReassigning, sameMembers } from './assignments.ts'
 import { shortTopics } from './growth.ts'

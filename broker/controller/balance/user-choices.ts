@@ -3,10 +3,10 @@
 
 import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { isReservedTopic } from '../../../protocol/internal-topics.ts'
 import type { ControllerApi } from '../../metadata/controller-channel.ts'
 import { notesIn, topicNotes } from '../../metadata/controller-notes.ts'
 import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
-import { isReservedTopic } from '../../metadata/internal-topics.ts'
 import { MIN_ISR } from '../bootstrap.ts'
 import { unregisterBroker } from '../brokers.ts'
 import { alterConfigs, incrementalAlterConfigs } from '../configs.ts'

@@ -1,7 +1,7 @@
 // The group coordinator put together with the parts of a broker that it lives on.
 
+import { GROUP_TOPIC } from '../../../protocol/internal-topics.ts'
 import { RESOURCE } from '../../metadata/image.ts'
-import { GROUP_TOPIC } from '../../metadata/internal-topics.ts'
 import type { CoordinatorDependencies } from '../runtime/dependencies.ts'
 import type { CoordinatorTopic } from '../runtime/find-coordinator.ts'
 import { InternalTopic } from '../runtime/internal-topic.ts'

@@ -7,7 +7,7 @@ import type { Timers } from '../../../host/host.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { createdOrLate } from '../../metadata/creation-wait.ts'
-import type { KeyedTopic } from '../../peers/router.ts'
+import type { KeyedTopic } from '../../network/peers/router.ts'
 
 export interface CoordinatorNode {
   readonly nodeId: number

@@ -3,8 +3,8 @@
 // requests carry the leader epoch of the group's partition of `__consumer_offsets`.
 
 import type { RequestOf } from '../../../protocol/apis.ts'
+import { GROUP_TOPIC } from '../../../protocol/internal-topics.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
-import { GROUP_TOPIC } from '../../metadata/internal-topics.ts'
 import { coordinatorPartition } from '../runtime/coordinator-runtime.ts'
 
 /** Far above the tags that Kafka assigns. Kafka and earlier releases skip it. */

@@ -4,9 +4,9 @@
 
 import type { Host } from '../../../host/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { SHARE_TOPIC } from '../../../protocol/internal-topics.ts'
 import type { ShareRecordInput } from '../../../protocol/messages/share-state/share-records.ts'
 import type { Codec } from '../../../protocol/records/layout.ts'
-import { SHARE_TOPIC } from '../../metadata/internal-topics.ts'
 import { coordinatorApiError, coordinatorErrorOf } from '../runtime/coordinator-errors.ts'
 import type { CoordinatorPartition } from '../runtime/coordinator-partition.ts'
 import { ADDS_STATE, CoordinatorRuntime, type RunOptions } from '../runtime/coordinator-runtime.ts'

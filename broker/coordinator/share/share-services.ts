@@ -1,8 +1,8 @@
 // Wires the share coordinator to the other parts of the broker.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { SHARE_TOPIC } from '../../../protocol/internal-topics.ts'
 import { CODECS } from '../../../protocol/records/layout.ts'
-import { SHARE_TOPIC } from '../../metadata/internal-topics.ts'
 import type { CoordinatorDependencies } from '../runtime/dependencies.ts'
 import type { CoordinatorTopic } from '../runtime/find-coordinator.ts'
 import { InternalTopic } from '../runtime/internal-topic.ts'

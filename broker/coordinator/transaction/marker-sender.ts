@@ -3,7 +3,7 @@
 
 import type { Logger } from '../../../host/host.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
-import type { Router } from '../../peers/router.ts'
+import type { Router } from '../../network/peers/router.ts'
 import type { MarkerWriter } from './marker-writer.ts'
 import type { TopicPartitions } from './transaction.ts'
 import type { Marker } from './transaction-machine.ts'

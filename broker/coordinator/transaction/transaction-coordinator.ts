@@ -3,7 +3,7 @@
 
 import type { Host } from '../../../host/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { TRANSACTION_TOPIC } from '../../metadata/internal-topics.ts'
+import { TRANSACTION_TOPIC } from '../../../protocol/internal-topics.ts'
 import { coordinatorErrorOf } from '../runtime/coordinator-errors.ts'
 import type { CoordinatorPartition } from '../runtime/coordinator-partition.ts'
 import { ADDS_STATE, CoordinatorRuntime, type RunOptions } from '../runtime/coordinator-runtime.ts'

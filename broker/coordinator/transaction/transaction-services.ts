@@ -1,7 +1,7 @@
 // Wires the transaction coordinator to the other parts of the broker.
 
+import { GROUP_TOPIC, TRANSACTION_TOPIC } from '../../../protocol/internal-topics.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { GROUP_TOPIC, TRANSACTION_TOPIC } from '../../metadata/internal-topics.ts'
 import type { GroupCoordinator } from '../group/group-coordinator.ts'
 import { endGroupTransaction } from '../group/offsets/transactional-commit.ts'
 import type { CoordinatorDependencies } from '../runtime/dependencies.ts'

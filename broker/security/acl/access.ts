@@ -2,13 +2,13 @@
 // caller asked for, and audits a denial. `allows` is silent: for filtering lists, and for the first of two
 // alternatives.
 
+import { CLUSTER_NAME, OPERATION, type Operation, type ResourceType } from '../../../protocol/acl.ts'
 import type { ApiName } from '../../../protocol/apis.ts'
-import type { Audit, Caller } from '../../audit/audit.ts'
+import { CATALOG_TOPIC, isReservedTopic } from '../../../protocol/internal-topics.ts'
 import { owningGroup } from '../../coordinator/share/subscribers.ts'
-import { CLUSTER_NAME, OPERATION, type Operation, type ResourceType } from '../../metadata/acl.ts'
 import { delayTargetOf, viewSourceOf } from '../../metadata/derived-topics.ts'
 import { collisionKey, type MetadataImage } from '../../metadata/image.ts'
-import { CATALOG_TOPIC, isReservedTopic } from '../../metadata/internal-topics.ts'
+import type { Audit, Caller } from '../audit/audit.ts'
 import type { AccessDecision, Authorizer } from './authorizer.ts'
 import { isOperatorOnly } from './tenants.ts'
 

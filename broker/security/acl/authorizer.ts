@@ -6,8 +6,6 @@
 // Every decision reads the current metadata image, so a revocation takes effect at once. Callers use access.ts, which
 // adds the rules for reserved topics and reports denials.
 
-import { parseSuperUsers } from '../../config/authorizer-settings.ts'
-import type { BrokerConfig } from '../../config/broker-config.ts'
 import {
   type Acl,
   BROKER_PRINCIPAL,
@@ -19,7 +17,9 @@ import {
   PERMISSION,
   RESOURCE_TYPE,
   type ResourceType,
-} from '../../metadata/acl.ts'
+} from '../../../protocol/acl.ts'
+import { parseSuperUsers } from '../../config/authorizer-settings.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
 import { matchesHost } from '../../metadata/acl-hosts.ts'
 import type { AclsImage, PatternAcls } from '../../metadata/acls-image.ts'
 import { isQueueGroup } from '../../metadata/derived-topics.ts'

@@ -2,9 +2,9 @@
 // manage their topics, groups, users, ACLs and quotas. They cannot act as a broker, change a broker's configs or the
 // cluster's members, or change the internal topics, which are exempt from the limits.
 
-import type { Operation, ResourceType } from '../../metadata/acl.ts'
+import type { Operation, ResourceType } from '../../../protocol/acl.ts'
+import { isInternalTopic } from '../../../protocol/internal-topics.ts'
 import { collisionKey } from '../../metadata/image.ts'
-import { isInternalTopic } from '../../metadata/internal-topics.ts'
 
 const HARMLESS: ReadonlySet<Operation> = new Set(['describe', 'describeConfigs', 'idempotentWrite'])
 

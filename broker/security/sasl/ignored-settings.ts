@@ -1,10 +1,10 @@
 // SASL settings that have no effect, where an operator would expect one. Only the metadata shows them.
 
+import { SCRAM_HASHES } from '../../../client/connection/sasl/scram-keys.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { parseBootstrapUsers, SCRAM_BOOTSTRAP_USERS } from '../../config/scram-bootstrap.ts'
 import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
 import { scramKey } from '../../metadata/kept.ts'
-import { SCRAM_HASHES } from '../scram-keys.ts'
 import { dynamicSaslValues } from './dynamic-settings.ts'
 
 /** One line for each. `applied`: the dynamic settings that the node started with. */

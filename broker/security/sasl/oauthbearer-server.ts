@@ -5,8 +5,8 @@
 // It may begin with y instead of n, as in SCRAM.
 // Extensions (KIP-342) are accepted and ignored, as by Kafka's validator. Source: OAuthBearerSaslServer.
 
+import { unescapeName } from '../../../client/connection/sasl/scram-messages.ts'
 import { type Identity, NO_CHANNEL_BINDING, refusal, type ServerExchange } from './mechanism.ts'
-import { unescapeName } from './scram-messages.ts'
 
 export const SEPARATOR = '\x01'
 const INVALID_TOKEN = '{"status":"invalid_token"}'

@@ -1,6 +1,6 @@
 // The logins at milena.operator.listener. They get the brokers' own principal, which no other login can produce.
 
-import { BROKER_PRINCIPAL } from '../../metadata/acl.ts'
+import { BROKER_PRINCIPAL } from '../../../protocol/acl.ts'
 import type { ServerExchange } from './mechanism.ts'
 import type { SaslSettings } from './settings.ts'
 

@@ -1,8 +1,15 @@
 // SASL/PLAIN (RFC 4616): one token, `authorization id NUL user NUL password`. The users are the `user_NAME` options of
 // the listener's JAAS entry and, with milena.sasl.plain.scram.users, the SCRAM users. Source: PlainSaslServer.
 
+import {
+  isSameSecret,
+  keysOf,
+  MIN_ITERATIONS,
+  SALT_SIZE,
+  SCRAM_HASHES,
+  saltPassword,
+} from '../../../client/connection/sasl/scram-keys.ts'
 import type { Host } from '../../../host/host.ts'
-import { isSameSecret, keysOf, MIN_ITERATIONS, SALT_SIZE, SCRAM_HASHES, saltPassword } from '../scram-keys.ts'
 import type { JaasEntry } from './jaas.ts'
 import { FOREIGN_AUTHORIZATION_ID, refusal, type ServerExchange, type Step } from './mechanism.ts'
 import type { FindAccount } from './scram-server.ts'

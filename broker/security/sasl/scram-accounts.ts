@@ -1,12 +1,18 @@
 // Who may log in by SCRAM: the users and the delegation tokens of the metadata image.
 
+import {
+  keysOf,
+  MIN_ITERATIONS,
+  type ScramCredential,
+  type ScramHash,
+  saltPassword,
+} from '../../../client/connection/sasl/scram-keys.ts'
+import { base64 } from '../../../client/connection/sasl/scram-messages.ts'
 import type { Host } from '../../../host/host.ts'
 import type { DelegationTokenRecord } from '../../../protocol/messages/metadata-log/security.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { scramKey, tokenKey } from '../../metadata/kept.ts'
 import { hasExpired, hmacOf } from '../delegation-tokens.ts'
-import { keysOf, MIN_ITERATIONS, type ScramCredential, type ScramHash, saltPassword } from '../scram-keys.ts'
-import { base64 } from './scram-messages.ts'
 import type { FindAccount } from './scram-server.ts'
 
 /** `tokenSecret`: null if delegation tokens are off. */

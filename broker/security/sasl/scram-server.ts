@@ -1,7 +1,20 @@
 // The server's side of SCRAM. As in Kafka, an unknown user is refused at the first message, with the same error as a
 // wrong password gets at the second. Source: ScramSaslServer.
 
-import { hmac, isSameSecret, type ScramCredential, type ScramHash, storedKeyOf } from '../scram-keys.ts'
+import {
+  hmac,
+  isSameSecret,
+  type ScramCredential,
+  type ScramHash,
+  storedKeyOf,
+} from '../../../client/connection/sasl/scram-keys.ts'
+import {
+  base64,
+  type ClientFirst,
+  parseClientFinal,
+  parseClientFirst,
+  xor,
+} from '../../../client/connection/sasl/scram-messages.ts'
 import {
   FOREIGN_AUTHORIZATION_ID,
   type Identity,
@@ -11,7 +24,6 @@ import {
   type ServerExchange,
   type Step,
 } from './mechanism.ts'
-import { base64, type ClientFirst, parseClientFinal, parseClientFirst, xor } from './scram-messages.ts'
 
 export interface ScramAccount {
   readonly credential: ScramCredential

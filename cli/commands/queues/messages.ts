@@ -1,7 +1,7 @@
 // Reads messages without consuming them, and shows them.
 
 import { type Command, InvalidArgumentError } from 'commander'
-import { JsonSource } from '../../../broker/service/http/json-source.ts'
+import { JsonSource } from '../../../client/records/json-source.ts'
 import type { Context } from '../../context.ts'
 import { keyValue } from '../../options.ts'
 import { inOneLine } from '../../output/json.ts'

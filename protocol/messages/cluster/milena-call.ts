@@ -1,5 +1,5 @@
 // MilenaCall (1000): Milena's only API that Kafka does not have. It carries a named call from one broker to another
-// (broker/peers/private-calls.ts). The key lies far above Kafka's, and ApiVersions does not list it.
+// (broker/network/peers/private-calls.ts). The key lies far above Kafka's, and ApiVersions does not list it.
 
 import { bytes, type Infer, int16, int32, request, response, string, versions } from '../../schema.ts'
 

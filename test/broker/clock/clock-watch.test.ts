@@ -1,9 +1,9 @@
 // One ClockWatch among 100 registered brokers, of which only the responses are modelled.
 
 import t from 'tap'
-import { ClockWatch } from '../../../broker/clock/clock-watch.ts'
-import { ClusterClock } from '../../../broker/clock/cluster-clock.ts'
 import { MILENA_FEATURE } from '../../../broker/metadata/features.ts'
+import { ClockWatch } from '../../../broker/network/peers/clock/clock-watch.ts'
+import { ClusterClock } from '../../../broker/network/peers/clock/cluster-clock.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { seed } from '../../host/implementations.ts'
 

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { ClusterClock } from '../../../broker/clock/cluster-clock.ts'
+import { ClusterClock } from '../../../broker/network/peers/clock/cluster-clock.ts'
 
 const START_MS = 1_767_225_600_000
 const DAY_MS = 86_400_000

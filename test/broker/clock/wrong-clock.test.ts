@@ -1,7 +1,7 @@
 // One node's clock is days off, in simulated clusters. The topic `t` keeps its records for a day.
 
 import t from 'tap'
-import { loadMovers } from '../../../broker/delay/delay.ts'
+import { loadMovers } from '../../../broker/delivery/delay/delay.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { DELIVER_AT_HEADER } from '../../../protocol/records/queue-headers.ts'
 import { EXPIRY_PROPERTIES } from '../../sim/cluster/clock-faults.ts'

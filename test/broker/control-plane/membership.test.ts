@@ -1,8 +1,8 @@
 // How a broker-only node joins and leaves a cluster, and what keeps it out.
 
 import t from 'tap'
-import { METADATA_TOPIC_ID } from '../../../broker/metadata/internal-topics.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { METADATA_TOPIC_ID } from '../../../protocol/internal-topics.ts'
 import { SimulatedCluster } from '../cluster.ts'
 import { createTopicsRequest, topicOf } from '../controller/harness.ts'
 import { batchOf } from '../harness.ts'

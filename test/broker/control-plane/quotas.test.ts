@@ -1,6 +1,6 @@
 import t from 'tap'
-import { Broker } from '../../../broker/broker.ts'
-import { PeerClient } from '../../../broker/peers/client.ts'
+import { Broker } from '../../../broker/assembly/broker.ts'
+import { PeerClient } from '../../../client/connection/peer-client.ts'
 import { realHost } from '../../../host/real/host.ts'
 
 // On a real clock, because simulated time stands still while a request is handled.

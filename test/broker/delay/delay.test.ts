@@ -1,9 +1,9 @@
 // Delayed records, views and the broker's own producer, on simulated nodes.
 
 import t from 'tap'
-import { loadMovers } from '../../../broker/delay/delay.ts'
-import { RUN_ENTRIES } from '../../../broker/delay/due-index.ts'
-import { checkDerivedTopics } from '../../../broker/handlers/authorization/derived-topics.ts'
+import { checkDerivedTopics } from '../../../broker/api/handlers/authorization/derived-topics.ts'
+import { loadMovers } from '../../../broker/delivery/delay/delay.ts'
+import { RUN_ENTRIES } from '../../../broker/delivery/delay/due-index.ts'
 import { delayFamilies } from '../../../broker/metrics/delay-families.ts'
 import { Access } from '../../../broker/security/acl/access.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'

@@ -7,10 +7,10 @@ import {
   check,
   put,
   remove,
-} from '../../../broker/catalog/entries.ts'
-import { CATALOG_TOPIC } from '../../../broker/metadata/internal-topics.ts'
-import { privateCall } from '../../../broker/peers/private-calls.ts'
+} from '../../../broker/coordinator/catalog/entries.ts'
+import { privateCall } from '../../../broker/network/peers/private-calls.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { string, versions } from '../../../protocol/schema.ts'
 import { Nodes } from './nodes.ts'

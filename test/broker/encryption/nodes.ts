@@ -1,10 +1,10 @@
 // Brokers on simulated machines, with their parts exposed and their disks open to inspection. Node 1 is the controller.
 
-import { assemble, type ShutdownHook } from '../../../broker/assembly.ts'
-import { shutDown } from '../../../broker/broker.ts'
+import type { LocalClient } from '../../../broker/api/local-client/local-client.ts'
+import type { Services } from '../../../broker/api/services.ts'
+import { assemble, type ShutdownHook } from '../../../broker/assembly/assembly.ts'
+import { shutDown } from '../../../broker/assembly/broker.ts'
 import type { Properties } from '../../../broker/config/properties.ts'
-import type { LocalClient } from '../../../broker/local-client/local-client.ts'
-import type { Services } from '../../../broker/services.ts'
 import type { Host } from '../../../host/host.ts'
 import type { Http } from '../../../host/http.ts'
 import type { SimulatedNode } from '../../../host/simulated/node.ts'

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { BrokerConfig } from '../../../broker/config/broker-config.ts'
-import { Transit } from '../../../broker/encryption/transit.ts'
+import { Transit } from '../../../broker/security/encryption/transit.ts'
 import type { OutgoingRequest } from '../../../host/http.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { seed } from '../../host/implementations.ts'

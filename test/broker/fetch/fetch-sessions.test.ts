@@ -1,6 +1,6 @@
 import t from 'tap'
-import { type FetchContext, FetchSessions } from '../../../broker/fetch/fetch-sessions.ts'
-import type { AskedPartition, FetchTarget } from '../../../broker/fetch/fetch-target.ts'
+import { type FetchContext, FetchSessions } from '../../../broker/data/fetch/fetch-sessions.ts'
+import type { AskedPartition, FetchTarget } from '../../../broker/data/fetch/fetch-target.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
 

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { nextSelfFencing } from '../../../broker/health/self-fencing.ts'
+import { nextSelfFencing } from '../../../broker/replication/health/self-fencing.ts'
 
 /** Broker 1 decides. */
 function next(state, ...partitions) {

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { Scrapes } from '../../../broker/http/scrapes.ts'
+import { Scrapes } from '../../../broker/metrics/endpoints/scrapes.ts'
 import { type Family, family } from '../../../broker/metrics/exposition.ts'
 import { RateLimitedLog } from '../../../host/logging/rate-limited-log.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'

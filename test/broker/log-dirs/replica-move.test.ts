@@ -1,7 +1,7 @@
 // Partitions that move between log directories (KIP-113).
 
 import t, { type Test } from 'tap'
-import { Broker } from '../../../broker/broker.ts'
+import { Broker } from '../../../broker/assembly/broker.ts'
 import type { SimulatedNode } from '../../../host/simulated/node.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { Broker } from '../../../broker/broker.ts'
+import { Broker } from '../../../broker/assembly/broker.ts'
 import { snapshotBatches, snapshotFileName } from '../../../broker/controller/snapshot-file.ts'
 import { type MetadataRecord, newRecord } from '../../../broker/metadata/records.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'

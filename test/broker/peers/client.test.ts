@@ -1,5 +1,5 @@
 import t from 'tap'
-import { PeerClient } from '../../../broker/peers/client.ts'
+import { PeerClient } from '../../../client/connection/peer-client.ts'
 import { release } from '../../../host/memory/slab.ts'
 import { readRecords } from '../../../protocol/records/record.ts'
 import { batchOf, World } from '../harness.ts'

@@ -1,7 +1,7 @@
 // A write's timeout does not count its wait behind the earlier writes of the same sender.
 
 import t from 'tap'
-import { BrokerProducer } from '../../../broker/produce/broker-producer.ts'
+import { BrokerProducer } from '../../../broker/data/produce/broker-producer.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { batchOf } from '../harness.ts'

@@ -1,6 +1,6 @@
 import t from 'tap'
-import { Bounds } from '../../../broker/quotas/bounds.ts'
-import { ClientQuota } from '../../../broker/quotas/client-quota.ts'
+import { Bounds } from '../../../broker/network/quotas/bounds.ts'
+import { ClientQuota } from '../../../broker/network/quotas/client-quota.ts'
 import { type Entity, imageOfQuotas } from './image-of-quotas.ts'
 
 const windows = { count: 11, sizeMs: 1000 }

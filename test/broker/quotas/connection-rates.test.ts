@@ -1,6 +1,6 @@
 import t from 'tap'
-import { Bounds } from '../../../broker/quotas/bounds.ts'
-import { ConnectionRates } from '../../../broker/quotas/connection-rates.ts'
+import { Bounds } from '../../../broker/network/quotas/bounds.ts'
+import { ConnectionRates } from '../../../broker/network/quotas/connection-rates.ts'
 import { imageOfQuotas } from './image-of-quotas.ts'
 
 const windows = { count: 11, sizeMs: 1000 }

@@ -1,7 +1,7 @@
 // Quotas on the wire: who goes beyond is answered at once, told how long to keep still, and kept still for so long.
 
 import t from 'tap'
-import { Broker } from '../../../broker/broker.ts'
+import { Broker } from '../../../broker/assembly/broker.ts'
 import { realHost } from '../../../host/real/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { readRecords } from '../../../protocol/records/record.ts'

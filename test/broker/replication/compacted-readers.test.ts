@@ -1,9 +1,9 @@
 // Readers that keep a compacted log's state in memory do not miss a tombstone while they read.
 
 import t from 'tap'
-import { ANY_REVISION, catalogKind, put, remove } from '../../../broker/catalog/entries.ts'
-import { CatalogFollower } from '../../../broker/catalog/follower.ts'
-import { encodeWrite } from '../../../broker/catalog/format.ts'
+import { ANY_REVISION, catalogKind, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
+import { CatalogFollower } from '../../../broker/coordinator/catalog/follower.ts'
+import { encodeWrite } from '../../../broker/coordinator/catalog/format.ts'
 import { load } from '../../../broker/coordinator/runtime/load.ts'
 import { ReplicaPartition } from '../../../broker/coordinator/runtime/replica-partition.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'

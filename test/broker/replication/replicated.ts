@@ -1,7 +1,7 @@
 // Three simulated brokers with one partition `t-0`. Node 1 is the controller.
 
+import type { PropertyValue } from '../../../broker/assembly/options.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
-import type { PropertyValue } from '../../../broker/options.ts'
 import { FaultyCluster, type PartitionState } from '../../sim/faulty-cluster.ts'
 import { creatableTopic } from '../../sim/placement.ts'
 

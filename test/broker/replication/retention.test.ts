@@ -1,7 +1,7 @@
 // Only a leader applies retention, and the other replicas follow its log start offset.
 
 import t from 'tap'
-import { PrivateCalls } from '../../../broker/peers/private-calls.ts'
+import { PrivateCalls } from '../../../broker/network/peers/private-calls.ts'
 import { batchOf } from '../harness.ts'
 import { Replicated } from './replicated.ts'
 

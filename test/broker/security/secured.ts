@@ -1,9 +1,9 @@
 // Brokers with SASL/PLAIN and the authorizer, and short ways to change their ACLs.
 
 // A simulation does not wait for a module to load, so the one that a broker imports on demand is loaded here.
-import '../../../broker/audit/audit-log.ts'
+import '../../../broker/security/audit/audit-log.ts'
 import { STANDARD_AUTHORIZER } from '../../../broker/config/authorizer-settings.ts'
-import { ANY, OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../../broker/metadata/acl.ts'
+import { ANY, OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../../protocol/acl.ts'
 import type { Client } from '../harness.ts'
 import { plainListener } from '../sasl-client.ts'
 

@@ -1,7 +1,7 @@
 // The cluster-wide routes on simulated nodes: who may call them, ACLs, the audit trail, CTS, and reassignments.
 
 import t from 'tap'
-import { BROKER } from '../../../broker/local-client/local-client.ts'
+import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
 import { createTopic } from '../../../client/admin/topics.ts'
 import { EventAssembler } from '../../../client/audit/events.ts'

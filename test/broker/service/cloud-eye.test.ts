@@ -1,6 +1,6 @@
 import t from 'tap'
-import { History, MAX_SERIES, MAX_SERIES_PER_PROJECT, SLOT_COUNT } from '../../../broker/service/cloud-eye/history.ts'
-import { TrafficMeter } from '../../../broker/service/cloud-eye/traffic.ts'
+import { History, MAX_SERIES, MAX_SERIES_PER_PROJECT, SLOT_COUNT } from '../../../service/monitoring/history.ts'
+import { TrafficMeter } from '../../../service/monitoring/traffic.ts'
 
 const MINUTE_MS = 60_000
 const OWNER = { id: 'instance', projectId: 'project' }

@@ -2,12 +2,12 @@
 
 import t from 'tap'
 import { Type } from 'typebox'
-import { isJson, parseJson } from '../../../broker/service/http/json-parse.ts'
-import { jsonResponse } from '../../../broker/service/http/json-response.ts'
-import { beginningOf, jsonString } from '../../../broker/service/http/record-text.ts'
-import { parseBody } from '../../../broker/service/http/validation.ts'
 import { parseRecord } from '../../../client/records/json-lines.ts'
+import { isJson, parseJson } from '../../../client/records/json-parse.ts'
 import { SeededRandom } from '../../../host/simulated/random.ts'
+import { jsonResponse } from '../../../service/http/json-response.ts'
+import { beginningOf, jsonString } from '../../../service/http/record-text.ts'
+import { parseBody } from '../../../service/http/validation.ts'
 
 const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 2 ** 31))
 const many = (item: string, count = 2000) => `[${new Array(count).fill(item)}]`

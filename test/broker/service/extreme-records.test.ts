@@ -1,20 +1,20 @@
 // Records that expand to far more than their batch, on simulated nodes. The codec is lz4, which needs no thread pool.
 
 import t from 'tap'
-import { MAX_SHOWN_SIZE } from '../../../broker/service/http/record-text.ts'
-import { toMessage } from '../../../broker/service/queues/message-format.ts'
 import { applyFormat, parseFormat } from '../../../cli/records/format-string.ts'
 import type { AuditEvent } from '../../../client/audit/events.ts'
 import { type Scan, scanAudit } from '../../../client/audit/trail.ts'
+import { WireClient } from '../../../client/connection/wire-client.ts'
 import { formatRecord, parseRecord } from '../../../client/records/json-lines.ts'
 import { readRecords } from '../../../client/records/reader.ts'
 import type { ConsumedRecord } from '../../../client/records/record.ts'
-import { WireClient } from '../../../client/wire-client.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RecordInput } from '../../../protocol/records/builder.ts'
 import { editHeaders, encodeHeaders, headerCountOf } from '../../../protocol/records/headers.ts'
 import type { Codec } from '../../../protocol/records/layout.ts'
 import { DEAD_LETTER_HEADERS } from '../../../protocol/records/queue-headers.ts'
+import { MAX_SHOWN_SIZE } from '../../../service/http/record-text.ts'
+import { toMessage } from '../../../service/queues/message-format.ts'
 import { batchOf, emptyHeaders, header, MIB, produceBatch, tinyRecords } from './extreme/batches.ts'
 import { bodies, QueueCluster } from './queues/queue-cluster.ts'
 

@@ -1,12 +1,12 @@
 // A sum that leaves a partition out says so, and is never shown as 0.
 
 import t from 'tap'
-import { BROKER } from '../../../broker/local-client/local-client.ts'
-import { nextSample } from '../../../broker/service/admin/overview/sample.ts'
-import { ofLeaders } from '../../../broker/service/cloud-eye/traffic.ts'
+import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { setGroupOffsets } from '../../../client/admin/group-offsets.ts'
 import { formatSum } from '../../../console/core/format.ts'
 import { recordLags, samplesOf } from '../../../console/views/groups/trend.ts'
+import { nextSample } from '../../../service/api/milena/overview/sample.ts'
+import { ofLeaders } from '../../../service/monitoring/traffic.ts'
 import { QueueCluster } from './queues/queue-cluster.ts'
 
 const TOPICS = '/milena/v1/topics'

@@ -2,15 +2,15 @@
 
 import t from 'tap'
 import { BrokerConfig } from '../../../broker/config/broker-config.ts'
-import type { Caller } from '../../../broker/service/http/route.ts'
-import { Passwords } from '../../../broker/service/identity/passwords.ts'
-import { Turns } from '../../../broker/service/instances/routes/kafka/turns.ts'
-import { type Holder, Pool, ShareExceeded } from '../../../broker/service/shares/pool.ts'
-import { Scheduler } from '../../../broker/service/shares/scheduler.ts'
-import { Shares } from '../../../broker/service/shares/shares.ts'
 import type { Host } from '../../../host/host.ts'
 import { nextTurn, realTimers } from '../../../host/real/time.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
+import { Turns } from '../../../service/api/dms/instances/kafka/turns.ts'
+import type { Caller } from '../../../service/http/route.ts'
+import { Passwords } from '../../../service/identity/passwords.ts'
+import { type Holder, Pool, ShareExceeded } from '../../../service/shares/pool.ts'
+import { Scheduler } from '../../../service/shares/scheduler.ts'
+import { Shares } from '../../../service/shares/shares.ts'
 
 const holder = (project: string, user: string, isAdmin = false): Holder => ({ project, user, isAdmin })
 const newPool = (capacity: number) => new Pool(capacity, () => new ShareExceeded('test', 'refused'))

@@ -1,9 +1,9 @@
 // No user or project can use up a pool of the REST service. All requests come from one address, as behind a proxy.
 
 import t, { type Test } from 'tap'
-import { maxConnectionsOf } from '../../../broker/service/shares/shares.ts'
 import { signatureHeaders } from '../../../cli/rest/signing.ts'
 import type { SimulatedHttp } from '../../../host/simulated/http.ts'
+import { maxConnectionsOf } from '../../../service/shares/shares.ts'
 import { QueueCluster } from './queues/queue-cluster.ts'
 import { ADMIN_PASSWORD, loginBody, RestClient, type RestResponse, SERVICE_PORT } from './rest-client.ts'
 

@@ -1,9 +1,9 @@
 // Rotating the key that signs tokens and the handles of messages.
 
 import t from 'tap'
-import { AUDIT_TOPIC } from '../../../broker/metadata/internal-topics.ts'
-import { MAX_PREVIOUS_KEYS, SigningKeys } from '../../../broker/service/identity/signing-keys.ts'
-import { Tokens } from '../../../broker/service/identity/tokens.ts'
+import { AUDIT_TOPIC } from '../../../protocol/internal-topics.ts'
+import { MAX_PREVIOUS_KEYS, SigningKeys } from '../../../service/identity/signing-keys.ts'
+import { Tokens } from '../../../service/identity/tokens.ts'
 import { Nodes, WITH_KEY } from '../encryption/nodes.ts'
 import { QueueCluster } from './queues/queue-cluster.ts'
 import { RestClient, SERVICE } from './rest-client.ts'

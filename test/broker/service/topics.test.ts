@@ -1,9 +1,9 @@
 import t from 'tap'
-import { BROKER } from '../../../broker/local-client/local-client.ts'
-import { AUDIT_TOPIC, CATALOG_TOPIC, GROUP_TOPIC } from '../../../broker/metadata/internal-topics.ts'
+import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { createAcls } from '../../../client/admin/acls.ts'
 import { setGroupOffsets } from '../../../client/admin/group-offsets.ts'
 import { readRecords } from '../../../client/records/reader.ts'
+import { AUDIT_TOPIC, CATALOG_TOPIC, GROUP_TOPIC } from '../../../protocol/internal-topics.ts'
 import { QueueCluster } from './queues/queue-cluster.ts'
 import type { RestClient } from './rest-client.ts'
 

@@ -2,8 +2,8 @@
 
 import { randomBytes } from 'node:crypto'
 import t from 'tap'
-import { ACCEPT, REJECT } from '../../../broker/share/record-state.ts'
-import { SourceRecords } from '../../../broker/share/source-records.ts'
+import { ACCEPT, REJECT } from '../../../broker/delivery/share/record-state.ts'
+import { SourceRecords } from '../../../broker/delivery/share/source-records.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { batchOf, type Client, World } from '../harness.ts'
 import { batch, joined, prepareGroup } from './harness.ts'

@@ -5,8 +5,8 @@ import {
   type FetchedBatches,
   InFlightRecords,
   stateBatches,
-} from '../../../broker/share/in-flight-records.ts'
-import type { InFlightRun } from '../../../broker/share/in-flight-run.ts'
+} from '../../../broker/delivery/share/in-flight-records.ts'
+import type { InFlightRun } from '../../../broker/delivery/share/in-flight-run.ts'
 import {
   ACCEPT,
   ACKNOWLEDGED,
@@ -18,7 +18,7 @@ import {
   REJECT,
   RELEASE,
   RENEW,
-} from '../../../broker/share/record-state.ts'
+} from '../../../broker/delivery/share/record-state.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { seed } from '../../host/implementations.ts'
 

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { durationMs } from '../../../broker/share/initial-offset.ts'
+import { durationMs } from '../../../broker/delivery/share/initial-offset.ts'
 
 t.test('durations are read as Java reads them', async (t) => {
   t.equal(durationMs('P1DT2H3M4.5S'), 93_784_500)

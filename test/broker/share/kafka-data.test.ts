@@ -1,6 +1,6 @@
 import t from 'tap'
-import { Broker } from '../../../broker/broker.ts'
-import { ACCEPT } from '../../../broker/share/record-state.ts'
+import { Broker } from '../../../broker/assembly/broker.ts'
+import { ACCEPT } from '../../../broker/delivery/share/record-state.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { seed } from '../../host/implementations.ts'
 import { install, kafkaFiles } from '../../storage/kafka-data.ts'

@@ -3,9 +3,9 @@
 // SEED=n replays one.
 
 import t from 'tap'
-import { InFlightRecords } from '../../../broker/share/in-flight-records.ts'
-import { type FetchedShare, ShareFetch, ShareFetchTarget } from '../../../broker/share/share-fetch.ts'
-import type { ShareWaiter } from '../../../broker/share/share-partition.ts'
+import { InFlightRecords } from '../../../broker/delivery/share/in-flight-records.ts'
+import { type FetchedShare, ShareFetch, ShareFetchTarget } from '../../../broker/delivery/share/share-fetch.ts'
+import type { ShareWaiter } from '../../../broker/delivery/share/share-partition.ts'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { viewOf } from '../../../protocol/records/batch.ts'

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { ACCEPT } from '../../../broker/share/record-state.ts'
+import { ACCEPT } from '../../../broker/delivery/share/record-state.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { batchOf, World } from '../harness.ts'
 import { acknowledge, batch, fetch, joined, PROPERTIES, prepareGroup, shown, startQueue, values } from './harness.ts'

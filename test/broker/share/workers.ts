@@ -4,7 +4,7 @@
 //   node --conditions=milena-source test/broker/share/workers.ts --records 100000 --seeds 1 --crashes 5
 
 import { parseArgs } from 'node:util'
-import { Broker } from '../../../broker/broker.ts'
+import { Broker } from '../../../broker/assembly/broker.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { ShareWorkload, type ShareWorkloadReport, WORKLOAD_PROPERTIES } from './share-workload.ts'
 

@@ -1,7 +1,7 @@
 // Whatever clients push, a scrape stays valid and the broker's own metrics stay its own.
 
 import t, { type Test } from 'tap'
-import { metricName } from '../../../broker/telemetry/series-names.ts'
+import { metricName } from '../../../broker/metrics/telemetry/series-names.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
 import { seed } from '../../host/implementations.ts'

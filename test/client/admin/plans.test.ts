@@ -1,7 +1,7 @@
 import t from 'tap'
-import { addedReplicas, type Layout, type Move } from '../../../broker/metadata/planner/layout.ts'
 import { planDrain, planRebalance, planReplicationFactor } from '../../../client/admin/plans.ts'
 import { partitionKey } from '../../../client/partitions.ts'
+import { addedReplicas, type Layout, type Move } from '../../../client/planner/layout.ts'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 
 /** Broker ids count from 1, and each topic is a list of its partitions' replicas. */

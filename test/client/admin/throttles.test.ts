@@ -1,6 +1,6 @@
 import t from 'tap'
-import { AUDIT_TOPIC } from '../../../broker/metadata/internal-topics.ts'
 import { removeThrottles, setThrottles } from '../../../client/admin/throttles.ts'
+import { AUDIT_TOPIC } from '../../../protocol/internal-topics.ts'
 import { Balanced } from '../../broker/controller/balance/balanced.ts'
 
 const LEADERS = 'leader.replication.throttled.replicas'

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import kafkajs from 'kafkajs'
-import { WireClient } from '../../../client/wire-client.ts'
+import { WireClient } from '../../../client/connection/wire-client.ts'
 import { realHost } from '../../../host/real/host.ts'
 import { type Report, until } from '../harness.ts'
 import type { Cli, CliSuite } from './cli.ts'

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { INSTANCE_ERROR } from '../../../broker/service/instances/errors.ts'
+import { INSTANCE_ERROR } from '../../../service/instances/errors.ts'
 import { RealEtcd } from '../../etcd/real-etcd.ts'
 import { milenaCommand } from '../built.ts'
 import { BRISK_METRICS } from '../dms/session.ts'

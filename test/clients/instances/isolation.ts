@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, w
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { mapConcurrently } from '../../../client/admin/batches.ts'
-import { WireClient } from '../../../client/wire-client.ts'
+import { WireClient } from '../../../client/connection/wire-client.ts'
 import { realHost } from '../../../host/real/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { milenaCommand } from '../built.ts'

@@ -2,9 +2,9 @@
 // Kafka's storage tool has formatted with the first SCRAM user. Kafka and Milena run on the same three.
 
 import { join } from 'node:path'
-import { PeerClient } from '../../../broker/peers/client.ts'
-import { scramClient } from '../../../broker/security/sasl/client.ts'
-import { SCRAM_HASHES } from '../../../broker/security/scram-keys.ts'
+import { PeerClient } from '../../../client/connection/peer-client.ts'
+import { scramClient } from '../../../client/connection/sasl/client.ts'
+import { SCRAM_HASHES } from '../../../client/connection/sasl/scram-keys.ts'
 import { realHost } from '../../../host/real/host.ts'
 import type { Authority } from '../../certificates.ts'
 import type { IdentityProvider } from '../../identity-provider.ts'

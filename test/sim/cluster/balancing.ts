@@ -3,7 +3,7 @@
 
 import { strict as assert } from 'node:assert'
 import { listTopics } from '../../../client/admin/topics.ts'
-import { WireClient } from '../../../client/wire-client.ts'
+import { WireClient } from '../../../client/connection/wire-client.ts'
 import type { SeededRandom } from '../../../host/simulated/random.ts'
 import type { Target } from './faults.ts'
 

@@ -15,20 +15,20 @@ export const CLOCK_MUTATIONS = {
     faults: ['outage'],
   },
   'a clock that most others contradict is not used': {
-    file: 'broker/clock/cluster-clock.ts',
+    file: 'broker/network/peers/clock/cluster-clock.ts',
     original: 'majorityOf(own, bases) ?? this.#agreedEarlier(readings)',
     broken: 'own',
     workloads: ['records', 'offsets'],
     faults: ['clockJump'],
   },
   'a clock that jumps is not used before other nodes confirm it': {
-    file: 'broker/clock/cluster-clock.ts',
+    file: 'broker/network/peers/clock/cluster-clock.ts',
     original: 'const isPossible = areClose(machineMs, keptMs) ||',
     broken: 'const isPossible = true ||',
     ...by(CLOCKS),
   },
   'a restarted node checks its clock against the saved time': {
-    file: 'broker/assembly.ts',
+    file: 'broker/assembly/assembly.ts',
     original: 'if (savedMs !== null) clock.resume(savedMs)',
     broken: '',
     ...by(CLOCKS),

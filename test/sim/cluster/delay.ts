@@ -2,7 +2,7 @@
 // acknowledged record reaches the topic once and not early, and the view holds exactly the matching ones, in order.
 
 import { strict as assert } from 'node:assert'
-import { loadMovers } from '../../../broker/delay/delay.ts'
+import { loadMovers } from '../../../broker/delivery/delay/delay.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { LogRecord } from '../../../protocol/records/log-record.ts'
 import { DELIVER_AT_HEADER, LABEL_HEADER } from '../../../protocol/records/queue-headers.ts'

@@ -18,13 +18,13 @@ export const FENCING_MUTATIONS = {
   ),
   'the handle of a lost record acknowledges no other': tested(
     POSITIONS,
-    'broker/leases/settle.ts',
+    'broker/delivery/sessionless/settle.ts',
     'share.partition.log.epochForOffset(offset) > lease.leaderEpoch',
     'false',
   ),
   "a late start keeps a share group's state": tested(
     REQUESTS,
-    'broker/handlers/share/alter-share-group-offsets.ts',
+    'broker/api/handlers/share/alter-share-group-offsets.ts',
     'isStart ? START_EPOCH : stateEpoch',
     'stateEpoch',
   ),
@@ -42,7 +42,7 @@ export const FENCING_MUTATIONS = {
   ),
   'a late request that its sender has given up on is refused': tested(
     REQUESTS,
-    'broker/catalog/term.ts',
+    'broker/coordinator/catalog/term.ts',
     'this.#attempts.count++',
     'return',
   ),
@@ -54,19 +54,19 @@ export const FENCING_MUTATIONS = {
   ),
   'a broker objects only to a log that it has just compared': tested(
     CONTROLLER,
-    'broker/control-plane/broker-copy.ts',
+    'broker/controller/backends/broker-copy.ts',
     'await new MetadataObserver(this.#channel, mark).verify()',
     'throw new MetadataLost(mark)',
   ),
   'a wiped controller yields to the brokers of its former cluster': tested(
     CONTROLLER,
-    'broker/control-plane/probation.ts',
+    'broker/controller/backends/probation.ts',
     'this.#isNew && offset > 0',
     'false',
   ),
   'a restarted broker refuses a restored controller': tested(
     CONTROLLER,
-    'broker/control-plane/control-plane.ts',
+    'broker/controller/backends/control-plane.ts',
     'copy?.since',
     'null',
   ),

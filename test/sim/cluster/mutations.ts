@@ -50,14 +50,14 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     faults: ['partition', 'blackout'],
   },
   'a leader whose disk hangs hands over': {
-    file: 'broker/health/disk-watch.ts',
+    file: 'broker/replication/health/disk-watch.ts',
     original: 'if (log.isSyncing) return log.durableEndOffset',
     broken: '',
     workloads: ['records'],
     faults: ['hungDisk'],
   },
   'a leader that its followers do not reach hands over': {
-    file: 'broker/health/health.ts',
+    file: 'broker/replication/health/health.ts',
     original: 'for (const id of stalled) cutOff.add(id)',
     broken: '',
     workloads: ['records'],
@@ -72,14 +72,14 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     test: 'test/broker/health/hand-over.slow.ts',
   },
   "a mover's repeated batch is dropped": {
-    file: 'broker/delay/append-moved.ts',
+    file: 'broker/delivery/delay/append-moved.ts',
     original: 'lastSequence(producer) >= batchBaseSequence(view, 0)',
     broken: 'false',
     workloads: ['delayed'],
     faults: ['outage', 'blackout'],
   },
   'a new mover repeats the last intent': {
-    file: 'broker/delay/mover.ts',
+    file: 'broker/delivery/delay/mover.ts',
     original: 'if (intent !== null) await',
     broken: 'if (false) await',
     workloads: ['delayed'],
@@ -114,14 +114,14 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     faults: ['outage'],
   },
   'a follower truncates where its leader epochs diverge': {
-    file: 'broker/fetch/fetch-service.ts',
+    file: 'broker/data/fetch/fetch-service.ts',
     original: 'epoch < target.lastFetchedEpoch || endOffset < target.fetchOffset',
     broken: 'target.fetchOffset > log.logEndOffset',
     workloads: ['offsets'],
     faults: ['outage', 'partition'],
   },
   'the response to a duplicate waits for the high watermark': {
-    file: 'broker/produce/produce.ts',
+    file: 'broker/data/produce/produce.ts',
     original: 'this.awaitAppend(partition, result.lastOffset + 1,',
     broken: 'this.awaitAppend(partition, result.duplicate ? 0 : result.lastOffset + 1,',
     workloads: ['records'],
@@ -156,7 +156,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     faults: ['outage', 'partition'],
   },
   'a share acknowledgement is confirmed only when its state is committed': {
-    file: 'broker/share/share-partition.ts',
+    file: 'broker/delivery/share/share-partition.ts',
     original: 'if (fault !== null) done(fault.errorCode, fault.errorMessage)',
     broken:
       'if (fault === null) { done(ErrorCode.NONE, null); done = () => {} }; if (fault) done(fault.errorCode, null)',

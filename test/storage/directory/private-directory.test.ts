@@ -4,7 +4,7 @@ import { chmodSync, chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, stat
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t from 'tap'
-import { Broker } from '../../../broker/broker.ts'
+import { Broker } from '../../../broker/assembly/broker.ts'
 import { realHost } from '../../../host/real/host.ts'
 import { makePrivate } from '../../../storage/directory/private-directory.ts'
 

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { loadMovers } from '../../../../broker/delay/delay.ts'
+import { loadMovers } from '../../../../broker/delivery/delay/delay.ts'
 import { produceRecords } from '../../../../client/records/producer.ts'
 import { Balanced, DELAY_MS, RATE, SLOW } from './balanced.ts'
 

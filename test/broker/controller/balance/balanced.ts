@@ -1,13 +1,13 @@
 // A simulated cluster with short delays for the balancer, and the project's own client to administer it.
 
 import { strict as assert } from 'node:assert'
-import type { PropertyValue } from '../../../../broker/options.ts'
+import type { PropertyValue } from '../../../../broker/assembly/options.ts'
 import { alterConfigs, type ConfigChanges, describeConfigs } from '../../../../client/admin/configs.ts'
 import { listReassignments, startReassignments } from '../../../../client/admin/reassignments.ts'
 import { createTopic, listTopics } from '../../../../client/admin/topics.ts'
+import { WireClient } from '../../../../client/connection/wire-client.ts'
 import { produceRecords } from '../../../../client/records/producer.ts'
 import { readRecords } from '../../../../client/records/reader.ts'
-import { WireClient } from '../../../../client/wire-client.ts'
 import { seed } from '../../../host/implementations.ts'
 import { FaultyCluster } from '../../../sim/faulty-cluster.ts'
 

@@ -1,13 +1,13 @@
 // A cluster that gains nodes ends with the replication of a new one.
 
 import t from 'tap'
+import { BROKER } from '../../../../broker/api/local-client/local-client.ts'
 import { replicationDefaults } from '../../../../broker/config/local-cluster.ts'
-import { BROKER } from '../../../../broker/local-client/local-client.ts'
 import { RESOURCE } from '../../../../broker/metadata/image.ts'
-import { CATALOG_TOPIC, GROUP_TOPIC, SHARE_TOPIC } from '../../../../broker/metadata/internal-topics.ts'
 import { startReassignments } from '../../../../client/admin/reassignments.ts'
 import { createTopic } from '../../../../client/admin/topics.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { CATALOG_TOPIC, GROUP_TOPIC, SHARE_TOPIC } from '../../../../protocol/internal-topics.ts'
 import { setConfig } from '../../encryption/nodes.ts'
 import { bodies, QueueCluster } from '../../service/queues/queue-cluster.ts'
 import { Balanced, DELAY_MS } from './balanced.ts'

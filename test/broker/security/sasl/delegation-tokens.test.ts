@@ -1,8 +1,8 @@
 // Delegation tokens in a simulated cluster. Clients use broker 2, which forwards to the controller on node 1.
 
 import t from 'tap'
-import { scramClient } from '../../../../broker/security/sasl/client.ts'
-import { SCRAM_HASHES } from '../../../../broker/security/scram-keys.ts'
+import { scramClient } from '../../../../client/connection/sasl/client.ts'
+import { SCRAM_HASHES } from '../../../../client/connection/sasl/scram-keys.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { SimulatedCluster } from '../../cluster.ts'
 import { type Client, World } from '../../harness.ts'

@@ -5,10 +5,16 @@ import { parseBootstrapUsers } from '../../../../broker/config/scram-bootstrap.t
 import { JaasError, parseJaasFile, parseJaasProperty } from '../../../../broker/security/sasl/jaas.ts'
 import { oauthBearerServer } from '../../../../broker/security/sasl/oauthbearer-server.ts'
 import { plainServer } from '../../../../broker/security/sasl/plain.ts'
-import { base64, xor } from '../../../../broker/security/sasl/scram-messages.ts'
 import { scramServer } from '../../../../broker/security/sasl/scram-server.ts'
-import { clientKeyOf, hmac, keysOf, SCRAM_HASHES, saltPasswordSync } from '../../../../broker/security/scram-keys.ts'
 import { readEnvironment } from '../../../../cli/environment.ts'
+import {
+  clientKeyOf,
+  hmac,
+  keysOf,
+  SCRAM_HASHES,
+  saltPasswordSync,
+} from '../../../../client/connection/sasl/scram-keys.ts'
+import { base64, xor } from '../../../../client/connection/sasl/scram-messages.ts'
 import { SeededRandom } from '../../../../host/simulated/random.ts'
 import { seed } from '../../../host/implementations.ts'
 import { World } from '../../harness.ts'

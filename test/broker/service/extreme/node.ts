@@ -1,6 +1,6 @@
 // A real node whose heap is capped, and calls that fail the test unless the node responds.
 
-import { WireClient } from '../../../../client/wire-client.ts'
+import { WireClient } from '../../../../client/connection/wire-client.ts'
 import { realHost } from '../../../../host/real/host.ts'
 import { sourceCommand } from '../../../clients/built.ts'
 import { type Json, ROOT, Service } from '../../../clients/instances/service.ts'

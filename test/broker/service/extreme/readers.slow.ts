@@ -4,13 +4,13 @@
 //   SEED=7 npm test -- test/broker/service/extreme/readers.slow.ts
 
 import t, { type Test } from 'tap'
-import { MAX_SHOWN_SIZE } from '../../../../broker/service/http/record-text.ts'
 import { readRecords } from '../../../../client/records/reader.ts'
 import { SeededRandom } from '../../../../host/simulated/random.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { contentSizeOf } from '../../../../protocol/records/headers.ts'
 import type { Codec } from '../../../../protocol/records/layout.ts'
 import { DELAY_HEADER } from '../../../../protocol/records/queue-headers.ts'
+import { MAX_SHOWN_SIZE } from '../../../../service/http/record-text.ts'
 import { ORDER, ROOT_USER } from '../../../clients/instances/inside/fixture.ts'
 import { acknowledgements, signedAs } from '../../../clients/instances/inside/signed.ts'
 import { PASSWORD } from '../../../clients/instances/kafka.ts'

@@ -3,9 +3,9 @@
 //   SEED=7 ROUNDS=50 npm test -- test/broker/service/extreme/routes.slow.ts
 
 import t from 'tap'
-import { DMS_ERROR } from '../../../../broker/service/http/failure.ts'
-import { DEFAULT_MAX_BODY_SIZE } from '../../../../broker/service/http/route.ts'
 import { SeededRandom } from '../../../../host/simulated/random.ts'
+import { DMS_ERROR } from '../../../../service/http/failure.ts'
+import { DEFAULT_MAX_BODY_SIZE } from '../../../../service/http/route.ts'
 import { ORDER, ROOT_USER } from '../../../clients/instances/inside/fixture.ts'
 import { signedAs } from '../../../clients/instances/inside/signed.ts'
 import type { Operation } from '../generated-requests.ts'

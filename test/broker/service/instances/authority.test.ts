@@ -6,8 +6,8 @@ import forge from 'node-forge'
 import t from 'tap'
 import { BrokerConfig } from '../../../../broker/config/broker-config.ts'
 import { hasMisencodedName, newAuthority } from '../../../../broker/security/tls/issue.ts'
-import { Authority } from '../../../../broker/service/instances/authority.ts'
 import { SeededRandom } from '../../../../host/simulated/random.ts'
+import { Authority } from '../../../../service/instances/authority.ts'
 import { seed } from '../../../host/implementations.ts'
 
 let nowMs = Date.now()

@@ -1,15 +1,15 @@
 import t from 'tap'
 import { BrokerConfig } from '../../../../broker/config/broker-config.ts'
-import type { Instance } from '../../../../broker/service/instances/definition.ts'
-import { storagePerBroker } from '../../../../broker/service/instances/limits.ts'
+import type { Instance } from '../../../../service/instances/definition.ts'
+import { storagePerBroker } from '../../../../service/instances/limits.ts'
 import {
   availableBrokerCount,
   place,
   placeOneMore,
   withoutSilentNodes,
-} from '../../../../broker/service/instances/placement.ts'
-import { evacuationMoves, problemWithout } from '../../../../broker/service/instances/runtime/evacuation.ts'
-import { statusOf } from '../../../../broker/service/instances/status.ts'
+} from '../../../../service/instances/placement.ts'
+import { evacuationMoves, problemWithout } from '../../../../service/instances/runtime/evacuation.ts'
+import { statusOf } from '../../../../service/instances/status.ts'
 import { Nodes } from '../../encryption/nodes.ts'
 
 const zones = ['eu-de-01']

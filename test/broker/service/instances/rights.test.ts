@@ -1,10 +1,10 @@
 // Calls for keys and instances confirm their caller's rights after they have waited.
 
 import t from 'tap'
-import { put } from '../../../../broker/catalog/entries.ts'
-import { USERS } from '../../../../broker/service/identity/directory.ts'
-import { INSTANCES } from '../../../../broker/service/instances/definition.ts'
-import { Sessions } from '../../../../broker/service/instances/http-access/sessions.ts'
+import { put } from '../../../../broker/coordinator/catalog/entries.ts'
+import { Sessions } from '../../../../service/api/dms/http-access/sessions.ts'
+import { USERS } from '../../../../service/identity/user-store.ts'
+import { INSTANCES } from '../../../../service/instances/definition.ts'
 import { holdNext } from '../hold-next.ts'
 import type { RestResponse } from '../rest-client.ts'
 import { FakeService } from './fake-brokers.ts'

@@ -1,7 +1,7 @@
 import t from 'tap'
-import { Vitals } from '../../../../broker/service/instances/runtime/vitals.ts'
 import { heapFullReason } from '../../../../host/broker-process.ts'
 import { MAX_SLOWDOWN } from '../../../../host/scheduling/slowdown.ts'
+import { Vitals } from '../../../../service/instances/runtime/vitals.ts'
 import { FakeService } from './fake-brokers.ts'
 
 const MEBIBYTE = 1024 * 1024

@@ -1,6 +1,6 @@
 import t from 'tap'
-import { CatalogUnavailable } from '../../../../broker/catalog/entries.ts'
-import { BROKER } from '../../../../broker/local-client/local-client.ts'
+import { BROKER } from '../../../../broker/api/local-client/local-client.ts'
+import { CatalogUnavailable } from '../../../../broker/coordinator/catalog/entries.ts'
 import { Access } from '../../../../broker/security/acl/access.ts'
 import { Authorizer } from '../../../../broker/security/acl/authorizer.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'

@@ -1,11 +1,11 @@
 // Requests of the catalog's leader that arrive after its successor's, or after it has given up on them.
 
 import t from 'tap'
-import { BROKER } from '../../../../broker/local-client/local-client.ts'
+import { BROKER } from '../../../../broker/api/local-client/local-client.ts'
 import { RESOURCE } from '../../../../broker/metadata/image.ts'
-import { CATALOG_TOPIC, SHARE_TOPIC } from '../../../../broker/metadata/internal-topics.ts'
 import { type FencingToken, fencedClientId } from '../../../../broker/metadata/sender-fence.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { CATALOG_TOPIC, SHARE_TOPIC } from '../../../../protocol/internal-topics.ts'
 import { createReplicated } from '../../encryption/nodes.ts'
 import { bodies, QueueCluster } from './queue-cluster.ts'
 

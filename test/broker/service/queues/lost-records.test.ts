@@ -1,7 +1,7 @@
 // Stored positions after a log has lost its end: they must not hide the records that take the same offsets.
 
 import t from 'tap'
-import { BROKER } from '../../../../broker/local-client/local-client.ts'
+import { BROKER } from '../../../../broker/api/local-client/local-client.ts'
 import { groupEndOffsets, groupPositions, lag } from '../../../../broker/metrics/group-positions.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'
 import { createReplicated } from '../../encryption/nodes.ts'

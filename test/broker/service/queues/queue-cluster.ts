@@ -1,7 +1,7 @@
 // Simulated nodes with the message service, and a client for the queue API.
 
 import type { Properties } from '../../../../broker/config/properties.ts'
-import { loadMovers } from '../../../../broker/delay/delay.ts'
+import { loadMovers } from '../../../../broker/delivery/delay/delay.ts'
 import { Nodes } from '../../encryption/nodes.ts'
 import { RestClient, type RestResponse, SERVICE } from '../rest-client.ts'
 

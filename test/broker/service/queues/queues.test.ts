@@ -1,15 +1,15 @@
 import t from 'tap'
-import { ANY_REVISION, remove } from '../../../../broker/catalog/entries.ts'
-import { BROKER } from '../../../../broker/local-client/local-client.ts'
-import { BROKER_PRINCIPAL } from '../../../../broker/metadata/acl.ts'
+import { BROKER } from '../../../../broker/api/local-client/local-client.ts'
+import { ANY_REVISION, remove } from '../../../../broker/coordinator/catalog/entries.ts'
+import { ACCEPT } from '../../../../broker/delivery/share/record-state.ts'
 import { RESOURCE } from '../../../../broker/metadata/image.ts'
-import { CATALOG_TOPIC } from '../../../../broker/metadata/internal-topics.ts'
 import { Access } from '../../../../broker/security/acl/access.ts'
-import { QUEUES } from '../../../../broker/service/queues/definition.ts'
-import { ACCEPT } from '../../../../broker/share/record-state.ts'
+import { BROKER_PRINCIPAL } from '../../../../protocol/acl.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { CATALOG_TOPIC } from '../../../../protocol/internal-topics.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'
 import { readRecords } from '../../../../protocol/records/record.ts'
+import { QUEUES } from '../../../../service/queues/definition.ts'
 import { batch, ShareMember } from '../../share/harness.ts'
 import { bodies, failure, QueueCluster, type Received } from './queue-cluster.ts'
 
@@ -527,7 +527,7 @@ await t.test('a node without a service listener reconciles the queues when it le
   const { catalog } = cluster.nodes.services(1)
   await cluster.nodes.simulation.runUntil(() => catalog.isLeader)
   // The reconciler is imported in real time.
-  await import('../../../../broker/service/queues/reconcile/reconciler.ts')
+  await import('../../../../service/queues/reconcile/reconciler.ts')
   const { queue, group } = await cluster.createQueue({}, undefined, { node: 2 })
   await cluster.send(queue, [1], { node: 2 })
   t.strictSame(bodies(await cluster.receive(group, '', { node: 2 })), [1])

@@ -1,8 +1,8 @@
 // Rights on queues are checked wherever a queue is shown, and again after each wait of a call.
 
 import t from 'tap'
-import { QUEUES } from '../../../../broker/service/queues/definition.ts'
-import { MAX_DELETED_QUEUES } from '../../../../broker/service/queues/store.ts'
+import { QUEUES } from '../../../../service/queues/definition.ts'
+import { MAX_DELETED_QUEUES } from '../../../../service/queues/store.ts'
 import { holdNext } from '../hold-next.ts'
 import type { RestClient } from '../rest-client.ts'
 import { bodies, failure, QueueCluster } from './queue-cluster.ts'

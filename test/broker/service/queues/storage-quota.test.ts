@@ -1,7 +1,7 @@
 import t from 'tap'
-import { STORAGE_QUOTA } from '../../../../broker/service/queues/storage-quota.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'
+import { STORAGE_QUOTA } from '../../../../service/queues/storage-quota.ts'
 import { failure, QueueCluster } from './queue-cluster.ts'
 
 const MIB = 1024 * 1024

@@ -2,7 +2,7 @@
 // access through different nodes.
 
 import assert from 'node:assert/strict'
-import { INSTANCE_ERROR } from '../../../../broker/service/instances/errors.ts'
+import { INSTANCE_ERROR } from '../../../../service/instances/errors.ts'
 import { RealEtcd } from '../../../etcd/real-etcd.ts'
 import { milenaCommand } from '../../built.ts'
 import type { Report } from '../../harness.ts'

@@ -1,11 +1,11 @@
 // Broker configs, quotas, and what one broker can show of reassignments.
 
 import assert from 'node:assert/strict'
-import { INSTANCE_ERROR } from '../../../../broker/service/instances/errors.ts'
+import { WireClient } from '../../../../client/connection/wire-client.ts'
 import { encodeBatch } from '../../../../client/records/encode.ts'
-import { WireClient } from '../../../../client/wire-client.ts'
 import { realHost } from '../../../../host/real/host.ts'
 import { encodeHeaders } from '../../../../protocol/records/headers.ts'
+import { INSTANCE_ERROR } from '../../../../service/instances/errors.ts'
 import type { Report } from '../../harness.ts'
 import { consume, createTopic, PASSWORD, produce } from '../kafka.ts'
 import { type Json, until } from '../service.ts'

@@ -1,0 +1,186 @@
+// The request path, from a frame to its handler. The response path is in served-call.ts.
+//
+//   frame ──► SASL state ──► API, version ──► header, request ──► ServedCall ──► handler ──► responds now, or later
+//                 │               │                  │                              │
+//           not logged in     not served         malformed                        fails    each closes the connection
+//
+// As in Apache Kafka, a request that cannot get a response in its own format closes its connection: an unknown API, an
+// unsupported version, or bytes that do not decode. The exception is ApiVersions (KIP-511): an unsupported version gets
+// a version 0 response that lists the supported ones.
+//
+// Dispatch is synchronous. Data plane handlers are given the call itself (`handleDeferred`) and complete it when they
+// can; only other handlers may return a promise.
+
+import type { FilePart } from '../../host/file-part.ts'
+import type { Logger } from '../../host/host.ts'
+import { type Api, apiByKey, apis } from '../../protocol/apis.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { MalformedRequest } from '../../protocol/errors.ts'
+import { RequestHeader } from '../../protocol/messages/headers.ts'
+import { Reader } from '../../protocol/reader.ts'
+import { Writer } from '../../protocol/writer.ts'
+import type { Dispatcher, Peer, ResponseSlot } from '../network/dispatcher.ts'
+import { type HandlerRow, servedVersions } from './handlers/handler.ts'
+import { type CountedApi, encodeResponse, ServedCall, type Session } from './served-call.ts'
+import type { ControlServices, Services } from './services.ts'
+
+const ANONYMOUS = 'User:ANONYMOUS'
+/** Responses are encoded back to back into buffers of this size. A buffer is freed when its last response is sent. */
+const RESPONSE_MEMORY_SIZE = 16 * 1024
+
+interface Route<Parts> extends CountedApi {
+  readonly row: HandlerRow<Parts>
+  readonly minVersion: number
+  readonly maxVersion: number
+}
+
+export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'shares'>>> implements Dispatcher {
+  readonly #services: Parts
+  readonly #logger: Logger
+  readonly #routes: (Route<Parts> | undefined)[] = []
+  readonly #sessions = new Map<number, Session>()
+  /** Shared by all requests and responses, which are decoded and encoded one at a time. */
+  readonly #reader = new Reader(new Uint8Array(0))
+  readonly #writer = new Writer<FilePart>(RESPONSE_MEMORY_SIZE)
+
+  constructor(services: Parts, rows: readonly HandlerRow<Parts>[]) {
+    this.#services = services
+    this.#logger = services.host.logger
+    for (const row of rows) {
+      const { minVersion, maxVersion } = servedVersions(row)
+      const api: Api = apis[row.name]
+      const metrics = services.requestMetrics.of(api, minVersion, maxVersion)
+      this.#routes[api.key] = { api, row, minVersion, maxVersion, metrics }
+    }
+  }
+
+  /** Only Produce overlaps: it waits for the disk, and appends keep their order by themselves. */
+  mayOverlap(frame: Uint8Array): boolean {
+    return frame.length >= 2 && frame[0] === 0 && frame[1] === apis.Produce.key
+  }
+
+  pauseMs(peer: Peer): number {
+    return this.#services.quotas.cpuPauseMs(peer.listener)
+  }
+
+  forget(peer: Peer): void {
+    const session = this.#sessions.get(peer.connectionId)
+    this.#sessions.delete(peer.connectionId)
+    if (session !== undefined) {
+      session.isClosed = true
+      this.#services.requestMetrics.inFlight -= session.inFlight
+    }
+    session?.onDisconnect?.()
+    this.#services.telemetry.onDisconnect(peer.connectionId)
+    this.#services.shares?.onConnectionLost(peer.connectionId)
+  }
+
+  dispatch(frame: Uint8Array, peer: Peer, slot: ResponseSlot): void {
+    try {
+      this.#dispatch(frame, peer, slot)
+    } catch (error) {
+      if (!(error instanceof MalformedRequest)) throw error
+      slot.reply({ close: `malformed request: ${error.message}` })
+    }
+  }
+
+  #dispatch(frame: Uint8Array, peer: Peer, slot: ResponseSlot): void {
+    const session = this.#session(peer)
+    if (session.authenticator !== null && !session.authenticator.admits(frame, slot)) return
+    if (frame.length < 8) throw new MalformedRequest(`a frame of ${frame.length} bytes holds no request header`)
+    const apiKey = (frame[0]! << 8) | frame[1]!
+    const apiVersion = ((frame[2]! << 24) >> 16) | frame[3]!
+    const route = this.#routes[apiKey]
+    if (route === undefined) {
+      slot.reply({ close: `unsupported API ${apiByKey(apiKey)?.name ?? apiKey}` })
+      return
+    }
+    const { api } = route
+    if (apiVersion < route.minVersion || apiVersion > route.maxVersion) {
+      if (api.name === 'ApiVersions') this.#refuseApiVersions(frame, route, slot)
+      else slot.reply({ close: `unsupported version ${apiVersion} of ${api.name}` })
+      return
+    }
+    const isForClients = api.name !== 'ApiVersions' && !route.row.isExemptFromQuotas
+    if (isForClients && this.#services.authorizer.isTooEarlyFor(session.principal, peer.host)) {
+      // Clients retry after a disconnection, and give up after a denial.
+      slot.reply({ close: 'the policies of queues are not loaded yet' })
+      return
+    }
+    const reader = this.#reader
+    reader.reset(frame)
+    const header = RequestHeader.decode(reader, api.requestHeaderVersion(apiVersion))
+    const request = api.request.decode(reader, apiVersion)
+    session.onDisconnect = null
+    if (api.name === 'ApiVersions') noteSoftware(session, request)
+    const call = new ServedCall(this.#services, this.#writer, route, header, peer, session, slot, frame.length)
+    if (route.row.isExemptFromQuotas) call.exemptFromQuotas()
+    this.#handle(route.row, request, call)
+    call.onHandlerReturned()
+  }
+
+  #handle(row: HandlerRow<Parts>, request: unknown, call: ServedCall): void {
+    // A row's type ties its request and response to the API's name. In the table that link is lost, hence `never`.
+    try {
+      if (row.handleDeferred !== undefined) {
+        row.handleDeferred(this.#services, request as never, call as never)
+        return
+      }
+      const response = row.handle?.(this.#services, request as never, call)
+      if (response instanceof Promise) this.#respondLater(response, call)
+      else call.respondWithThrottleTime(response)
+    } catch (error) {
+      this.#onBug(call, error)
+    }
+  }
+
+  #respondLater(response: Promise<unknown>, call: ServedCall): void {
+    response.then((value) => call.respondWithThrottleTime(value)).catch((error) => this.#onBug(call, error))
+  }
+
+  #onBug(call: ServedCall, error: unknown): void {
+    const stack = error instanceof Error ? (error.stack ?? error.message) : String(error)
+    this.#logger.error('a handler failed; its connection is closed', {
+      api: `${call.api.name} v${call.apiVersion}`,
+      client: call.clientId,
+      error: stack,
+    })
+    call.close()
+  }
+
+  #session(peer: Peer): Session {
+    let session = this.#sessions.get(peer.connectionId)
+    if (session === undefined) {
+      session = {
+        principal: peer.certificatePrincipal ?? ANONYMOUS,
+        isTokenAuthenticated: false,
+        authenticator: null,
+        clientSoftwareName: '',
+        clientSoftwareVersion: '',
+        onDisconnect: null,
+        inFlight: 0,
+        isClosed: false,
+      }
+      session.authenticator = this.#services.sasl?.authenticator(peer, session) ?? null
+      this.#sessions.set(peer.connectionId, session)
+    }
+    return session
+  }
+
+  #refuseApiVersions(
+    frame: Uint8Array,
+    { api, minVersion, maxVersion, metrics }: Route<Parts>,
+    slot: ResponseSlot,
+  ): void {
+    metrics.errors.add(ErrorCode.UNSUPPORTED_VERSION)
+    const correlationId = new Reader(frame.subarray(4)).int32()
+    const apiKeys = [{ apiKey: api.key, minVersion, maxVersion }]
+    const response = { errorCode: ErrorCode.UNSUPPORTED_VERSION, apiKeys }
+    slot.reply(encodeResponse(this.#writer, apis.ApiVersions as Api, 0, correlationId, response))
+  }
+}
+
+function noteSoftware(session: Session, request: object): void {
+  if ('clientSoftwareName' in request) session.clientSoftwareName = String(request.clientSoftwareName)
+  if ('clientSoftwareVersion' in request) session.clientSoftwareVersion = String(request.clientSoftwareVersion)
+}

@@ -1,0 +1,33 @@
+// Guards of the delegation token APIs (KIP-373). Who may renew or expire a token is written in the token itself.
+
+import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { ownerOf, uncreatedToken } from '../../../security/delegation-tokens.ts'
+import { mayUseTokenApis } from '../security/delegation-tokens.ts'
+import type { Guard } from './guard.ts'
+
+type Principal = { readonly principalType: string; readonly principalName: string }
+
+const textOf = ({ principalType, principalName }: Principal): string => `${principalType}:${principalName}`
+
+/** A token for oneself needs no permission. The handler refuses a client that may not use these APIs at all. */
+export const createDelegationToken: Guard<'CreateDelegationToken'> = (access, request, next, client) => {
+  const owner = ownerOf(request, client.principal)
+  return owner === client.principal || !mayUseTokenApis(client) || access.check('createTokens', 'user', owner)
+    ? next(request)
+    : uncreatedToken(ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED, request, client.principal)
+}
+
+/** A description includes the token's password. */
+export const describeDelegationToken: Guard<'DescribeDelegationToken'> = async (access, request, next, client) => {
+  const response = await next(request)
+  const tokens = response.tokens.filter((token) => {
+    const owner = textOf(token)
+    const requester = `${token.tokenRequesterPrincipalType}:${token.tokenRequesterPrincipalName}`
+    return (
+      [owner, requester, ...token.renewers.map(textOf)].includes(client.principal) ||
+      access.allows('describe', 'delegationToken', token.tokenId) ||
+      access.allows('describeTokens', 'user', owner)
+    )
+  })
+  return { ...response, tokens }
+}

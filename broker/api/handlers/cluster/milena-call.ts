@@ -1,0 +1,24 @@
+// MilenaCall (1000), v0. Not one of Kafka's APIs: the calls between Milena brokers of peers/private-calls.ts, and the
+// two calls of clients in share/client-leases.ts.
+
+import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { refusal } from '../../../network/peers/private-calls.ts'
+import type { Guard } from '../authorization/guard.ts'
+import { handler } from '../handler.ts'
+import { isClientLeaseCall, serveClientLeaseCall } from '../share/client-leases.ts'
+
+/** The service measures an instance by these calls (metrics/node-report.ts), without the proof of a broker. */
+const OPERATOR_CALLS: ReadonlySet<string> = new Set(['DescribeNode', 'MeasureNode', 'FirstGroups'])
+
+export const milenaCall = handler('MilenaCall', (services, request, context) => {
+  if (isClientLeaseCall(request)) return serveClientLeaseCall(services, request, context)
+  const isOperator = context.listener === services.config.get('milena.operator.listener')?.toUpperCase()
+  if (isOperator && OPERATOR_CALLS.has(request.callName)) return services.privateCalls.receiveTrusted(request)
+  return services.privateCalls.receive(request, context.listener)
+})
+
+/** The calls of clients check the ACLs of their topic and group themselves. */
+export const milenaCallGuard: Guard<'MilenaCall'> = (access, request, next) =>
+  isClientLeaseCall(request) || access.checkCluster('clusterAction')
+    ? next(request)
+    : refusal(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)

@@ -1,0 +1,101 @@
+// DescribeConfigs (32), v1–4. KIP-133, KIP-226 (synonyms), KIP-569 (type and documentation, v3), KIP-714 (client
+// metrics), KIP-848 (groups). A null or empty list of keys means all keys. config/describe.ts decides what is shown for
+// each resource type; the documentation texts are Milena's own.
+
+import type { NamedLogger } from '../../../../host/logging/loggers.ts'
+import { type ApiError, apiError } from '../../../../protocol/api-error.ts'
+import type { ResponseInputOf } from '../../../../protocol/apis.ts'
+import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import {
+  CONFIG_SOURCE,
+  type DescribedConfig,
+  describeBroker,
+  describeBrokerDefault,
+  describeClientMetricsValues,
+  describeGroupValues,
+  describeNotes,
+  describeTopicValues,
+} from '../../../config/describe.ts'
+import { topicNameError } from '../../../controller/topic-names.ts'
+import { NOTES } from '../../../metadata/controller-notes.ts'
+import { RESOURCE } from '../../../metadata/image.ts'
+import type { ControlServices } from '../../services.ts'
+import { controlHandler } from '../handler.ts'
+import { invalidRequest } from './resources.ts'
+
+type Result = ResponseInputOf<'DescribeConfigs'>['results'][number]
+
+/** The most settings in one response, enough for 30,000 topics. Five bytes of a request can ask for 35 KB. */
+const MAX_DESCRIBED = 1_000_000
+
+export const describeConfigs = controlHandler('DescribeConfigs', (services, request) => {
+  let described = 0
+  const results = request.resources.map(({ resourceType, resourceName, configurationKeys }): Result => {
+    const found =
+      described < MAX_DESCRIBED
+        ? describe(services, resourceType, resourceName)
+        : invalidRequest(`more than ${MAX_DESCRIBED} settings in one response; request fewer resources at a time`)
+    if ('errorCode' in found) return { ...found, resourceType, resourceName, configs: [] }
+    described += found.length
+    const keys = (configurationKeys?.length ?? 0) === 0 ? null : new Set(configurationKeys)
+    const asksForNotes = resourceType === RESOURCE.topic && keys?.has(NOTES) === true
+    const notes = asksForNotes ? describeNotes(services.metadata.image.configs.of(resourceType, resourceName)) : []
+    const configs = [...found, ...notes]
+      .filter(({ name }) => keys === null || keys.has(name))
+      .map((config) => ({
+        ...config,
+        synonyms: request.includeSynonyms ? config.synonyms : [],
+        // A logger's empty documentation is sent even if it was not requested, as in Kafka.
+        documentation: request.includeDocumentation || config.documentation === '' ? config.documentation : null,
+      }))
+    return { errorCode: ErrorCode.NONE, errorMessage: '', resourceType, resourceName, configs }
+  })
+  return { throttleTimeMs: 0, results }
+})
+
+function describe(services: ControlServices, type: number, name: string): DescribedConfig[] | ApiError | NoSuchTopic {
+  const { config, metadata, nodeId } = services
+  const own = metadata.image.configs.of(type, name)
+  switch (type) {
+    case RESOURCE.topic: {
+      const invalid = topicNameError(name)
+      if (invalid !== null) return apiError(ErrorCode.INVALID_TOPIC_EXCEPTION, invalid)
+      return metadata.image.topics.byName(name) === undefined ? NO_SUCH_TOPIC : describeTopicValues(config, own)
+    }
+    case RESOURCE.broker:
+      if (name === '') return describeBrokerDefault(config)
+      return otherBroker(name, `expected ${nodeId} or empty string`, nodeId) ?? describeBroker(config)
+    case RESOURCE.brokerLogger:
+      if (name === '') return invalidRequest('Broker id must not be empty')
+      return otherBroker(name, `expected ${nodeId}`, nodeId) ?? [...services.loggers].map(describedLogger)
+    case RESOURCE.clientMetrics:
+      if (name === '') return invalidRequest('Client metrics subscription name must not be empty')
+      return describeClientMetricsValues(config, own)
+    case RESOURCE.group:
+      return name === '' ? invalidRequest('Group name must not be empty') : describeGroupValues(config, own)
+    default:
+      return invalidRequest(`Unexpected resource type UNKNOWN for resource ${name}`)
+  }
+}
+
+interface NoSuchTopic {
+  readonly errorCode: ErrorCode
+  readonly errorMessage: ''
+}
+const NO_SUCH_TOPIC: NoSuchTopic = { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, errorMessage: '' }
+
+const describedLogger = ({ name, level }: NamedLogger): DescribedConfig => ({
+  name,
+  value: level.toUpperCase(),
+  readOnly: false,
+  configSource: CONFIG_SOURCE.dynamicBrokerLogger,
+  isSensitive: false,
+  synonyms: [],
+  configType: 0,
+  documentation: '',
+})
+
+function otherBroker(name: string, expected: string, nodeId: number): ApiError | null {
+  if (!/^[+-]?\d+$/.test(name)) return invalidRequest(`Broker id must be an integer, but it is: ${name}`)
+  return Number(name) === nodeId ? null : invalidRequest(`Unexpected broker id, ${expected}, but received ${name}`)
+}

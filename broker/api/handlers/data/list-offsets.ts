@@ -1,0 +1,141 @@
+// ListOffsets (2), v1–11. KIP-79 (by timestamp), KIP-98 (isolation, v2), KIP-320 (leader epochs, v4), KIP-734 (max
+// timestamp, v7), KIP-405 (local and tiered ends, v8 and v9), KIP-1023 (earliest pending upload, v11).
+//
+// There is no tiered storage: the local log is the whole log, and nothing is tiered or pending.
+
+import { DiskError } from '../../../../host/disk.ts'
+import { TimeBudget } from '../../../../host/scheduling/coroutines.ts'
+import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { KeyUnavailable } from '../../../../storage/log-cipher.ts'
+import type { Partition } from '../../../replication/partition.ts'
+import { handler } from '../handler.ts'
+
+const LATEST = -1
+const EARLIEST = -2
+const MAX_TIMESTAMP = -3
+const EARLIEST_LOCAL = -4
+const LATEST_TIERED = -5
+const EARLIEST_PENDING_UPLOAD = -6
+/** The first version that supports each special timestamp. Using it in an earlier one is a client error. */
+const SINCE: Readonly<Record<number, number>> = {
+  [MAX_TIMESTAMP]: 7,
+  [EARLIEST_LOCAL]: 8,
+  [LATEST_TIERED]: 9,
+  [EARLIEST_PENDING_UPLOAD]: 11,
+}
+const READ_COMMITTED = 1
+const CONSUMER = -1
+/** The replica id of tools that may ask any replica. */
+const DEBUGGING_CONSUMER = -2
+const NOT_AVAILABLE_SINCE = 5
+
+interface Found {
+  readonly offset: number
+  readonly timestamp: number
+  readonly leaderEpoch: number
+}
+
+const NOT_FOUND: Found = { offset: -1, timestamp: -1, leaderEpoch: -1 }
+
+export const listOffsets = handler('ListOffsets', async (services, request, { apiVersion }) => {
+  const readCommitted = request.isolationLevel === READ_COMMITTED
+  const seen = new Set<string>()
+  const duplicates = new Set<string>()
+  for (const { name, partitions } of request.topics) {
+    for (const { partitionIndex } of partitions) {
+      const key = `${name}-${partitionIndex}`
+      if (seen.has(key)) duplicates.add(key)
+      seen.add(key)
+    }
+  }
+  const response = async (name: string, index: number, epoch: number, timestamp: number) => {
+    const blank = { partitionIndex: index, errorCode: ErrorCode.NONE, timestamp: -1n, offset: -1n, leaderEpoch: -1 }
+    if (duplicates.has(`${name}-${index}`)) return { ...blank, errorCode: ErrorCode.INVALID_REQUEST }
+    if ((SINCE[timestamp] ?? 0) > apiVersion || timestamp < EARLIEST_PENDING_UPLOAD) {
+      return { ...blank, errorCode: ErrorCode.UNSUPPORTED_VERSION }
+    }
+    const partition = services.replicas.findByName(name, index)
+    const errorCode =
+      typeof partition === 'number' ? partition : partition.accessError(epoch, request.replicaId === DEBUGGING_CONSUMER)
+    if (typeof partition === 'number' || errorCode !== ErrorCode.NONE) return { ...blank, errorCode }
+    const isConsumer = request.replicaId === CONSUMER
+    const found = await findOrFail(partition, timestamp, readCommitted, isConsumer)
+    if (found === null) return { ...blank, errorCode: ErrorCode.KAFKA_STORAGE_ERROR }
+    if (isConsumer && mayGoBack(partition, timestamp, found)) {
+      const errorCode =
+        apiVersion >= NOT_AVAILABLE_SINCE ? ErrorCode.OFFSET_NOT_AVAILABLE : ErrorCode.LEADER_NOT_AVAILABLE
+      return { ...blank, errorCode }
+    }
+    return {
+      ...blank,
+      offset: BigInt(found.offset),
+      timestamp: BigInt(found.timestamp),
+      leaderEpoch: found.leaderEpoch,
+    }
+  }
+  type Row = Awaited<ReturnType<typeof response>>
+  const rows = new Map<string, Map<number, Row>>()
+  // A request can name thousands of partitions.
+  const slices = new TimeBudget(services.host)
+  for (const { name, partitions } of request.topics) {
+    const ofTopic = rows.get(name) ?? new Map<number, Row>()
+    rows.set(name, ofTopic)
+    for (const { partitionIndex, currentLeaderEpoch, timestamp } of partitions) {
+      // One row per partition, even if it was requested twice.
+      if (ofTopic.has(partitionIndex)) continue
+      if (slices.isOver) await slices.next()
+      ofTopic.set(partitionIndex, await response(name, partitionIndex, currentLeaderEpoch, Number(timestamp)))
+    }
+  }
+  return { topics: Array.from(rows, ([name, ofTopic]) => ({ name, partitions: [...ofTopic.values()] })) }
+})
+
+/** A new leader's high watermark may be below the one that the leader before it has reported (KIP-207). */
+function mayGoBack({ leader, highWatermark }: Partition, timestamp: number, found: Found): boolean {
+  if (leader === null || leader.isr.followers.length === 0 || highWatermark >= leader.isr.epochStartOffset) return false
+  return timestamp === LATEST || (found === NOT_FOUND && (timestamp >= 0 || timestamp === MAX_TIMESTAMP))
+}
+
+/**
+ * Null if a timestamp search needs the disk and cannot use it: the disk has failed, is full with the last batches
+ * unwritten, or the log was closed meanwhile; or it lacks a key. Clients retry.
+ */
+async function findOrFail(
+  partition: Partition,
+  timestamp: number,
+  readCommitted: boolean,
+  isConsumer: boolean,
+): Promise<Found | null> {
+  try {
+    return await find(partition, timestamp, readCommitted, isConsumer)
+  } catch (error) {
+    if (error instanceof DiskError || error instanceof KeyUnavailable) return null
+    throw error
+  }
+}
+
+async function find(
+  { log, leaderEpoch }: Partition,
+  timestamp: number,
+  readCommitted: boolean,
+  isConsumer: boolean,
+): Promise<Found> {
+  const visibleEnd = isConsumer ? log.highWatermark : log.logEndOffset
+  const end = isConsumer && readCommitted ? log.lastStableOffset : visibleEnd
+  switch (timestamp) {
+    case LATEST:
+      return { offset: end, timestamp: -1, leaderEpoch }
+    case EARLIEST:
+    case EARLIEST_LOCAL:
+      return { offset: log.logStartOffset, timestamp: -1, leaderEpoch: log.epochForOffset(log.logStartOffset) }
+    case LATEST_TIERED:
+    case EARLIEST_PENDING_UPLOAD:
+      return NOT_FOUND
+    default: {
+      const found = await (timestamp === MAX_TIMESTAMP
+        ? log.offsetOfMaxTimestamp(visibleEnd)
+        : log.offsetForTimestamp(timestamp))
+      return found !== null && found.offset < end ? found : NOT_FOUND
+    }
+  }
+}

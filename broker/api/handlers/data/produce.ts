@@ -1,0 +1,104 @@
+// Produce (0), v3–13. KIP-98 (idempotence), KIP-467 (record errors, v8), KIP-951 (current leader, v10), KIP-516 (topic
+// ids, v13).
+//
+// produce/produce.ts appends and waits; this handler adds quotas and leader hints. acks=0 gets no response: on an error
+// its connection is closed, so that the client notices.
+
+import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { isReservedTopic } from '../../../../protocol/internal-topics.ts'
+import type { ProduceRequest } from '../../../../protocol/messages/data/produce.ts'
+import type { ProducedTopic } from '../../../data/produce/delayed-produce.ts'
+import { Produce } from '../../../data/produce/produce.ts'
+import { isBrokerProof } from '../../../metadata/broker-proof.ts'
+import type { Services } from '../../services.ts'
+import { type Call, deferredHandler, NOT_THROTTLED } from '../handler.ts'
+import { currentLeader, leaderEndpoints } from './current-leader.ts'
+import { deniedTopics } from './produce-access.ts'
+import { USUAL_PRODUCE_ERRORS } from './usual-errors.ts'
+
+/** The client id for repairing Kafka's internal topics. Anyone can claim it, so it needs Write like any other. */
+const ADMIN_CLIENT_ID = '__admin_client'
+const NOWHERE: readonly never[] = []
+
+class ProduceCall extends Produce {
+  readonly #services: Services
+  readonly #call: Call<'Produce'>
+  readonly #transactionalId: string | null
+  /** A request that is refused for the broker's bandwidth must not deepen the debt. */
+  readonly isOverBandwidth: boolean
+
+  constructor(services: Services, call: Call<'Produce'>, { acks, transactionalId }: ProduceRequest) {
+    super(services, acks, call.apiVersion)
+    this.#services = services
+    this.#call = call
+    this.#transactionalId = transactionalId
+    this.isOverBandwidth = services.quotas.bandwidth?.produce.isExhausted === true
+  }
+
+  protected override mayWriteInternal(topic: string): boolean {
+    if (isReservedTopic(topic)) return isBrokerProof(this.#services.metadata.image, this.#transactionalId)
+    return this.#call.clientId === ADMIN_CLIENT_ID
+  }
+
+  protected override awaitHead(): void {
+    this.#call.whenHead(this)
+  }
+
+  protected override onBug(): void {
+    this.#call.close()
+  }
+
+  protected override onDone(): void {
+    const { responses } = this
+    const isFine = isGood(responses)
+    if (!isFine && hasFailed(responses)) this.#services.requestMetrics.failedProduces++
+    const { produce: quota } = this.#services.quotas
+    const size = this.isOverBandwidth ? 0 : this.#call.requestSize
+    const throttleTimeMs = quota === null ? NOT_THROTTLED : quota.record(this.#call.quotaClient, size)
+    if (this.acks === 0) {
+      if (throttleTimeMs > 0) this.#call.mute(throttleTimeMs)
+      if (isFine) this.#call.respondWithNothing()
+      else this.#call.close()
+    } else {
+      const nodeEndpoints = isFine ? NOWHERE : nameLeaders(responses, this.#services, this.#call)
+      this.#call.respond({ responses, throttleTimeMs, nodeEndpoints })
+    }
+  }
+}
+
+export const produce = deferredHandler('Produce', (services, request, call) => {
+  const produce = new ProduceCall(services, call, request)
+  produce.start(request, produce.isOverBandwidth ? allThrottled(request) : deniedTopics(services, request, call))
+})
+
+const allThrottled = ({ topicData }: ProduceRequest) =>
+  new Map(topicData.map((topic) => [topic, ErrorCode.THROTTLING_QUOTA_EXCEEDED]))
+
+/** Adds leader hints to partitions that are not led here, and returns the leaders' endpoints. */
+function nameLeaders(responses: readonly ProducedTopic[], services: Services, { listener }: Call<'Produce'>) {
+  const leaderIds = new Set<number>()
+  for (const { name, topicId, partitionResponses } of responses) {
+    for (const response of partitionResponses) {
+      if (response.errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER) continue
+      response.currentLeader = currentLeader(services, name, topicId, response.index)
+      leaderIds.add(response.currentLeader.leaderId)
+    }
+  }
+  return leaderEndpoints(services, listener, leaderIds)
+}
+
+function hasFailed(responses: readonly ProducedTopic[]): boolean {
+  return responses.some(({ partitionResponses }) =>
+    partitionResponses.some(({ errorCode }) => !USUAL_PRODUCE_ERRORS.has(errorCode)),
+  )
+}
+
+function isGood(responses: readonly ProducedTopic[]): boolean {
+  for (let topic = 0; topic < responses.length; topic++) {
+    const { partitionResponses } = responses[topic]!
+    for (let index = 0; index < partitionResponses.length; index++) {
+      if (partitionResponses[index]!.errorCode !== ErrorCode.NONE) return false
+    }
+  }
+  return true
+}

@@ -1,0 +1,35 @@
+// Shared by the responses of ShareFetch and ShareAcknowledge: grouping partitions by topic, and leader hints.
+
+import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import type { Services } from '../../services.ts'
+import { currentLeader, leaderEndpoints } from '../data/current-leader.ts'
+
+export const NO_LEADER = { leaderId: 0, leaderEpoch: 0 }
+
+interface PartitionResult {
+  readonly topicId: string
+  readonly partitionIndex: number
+  readonly errorCode: number
+  currentLeader: { readonly leaderId: number; readonly leaderEpoch: number }
+}
+
+export function byTopic<T extends PartitionResult>(results: readonly T[]): { topicId: string; partitions: T[] }[] {
+  const topics = new Map<string, T[]>()
+  for (const one of results) {
+    const partitions = topics.get(one.topicId)
+    if (partitions === undefined) topics.set(one.topicId, [one])
+    else partitions.push(one)
+  }
+  return Array.from(topics, ([topicId, partitions]) => ({ topicId, partitions }))
+}
+
+/** Adds the leader hints, and returns the leaders' endpoints. */
+export function nameLeaders(services: Services, listener: string, results: readonly PartitionResult[]) {
+  const leaderIds = new Set<number>()
+  for (const one of results) {
+    if (one.errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER && one.errorCode !== ErrorCode.FENCED_LEADER_EPOCH) continue
+    one.currentLeader = currentLeader(services, '', one.topicId, one.partitionIndex)
+    leaderIds.add(one.currentLeader.leaderId)
+  }
+  return leaderEndpoints(services, listener, leaderIds)
+}

@@ -1,0 +1,133 @@
+// The parts of a broker that handlers use, in the order in which assembly.ts creates them.
+
+import type { Host } from '../../host/host.ts'
+import type { Loggers, NamedLogger } from '../../host/logging/loggers.ts'
+import type { ApiName } from '../../protocol/apis.ts'
+import type { UnwrittenMemory } from '../../storage/durability/commit/write-coalescer.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import type { Controller } from '../controller/controller.ts'
+import type { Catalog } from '../coordinator/catalog/catalog.ts'
+import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts'
+import type { CoordinatorFinder } from '../coordinator/runtime/find-coordinator.ts'
+import type { ShareCoordinator } from '../coordinator/share/share-coordinator.ts'
+import type { ShareStateClient } from '../coordinator/share/share-state-client.ts'
+import type { MarkerWriter } from '../coordinator/transaction/marker-writer.ts'
+import type { ProducerIds } from '../coordinator/transaction/producer-ids.ts'
+import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts'
+import type { TransactionVerifier } from '../coordinator/transaction/verifier.ts'
+import type { FetchMemory } from '../data/fetch/delayed-fetch.ts'
+import type { FetchService } from '../data/fetch/fetch-service.ts'
+import type { FetchSessions } from '../data/fetch/fetch-sessions.ts'
+import type { BrokerProducer } from '../data/produce/broker-producer.ts'
+import type { TopicQuota } from '../data/produce/produce.ts'
+import type { StorageLimit } from '../data/produce/storage-limit.ts'
+import type { ValidationQueue } from '../data/produce/validation-queue.ts'
+import type { Delay } from '../delivery/delay/delay.ts'
+import type { Leases } from '../delivery/sessionless/leases.ts'
+import type { SharePartitions } from '../delivery/share/share-partitions.ts'
+import type { ControllerChannel } from '../metadata/controller-channel.ts'
+import type { MetadataLoader } from '../metadata/loader.ts'
+import type { RequestMetrics } from '../metrics/request-metrics.ts'
+import type { ClientTelemetry } from '../metrics/telemetry/client-telemetry.ts'
+import type { PrivateCalls } from '../network/peers/private-calls.ts'
+import type { Router } from '../network/peers/router.ts'
+import type { Quotas } from '../network/quotas/quotas.ts'
+import type { ReplicaManager } from '../replication/replica-manager.ts'
+import type { Authorizer } from '../security/acl/authorizer.ts'
+import type { Audit } from '../security/audit/audit.ts'
+import type { Encryption } from '../security/encryption/encryption.ts'
+import type { Logins } from '../security/logins.ts'
+import type { Sasl } from '../security/sasl/sasl.ts'
+import type { NodeTls } from '../security/tls/node-tls.ts'
+
+export interface ServedApi {
+  readonly apiKey: number
+  readonly name: ApiName
+  readonly minVersion: number
+  readonly maxVersion: number
+}
+
+export interface Services {
+  readonly host: Host
+  readonly loggers: Loggers
+  /** Logs one line per request, at DEBUG. */
+  readonly requestLogger: NamedLogger
+  readonly config: BrokerConfig
+  readonly clusterId: string
+  readonly nodeId: number
+  readonly controller: ControllerChannel
+  /** The controller in this process; null while this node does not have that role. */
+  readonly activeController: () => Controller | null
+  readonly metadata: MetadataLoader
+  /** null if no listener uses TLS. */
+  readonly tls: NodeTls | null
+  readonly router: Router
+  readonly privateCalls: PrivateCalls
+  readonly replicas: ReplicaManager
+  readonly catalog: Catalog
+  readonly encryption: Encryption
+  readonly validations: ValidationQueue
+  readonly storageLimit: StorageLimit
+  /** The quota of bytes for each project's queues. */
+  readonly queueStorage: TopicQuota & { usedBy(projectId: string): Promise<number> }
+  readonly fetches: FetchService
+  readonly fetchSessions: FetchSessions
+  /** The budget for records that consumers' fetches read from disk, or that wait for slow clients. */
+  readonly responseMemory: FetchMemory
+  /** The budget for requests. Producers are not read from while it is exhausted. */
+  readonly requestMemory: UnwrittenMemory
+  readonly transactions: TransactionCoordinator
+  readonly verifier: TransactionVerifier
+  readonly producerIds: ProducerIds
+  /** Writes transaction markers. */
+  readonly markers: MarkerWriter
+  readonly groups: GroupCoordinator
+  /** Reads and writes the durable delivery state of share groups. */
+  readonly shareState: ShareStateClient
+  /** The share coordinator of this broker, for requests of other brokers. */
+  readonly shareCoordinator: ShareCoordinator
+  /** The in-flight records of share groups, for the partitions that this broker leads. */
+  readonly shares: SharePartitions
+  /** Receives and acknowledges in share groups without a session, wherever the partitions are led. */
+  readonly leases: Leases
+  /** Writes records that did not come in a Produce request. */
+  readonly producer: BrokerProducer
+  readonly delay: Delay
+  readonly coordinators: CoordinatorFinder
+  /** null if no listener uses SASL. */
+  readonly sasl: Sasl | null
+  readonly logins: Logins
+  readonly authorizer: Authorizer
+  readonly audit: Audit
+  readonly quotas: Quotas
+  readonly telemetry: ClientTelemetry
+  readonly requestMetrics: RequestMetrics
+  /** The listener on which tools reach the controller directly; null if there is none. */
+  readonly controllerListener: { readonly name: string; readonly host: string; readonly port: number } | null
+  /** What ApiVersions lists. */
+  readonly servedApis: readonly ServedApi[]
+}
+
+/** The parts that exist before the replicas are started. The controller's listener needs no others. */
+export type ControlServices = Pick<
+  Services,
+  | 'host'
+  | 'loggers'
+  | 'requestLogger'
+  | 'config'
+  | 'clusterId'
+  | 'nodeId'
+  | 'controller'
+  | 'activeController'
+  | 'metadata'
+  | 'sasl'
+  | 'tls'
+  | 'logins'
+  | 'authorizer'
+  | 'audit'
+  | 'quotas'
+  | 'telemetry'
+  | 'requestMetrics'
+  | 'controllerListener'
+  | 'servedApis'
+>

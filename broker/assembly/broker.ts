@@ -1,0 +1,108 @@
+// The Broker class of the library: start, stop, and what a caller may know. assembly.ts builds the parts.
+
+/// <reference lib="esnext.disposable" preserve="true" />
+
+import type { Host } from '../../host/host.ts'
+import type { Address } from '../../host/network.ts'
+import { KeyUnavailable } from '../../storage/log-cipher.ts'
+import { checkProperties } from '../config/properties.ts'
+import { RegistrationError } from '../metadata/broker-lifecycle.ts'
+import { ListenerError } from '../network/listeners.ts'
+import { assemble, type BrokerFacts, type OpenListener, type ShutdownHook } from './assembly.ts'
+import { embedded } from './embedded.ts'
+import { checkNodeVersion } from './node-version.ts'
+import { type BrokerOptions, ConfigError, readOptions } from './options.ts'
+
+export class Broker implements AsyncDisposable {
+  readonly clusterId: string
+  readonly nodeId: number
+  /** The listeners for clients. */
+  readonly listeners: readonly OpenListener[]
+  /** Where /metrics, /healthz and /readyz are served; empty unless `milena.http.listeners` is set. */
+  readonly httpListeners: readonly Address[]
+  /** The URLs of the REST API, such as `http://127.0.0.1:9292`; empty unless `milena.service.listeners` is set. */
+  readonly serviceUrls: readonly string[]
+  /** Absolute paths of the data directories; empty when the data is in memory. */
+  readonly logDirs: readonly string[]
+  /** Resolves if the broker stops by itself: another process has its node.id, or it has lost the cluster's metadata. */
+  readonly failure: Promise<Error>
+  readonly #host: Host
+  readonly #shutdownHooks: ShutdownHook[]
+  #stopping: Promise<void> | null = null
+
+  /**
+   * Resolves when the broker accepts requests. By default it listens on a free port of 127.0.0.1, and keeps its data
+   * in memory unless `log.dirs` is set. Configuration warnings are written to stderr.
+   * @throws ConfigError, DiskError, StorageFault or NetworkError for a problem that the caller can correct.
+   */
+  static async start(options: BrokerOptions = {}): Promise<Broker> {
+    checkNodeVersion(process.versions.node)
+    const given = readOptions(options)
+    const { host, properties, isInMemory } = embedded(given)
+    const { errors, warnings } = checkProperties(given.properties, (path) => host.disk.exists(path))
+    if (errors.length > 0) throw new ConfigError(errors.join('; '))
+    for (const warning of warnings) host.logger.warn(warning)
+    const shutdownHooks: ShutdownHook[] = []
+    try {
+      const facts = await assemble(host, properties, shutdownHooks, options.signal)
+      return new Broker(isInMemory ? { ...facts, logDirs: [] } : facts, host, shutdownHooks)
+    } catch (error) {
+      await shutDown(host, shutdownHooks)
+      throw error instanceof ListenerError || error instanceof RegistrationError || error instanceof KeyUnavailable
+        ? new ConfigError(error.message)
+        : error
+    }
+  }
+
+  private constructor(facts: BrokerFacts, host: Host, shutdownHooks: ShutdownHook[]) {
+    this.clusterId = facts.clusterId
+    this.nodeId = facts.nodeId
+    this.listeners = facts.listeners
+    this.httpListeners = facts.httpListeners
+    this.serviceUrls = facts.serviceUrls
+    this.logDirs = facts.logDirs
+    this.#host = host
+    this.#shutdownHooks = shutdownHooks
+    this.failure = facts.failure.then(async (error) => {
+      await this.stop().catch((cause: unknown) => host.logger.error('the shutdown failed', { error: String(cause) }))
+      return new ConfigError(error.message)
+    })
+  }
+
+  /** HOST:PORT of the first advertised listener, for a client's bootstrap servers. */
+  get bootstrap(): string {
+    return hostAndPort(this.listeners.flatMap(({ advertised }) => advertised ?? [])[0]!)
+  }
+
+  /** Shuts down cleanly, so that the next start needs no recovery. Idempotent. */
+  stop(): Promise<void> {
+    this.#stopping ??= shutDown(this.#host, this.#shutdownHooks)
+    return this.#stopping
+  }
+
+  /** Stops the broker at the end of the block that declares it with `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop()
+  }
+}
+
+/** HOST:PORT, with an IPv6 address in brackets. */
+export function hostAndPort({ host, port }: Address): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
+}
+
+/** Runs every shutdown hook, even if one throws, and then throws the first error. */
+export async function shutDown(host: Host, shutdownHooks: ShutdownHook[]): Promise<void> {
+  const faults: unknown[] = []
+  // The listeners close first, and timers alone do not keep the process alive.
+  const held = host.hold?.()
+  for (const hook of shutdownHooks.splice(0).reverse()) {
+    try {
+      await hook()
+    } catch (error) {
+      faults.push(error)
+    }
+  }
+  held?.cancel()
+  if (faults.length > 0) throw faults[0]
+}

@@ -1,0 +1,35 @@
+// The defaults of a broker that runs inside a test or an application.
+
+import type { Host } from '../../host/host.ts'
+import { realHost } from '../../host/real/host.ts'
+import { memoryDisk } from '../../host/simulated/memory-disk.ts'
+import type { Properties } from '../config/properties.ts'
+import type { CheckedOptions } from './options.ts'
+
+const PROPERTIES: Properties = {
+  listeners: 'PLAINTEXT://127.0.0.1:0',
+  // A test should not wait three seconds for more members to join a group.
+  'group.initial.rebalance.delay.ms': '0',
+  'offsets.topic.num.partitions': '4',
+}
+
+/** An fsync costs nothing in memory, so the journal would gain nothing. */
+export const IN_MEMORY_PROPERTIES: Properties = { ...PROPERTIES, 'milena.journal.size': '0' }
+
+/** A caller that brings its own host gets none of these defaults. */
+export function embedded({ host, properties }: CheckedOptions): {
+  host: Host
+  properties: Properties
+  isInMemory: boolean
+} {
+  if (host !== undefined) return { host, properties, isInMemory: false }
+  const real = realHost({ logLevel: 'warn' })
+  const isOnDisk = properties['log.dirs'] !== undefined || properties['log.dir'] !== undefined
+  if (isOnDisk) return { host: real, properties: { ...PROPERTIES, ...properties }, isInMemory: false }
+  const inMemory = { ...IN_MEMORY_PROPERTIES, ...properties }
+  return {
+    host: { ...real, disk: memoryDisk(real.timers), configDisk: real.disk, startBroker: undefined },
+    properties: inMemory,
+    isInMemory: true,
+  }
+}

@@ -1,0 +1,92 @@
+// Where the cluster's metadata lives, as the assembly sees it: in this node's own log (local-backend.ts), with remote
+// controllers (remote-backend.ts), or in etcd (etcd-backend.ts). Everything else in a broker is the same for all homes.
+
+import type { PeerSecurity } from '../../../client/connection/peer-security.ts'
+import type { Host } from '../../../host/host.ts'
+import type { Starvation } from '../../../host/scheduling/starvation.ts'
+import type { StorageEnvironment } from '../../../storage/environment.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { LOGGERS } from '../../config/loggers.ts'
+import type { Properties } from '../../config/properties.ts'
+import type { ControllerChannel } from '../../metadata/controller-channel.ts'
+import type { MetadataLoader } from '../../metadata/loader.ts'
+import type { LogMark } from '../../metadata/observer.ts'
+import type { ListenerSetup } from '../../network/listener-setup.ts'
+import type { ListenerAddress } from '../../network/listeners.ts'
+import type { PrivateCalls } from '../../network/peers/private-calls.ts'
+import type { LogDirs } from '../../replication/log-dirs/open-log-dirs.ts'
+import type { Controller } from '../controller.ts'
+import type { Startup } from './startup.ts'
+
+export interface NodeContext {
+  readonly host: Host
+  readonly properties: Properties
+  readonly config: BrokerConfig
+  readonly nodeId: number
+  readonly hostOf: (part: keyof typeof LOGGERS) => Host
+  /** Shutdown hooks; they run in reverse order. */
+  readonly shutdownHooks: (() => void | Promise<void>)[]
+  readonly startup: Startup
+  readonly starvation: Starvation
+  readonly listeners: ListenerSetup
+  /** For connections to the listener with this name on other nodes. */
+  readonly peerSecurity: (listener: string) => PeerSecurity
+}
+
+export interface NodeStorage extends Pick<LogDirs, 'first' | 'metadata'> {
+  readonly environment: StorageEnvironment
+  readonly directories: LogDirs['online']
+  readonly clusterId: string
+}
+
+export interface NodeEndpoints {
+  /** The listeners for clients, as advertised; at least one. */
+  readonly advertised: readonly ListenerAddress[]
+  readonly controllerListener: ListenerAddress | null
+}
+
+export interface MetadataHome {
+  /** Whether the metadata log is on this node's disks. */
+  readonly isLocal: boolean
+  /** The id that new log directories take; null for a new random one. Called before any directory is opened. */
+  clusterIdForNewDirectories(): Promise<string | null>
+  /** Called once the log directories are locked and the ports bound. Throws if they belong to another cluster. */
+  open(storage: NodeStorage, endpoints: NodeEndpoints): Promise<OpenHome>
+}
+
+export interface OpenHome {
+  readonly channel: ControllerChannel
+  /** The controller in this process, while this node has that role. Looked up for each request of another broker. */
+  readonly activeController: () => Controller | null
+  /** The error for the operator when the metadata cannot be read, written or served. */
+  readonly errorOf: (kind: 'unwritable' | 'unserved', reason: string) => Error
+  /** Present if any node may become the controller. */
+  readonly elected?: ElectedHome
+  /** Present if the controller is another node, for good. */
+  readonly copy?: MetadataCopy
+  /** Present if this node is the controller, for good, and other brokers can reach it. */
+  readonly probation?: { readonly held: Promise<void>; readonly failure: Promise<Error> }
+}
+
+/** A node's copy of the metadata, by which it notices that the original has lost records. */
+export interface MetadataCopy {
+  /** How far an earlier process of this node had replayed the log. */
+  readonly since: LogMark | null
+  /** What the operator can do about a log that lacks committed records. */
+  readonly lossAdvice: (mark: LogMark) => string
+  /** Begins to keep the copy, and to take part in elections if there are any. */
+  start(metadata: MetadataLoader): void
+}
+
+export interface ElectedHome extends MetadataCopy {
+  /** The listener at which other brokers reach this node as the controller. */
+  readonly listenerName: string
+  /** Lets this node and the others tell each other of a new controller while one of them cannot use etcd. */
+  usePeers(calls: PrivateCalls): void
+  /** To be called once the listener serves. */
+  onReachable(): void
+  /** Leaves the controller's role to the other nodes. The channel fails from here on. */
+  withdraw(): Promise<void>
+  /** Deletes all keys of another cluster in the same store. */
+  removeCluster(name: string): Promise<void>
+}

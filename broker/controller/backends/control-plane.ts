@@ -1,0 +1,159 @@
+// The broker's side of the control plane, whatever the home of the metadata: the image that it follows, and its
+// membership in the cluster. The assembly calls `loadMetadata`, `register` and `unfence` in this order.
+//
+// A broker among others stays fenced until its logs are recovered and its listeners serve, and at a stop it hands over
+// its partitions while it still serves. A single node has nobody to wait for: it is unfenced first and closes its
+// listeners first, so that its clients never see it fenced.
+
+import { isBrokerOnly } from '../../config/controllers.ts'
+import { usesEtcd } from '../../config/etcd.ts'
+import { heartbeatIntervalMs } from '../../config/session-timing.ts'
+import { BrokerLifecycle, RegistrationError } from '../../metadata/broker-lifecycle.ts'
+import { type ControllerChannel, NotCommitted } from '../../metadata/controller-channel.ts'
+import { MetadataLoader } from '../../metadata/loader.ts'
+import { unsupportedFeature } from '../../metadata/unsupported-features.ts'
+import type { PrivateCalls } from '../../network/peers/private-calls.ts'
+import { SECURITY_PROTOCOLS } from '../../network/security-protocol.ts'
+import type { Controller } from '../controller.ts'
+import type { MetadataHome, NodeContext, NodeEndpoints, NodeStorage, OpenHome } from './backend.ts'
+import { localHome } from './local-backend.ts'
+import { remoteHome } from './remote-backend.ts'
+
+/** For the image to show the new leaders after a controlled shutdown, so that error responses can name them. */
+const HAND_OVER_MS = 500
+
+export async function chooseHome(node: NodeContext): Promise<MetadataHome> {
+  if (usesEtcd(node.properties)) return (await import('./etcd-backend.ts')).etcdHome(node)
+  return isBrokerOnly(node.properties) ? remoteHome(node) : localHome(node)
+}
+
+export class ControlPlane {
+  readonly channel: ControllerChannel
+  readonly activeController: () => Controller | null
+  /** The listener for clients that also takes the requests of brokers to the controller, if one does. */
+  readonly sharedListener: string | null
+  readonly metadata: MetadataLoader
+  readonly lifecycle: BrokerLifecycle
+  /** Resolves when this broker has to stop, because its node id is taken or its metadata is not the cluster's. */
+  readonly failure: Promise<Error>
+  readonly #node: NodeContext
+  readonly #home: OpenHome
+
+  constructor(
+    node: NodeContext,
+    home: OpenHome,
+    storage: NodeStorage,
+    { advertised, controllerListener }: NodeEndpoints,
+  ) {
+    const { config, nodeId, hostOf, shutdownHooks } = node
+    const { directories, first, clusterId } = storage
+    const { channel, elected, copy = elected } = home
+    this.#node = node
+    this.#home = home
+    this.channel = channel
+    this.activeController = home.activeController
+    this.sharedListener = controllerListener === null ? (elected?.listenerName ?? null) : null
+    this.metadata = new MetadataLoader({
+      host: hostOf('metadata'),
+      channel,
+      since: copy?.since,
+      lossAdvice: copy?.lossAdvice,
+    })
+    shutdownHooks.push(() => this.metadata.stop())
+    const failure = Promise.withResolvers<Error>()
+    this.failure = failure.promise
+    void home.probation?.failure.then(failure.resolve)
+    const epochs = new Set(directories.map(({ previousBrokerEpoch }) => previousBrokerEpoch))
+    this.lifecycle = new BrokerLifecycle({
+      host: hostOf('lifecycle'),
+      channel,
+      metadata: this.metadata,
+      nodeId,
+      clusterId,
+      endPoints: advertised.map((address) => ({
+        ...address,
+        securityProtocol: SECURITY_PROTOCOLS[node.listeners.protocols.get(address.name)!].id,
+      })),
+      rack: config.get('broker.rack'),
+      logDirs: directories.map(({ directoryId }) => directoryId),
+      offlineLogDirs: () => directories.filter(({ isOffline }) => isOffline).map(({ directoryId }) => directoryId),
+      cordonedLogDirs: () =>
+        directories.filter(({ path }) => config.isCordoned(path)).map(({ directoryId }) => directoryId),
+      previousBrokerEpoch: BigInt(epochs.size === 1 ? first.previousBrokerEpoch : -1),
+      heartbeatIntervalMs: () => heartbeatIntervalMs(config, channel.isKafka !== true && !this.isAlone),
+      duplicateTimeoutMs: config.get('initial.broker.registration.timeout.ms'),
+      onReplaced: failure.resolve,
+    })
+  }
+
+  /** The fields by which this broker names itself in requests to the controller. */
+  readonly sender = () => ({ brokerId: this.#node.nodeId, brokerEpoch: this.lifecycle.brokerEpoch })
+
+  /** Whether this node is the controller for good, and the only registered broker. */
+  get isAlone(): boolean {
+    const { nodeId } = this.#node
+    return this.#hasOwnController && [...this.metadata.image.brokers.values()].every(({ id }) => id === nodeId)
+  }
+
+  /** Undefined unless the metadata is in etcd. */
+  get removeEtcdCluster(): ((name: string) => Promise<void>) | undefined {
+    return this.#home.elected?.removeCluster
+  }
+
+  usePeers(calls: PrivateCalls): void {
+    this.#home.elected?.usePeers(calls)
+  }
+
+  async loadMetadata(): Promise<void> {
+    const { elected, copy = elected } = this.#home
+    copy?.start(this.metadata)
+    await this.#wait('the metadata', this.metadata.start()).catch((error: unknown) => {
+      throw this.metadata.haltReason === null ? error : new RegistrationError(this.metadata.haltReason)
+    })
+    const reason = unsupportedFeature(this.metadata.image)
+    if (reason !== null) throw this.#home.errorOf('unserved', reason)
+    // The assembly opens the controller's own listener next.
+    if (this.sharedListener === null) elected?.onReachable()
+  }
+
+  async register(): Promise<void> {
+    this.#node.shutdownHooks.push(() => this.lifecycle.stop())
+    await this.#wait('the registration', this.lifecycle.register())
+    const { probation } = this.#home
+    if (probation !== undefined) {
+      await this.#node.startup.wait('brokers that have used this controller before', () => null, probation.held)
+    }
+    if (this.isAlone) await this.#wait('the controller to unfence this broker', this.lifecycle.unfence())
+  }
+
+  /** To be called once the listeners serve: the shutdown hook that it adds has to run before they close. */
+  async unfence(): Promise<void> {
+    const { nodeId, shutdownHooks } = this.#node
+    const { elected } = this.#home
+    elected?.onReachable()
+    shutdownHooks.push(async () => {
+      if (this.isAlone) return
+      await this.lifecycle.stop()
+      if (this.channel.controllerId >= 0) await this.metadata.catchUp(HAND_OVER_MS)
+      if (elected === undefined) return
+      this.metadata.stop()
+      await elected.withdraw()
+    })
+    if (this.metadata.image.brokers.get(nodeId)?.fenced === false) return
+    await this.#wait('the controller to unfence this broker', this.lifecycle.unfence())
+  }
+
+  get #hasOwnController(): boolean {
+    return this.#home.elected === undefined && this.activeController() !== null
+  }
+
+  /** A controller in this process is not another node: a start that waits for it is not aborted. */
+  async #wait(what: string, work: Promise<void>): Promise<void> {
+    const problem = () => this.metadata.problem ?? this.lifecycle.problem
+    try {
+      await (this.#hasOwnController ? work : this.#node.startup.wait(what, problem, work))
+    } catch (error) {
+      throw error instanceof NotCommitted ? this.#home.errorOf('unwritable', error.message) : error
+    }
+  }
+}

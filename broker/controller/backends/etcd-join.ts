@@ -1,0 +1,226 @@
+// What a starting node and etcd must agree on before the node takes part.
+//
+//   log directories      etcd has no cluster          etcd has this cluster           etcd has another
+//   empty                create, unless nodes run     join                            join
+//   a single node's      import its metadata log      refuse: two histories           refuse
+//   a member's           refuse, or restore           join; if etcd is behind,        refuse
+//                                                     refuse, or restore
+//
+// An import marks the directories, writes etcd, and renames the metadata log, in this order. From the mark on the
+// directory cannot start as a single node, and a start after a crash finishes the import. Another node may
+// create the cluster in between, even with the same id, so etcd records whose log it began with.
+
+import type { Disk } from '../../../host/disk.ts'
+import { randomUuid } from '../../../host/random/random-uuid.ts'
+import { pause } from '../../../host/scheduling/sleep.ts'
+import { METADATA_LOG } from '../../../storage/file-names.ts'
+import { StorageFault } from '../../../storage/storage-fault.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { logDirPath, logDirPaths } from '../../config/log-dir-path.ts'
+import { RegistrationError } from '../../metadata/broker-lifecycle.ts'
+import type { LogPosition } from '../../metadata/controller-channel.ts'
+import { MetadataImage } from '../../metadata/image.ts'
+import type { LogMark } from '../../metadata/observer.ts'
+import { OutageLog } from '../../metadata/outage-log.ts'
+import { MetadataReplay } from '../../metadata/replay.ts'
+import { unsupportedFeature } from '../../metadata/unsupported-features.ts'
+import { hasMetadataLog } from '../log-check.ts'
+import { encodeSnapshot } from '../snapshot-file.ts'
+import type { NodeContext, NodeEndpoints, NodeStorage } from './backend.ts'
+import { EtcdError } from './etcd/etcd-error.ts'
+import type { ClusterState, LogStore, Snapshot } from './etcd/store.ts'
+import { openLocalQuorum } from './local-backend.ts'
+import { findMarker, mark, unmark } from './marker.ts'
+import { readCopy } from './metadata-copy.ts'
+
+const RETRY_MS = 250
+const ANNOUNCED_WITHIN_MS = 1500
+const IMPORTED_SUFFIX = '.imported'
+const IMPORT_ADVICE = 'to import it, choose an unused milena.cluster.name and start this node before any other'
+const CONTROLLER_FIRST = "this node was a broker of one controller, so start that controller's node first"
+const RESTORE = 'milena.etcd.restore.offset'
+
+/** Whether the directories are opened as a single node's: they were never a member's, or an import is unfinished. */
+export function hasOwnMetadata(disk: Disk, config: BrokerConfig): boolean {
+  if (findMarker(disk, config) === null) return true
+  const path = logDirPath(config.get('metadata.log.dir') || logDirPaths(config.get('log.dirs'))[0]!)
+  return findMarker(disk, config, ['etcd']) !== null && hasMetadataLog(disk, `${path}/${METADATA_LOG}`)
+}
+
+/** How etcd has lost what this node has seen committed; null if it has not, as far as its head shows. */
+export function lossIn(
+  { cluster, head }: ClusterState,
+  { keys }: LogStore,
+  clusterId: string,
+  applied: LogPosition,
+): string | null {
+  if (cluster === null || head === null) {
+    return `etcd has no cluster at ${keys.prefix} (are milena.etcd.endpoints and milena.cluster.name right?)`
+  }
+  if (cluster.clusterId !== clusterId) return `${keys.prefix} in etcd now belongs to cluster ${cluster.clusterId}`
+  if (head.endOffset >= applied.endOffset && head.epoch >= applied.epoch) return null
+  return `the metadata log in etcd ends at offset ${head.endOffset} of epoch ${head.epoch}, so etcd was set back`
+}
+
+export function restoreAdvice({ endOffset }: LogPosition): string {
+  if (endOffset === 0) return 'this node has no copy of the metadata, so start a node that has it first'
+  const advice = `stop all nodes, and start the one with the highest offset first, with ${RESTORE}=OFFSET`
+  return `this node's copy of the metadata ends at offset ${endOffset}; to write it back, ${advice}`
+}
+
+export class EtcdJoin {
+  readonly #node: NodeContext
+  readonly #store: LogStore
+  readonly #survivorIds: () => Promise<string[]>
+  #isStopped = false
+  /** When a step last failed, on the monotonic clock. */
+  #outageMs = Number.NEGATIVE_INFINITY
+
+  constructor(node: NodeContext, store: LogStore, survivorIds: () => Promise<string[]>) {
+    this.#survivorIds = survivorIds
+    this.#node = node
+    this.#store = store
+    node.shutdownHooks.push(() => {
+      this.#isStopped = true
+    })
+  }
+
+  /** The id for empty directories. The first node to ask creates the cluster. */
+  clusterId(): Promise<string> {
+    const { host, config } = this.#node
+    const wanted = config.get('milena.cluster.id')
+    return this.#untilSettled(async ({ cluster, head }) => {
+      if (cluster === null) {
+        if (head !== null) throw new EtcdError('damaged', `${this.#store.keys.cluster} in etcd is missing`)
+        if (!(await this.#mayCreate())) return null
+        await this.#store.create(wanted ?? randomUuid(host.random), randomUuid(host.random), null, null)
+        return null
+      }
+      if (wanted === null || wanted === cluster.clusterId) return { result: cluster.clusterId }
+      const found = `etcd has cluster ${cluster.clusterId}, but CLUSTER_ID or milena.cluster.id is ${wanted}`
+      throw new RegistrationError(`${found}: correct or unset it, or choose another milena.cluster.name`)
+    })
+  }
+
+  /** Returns how far this node had applied the log when it last ran. Throws if it must not join. */
+  async admit(storage: NodeStorage, endpoints: NodeEndpoints): Promise<LogMark | null> {
+    const { host, config } = this.#node
+    const { clusterId, directories, first, metadata } = storage
+    const store = this.#store
+    const paths = directories.map(({ path }) => path)
+    const copy = readCopy(this.#node.hostOf('metadata'), paths)
+    const applied = copy?.mark ?? { endOffset: 0, epoch: 0 }
+    const ownLog = metadata === null ? null : `${metadata.path}/${METADATA_LOG}`
+    const isImport = ownLog !== null && hasMetadataLog(host.disk, ownLog)
+    const markAll = () => {
+      for (const path of paths) mark(host.disk, path, 'etcd')
+    }
+    const wasMarked = findMarker(host.disk, config, ['etcd']) !== null
+    const ownId = isImport ? metadata!.directoryId : undefined
+    let imported: Snapshot | undefined
+    await this.#untilSettled(async (state) => {
+      const { cluster, head } = state
+      const create = async (snapshot: Snapshot | null) => {
+        await store.create(clusterId, randomUuid(host.random), snapshot, head, ownId ?? cluster?.importedFrom)
+        return null
+      }
+      // A write of this import that is still in flight cannot succeed any more.
+      const isOvertaken = isImport && cluster !== null && cluster.importedFrom !== ownId
+      if (isOvertaken && imported !== undefined && !wasMarked) for (const path of paths) unmark(host.disk, path, 'etcd')
+      if (cluster !== null && cluster.clusterId !== clusterId) throw this.#foreign(storage, cluster.clusterId, isImport)
+      if (cluster === null && head === null && metadata !== null) {
+        if (!(await this.#mayCreate())) return null
+        if (isImport) imported ??= await this.#readOwnLog(storage, endpoints)
+        if (isImport) markAll()
+        return create(imported ?? null)
+      }
+      if (isOvertaken || (isImport && !wasMarked && imported === undefined)) {
+        const found = `has its own metadata log, and etcd has another of the same cluster at ${store.keys.prefix}`
+        const advice = isOvertaken ? IMPORT_ADVICE : 'is it a copy from before the import? Use an empty directory'
+        throw new StorageFault(first.path, `${found}: ${advice}`)
+      }
+      const loss = lossIn(state, store, clusterId, applied)
+      if (loss === null) return { result: null }
+      if (copy === null || config.get(RESTORE) !== applied.endOffset) {
+        const advice = copy?.mark.controllers === undefined ? restoreAdvice(applied) : CONTROLLER_FIRST
+        throw new StorageFault(first.path, `belongs to cluster ${clusterId}, but ${loss}: ${advice}`)
+      }
+      host.logger.warn("writing this node's copy of the metadata to etcd", { endOffset: applied.endOffset })
+      return create({ endOffset: applied.endOffset, epoch: applied.epoch, bytes: copy.snapshot })
+    })
+    markAll()
+    if (isImport) {
+      host.disk.rename(ownLog, ownLog + IMPORTED_SUFFIX)
+      host.disk.syncDirectory(metadata!.path)
+      host.logger.info('the metadata has moved to etcd', { prefix: store.keys.prefix, old: ownLog + IMPORTED_SUFFIX })
+    }
+    return copy?.mark ?? null
+  }
+
+  /** False after a pause: running nodes have not had the time to announce themselves in an etcd that is just back. */
+  async #mayCreate(): Promise<boolean> {
+    const { clock, timers } = this.#node.host
+    const ids = await this.#survivorIds()
+    if (ids.length > 0) {
+      const found = `etcd has lost the cluster at ${this.#store.keys.prefix}, whose nodes ${ids.join(', ')} still run`
+      throw new EtcdError('unavailable', `${found}: restore it as "Backup and restore" in docs/ETCD.md says`)
+    }
+    if (clock.monotonic() - this.#outageMs >= ANNOUNCED_WITHIN_MS) return true
+    await pause(timers, RETRY_MS)
+    return false
+  }
+
+  #foreign({ first, clusterId }: NodeStorage, theirs: string, isImport: boolean): StorageFault {
+    const found = `belongs to cluster ${clusterId}, but ${this.#store.keys.prefix} in etcd has cluster ${theirs}`
+    const advice = isImport
+      ? IMPORT_ADVICE
+      : 'correct milena.etcd.endpoints or milena.cluster.name, or use an empty directory'
+    return new StorageFault(first.path, `${found}: ${advice}`)
+  }
+
+  /** The whole metadata log as a snapshot. Closing the log fsyncs it. */
+  async #readOwnLog(storage: NodeStorage, endpoints: NodeEndpoints): Promise<Snapshot> {
+    const quorum = openLocalQuorum(this.#node, storage, endpoints)
+    const replay = new MetadataReplay(MetadataImage.empty)
+    try {
+      const latest = quorum.latestSnapshot
+      if (latest !== null) replay.addSnapshot(quorum.readSnapshot(latest)!, latest)
+      await new Promise<void>((resolve, reject) => {
+        quorum.listener = {
+          onCommit: () => (quorum.highWatermark === quorum.logEndOffset ? resolve() : undefined),
+          onFailed: (error) => reject(new StorageFault(storage.metadata!.path, `cannot be written: ${error.message}`)),
+        }
+      })
+      quorum.replay(Math.max(quorum.logStartOffset, latest?.endOffset ?? 0), (batches) => replay.addBatches(batches))
+    } finally {
+      quorum.close()
+    }
+    const { image } = replay.publish()
+    const reason = image.metadataVersion === 0 ? null : unsupportedFeature(image)
+    if (reason !== null) throw new StorageFault(storage.metadata!.path, reason)
+    const bytes = Buffer.concat(await encodeSnapshot(this.#node.host, image, null))
+    return { endOffset: image.offset + 1, epoch: image.epoch, bytes }
+  }
+
+  /** Calls `step` with the state of etcd until it has a result. Waits for ever while etcd is down or full. */
+  #untilSettled<Result>(step: (state: ClusterState) => Promise<{ result: Result } | null>): Promise<Result> {
+    const host = this.#node.hostOf('metadata')
+    const outage = new OutageLog(host, { failing: 'waiting for etcd', recovered: 'etcd was reached' })
+    const run = async (): Promise<Result> => {
+      for (;;) {
+        try {
+          const outcome = await step(await this.#store.readState())
+          outage.succeeded()
+          if (outcome !== null) return outcome.result
+        } catch (error) {
+          if (!(error instanceof EtcdError) || this.#isStopped) throw error
+          if (error.reason === 'refused' || error.reason === 'damaged') throw new RegistrationError(error.message)
+          outage.failed(error.message)
+          this.#outageMs = host.clock.monotonic()
+          await pause(host.timers, RETRY_MS)
+        }
+      }
+    }
+    return this.#node.startup.wait('etcd', () => outage.problem, run())
+  }
+}

@@ -1,0 +1,31 @@
+// TLS towards etcd, from the properties milena.etcd.ssl.*. Loaded only for https endpoints.
+
+import { every } from '../../../host/scheduling/every.ts'
+import type { TlsClientOptions } from '../../../host/tls.ts'
+import { etcdEndpoints } from '../../config/etcd.ts'
+import { ListenerTls } from '../../security/tls/listener-tls.ts'
+import { RENEWAL_CHECK_MS } from '../../security/tls/node-tls.ts'
+import { underPrefix } from '../../security/tls/settings.ts'
+import type { NodeContext } from './backend.ts'
+
+/** The options follow changes of the stores' files. Rejects with TlsConfigError. */
+export async function openEtcdTls(node: NodeContext): Promise<() => TlsClientOptions> {
+  const { config, properties, hostOf, shutdownHooks } = node
+  const host = hostOf('network')
+  const tls = await ListenerTls.load({
+    host,
+    name: 'etcd',
+    side: 'client',
+    settings: underPrefix(properties, 'milena.etcd.'),
+    rolesOf: () => ['client'],
+    isBetweenNodes: false,
+    hasOtherNodes: () => false,
+    peers: () => etcdEndpoints(config.get('milena.etcd.endpoints')).filter(({ isTls }) => isTls),
+    advertisedHost: () => undefined,
+    allowsSubjectChange: true,
+    allowsAlternativeNameChange: true,
+  })
+  const timer = every(host.timers, RENEWAL_CHECK_MS, () => void tls.renew(false))
+  shutdownHooks.push(() => timer.cancel())
+  return tls.clientOptions
+}

@@ -1,0 +1,100 @@
+// Sends a call to an etcd cluster. It goes to the member that responded last; if that one fails or is slow, the same
+// call goes to the next member too, and the first response counts. A call may therefore take effect more than once,
+// and also after it has failed.
+//
+// While any attempt is in flight the members are asked in turn again. When etcd's leader freezes, the others refuse or
+// hold what they get before the election ends, and serve only a later attempt.
+
+import type { Timer } from '../../../../host/host.ts'
+import type { EtcdEndpoint } from '../../../config/etcd.ts'
+import { EtcdError } from './etcd-error.ts'
+import { Attempt, type EtcdHost, type EtcdSecurity, Member } from './member.ts'
+import type { Json } from './response.ts'
+
+export interface CallLimits {
+  /** After this time without a response, the next member is asked as well. */
+  readonly resendMs: number
+  readonly timeoutMs: number
+  /** How many attempts may be in flight to one member. */
+  readonly attemptsPerMember: number
+}
+
+export class Gateway {
+  readonly #host: EtcdHost
+  readonly #members: readonly Member[]
+  readonly #calls = new Set<(error: EtcdError) => void>()
+  #preferred = 0
+  #isClosed = false
+
+  constructor(host: EtcdHost, endpoints: readonly EtcdEndpoint[], security: EtcdSecurity) {
+    this.#host = host
+    this.#members = endpoints.map((endpoint) => new Member(host, endpoint, security))
+  }
+
+  /** Rejects with EtcdError. */
+  call(path: string, request: Json, { resendMs, timeoutMs, attemptsPerMember }: CallLimits): Promise<Json> {
+    if (this.#isClosed) return Promise.reject(closed())
+    const { timers } = this.#host
+    const members = this.#members
+    const body = JSON.stringify(request)
+    const first = this.#preferred
+    const inFlight = members.map(() => new Set<Attempt>())
+    const problems = new Map<number, string>()
+    const { promise, resolve, reject } = Promise.withResolvers<Json>()
+    let turn = 0
+    let resend: Timer | null = null
+    const finish = () => {
+      this.#calls.delete(fail)
+      limit.cancel()
+      resend?.cancel()
+      for (const attempts of inFlight) for (const attempt of attempts) attempt.abandon()
+    }
+    const fail = (error: unknown) => {
+      finish()
+      reject(error)
+    }
+    const giveUp = (...reasons: string[]) =>
+      fail(new EtcdError('unavailable', [...reasons, ...problems.values()].join('; ')))
+    const askNext = () => {
+      resend?.cancel()
+      resend = timers.after(resendMs, askNext)
+      const index = (first + turn++) % members.length
+      const attempts = inFlight[index]!
+      if (attempts.size === attemptsPerMember) return
+      const attempt = new Attempt()
+      attempts.add(attempt)
+      members[index]!.call(path, body, attempt).then(
+        (response) => {
+          if (attempt.isAbandoned) return
+          this.#preferred = index
+          finish()
+          resolve(response)
+        },
+        (error: unknown) => {
+          if (!(error instanceof EtcdError) || error.reason !== 'unavailable') return fail(error)
+          if (attempt.isAbandoned) return
+          attempts.delete(attempt)
+          problems.set(index, error.message)
+          if (turn < members.length) askNext()
+          else if (inFlight.every(({ size }) => size === 0)) giveUp()
+        },
+      )
+    }
+    const limit = timers.after(timeoutMs, () => {
+      for (const member of members) member.reset()
+      giveUp(`etcd has not responded within ${timeoutMs} ms`)
+    })
+    this.#calls.add(fail)
+    askNext()
+    return promise
+  }
+
+  /** Fails the calls in flight and all later ones. */
+  close(): void {
+    this.#isClosed = true
+    for (const fail of [...this.#calls]) fail(closed())
+    for (const member of this.#members) member.close()
+  }
+}
+
+const closed = () => new EtcdError('unavailable', 'the etcd client is closed')

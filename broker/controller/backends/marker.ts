@@ -1,0 +1,63 @@
+// Files that mark the log directories of a node whose metadata is kept elsewhere. Started as its own controller, such a
+// node would make a second cluster with the same id, with stale metadata or none. Kafka ignores the files.
+
+import { type Disk, DiskError } from '../../../host/disk.ts'
+import { replaceFile } from '../../../storage/checkpoint.ts'
+import { StorageFault } from '../../../storage/storage-fault.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { logDirPaths } from '../../config/log-dir-path.ts'
+
+const MARKERS = {
+  etcd: {
+    file: 'milena-etcd',
+    text: "The metadata of this directory's partitions is kept in etcd.\n",
+    refusal:
+      'belongs to a cluster whose metadata is kept in etcd: start it with milena.etcd.endpoints=http://HOST:PORT',
+  },
+  brokerOnly: {
+    file: 'milena-broker-only',
+    text: "The metadata of this directory's partitions is kept by the cluster's controllers.\n",
+    refusal:
+      'belongs to a broker whose metadata is kept by other nodes: ' +
+      'start it with process.roles=broker and controller.quorum.bootstrap.servers=HOST:PORT',
+  },
+} as const
+
+type Kind = keyof typeof MARKERS
+
+/** A directory that has moved to etcd has both files, so that one is looked for first. */
+const KINDS: readonly Kind[] = ['etcd', 'brokerOnly']
+
+export function mark(disk: Disk, directory: string, kind: Kind): void {
+  const { file, text } = MARKERS[kind]
+  if (!disk.exists(`${directory}/${file}`)) replaceFile(disk, directory, file, text)
+}
+
+export function unmark(disk: Disk, directory: string, kind: Kind): void {
+  disk.remove(`${directory}/${MARKERS[kind].file}`)
+  disk.syncDirectory(directory)
+}
+
+export function findMarker(disk: Disk, config: BrokerConfig, kinds = KINDS): { path: string; kind: Kind } | null {
+  for (const kind of kinds) {
+    const path = logDirPaths(config.get('log.dirs')).find((one) => exists(disk, `${one}/${MARKERS[kind].file}`))
+    if (path !== undefined) return { path, kind }
+  }
+  return null
+}
+
+/** @throws {StorageFault} */
+export function refuseMarkedDirectories(disk: Disk, config: BrokerConfig, kinds = KINDS): void {
+  const found = findMarker(disk, config, kinds)
+  if (found !== null) throw new StorageFault(found.path, MARKERS[found.kind].refusal)
+}
+
+export function exists(disk: Disk, path: string): boolean {
+  try {
+    return disk.exists(path)
+  } catch (error) {
+    // Opening the directory fails as well, and reports it.
+    if (error instanceof DiskError) return false
+    throw error
+  }
+}

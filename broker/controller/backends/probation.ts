@@ -1,0 +1,151 @@
+// The one controller cannot tell from its own disk that this was replaced or restored, and would then serve a fork of
+// its cluster. Its brokers can tell, so it is on probation until one of them follows its log.
+//
+//   start ──▶ held: no client is served ── HOLD_MS ──▶ serving ── a broker follows ──▶ established
+//                  └────────────── a broker objects ──────┴──▶ stopped, also after a restart
+//
+// Once a broker follows, no objection counts, so neither a stranger nor a stray broker can stop a working cluster. A
+// log that has been in use yields only to its own registered brokers, and only if none of them follows during the hold.
+// A new log yields to a broker of any cluster, until its node has run for NEW_LOG_MS.
+
+import { type Disk, DiskError } from '../../../host/disk.ts'
+import type { Host, Timer } from '../../../host/host.ts'
+import type { Address } from '../../../host/network.ts'
+import { pause } from '../../../host/scheduling/sleep.ts'
+import type { RequestOf } from '../../../protocol/apis.ts'
+import { replaceFile } from '../../../storage/checkpoint.ts'
+import { StorageFault } from '../../../storage/storage-fault.ts'
+import { OBJECTION } from '../../metadata/fetch-messages.ts'
+import type { Controller } from '../controller.ts'
+
+/** A broker calls every 100 ms, or within 1.6 s of the return of a machine that has dropped its packets. */
+const HOLD_MS = 2000
+const NEW_LOG_MS = 3_600_000
+/** Files in the directory of the metadata log, so that they go when the log is replaced. Kafka ignores them. */
+const NEW_FILE = 'milena-new-log'
+const SUPERSEDED_FILE = 'milena-superseded'
+const LOOPBACK = /^(127\.[\d.]+|localhost|::1)$/
+
+export function beforeFirstRecord(disk: Disk, directory: string): void {
+  disk.makeDirectory(directory)
+  replaceFile(disk, directory, NEW_FILE, 'No other broker has followed this metadata log yet.\n')
+}
+
+/** @throws {StorageFault} */
+export function refuseSuperseded(disk: Disk, directory: string): void {
+  if (disk.exists(`${directory}/${SUPERSEDED_FILE}`)) throw supersededFault(directory, 'a broker')
+}
+
+function supersededFault(directory: string, caller: string): StorageFault {
+  const found = `lacks the metadata that ${caller} has had from this controller, so it was replaced or set back`
+  const advice = 'restore it as "Losing the controller\'s disk" in docs/CLUSTER.md says'
+  return new StorageFault(directory, `${found}: ${advice}, or delete ${SUPERSEDED_FILE} in it if this log is right`)
+}
+
+export interface ProbationOptions {
+  readonly host: Host
+  readonly controller: Controller
+  readonly clusterId: string
+  /** The directory of the metadata log. */
+  readonly directory: string
+  readonly listener: Address
+}
+
+export class Probation {
+  /** Resolves when this node's broker may start. Rejects with the failure, if that comes first. */
+  readonly held: Promise<void>
+  readonly failure: Promise<Error>
+  readonly #options: ProbationOptions
+  readonly #hold = Promise.withResolvers<void>()
+  readonly #failure = Promise.withResolvers<Error>()
+  readonly #timers: Timer[] = []
+  #isNew: boolean
+  #isHeld = true
+  #hasFailed = false
+  #objectorId: number | null = null
+
+  constructor(options: ProbationOptions) {
+    const { host, controller, directory, listener } = options
+    this.#options = options
+    this.held = this.#hold.promise
+    this.failure = this.#failure.promise
+    // A start that has failed for another reason does not wait for the hold. `failure` has the same error.
+    this.held.catch(() => {})
+    this.#isNew = host.disk.exists(`${directory}/${NEW_FILE}`)
+    controller.observers.onRequest = (request) => this.#onFetch(request)
+    if (this.#isNew) this.#timers.push(host.timers.after(NEW_LOG_MS, () => this.#endNewLog()))
+    // Single nodes with Kafka's sample configuration have a controller listener on loopback.
+    const isFirstStart = this.#isNew && controller.image.brokers.size === 0 && !LOOPBACK.test(listener.host)
+    const hasOthers = [...controller.image.brokers.values()].some(({ id }) => id !== controller.quorum.nodeId)
+    if (isFirstStart || hasOthers) this.#timers.push(host.timers.after(HOLD_MS, () => this.#release()))
+    else this.#release()
+  }
+
+  /** After a failure the controller's listener stays open for a while, so that every broker learns of the loss. */
+  async close(): Promise<void> {
+    this.#end()
+    if (this.#hasFailed) await pause(this.#options.host.timers, HOLD_MS)
+  }
+
+  #end(): void {
+    this.#options.controller.observers.onRequest = null
+    for (const timer of this.#timers) timer.cancel()
+  }
+
+  #onFetch({ clusterId, replicaId, replicaState, topics }: RequestOf<'Fetch'>): void {
+    const { quorum, image } = this.#options.controller
+    const brokerId = Math.max(replicaId, replicaState.replicaId)
+    const position = topics[0]?.partitions[0]
+    if (position === undefined || clusterId === null || brokerId < 0 || brokerId === quorum.nodeId) return
+    const offset = Number(position.fetchOffset)
+    if (clusterId !== this.#options.clusterId) {
+      // Only a broker that has followed a controller at this address fetches from the middle of a log.
+      if (this.#isNew && offset > 0) this.#fail(`broker ${brokerId} of cluster ${clusterId}`)
+    } else if (offset === OBJECTION.endOffset) {
+      if (this.#isNew || image.brokers.has(brokerId)) this.#objectorId = brokerId
+      if (this.#isNew || !this.#isHeld) this.#release()
+    } else if (offset === quorum.highWatermark && position.lastFetchedEpoch === quorum.leaderEpoch) {
+      // A broker names no high watermark while it is still comparing this log with the one that it knows.
+      if (position.highWatermark < 0n) return
+      this.#end()
+      this.#endNewLog()
+      this.#hold.resolve()
+    }
+  }
+
+  #release(): void {
+    this.#isHeld = false
+    if (this.#objectorId === null) this.#hold.resolve()
+    else this.#fail(`broker ${this.#objectorId}`)
+  }
+
+  #endNewLog(): void {
+    if (!this.#isNew) return
+    const { host, directory } = this.#options
+    this.#isNew = false
+    this.#tryWrite(() => {
+      host.disk.remove(`${directory}/${NEW_FILE}`)
+      host.disk.syncDirectory(directory)
+    })
+  }
+
+  #fail(caller: string): void {
+    const { host, directory } = this.#options
+    const fault = supersededFault(directory, caller)
+    this.#end()
+    this.#tryWrite(() => replaceFile(host.disk, directory, SUPERSEDED_FILE, `${fault.message}\n`))
+    this.#hasFailed = true
+    this.#hold.reject(fault)
+    this.#failure.resolve(fault)
+  }
+
+  /** Without the file, the next start decides again from the calls of the brokers. */
+  #tryWrite(write: () => void): void {
+    try {
+      write()
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      this.#options.host.logger.warn('a marker of the metadata log cannot be updated', { error: error.message })
+    }
+  }
+}

@@ -1,0 +1,77 @@
+// The metadata is kept by other nodes: Apache Kafka's KRaft controllers, or a Milena with a controller listener. This
+// node has process.roles=broker, has no metadata log, and fetches all of the metadata at each start.
+
+import { pause } from '../../../host/scheduling/sleep.ts'
+import { StorageFault } from '../../../storage/storage-fault.ts'
+import { controllersOf } from '../../config/controllers.ts'
+import { RegistrationError } from '../../metadata/broker-lifecycle.ts'
+import { ControllerUnavailable } from '../../metadata/controller-channel.ts'
+import { OutageLog } from '../../metadata/outage-log.ts'
+import { RemoteChannel } from '../../network/peers/remote-channel.ts'
+import { hasClusterId } from '../../replication/log-dirs/open-log-dirs.ts'
+import type { MetadataHome, NodeContext } from './backend.ts'
+import { mark, refuseMarkedDirectories } from './marker.ts'
+
+const RETRY_MS = 100
+
+export function remoteHome(node: NodeContext): MetadataHome {
+  const { host, properties, config, nodeId, shutdownHooks } = node
+  refuseMarkedDirectories(host.disk, config, ['etcd'])
+  const controllers = controllersOf(properties)
+  const requestTimeoutMs = config.get('controller.quorum.request.timeout.ms')
+  const security = node.peerSecurity(node.listeners.toControllers!)
+  const channel = new RemoteChannel({ host, nodeId, controllers, requestTimeoutMs, security })
+  shutdownHooks.push(() => channel.close())
+  let asked: Promise<string> | undefined
+  const clusterId = () => {
+    asked ??= waitForClusterId(node, channel)
+    return asked
+  }
+  return {
+    isLocal: false,
+    // Directories that have an id are opened without the controllers, so that their errors are reported at once.
+    clusterIdForNewDirectories: async () => (hasClusterId(host.disk, config) ? null : clusterId()),
+    async open(storage) {
+      const theirs = await clusterId()
+      const copy = new (await import('./broker-copy.ts')).BrokerCopy(node, channel, storage)
+      if (theirs !== storage.clusterId) {
+        const found = `belongs to cluster ${storage.clusterId}, but the controllers are those of cluster ${theirs}`
+        const advice = (await copy.objectIfFollowed()) ?? 'name its own controllers, or use an empty directory'
+        throw new StorageFault(storage.first.path, `${found}: ${advice}`)
+      }
+      for (const { path } of storage.directories) mark(host.disk, path, 'brokerOnly')
+      return {
+        channel,
+        copy,
+        activeController: () => null,
+        errorOf: (kind, reason) => new RegistrationError(kind === 'unserved' ? `the cluster ${reason}` : reason),
+      }
+    },
+  }
+}
+
+async function waitForClusterId({ config, hostOf, startup, shutdownHooks }: NodeContext, channel: RemoteChannel) {
+  const host = hostOf('metadata')
+  const outage = new OutageLog(host, { failing: 'waiting for a controller', recovered: 'a controller was reached' })
+  let isStopped = false
+  shutdownHooks.push(() => {
+    isStopped = true
+  })
+  const ask = async (): Promise<string> => {
+    for (;;) {
+      try {
+        return await channel.askClusterId()
+      } catch (error) {
+        if (isStopped || !(error instanceof ControllerUnavailable)) throw error
+        outage.failed(error.message)
+      }
+      await pause(host.timers, RETRY_MS)
+    }
+  }
+  const clusterId = await startup.wait('a controller', () => outage.problem, ask())
+  outage.succeeded()
+  const wanted = config.get('milena.cluster.id') ?? clusterId
+  if (wanted === clusterId) return clusterId
+  const found = `the controllers are those of cluster ${clusterId}, but CLUSTER_ID or milena.cluster.id is ${wanted}`
+  throw new RegistrationError(`${found}: correct or unset it`)
+}

@@ -1,0 +1,135 @@
+// Reads partitions for consumers and followers. It needs no wire request: the caller gives targets and limits and finds
+// the results in the targets.
+//
+//   resolve each target ──▶ a follower's offsets count as its acknowledgements ──▶ DelayedFetch reads, and waits
+
+import { DiskError } from '../../../host/disk.ts'
+import type { Clock } from '../../../host/host.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import type { Leader } from '../../replication/leader.ts'
+import { NO_LEADER_EPOCH, type Partition } from '../../replication/partition.ts'
+import type { ReplicaManager } from '../../replication/replica-manager.ts'
+import { DelayedFetch, type FetchLimits, type FetchMemory } from './delayed-fetch.ts'
+import type { FetchTarget } from './fetch-target.ts'
+
+export interface FetchServiceOptions {
+  readonly clock: Clock
+  readonly replicas: ReplicaManager
+  readonly metadata: { readonly image: MetadataImage }
+  readonly consumerMemory: FetchMemory
+  /** Followers have a budget of their own, so that slow consumers cannot push them out of the ISR. */
+  readonly followerMemory: FetchMemory
+}
+
+export interface FollowerIdentity {
+  readonly replicaId: number
+  readonly replicaEpoch: bigint
+}
+
+export class FetchService {
+  readonly #options: FetchServiceOptions
+
+  constructor(options: FetchServiceOptions) {
+    this.#options = options
+  }
+
+  /** The caller starts the fetch. `done` is called once, and owns the targets' records from then on. */
+  prepare(
+    targets: readonly FetchTarget[],
+    limits: FetchLimits,
+    follower: FollowerIdentity | null,
+    done: () => void,
+    mayRead: ((target: FetchTarget) => boolean) | null = null,
+  ): DelayedFetch {
+    const { clock, replicas, consumerMemory, followerMemory } = this.#options
+    const nowMs = follower === null ? 0 : clock.monotonic()
+    for (let index = 0; index < targets.length; index++) {
+      const target = targets[index]!
+      if (mayRead !== null && !mayRead(target)) {
+        target.deny()
+        continue
+      }
+      const partition = this.#resolve(target, limits)
+      if (follower !== null && partition?.leader) acknowledge(target, partition, partition.leader, follower, nowMs)
+    }
+    if (follower === null) return new DelayedFetch(targets, limits, replicas.deadlines, consumerMemory, done)
+    const onDone = replicas.leaderThrottle.isActive ? this.#throttle(targets, follower, done) : done
+    return new DelayedFetch(targets, limits, replicas.deadlines, followerMemory, onDone)
+  }
+
+  /** Holds back records from a follower that is catching up. Returns `done`, extended to count what is sent. */
+  #throttle(targets: readonly FetchTarget[], { replicaId }: FollowerIdentity, done: () => void): () => void {
+    const throttle = this.#options.replicas.leaderThrottle
+    for (const target of throttle.delayMs > 0 ? targets : []) {
+      const leader = target.partition?.leader
+      if (leader && throttle.holdsBack(leader, replicaId)) target.isThrottled = !leader.isr.isAwaited(replicaId)
+    }
+    return () => {
+      for (const { partition, recordsSize } of targets) {
+        if (partition !== null) throttle.record(partition, recordsSize, replicaId)
+      }
+      done()
+    }
+  }
+
+  /** The target's partition, if it may be read. Otherwise the target has an error code or a diverging epoch. */
+  #resolve(target: FetchTarget, { reader, readsStored }: FetchLimits): Partition | null {
+    const { replicas, metadata } = this.#options
+    if (target.partition === null || target.partition.isClosed) {
+      const found = replicas.find(target.topic, target.topicId, target.partitionIndex)
+      target.partition = typeof found === 'number' ? null : found
+      target.errorCode = typeof found === 'number' ? found : ErrorCode.NONE
+      if (target.errorCode === ErrorCode.UNKNOWN_TOPIC_ID) target.errorCode = this.#goneError(target)
+      else target.knownName = metadata.image.topics.byId(target.topicId)?.name ?? ''
+    }
+    target.resetResponse()
+    const { partition, currentLeaderEpoch, lastFetchedEpoch } = target
+    if (partition === null) return null
+    target.leaderEpoch = partition.leaderEpoch
+    target.errorCode = partition.accessError(Math.max(currentLeaderEpoch, NO_LEADER_EPOCH), reader === 'any-replica')
+    // Without an authorizer anybody can claim to repair, which must not open what only replicas may read.
+    if (readsStored && partition.leader?.isr.replicas.length === 1) target.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER
+    if (target.errorCode === ErrorCode.NONE && lastFetchedEpoch >= 0) checkDivergence(target, partition)
+    return target.errorCode === ErrorCode.NONE && target.divergingEpoch === undefined ? partition : null
+  }
+
+  /** A session remembers the name that went with a topic id, so its client learns whether the topic was recreated. */
+  #goneError({ knownName, partitionIndex }: FetchTarget): number {
+    if (knownName === '') return ErrorCode.UNKNOWN_TOPIC_ID
+    return this.#options.replicas.partition(knownName, partitionIndex) === undefined
+      ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+      : ErrorCode.INCONSISTENT_TOPIC_ID
+  }
+}
+
+/** Compares the epoch of the reader's last record with this log's history (KIP-595). */
+function checkDivergence(target: FetchTarget, { log }: Partition): void {
+  try {
+    const { epoch, endOffset } = log.endOffsetForEpoch(target.lastFetchedEpoch)
+    // The reader's epoch is later than any of this log, so there is no telling where the histories part.
+    if (endOffset < 0) target.errorCode = ErrorCode.OFFSET_OUT_OF_RANGE
+    else if (epoch < target.lastFetchedEpoch || endOffset < target.fetchOffset) {
+      target.divergingEpoch = { epoch, endOffset }
+    }
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error
+    target.errorCode = ErrorCode.KAFKA_STORAGE_ERROR
+  }
+}
+
+/** A fetch that fails or diverges acknowledges nothing (KAFKA-13141). */
+function acknowledge(target: FetchTarget, { log }: Partition, leader: Leader, from: FollowerIdentity, nowMs: number) {
+  const { replicaId: brokerId, replicaEpoch: brokerEpoch } = from
+  const { fetchOffset, readerLogStartOffset: logStartOffset } = target
+  if (!leader.isr.accepts(brokerId, brokerEpoch)) {
+    // With a leader epoch, the follower may have seen a reassignment that this broker has not.
+    const hasEpoch = target.currentLeaderEpoch >= 0
+    target.errorCode = hasEpoch ? ErrorCode.UNKNOWN_LEADER_EPOCH : ErrorCode.NOT_LEADER_OR_FOLLOWER
+  } else if (leader.mustCopyAnew(brokerId, fetchOffset)) {
+    // Every kind of follower truncates its whole log at this response.
+    target.divergingEpoch = { epoch: target.leaderEpoch, endOffset: 0 }
+  } else if (fetchOffset < log.logStartOffset || fetchOffset > log.writtenEndOffset) {
+    target.errorCode = ErrorCode.OFFSET_OUT_OF_RANGE
+  } else leader.onFollowerFetch({ brokerId, brokerEpoch, fetchOffset, logStartOffset }, nowMs)
+}

@@ -1,0 +1,196 @@
+// Appends the batches of one produce request and waits for them. It needs no wire request: a subclass says what happens
+// with the results (handlers/data/produce.ts, produce-to-leader.ts).
+//
+//   transaction verified ──▶ batch validated ──▶ Partition.appendAsLeader ──▶ written (acks=1) or committed (acks=all)
+//   produce-in-transaction.ts   validation-queue.ts                            delayed-produce.ts
+//
+// The first two steps wait only when they have to, and keep the order of the requests. An uncompressed batch is
+// validated by the log itself (storage/log/append-validator.ts), and its way to the log involves no promise.
+
+import type { Host } from '../../../host/host.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { isInternalTopic } from '../../../protocol/internal-topics.ts'
+import type { ProduceRequest } from '../../../protocol/messages/data/produce.ts'
+import type { Acceptance, AppendOrigin } from '../../../storage/log/append-validator.ts'
+import { ACKS_ALL } from '../../replication/leader.ts'
+import type { Partition } from '../../replication/partition.ts'
+import { DelayedProduce, ProducedPartition } from './delayed-produce.ts'
+import {
+  inTransaction,
+  type PartitionError,
+  type TransactionalProduceContext,
+  transactionGuard,
+} from './produce-in-transaction.ts'
+import { isCompressed, producedBatch, requestError } from './produced-records.ts'
+import type { StorageLimit } from './storage-limit.ts'
+import type { ValidationQueue } from './validation-queue.ts'
+
+export interface TopicQuota {
+  /** Charges a batch to the owner of the topic, if it has one. Returns why the batch is refused, or null. */
+  admit(topic: string, size: number): string | null
+}
+
+export interface ProduceContext extends TransactionalProduceContext {
+  readonly host: Host
+  readonly validations: ValidationQueue
+  /** Absent for the broker's own writes, which are not refused. */
+  readonly storageLimit?: StorageLimit
+  /** Also for the broker's own writes, among which are the messages that arrive over REST. */
+  readonly queueStorage?: TopicQuota
+}
+
+/** The topics of a request that are refused before anything else is done, with their error codes. */
+export type TopicErrors = ReadonlyMap<ProduceRequest['topicData'][number], number>
+
+const BROKEN_FRAME = 'a batch of the request has an unknown magic byte or an invalid size'
+/** Errors that Kafka returns without the log start offset, although the partition is known. */
+const WITHOUT_LOG_START: ReadonlySet<number> = new Set([
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.MESSAGE_TOO_LARGE,
+  ErrorCode.RECORD_LIST_TOO_LARGE,
+  ErrorCode.CORRUPT_MESSAGE,
+  ErrorCode.KAFKA_STORAGE_ERROR,
+])
+
+/** The time budget for decompressing batches in one event loop turn. Later batches are deferred. */
+const MAX_TURN_MS = 20
+const NOT_REFUSED = () => null
+
+export abstract class Produce extends DelayedProduce {
+  readonly #context: ProduceContext
+  readonly #apiVersion: number
+  readonly acks: number
+  /** The end of the time budget on the monotonic clock; 0 until the first compressed batch. */
+  #endMs = 0
+  /** The result of transaction verification for a partition; null if it passed. */
+  #transactionError: (partition: Partition) => PartitionError | null = NOT_REFUSED
+
+  /** `apiVersion`: the version of Produce whose rules apply. */
+  constructor(context: ProduceContext, acks: number, apiVersion: number) {
+    super(context.replicas.deadlines)
+    this.#context = context
+    this.acks = acks
+    this.#apiVersion = apiVersion
+  }
+
+  protected abstract mayWriteInternal(topic: string): boolean
+
+  /** Called instead of `onDone` when a step that ran in a later turn has thrown. */
+  protected abstract onBug(): void
+
+  start(request: ProduceRequest, denied: TopicErrors | null = null): void {
+    const errorOfAll = requestError(request)
+    const { transactionalId } = request
+    if (transactionalId === null || errorOfAll !== ErrorCode.NONE) {
+      this.#appendAll(request, errorOfAll, denied)
+      return
+    }
+    const run = (refusalOf: (partition: Partition) => PartitionError | null, error: number): void => {
+      this.#transactionError = refusalOf
+      this.#appendAll(request, error, denied)
+    }
+    // A denied partition must not join the transaction, or it would get a marker.
+    const topicData = denied === null ? request.topicData : request.topicData.filter((topic) => !denied.has(topic))
+    inTransaction(this.#context, { ...request, transactionalId, topicData }, this.#apiVersion, run, () => this.onBug())
+  }
+
+  #appendAll({ topicData, timeoutMs }: ProduceRequest, errorOfAll: number, denied: TopicErrors | null): void {
+    this.responses = topicData.map((topic) => ({
+      name: topic.name,
+      topicId: topic.topicId,
+      partitionResponses: topic.partitionData.map(({ index, records }) => {
+        const produced = new ProducedPartition(index, this)
+        const errorCode = errorOfAll || denied?.get(topic)
+        const found = errorCode || this.#context.replicas.find(topic.name, topic.topicId, index)
+        if (typeof found !== 'number') this.#receive(found, records, produced)
+        else produced.errorCode = found
+        if (errorOfAll === ErrorCode.CORRUPT_MESSAGE) produced.errorMessage = BROKEN_FRAME
+        return produced
+      }),
+    }))
+    this.respondWhenDone(timeoutMs)
+  }
+
+  #receive(partition: Partition, records: Uint8Array | null, produced: ProducedPartition): void {
+    const batch = records === null ? ErrorCode.INVALID_RECORD : producedBatch(records, this.#apiVersion)
+    if (typeof batch === 'number') {
+      produced.errorCode = batch
+      return
+    }
+    const { storageLimit, queueStorage } = this.#context
+    const overLimit = queueStorage?.admit(partition.topic, batch.length) ?? storageLimit?.admit(batch.length) ?? null
+    if (overLimit !== null) {
+      produced.errorCode = ErrorCode.POLICY_VIOLATION
+      produced.errorMessage = overLimit
+      return
+    }
+    if (isCompressed(batch) || this.#context.validations.mayConcern(partition)) {
+      this.#validateAndAppend(partition, batch, produced)
+    } else {
+      this.#append(partition, batch, 'client', this.#transactionError(partition), produced)
+    }
+  }
+
+  #validateAndAppend(partition: Partition, batch: Uint8Array, produced: ProducedPartition): void {
+    const transactionEndedError = transactionGuard(partition, batch)
+    const append = (acceptance: Acceptance, refused: PartitionError | null): void => {
+      this.#append(partition, acceptance, 'validated-client', refused, produced)
+      // The producer's batches that are in flight behind this one must not be appended before it is sent again.
+      if (produced.errorCode === ErrorCode.KAFKA_STORAGE_ERROR) partition.log.producers.refused(batch)
+    }
+    const isOverdue = isCompressed(batch) && this.#isOverdue()
+    const acceptance = this.#context.validations.accept(partition, batch, isOverdue, (later) => {
+      const isAwaited = this.resume(produced, () =>
+        append(later, this.#transactionError(partition) ?? transactionEndedError()),
+      )
+      // The request has timed out, so the producer's later batches must wait for this one to be sent again.
+      if (!isAwaited) partition.log.producers.refused(batch)
+    })
+    if (acceptance === null) this.postpone(produced)
+    else append(acceptance, this.#transactionError(partition))
+  }
+
+  /** Whether decompressing the request's earlier batches has used up its time budget. */
+  #isOverdue(): boolean {
+    const now = this.#context.host.clock.monotonic()
+    if (this.#endMs === 0) this.#endMs = now + MAX_TURN_MS
+    return now >= this.#endMs
+  }
+
+  #append(
+    partition: Partition,
+    batch: Acceptance,
+    origin: AppendOrigin,
+    refused: PartitionError | null,
+    produced: ProducedPartition,
+  ): void {
+    const { acks } = this
+    produced.errorCode = refused?.errorCode ?? this.#requestError(partition)
+    produced.errorMessage = refused?.message ?? null
+    const { log } = partition
+    if (refused?.includesLogStart) produced.logStartOffset = log.logStartOffset
+    if (produced.errorCode !== ErrorCode.NONE) return
+    const result = batch instanceof Uint8Array ? partition.appendAsLeader(batch, origin, acks) : batch
+    produced.errorCode = result.errorCode
+    produced.errorMessage = result.errorMessage
+    if (!WITHOUT_LOG_START.has(result.errorCode)) produced.logStartOffset = log.logStartOffset
+    if (result.errorCode === ErrorCode.NONE) {
+      produced.baseOffset = result.baseOffset
+      produced.logAppendTimeMs = result.logAppendTimeMs
+      if (acks !== 0) this.awaitAppend(partition, result.lastOffset + 1, acks, produced)
+    } else if (result.recordErrors.length > 0) {
+      produced.recordErrors = result.recordErrors.map(({ batchIndex, message }) => ({
+        batchIndex,
+        batchIndexErrorMessage: message,
+      }))
+    }
+  }
+
+  /** Checks a well-framed batch against the rules of the request. The log validates the batch's content. */
+  #requestError(partition: Partition): number {
+    if (this.acks < ACKS_ALL || this.acks > 1) return ErrorCode.INVALID_REQUIRED_ACKS
+    if (!isInternalTopic(partition.topic)) return ErrorCode.NONE
+    return this.mayWriteInternal(partition.topic) ? ErrorCode.NONE : ErrorCode.INVALID_TOPIC_EXCEPTION
+  }
+}

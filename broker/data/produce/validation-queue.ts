@@ -1,0 +1,125 @@
+// Validates produced batches that are compressed, or have to be, without blocking the event loop. Their results are
+// delivered in the order in which the batches came to their partition:
+//
+//   batch 1   large: offloaded ───────────────────┐ append
+//   batch 2   large: offloaded ─────────────┐       append
+//   batch 3   small: validated at once              append
+//
+// Small batches are validated at once, unless their request has already used up its turn: then in slices. A batch for
+// an encrypted topic also waits here while the topic's keys are loaded.
+
+import type { Host } from '../../../host/host.ts'
+import { release, retain } from '../../../host/memory/slab.ts'
+import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { viewOf } from '../../../protocol/records/batch.ts'
+import type { UnwrittenMemory } from '../../../storage/durability/commit/write-coalescer.ts'
+import { appendError } from '../../../storage/log/append-result.ts'
+import { type Acceptance, acceptIfSmall, acceptInPool, acceptProduced } from '../../../storage/log/append-validator.ts'
+import type { LogConfig } from '../../../storage/log/log-config.ts'
+import { whenKeysLoaded } from '../../../storage/log-cipher.ts'
+import type { Partition } from '../../replication/partition.ts'
+
+type Append = (acceptance: Acceptance) => void
+
+/** A batch of some KB may take 128 MiB while it is recompressed. */
+const MAX_IN_POOL = 4
+
+export class ValidationQueue {
+  readonly #host: Host
+  readonly #memory: UnwrittenMemory
+  /** The last pending append of each partition that has any. It never rejects. */
+  readonly #last = new Map<Partition, Promise<void>>()
+  #inPoolCount = 0
+  readonly #waitingForPool: (() => void)[] = []
+  /** The last validation that waits for a slice. It never rejects. */
+  #lastInSlices: Promise<unknown> = Promise.resolve()
+  readonly #slices: TimeBudget
+
+  constructor(host: Host, memory: UnwrittenMemory) {
+    this.#host = host
+    this.#memory = memory
+    this.#slices = new TimeBudget(host)
+  }
+
+  /** False if an uncompressed batch can go straight to the log: it stays as it is, and nothing is ahead of it. */
+  mayConcern(partition: Partition): boolean {
+    const { config, cipher } = partition.log
+    if (config.compressionType !== 'producer' || cipher?.isLoading) return true
+    return this.#last.size > 0 && this.#last.has(partition)
+  }
+
+  /** Returns the result of the validation if the batch need not wait. Otherwise null, and `append` is called later. */
+  accept(partition: Partition, batch: Uint8Array, isOverdue: boolean, append: Append): Acceptance | null {
+    const { config, cipher } = partition.log
+    const needsKeys = cipher?.isLoading === true
+    const now = this.#host.clock.now()
+    const before = this.#last.get(partition)
+    const known = isOverdue ? null : acceptIfSmall(batch, viewOf(batch), config, now)
+    if (known !== null && before === undefined && !needsKeys) return known
+    const validate = async (): Promise<Acceptance> => {
+      if (needsKeys) await whenKeysLoaded(partition.log)
+      const small = isOverdue ? await this.#inSlice(() => acceptIfSmall(batch, viewOf(batch), config, now)) : known
+      return small ?? (await this.#inPool(batch, config, now))
+    }
+    const pending = this.#inOrder(before, batch, validate, append).then(() => {
+      if (this.#last.get(partition) === pending) this.#last.delete(partition)
+    })
+    this.#last.set(partition, pending)
+    return null
+  }
+
+  async #inOrder(
+    before: Promise<void> | undefined,
+    batch: Uint8Array,
+    validate: () => Promise<Acceptance>,
+    append: Append,
+  ): Promise<void> {
+    retain(batch)
+    this.#memory.chargeUnwritten(batch.length)
+    try {
+      const acceptance = await validate().catch((error: unknown) => {
+        this.#logBug(error)
+        return appendError(ErrorCode.UNKNOWN_SERVER_ERROR, 'the batch could not be validated')
+      })
+      await before
+      append(acceptance)
+    } catch (error) {
+      this.#logBug(error)
+    } finally {
+      release(batch)
+      this.#memory.releaseUnwritten(batch.length)
+    }
+  }
+
+  #logBug(error: unknown): void {
+    const stack = error instanceof Error ? error.stack : String(error)
+    this.#host.logger.error('a produced batch was not appended', { error: stack })
+  }
+
+  #inSlice<Result>(run: () => Result): Promise<Result> {
+    const result = this.#lastInSlices.then(async () => {
+      if (this.#slices.isOver) await this.#slices.next()
+      return run()
+    })
+    this.#lastInSlices = Promise.allSettled([result])
+    return result
+  }
+
+  async #inPool(batch: Uint8Array, config: LogConfig, now: number): Promise<Acceptance> {
+    // A finished validation hands its slot to the first waiting one.
+    if (this.#inPoolCount < MAX_IN_POOL) this.#inPoolCount++
+    else await new Promise<void>((resolve) => this.#waitingForPool.push(resolve))
+    try {
+      const view = viewOf(batch)
+      return await this.#host.offload(
+        (nextTurn) => acceptInPool(batch, view, config, now, nextTurn),
+        () => acceptProduced(batch, view, config, now),
+      )
+    } finally {
+      const next = this.#waitingForPool.shift()
+      if (next === undefined) this.#inPoolCount--
+      else next()
+    }
+  }
+}

@@ -1,0 +1,31 @@
+// The calls of movers and their counters to other nodes.
+
+import { array, bool, bytes, int16, int32, int64, string, uuid, versions } from '../../../protocol/schema.ts'
+import { privateCall } from '../../network/peers/private-calls.ts'
+
+const V0 = versions(0, 0, { flexible: 0 })
+
+/** Makes `owner` the only mover that may write this progress, and returns the progress. */
+export const ClaimMove = privateCall(
+  'ClaimMove',
+  V0,
+  { key: string(), leaderEpoch: int32(), owner: string() },
+  { errorCode: int16(), progress: bytes({ nullable: true }) },
+)
+
+export const WriteMove = privateCall('WriteMove', V0, { key: string(), progress: bytes() }, { errorCode: int16() })
+
+/** Appends a mover's batch unless the log has it, and waits for the commit. */
+export const AppendMoved = privateCall(
+  'AppendMoved',
+  V0,
+  { topicId: uuid(), index: int32(), batch: bytes() },
+  { errorCode: int16() },
+)
+
+export const CountWaiting = privateCall(
+  'CountWaiting',
+  V0,
+  { inletId: uuid(), partitions: array(int32()), bucketMinutes: int32() },
+  { count: int64(), isExact: bool(), buckets: array({ startMs: int64(), count: int64() }) },
+)

@@ -1,0 +1,83 @@
+// Delayed records and views (docs/DELAY.md), as the rest of the broker sees them. The movers are loaded when the
+// metadata first shows an inlet or a view; until then this object has no timer and does no I/O.
+
+import { DELAY_TARGET_ID, hasInlet, inletName, VIEW_SOURCE_ID } from '../../metadata/derived-topics.ts'
+import { CountWaiting } from './calls.ts'
+import type { Movers } from './movers.ts'
+import type { DelayParts } from './parts.ts'
+
+const COUNT_TIMEOUT_MS = 2_000
+
+let loaded: typeof import('./movers.ts') | null = null
+
+/** A simulation calls this first, because an import takes real time and would make a seed's run irreproducible. */
+export async function loadMovers(): Promise<void> {
+  loaded ??= await import('./movers.ts')
+}
+
+export interface WaitingCount {
+  /** The committed records that have not been released. */
+  readonly count: number
+  /** False if a partition has no leader that responds, or is still being indexed: `count` is then a lower bound. */
+  readonly isExact: boolean
+  /** False if a partition has no leader that responds. */
+  readonly isAnswered: boolean
+  /** The buckets of due times that hold records, ascending. Each starts at a multiple of its length. */
+  readonly buckets: readonly { readonly startMs: number; readonly count: number }[]
+}
+
+export class Delay {
+  movers: Movers | null = null
+  readonly #parts: DelayParts
+  #isUsed = false
+  #isClosed = false
+
+  constructor(parts: DelayParts) {
+    const { metadata } = parts
+    this.#parts = parts
+    for (const [, values] of metadata.image.configs) this.#notice(values)
+    metadata.subscribe(({ configs }, { changedConfigs }) => {
+      for (const { type, name } of changedConfigs) this.#notice(configs.of(type, name))
+    })
+  }
+
+  /** Counts from memory, with one call to each leader of the topic's inlet. `bucketMinutes` 0: no buckets. */
+  async countWaiting(topic: string, bucketMinutes = 0): Promise<WaitingCount> {
+    const { metadata, calls } = this.#parts
+    const { configs, topics } = metadata.image
+    const inlet = hasInlet(configs, topic) ? topics.byName(inletName(topic)) : undefined
+    if (inlet === undefined) return { count: 0, isExact: true, isAnswered: true, buckets: [] }
+    const byLeader = Map.groupBy(inlet.partitions.keys(), (index) => inlet.partitions[index]!.leader)
+    const responses = await Promise.all(
+      [...byLeader].map(([leader, partitions]) =>
+        calls.toBroker(leader, CountWaiting, { inletId: inlet.id, partitions, bucketMinutes }, COUNT_TIMEOUT_MS),
+      ),
+    )
+    const buckets = new Map<number, number>()
+    for (const { startMs, count } of responses.flatMap((response) => response?.buckets ?? [])) {
+      buckets.set(Number(startMs), (buckets.get(Number(startMs)) ?? 0) + Number(count))
+    }
+    return {
+      count: responses.reduce((sum, response) => sum + Number(response?.count ?? 0), 0),
+      isExact: responses.every((response) => response?.isExact),
+      isAnswered: !responses.includes(null),
+      buckets: [...buckets].sort(([a], [b]) => a - b).map(([startMs, count]) => ({ startMs, count })),
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.movers?.close()
+  }
+
+  #notice(configs: ReadonlyMap<string, string>): void {
+    if (this.#isUsed || !(configs.has(DELAY_TARGET_ID) || configs.has(VIEW_SOURCE_ID))) return
+    this.#isUsed = true
+    const { logger } = this.#parts.host
+    loadMovers()
+      .then(() => {
+        if (!this.#isClosed) this.movers = new loaded!.Movers(this.#parts)
+      })
+      .catch((error: unknown) => logger.error('delay: the movers cannot be started', { error: String(error) }))
+  }
+}

@@ -1,0 +1,102 @@
+// Selects the records of an inlet that are due. New records are read into the index, except those that the cursor's
+// pair has passed already: the cursor counts them as released once they are seen, so they join the step at once.
+
+import { earliestTime } from '../../../host/earliest-time.ts'
+import type { Host } from '../../../host/host.ts'
+import type { RecordInput } from '../../../protocol/records/builder.ts'
+import { readDueTime, withoutDelayHeaders } from '../../../protocol/records/delay-headers.ts'
+import type { Partition } from '../../replication/partition.ts'
+import { isBefore } from './due-heap.ts'
+import { DueIndex } from './due-index.ts'
+import { type Cursor, NO_PROGRESS } from './progress.ts'
+import type { Selector, Step } from './selector.ts'
+import { type SourceRecord, scan, stableEnd } from './source-log.ts'
+
+export class InletSelector implements Selector {
+  readonly index: DueIndex
+  cursor = NO_PROGRESS.cursor
+  readonly #host: Host
+  readonly #partition: Partition
+  /** Below the cursor's `seen` while the index is being built again. -1 before `open`. */
+  #indexedEnd = -1
+
+  constructor(host: Host, partition: Partition) {
+    this.#host = host
+    this.#partition = partition
+    this.index = new DueIndex(host, partition)
+  }
+
+  get hasIndexedAll(): boolean {
+    return this.#indexedEnd >= Math.max(this.cursor.seen, stableEnd(this.#partition))
+  }
+
+  async open(cursor: Cursor, isStopped: () => boolean): Promise<void> {
+    this.cursor = cursor
+    this.#indexedEnd = await this.index.open(cursor, isStopped)
+  }
+
+  async select(step: Step): Promise<void> {
+    const { index } = this
+    if (index.isFull) index.spill(this.#indexedEnd)
+    if (index.count === 0 && this.#isRebuilt) {
+      // A pair from a clock that was ahead would otherwise stay in the future.
+      const { seen } = this.cursor
+      this.cursor = { ...NO_PROGRESS.cursor, floor: seen, seen }
+    }
+    await this.#readNew(step)
+    if (!this.#isRebuilt) return
+    const now = earliestTime(this.#host.clock)
+    let last: Pick<Cursor, 'due' | 'offset'> = this.cursor
+    const next = index.takeWhile((entry) => {
+      if (entry.due > now || !step.add(entry.offset, entry.size)) return false
+      step.dueTimes.push(entry.due)
+      last = entry
+      return true
+    })
+    this.cursor = { ...this.cursor, due: last.due, offset: last.offset, seen: this.#indexedEnd }
+    step.nextAt = Math.min(step.nextAt, next?.due ?? Infinity)
+  }
+
+  raiseFloor(): void {
+    this.cursor = { ...this.cursor, floor: Math.min(this.index.lowestOffset, this.#indexedEnd) }
+  }
+
+  trim(): void {
+    const { floor } = this.cursor
+    const offset = Math.min(floor, this.#partition.highWatermark)
+    if (offset > this.#partition.log.logStartOffset) this.#partition.deleteRecordsBefore(offset)
+    this.index.dropRunsBelow(floor)
+  }
+
+  convert({ key, value, encodedHeaders }: SourceRecord): RecordInput {
+    return { key, value, encodedHeaders: withoutDelayHeaders(encodedHeaders) }
+  }
+
+  get #isRebuilt(): boolean {
+    return this.#indexedEnd >= this.cursor.seen
+  }
+
+  async #readNew(step: Step): Promise<void> {
+    const { index, cursor } = this
+    const end = stableEnd(this.#partition)
+    if (this.#indexedEnd >= end) return
+    const now = earliestTime(this.#host.clock)
+    let blockedUntil = 0
+    this.#indexedEnd = await scan(this.#partition, this.#indexedEnd, end, ({ offset, timestamp }, headers, size) => {
+      const stated = readDueTime(headers, timestamp)
+      // Only another broker, such as Kafka, can have accepted a record without a valid header.
+      const due = typeof stated === 'number' ? stated : Math.max(0, timestamp)
+      if (isBefore(cursor, { due, offset })) {
+        if (index.isFull) return false
+        index.add(due, offset, size)
+      } else if (offset >= cursor.seen) {
+        // The pair was reached by a clock that was ahead of this one, and the record must not be early.
+        if (due > now) blockedUntil = due
+        if (due > now || !step.add(offset, size)) return false
+        step.dueTimes.push(due)
+      }
+      return true
+    })
+    if (this.#indexedEnd < end) step.nextAt = blockedUntil
+  }
+}

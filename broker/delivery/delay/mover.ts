@@ -1,0 +1,268 @@
+// Moves records from a partition that this node leads to a target partition, exactly once.
+//
+//   claim ──▶ repeat the stored intent ──▶ select ──▶ commit cursor and intent ──▶ append to the target ──┐
+//                                            ▲          (moves-store.ts)            (append-moved.ts)     │
+//                                            └────────────────────────────────────────────────────────────┘
+//
+// A batch is appended only after its intent is committed, and the next intent is written only after the batch is. So a
+// fenced mover can append nothing that its successor does not append too, and the target drops the second copy.
+
+import { earliestTime } from '../../../host/earliest-time.ts'
+import type { Timer } from '../../../host/host.ts'
+import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
+import { randomUuid } from '../../../host/random/random-uuid.ts'
+import { pause } from '../../../host/scheduling/sleep.ts'
+import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
+import { MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
+import { buildBatchWithin } from '../../../protocol/records/builder.ts'
+import { RECORDS } from '../../../protocol/records/layout.ts'
+import type { InternalTopic } from '../../coordinator/runtime/internal-topic.ts'
+import type { Partition } from '../../replication/partition.ts'
+import type { PartitionWatcher } from '../../replication/watchers.ts'
+import { AppendMoved, ClaimMove, WriteMove } from './calls.ts'
+import type { DelayParts } from './parts.ts'
+import { decodeProgress, encodeProgress, type Intent, moveKey, NO_PROGRESS, type Progress } from './progress.ts'
+import { type Selector, Step } from './selector.ts'
+import { recordsAt } from './source-log.ts'
+
+const MAX_BATCH_SIZE = 1024 * 1024
+/** How often a cursor that has moved is stored without an intent, which allows trimming. */
+const CHECKPOINT_MS = 1_000
+/** Timers run on the monotonic clock, so a step of the wall clock is noticed after this long. */
+const MAX_SLEEP_MS = 1_000
+const CALL_TIMEOUT_MS = 7_000
+const FIRST_RETRY_MS = 5
+const MAX_RETRY_MS = 1_000
+/** A new producer id is taken before the sequence could wrap. */
+const MAX_SEQUENCE = 2 ** 30
+
+export interface Move {
+  readonly source: Partition
+  readonly target: { readonly name: string; readonly id: string; readonly index: number }
+  readonly newSelector: () => Selector
+  readonly onMoved: (step: Step) => void
+}
+
+export class Mover implements PartitionWatcher {
+  waitIndex = -1
+  readonly move: Move
+  readonly leaderEpoch: number
+  selector: Selector
+  /** The last attempt at something has failed. */
+  isRetrying = false
+  readonly #parts: DelayParts
+  readonly #movesTopic: InternalTopic
+  readonly #key: string
+  readonly #warnings: LogRateLimiter
+  #progress = NO_PROGRESS
+  #isStopped = false
+  /** The source has changed since the last selection began. */
+  #hasNews = false
+  #wake: (() => void) | null = null
+  #isSyncAwaited = false
+
+  constructor(parts: DelayParts, movesTopic: InternalTopic, move: Move) {
+    const { source, target } = move
+    this.#parts = parts
+    this.#movesTopic = movesTopic
+    this.move = move
+    this.leaderEpoch = source.leaderEpoch
+    this.selector = move.newSelector()
+    this.#key = moveKey(source.topicId, source.index, target.id)
+    this.#warnings = new LogRateLimiter(parts.host.clock)
+    source.watch(this)
+    void this.#run()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.move.source.unwatch(this)
+    this.#wake?.()
+  }
+
+  onProgress(): void {
+    this.#hasNews = true
+    this.#wake?.()
+  }
+
+  /** After a failure the selector may be ahead of what is stored, so the mover starts again from the claim. */
+  async #run(): Promise<void> {
+    for (let retryMs = FIRST_RETRY_MS; !this.#isStopped; retryMs = Math.min(MAX_RETRY_MS, retryMs * 2)) {
+      try {
+        await this.#resume()
+        await this.#moveRecords()
+      } catch (error) {
+        if (this.#isStopped) return
+        this.#onFailure(error instanceof Error ? error.message : String(error), retryMs)
+        this.selector = this.move.newSelector()
+        await pause(this.#parts.host.timers, retryMs)
+      }
+    }
+  }
+
+  async #resume(): Promise<void> {
+    const { host, calls, metadata } = this.#parts
+    const request = { key: this.#key, leaderEpoch: this.leaderEpoch, owner: randomUuid(host.random) }
+    const { progress } = await this.#untilDone(`claiming its entry in ${MOVES_TOPIC}`, () => {
+      if (metadata.image.topics.byName(MOVES_TOPIC) === undefined) void this.#movesTopic.create()
+      return calls.toLeader(MOVES_TOPIC, 0, ClaimMove, request, CALL_TIMEOUT_MS)
+    })
+    this.#progress = withinLog(decodeProgress(progress!), this.move.source)
+    const { cursor, intent } = this.#progress
+    if (intent !== null) await this.#append(await this.#batchOf(intent))
+    this.#checkRunning()
+    await this.selector.open(cursor, () => this.#isStopped)
+  }
+
+  async #moveRecords(): Promise<void> {
+    const { host, config } = this.#parts
+    let producer = { producerId: '', sequence: MAX_SEQUENCE }
+    let checkpointAt = host.clock.monotonic() + CHECKPOINT_MS
+    let hasMoved = true
+    for (;;) {
+      if (producer.sequence >= MAX_SEQUENCE) producer = { producerId: await this.#newProducerId(), sequence: 0 }
+      this.#checkRunning()
+      this.#hasNews = false
+      this.#awaitSync()
+      const { maxMessageBytes } = config.logConfigFor(this.move.target.name)
+      const step = new Step(Math.min(MAX_BATCH_SIZE, maxMessageBytes) - RECORDS)
+      await this.selector.select(step)
+      this.isRetrying = false
+      if (step.offsets.length > 0) {
+        const intent = { ...producer, offsets: step.offsets }
+        const [batch] = await Promise.all([this.#batchOf(intent), this.#store(intent)])
+        await this.#append(batch)
+        producer.sequence += step.offsets.length
+        this.move.onMoved(step)
+        hasMoved = true
+      }
+      hasMoved ||= this.selector.cursor.seen > this.#progress.cursor.seen
+      if (hasMoved && host.clock.monotonic() >= checkpointAt) {
+        await this.#checkpoint()
+        checkpointAt = host.clock.monotonic() + CHECKPOINT_MS
+        hasMoved = false
+      }
+      const untilCheckpoint = hasMoved ? checkpointAt - host.clock.monotonic() : Infinity
+      await this.#sleep(step.offsets.length > 0 ? 0 : Math.min(step.nextAt - earliestTime(host.clock), untilCheckpoint))
+    }
+  }
+
+  async #checkpoint(): Promise<void> {
+    this.selector.raiseFloor()
+    await this.#store(null)
+    this.#checkRunning()
+    this.selector.trim()
+  }
+
+  async #store(intent: Intent | null): Promise<void> {
+    const { cursor } = this.selector
+    const step = this.#progress.step + 1
+    this.#progress = { ...this.#progress, step, cursorEpoch: this.leaderEpoch, cursor, intent }
+    const request = { key: this.#key, progress: encodeProgress(this.#progress) }
+    await this.#untilDone(`writing to ${MOVES_TOPIC}`, () =>
+      this.#parts.calls.toLeader(MOVES_TOPIC, 0, WriteMove, request, CALL_TIMEOUT_MS),
+    )
+  }
+
+  /** null if retention or compaction has removed all the records of a view's source. */
+  async #batchOf({ producerId, sequence, offsets }: Intent): Promise<Uint8Array | null> {
+    const { host, config } = this.#parts
+    const nextTurn = () => new Promise<void>((resolve) => host.timers.endOfTurn(resolve))
+    const records = (await recordsAt(this.move.source, offsets, nextTurn)).map((record) =>
+      this.selector.convert(record),
+    )
+    if (records.length === 0) return null
+    const { compressionType, maxMessageBytes } = config.logConfigFor(this.move.target.name)
+    const compression = compressionType === 'producer' ? 'none' : compressionType
+    const producer = { producerId: BigInt(producerId), producerEpoch: 0, baseSequence: sequence }
+    return buildBatchWithin(maxMessageBytes, { records, timestamp: host.clock.now(), compression, ...producer })
+  }
+
+  async #append(batch: Uint8Array | null): Promise<void> {
+    if (batch === null) return
+    const { calls, encryption } = this.#parts
+    const { source, target } = this.move
+    const request = { topicId: target.id, index: target.index, batch }
+    await encryption.inherit(source.topic, target.name, target.index)
+    await this.#untilDone('appending', () =>
+      calls.toLeader(target.name, target.index, AppendMoved, request, CALL_TIMEOUT_MS),
+    )
+  }
+
+  async #newProducerId(): Promise<string> {
+    const id = await this.#parts.producerIds.next()
+    if (typeof id === 'number') throw new Error(`allocating a producer id: ${errorName(id)}`)
+    return String(id)
+  }
+
+  /** Repeats a call until it succeeds. Throws if the mover is fenced or stopped. */
+  async #untilDone<Response extends { errorCode: number }>(what: string, call: () => Promise<Response | null>) {
+    for (let retryMs = FIRST_RETRY_MS; ; retryMs = Math.min(MAX_RETRY_MS, retryMs * 2)) {
+      this.#checkRunning()
+      const response = await call()
+      if (response?.errorCode === ErrorCode.NONE) return response
+      const problem = `${what}: ${response === null ? 'no leader responds' : errorName(response.errorCode)}`
+      if (response?.errorCode === ErrorCode.FENCED_LEADER_EPOCH) throw new Error(problem)
+      this.#onFailure(problem, retryMs)
+      await pause(this.#parts.host.timers, retryMs)
+    }
+  }
+
+  /** Always yields to the event loop, because a read from the tail cache does not. */
+  #sleep(delayMs: number): Promise<void> {
+    const { timers } = this.#parts.host
+    return new Promise((resolve) => {
+      if (delayMs <= 0 || this.#hasNews || this.#isStopped) return timers.endOfTurn(resolve)
+      let timer: Timer | null = null
+      this.#wake = () => {
+        this.#wake = null
+        timer?.cancel()
+        resolve()
+      }
+      if (delayMs !== Infinity) timer = timers.after(Math.min(delayMs, MAX_SLEEP_MS), this.#wake)
+    })
+  }
+
+  /**
+   * Records produced with acks=1 are visible before they are durable, and only durable ones are moved. Watchers are not
+   * told of an fsync, so this must be called before the selection: one that completes during it would be missed.
+   */
+  #awaitSync(): void {
+    const { source } = this.move
+    if (this.#isStopped || this.#isSyncAwaited || source.committedOffset >= source.highWatermark) return
+    this.#isSyncAwaited = true
+    source.requestSync()
+    source.whenCommitted(source.highWatermark, {
+      onOffset: (errorCode) => {
+        this.#isSyncAwaited = false
+        if (errorCode === ErrorCode.NONE) this.onProgress()
+      },
+    })
+  }
+
+  #checkRunning(): void {
+    if (this.#isStopped || !this.move.source.isLeader) throw new Error('this node no longer leads the source')
+  }
+
+  /** A change of leader explains short failures, so only lasting ones are logged. */
+  #onFailure(problem: string, retryMs: number): void {
+    this.isRetrying = true
+    if (retryMs < MAX_RETRY_MS || !this.#warnings.take()) return
+    const { source, target } = this.move
+    const fields = { source: source.topic, partition: source.index, target: target.name, problem }
+    this.#parts.host.logger.warn('delay: records cannot be moved; retrying', fields)
+  }
+}
+
+/** An unclean election may have cut the log below the cursor, and later records then reuse those offsets. */
+function withinLog(progress: Progress, { log }: Partition): Progress {
+  const { cursor, intent, cursorEpoch } = progress
+  const { endOffset } = log.endOffsetForEpoch(cursorEpoch)
+  const end = endOffset < 0 ? log.logEndOffset : endOffset
+  const clamp = (offset: number): number => Math.max(log.logStartOffset, Math.min(offset, end))
+  return {
+    ...progress,
+    cursor: { ...cursor, floor: clamp(cursor.floor), seen: clamp(cursor.seen) },
+    intent: intent && { ...intent, offsets: intent.offsets.filter((offset) => offset < end) },
+  }
+}

@@ -1,0 +1,151 @@
+// Runs a mover for each inlet partition that this node leads, and for each view of each source partition that it leads.
+
+import { DiskError } from '../../../host/disk.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { DELAY_TARGET_ID, VIEW_SOURCE_ID } from '../../metadata/derived-topics.ts'
+import { RESOURCE, type TopicImage } from '../../metadata/image.ts'
+import type { DelayReport, MoverReport } from '../../metrics/delay-families.ts'
+import { Latencies } from '../../metrics/latencies.ts'
+import type { Partition } from '../../replication/partition.ts'
+import { RecordFilter } from '../share/selection.ts'
+import { appendMoved } from './append-moved.ts'
+import { AppendMoved, CountWaiting } from './calls.ts'
+import { MINUTE_MS } from './due-index.ts'
+import { InletSelector } from './inlet-selector.ts'
+import { type Move, Mover } from './mover.ts'
+import { MovesStore } from './moves-store.ts'
+import type { DelayParts } from './parts.ts'
+import { moveKey } from './progress.ts'
+import { ViewSelector } from './view-selector.ts'
+
+export class Movers implements DelayReport {
+  readonly lateness = new Latencies()
+  readonly #parts: DelayParts
+  readonly #store: MovesStore
+  readonly #movers = new Map<string, Mover>()
+  #isUpdateDue = false
+  #isClosed = false
+
+  constructor(parts: DelayParts) {
+    const { replicas, metadata, calls } = parts
+    this.#parts = parts
+    this.#store = new MovesStore(parts)
+    calls.serve(AppendMoved, async ({ topicId, index, batch }) => {
+      try {
+        return { errorCode: await appendMoved(parts, replicas.partitionById(topicId, index), batch) }
+      } catch (error) {
+        // The producer state could not be loaded.
+        if (error instanceof DiskError) return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR }
+        throw error
+      }
+    })
+    calls.serve(CountWaiting, ({ inletId, partitions, bucketMinutes }) =>
+      this.#count(inletId, partitions, bucketMinutes),
+    )
+    replicas.onLeaderChange(() => this.#updateSoon())
+    metadata.subscribe((_image, { createdTopics, deletedTopics }) => {
+      if (createdTopics.length + deletedTopics.length > 0) this.#updateSoon()
+    })
+  }
+
+  *reports(): Generator<MoverReport> {
+    for (const { move, selector, isRetrying } of this.#movers.values()) {
+      const { source, target } = move
+      const waiting = selector instanceof InletSelector ? selector.index.count : null
+      const unread = Math.max(0, source.highWatermark - Math.max(selector.cursor.seen, source.log.logStartOffset))
+      yield { topic: target.name, partition: source.index, waiting, unread, isRetrying }
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const mover of this.#movers.values()) mover.stop()
+    this.#store.close()
+  }
+
+  #updateSoon(): void {
+    if (this.#isUpdateDue) return
+    this.#isUpdateDue = true
+    this.#parts.host.timers.endOfTurn(() => {
+      this.#isUpdateDue = false
+      if (!this.#isClosed) this.#update()
+    })
+  }
+
+  #update(): void {
+    const wanted = new Map<string, Move>()
+    for (const move of this.#moves()) wanted.set(moveKey(move.source.topicId, move.source.index, move.target.id), move)
+    for (const [key, mover] of this.#movers) {
+      const source = wanted.get(key)?.source
+      if (source === mover.move.source && source.leaderEpoch === mover.leaderEpoch) continue
+      mover.stop()
+      this.#movers.delete(key)
+    }
+    for (const [key, move] of wanted) {
+      if (!this.#movers.has(key)) this.#movers.set(key, new Mover(this.#parts, this.#store.topic, move))
+    }
+  }
+
+  *#moves(): Generator<Move> {
+    const { configs, topics } = this.#parts.metadata.image
+    for (const [{ type, name }, values] of configs) {
+      const topic = type === RESOURCE.topic ? topics.byName(name) : undefined
+      if (topic === undefined) continue
+      const target = topics.byId(values.get(DELAY_TARGET_ID) ?? '')
+      if (target !== undefined) yield* this.#led(topic).map((inlet) => this.#release(inlet, target))
+      const source = topics.byId(values.get(VIEW_SOURCE_ID) ?? '')
+      if (source !== undefined) yield* this.#led(source).map((partition) => this.#fill(partition, topic))
+    }
+  }
+
+  #led({ id, partitions }: TopicImage): Partition[] {
+    return partitions.flatMap((_state, index) => {
+      const partition = this.#parts.replicas.partitionById(id, index)
+      return partition?.isLeader ? [partition] : []
+    })
+  }
+
+  #release(source: Partition, { name, id }: TopicImage): Move {
+    const { host } = this.#parts
+    return {
+      source,
+      target: { name, id, index: source.index },
+      newSelector: () => new InletSelector(host, source),
+      onMoved: ({ dueTimes }) => {
+        const [now, monotonic] = [host.clock.now(), host.clock.monotonic()]
+        for (const due of dueTimes) this.lateness.record(Math.max(0, now - due), monotonic)
+      },
+    }
+  }
+
+  /** A view cannot grow, so the target of a source partition never changes. */
+  #fill(source: Partition, { name, id, partitions }: TopicImage): Move {
+    const { config } = this.#parts
+    const newSelector = () => {
+      const values = config.topicValues(config.topicConfigs(name))
+      const needsAll = values['milena.view.labels.match'] === 'and'
+      return new ViewSelector(source, new RecordFilter('', [...new Set(values['milena.view.labels'])], needsAll))
+    }
+    return { source, target: { name, id, index: source.index % partitions.length }, newSelector, onMoved: () => {} }
+  }
+
+  #count(inletId: string, indexes: readonly number[], bucketMinutes: number) {
+    const { configs, topics } = this.#parts.metadata.image
+    const targetId = configs.of(RESOURCE.topic, topics.byId(inletId)?.name ?? '').get(DELAY_TARGET_ID) ?? ''
+    const selectors = indexes
+      .map((index) => this.#movers.get(moveKey(inletId, index, targetId))?.selector)
+      .filter((selector) => selector instanceof InletSelector)
+    const buckets = new Map<number, number>()
+    for (const { index } of bucketMinutes > 0 ? selectors : []) {
+      for (const [minute, count] of index.countsByMinute) {
+        const startMs = (minute - (minute % bucketMinutes)) * MINUTE_MS
+        buckets.set(startMs, (buckets.get(startMs) ?? 0) + count)
+      }
+    }
+    return {
+      count: BigInt(selectors.reduce((sum, { index }) => sum + index.count, 0)),
+      isExact: selectors.length === indexes.length && selectors.every(({ hasIndexedAll }) => hasIndexedAll),
+      buckets: [...buckets].map(([startMs, count]) => ({ startMs: BigInt(startMs), count: BigInt(count) })),
+    }
+  }
+}

@@ -1,0 +1,121 @@
+// The progress of all movers, kept by the leader of the compacted topic `__milena_moves`. A new leader of a source
+// partition claims its entry, which fences the previous mover.
+
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
+import { catalogTopicConfig } from '../../coordinator/catalog/catalog.ts'
+import { CoordinatorRuntime } from '../../coordinator/runtime/coordinator-runtime.ts'
+import { InternalTopic } from '../../coordinator/runtime/internal-topic.ts'
+import { ReplicaPartition } from '../../coordinator/runtime/replica-partition.ts'
+import type { Reply } from '../../coordinator/runtime/reply.ts'
+import { NOTHING, type Outcome, type RecordFormat, type StateMachine } from '../../coordinator/runtime/state-machine.ts'
+import { ClaimMove, WriteMove } from './calls.ts'
+import type { DelayParts } from './parts.ts'
+import { decodeProgress, encodeProgress, NO_PROGRESS, PROGRESS_FORMAT, type Progress, topicIdsOf } from './progress.ts'
+
+const COMMIT_TIMEOUT_MS = 5_000
+
+interface MoveRecord {
+  readonly key: string
+  readonly progress: Progress | null
+}
+
+interface Result {
+  readonly errorCode: number
+  readonly progress: Uint8Array | null
+}
+
+const resultOf = (errorCode: number): Result => ({ errorCode, progress: null })
+const textOf = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)
+
+const FORMAT: RecordFormat<MoveRecord> = {
+  baseSequence: 0,
+  encode: ({ key, progress }) => ({ key: Buffer.from(key), value: progress && encodeProgress(progress) }),
+  decode: (key, value) => ({ key: textOf(key), progress: value && decodeProgress(value) }),
+  describe: (key) => ({ key: textOf(key) }),
+}
+
+class Moves implements StateMachine<MoveRecord> {
+  readonly #entries = new Map<string, Progress>()
+
+  replay({ key, progress }: MoveRecord): void {
+    if (progress === null) this.#entries.delete(key)
+    else this.#entries.set(key, progress)
+  }
+
+  replayMarker(): void {}
+
+  onLoaded(): Outcome<MoveRecord>[] {
+    return []
+  }
+
+  claim(key: string, leaderEpoch: number, owner: string, reply: Reply<Result>): Outcome<MoveRecord> {
+    const stored = this.#entries.get(key) ?? NO_PROGRESS
+    if (stored.format !== PROGRESS_FORMAT) return respond(reply, ErrorCode.UNSUPPORTED_VERSION)
+    if (leaderEpoch < stored.leaderEpoch) return respond(reply, ErrorCode.FENCED_LEADER_EPOCH)
+    const progress = { ...stored, leaderEpoch, owner }
+    return store({ key, progress }, reply, { errorCode: ErrorCode.NONE, progress: encodeProgress(progress) })
+  }
+
+  write(key: string, progress: Progress, reply: Reply<Result>): Outcome<MoveRecord> {
+    const stored = this.#entries.get(key)
+    if (stored?.owner !== progress.owner) return respond(reply, ErrorCode.FENCED_LEADER_EPOCH)
+    if (progress.step <= stored.step) return respond(reply, ErrorCode.NONE)
+    return store({ key, progress }, reply, resultOf(ErrorCode.NONE))
+  }
+
+  forget(deletedIds: ReadonlySet<string>): Outcome<MoveRecord> {
+    const keys = [...this.#entries.keys()].filter((key) => topicIdsOf(key).some((id) => deletedIds.has(id)))
+    return { ...NOTHING, records: keys.map((key) => ({ key, progress: null })), inPieces: true }
+  }
+}
+
+function respond(reply: Reply<Result>, errorCode: number): Outcome<MoveRecord> {
+  reply.send(resultOf(errorCode))
+  return NOTHING
+}
+
+function store(record: MoveRecord, reply: Reply<Result>, result: Result): Outcome<MoveRecord> {
+  return { records: [record], applied: () => reply.send(result), refused: (errorCode) => reply.sendError(errorCode) }
+}
+
+export class MovesStore {
+  readonly topic: InternalTopic
+  readonly #runtime: CoordinatorRuntime<Moves, MoveRecord>
+
+  constructor({ host, config, metadata, replicas, calls, createTopics }: DelayParts) {
+    const topicConfig = () => catalogTopicConfig(config, metadata.image)
+    this.topic = new InternalTopic(MOVES_TOPIC, host.logger, topicConfig, createTopics)
+    const runtime = new CoordinatorRuntime<Moves, MoveRecord>({
+      host,
+      topic: MOVES_TOPIC,
+      format: FORMAT,
+      createMachine: () => new Moves(),
+      partitionCount: () => 1,
+      commitTimeoutMs: () => COMMIT_TIMEOUT_MS,
+      compression: () => 'none',
+    })
+    this.#runtime = runtime
+    replicas.onLeaderChange((name, index, isLeader) => {
+      if (name !== MOVES_TOPIC) return
+      const partition = isLeader ? replicas.partition(name, index) : undefined
+      if (partition === undefined) runtime.onResigned(index)
+      else runtime.onElected(index, new ReplicaPartition(partition))
+    })
+    metadata.subscribe((_image, { deletedTopics }) => {
+      if (deletedTopics.length === 0) return
+      const ids = new Set(deletedTopics.map(({ id }) => id))
+      runtime.runOnAllOnceLoaded((moves) => moves.forget(ids))
+    })
+    calls.serve(ClaimMove, ({ key, leaderEpoch, owner }) =>
+      runtime.run<Result>(0, (moves, reply) => moves.claim(key, leaderEpoch, owner, reply), resultOf),
+    )
+    calls.serve(WriteMove, ({ key, progress }) =>
+      runtime.run<Result>(0, (moves, reply) => moves.write(key, decodeProgress(progress), reply), resultOf),
+    )
+  }
+
+  close(): void {
+    this.#runtime.close()
+  }
+}

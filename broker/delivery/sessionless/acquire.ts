@@ -1,0 +1,127 @@
+// Acquires records at their leader for a consumer without a session, and copies them out of their batches.
+
+import { releaseAll } from '../../../host/memory/slab.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { Headers } from '../../../protocol/records/headers.ts'
+import type { LogRecord } from '../../../protocol/records/log-record.ts'
+import { copyRecord } from '../../../protocol/records/record.ts'
+import { ReadBatches } from '../share/read-batches.ts'
+import { ShareFetch, ShareFetchTarget } from '../share/share-fetch.ts'
+import type { SharePartition } from '../share/share-partition.ts'
+import { SourceRecords, walkReadable } from '../share/source-records.ts'
+import type { Acquired, AcquireRequest, ClaimRequest, LeasedRecord } from './calls.ts'
+import { newMemberId } from './holders.ts'
+import type { LeaderContext } from './leader-context.ts'
+
+const METADATA_TIMEOUT_MS = 2000
+/** The bytes of batches that one call reads. */
+const MAX_READ_SIZE = 4 * 1024 * 1024
+
+/** Does not wait for records. With an error code in the result, some partition could not be looked at. */
+export async function acquire(context: LeaderContext, request: AcquireRequest): Promise<Acquired> {
+  const { host, metadata, replicas, responseMemory, partitions } = context
+  const { maxRecords, maxPayloadSize, lockDurationMs } = request
+  if (!(await metadata.whenApplied(request.metadataOffset, METADATA_TIMEOUT_MS))) {
+    return { errorCode: ErrorCode.REQUEST_TIMED_OUT, records: [] }
+  }
+  const shares = await Promise.all(request.partitions.map((index) => partitions.open(request, index, lockDurationMs)))
+  const targets = shares.map((share, at) => new ShareFetchTarget(request.topicId, request.partitions[at]!, share))
+  const lock = newLock(context, lockDurationMs, request.holder)
+  const limits = {
+    memberId: lock.memberId,
+    maxWaitMs: 0,
+    minSize: 1,
+    maxSize: MAX_READ_SIZE,
+    maxRecords,
+    batchSize: maxRecords,
+    isRecordLimit: true,
+    lease: { lockDurationMs, maxPayloadSize },
+  }
+  const now = () => host.clock.monotonic()
+  const { promise: isFetched, resolve } = Promise.withResolvers<void>()
+  const fetch = new ShareFetch(targets, limits, replicas.deadlines, responseMemory, now, resolve)
+  fetch.start()
+  await isFetched
+  const records: LeasedRecord[] = []
+  try {
+    for (const [at, share] of shares.entries()) {
+      if (typeof share !== 'number') copyAcquired(share, targets[at]!, lock, records)
+    }
+  } finally {
+    for (const target of targets) releaseAll(target.records)
+    fetch.release()
+  }
+  if (records.length === 0) {
+    for (const [at, share] of shares.entries()) {
+      // Records that cannot be read would be announced at once, again and again. The caller retries after a pause.
+      const isHealthy = typeof share !== 'number' && targets[at]!.errorCode === ErrorCode.NONE
+      if (isHealthy) partitions.watch(share, request.watcherId)
+    }
+  }
+  const failed = targets.find(({ errorCode }) => errorCode !== ErrorCode.NONE)
+  return { errorCode: failed?.errorCode ?? ErrorCode.NONE, records }
+}
+
+/** Acquires the given records, whatever their labels and order. Those that are not available are left out. */
+export async function claim(context: LeaderContext, request: ClaimRequest): Promise<Acquired> {
+  const { lockDurationMs } = request
+  const share = await context.partitions.open(request, request.partition, lockDurationMs)
+  if (typeof share === 'number') return { errorCode: share, records: [] }
+  const offsets = [...new Set(request.offsets)].filter((offset) => offset < share.readableEnd).sort((a, b) => a - b)
+  const ranges = offsets.map((offset) => ({ firstOffset: offset, lastOffset: offset }))
+  const source = new SourceRecords(share.partition, ranges)
+  const found: (LogRecord & Headers)[] = []
+  for (const offset of offsets) {
+    if (!source.has(offset)) await source.read(offset)
+    const record = source.get(offset)
+    if (record !== undefined) found.push(record)
+  }
+  const { records } = share
+  if (records === null) return { errorCode: share.errorCode, records: [] }
+  const lock = newLock(context, lockDurationMs, '')
+  const ask = { memberId: lock.memberId, nowMs: context.host.clock.monotonic(), lockDurationMs }
+  share.followLogStart()
+  const claimed = found.flatMap((record) => {
+    const deliveryCount = records.claim(record.offset, ask)
+    return deliveryCount === 0 ? [] : leased(share, record, lock, deliveryCount)
+  })
+  share.watchLocks(lockDurationMs)
+  return { errorCode: ErrorCode.NONE, records: claimed }
+}
+
+type Lock = Pick<LeasedRecord, 'memberId' | 'expiresAtMs'>
+
+function newLock({ host }: LeaderContext, durationMs: number, holder: string): Lock {
+  return { memberId: newMemberId(host.random, holder), expiresAtMs: host.clock.now() + durationMs }
+}
+
+function copyAcquired(share: SharePartition, target: ShareFetchTarget, lock: Lock, into: LeasedRecord[]): void {
+  const { acquired } = target
+  let at = 0
+  new ReadBatches(target.records).forEach((_batch, bytes, view, position) => {
+    if (at === acquired.length) return
+    walkReadable(bytes, view, position, acquired[at]!.firstOffset, (record, headers, headersSize) => {
+      while (at < acquired.length && acquired[at]!.lastOffset < record.offset) at++
+      const range = acquired[at]
+      if (range === undefined) return false
+      if (record.offset >= range.firstOffset)
+        into.push(leased(share, copyRecord(record, headers, headersSize), lock, range.deliveryCount))
+      return true
+    })
+  })
+}
+
+function leased(share: SharePartition, record: LogRecord & Headers, lock: Lock, deliveryCount: number): LeasedRecord {
+  const { stateEpoch, leaderEpoch } = share
+  return {
+    ...record,
+    headers: [...record.headers],
+    encodedHeaders: record.encodedHeaders ?? null,
+    isTruncated: false,
+    ...lock,
+    partition: share.key.partition,
+    stateEpoch,
+    leaderEpoch,
+    deliveryCount,
+  }
+}

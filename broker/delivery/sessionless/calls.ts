@@ -1,0 +1,117 @@
+// The calls by which any node receives and acknowledges for a consumer that has no share session. Offsets and times are
+// doubles, which are exact up to 2^53.
+
+import { array, bool, bytes, float64, int8, int16, int32, string, uuid, versions } from '../../../protocol/schema.ts'
+import { type Body, privateCall } from '../../network/peers/private-calls.ts'
+
+const V0 = versions(0, 0, { flexible: 0 })
+
+/** `groupId` is a share group, or a subscriber of a broadcast group (coordinator/share/subscribers.ts). */
+const subscription = { groupId: string(), topicId: uuid() }
+
+const lease = {
+  partition: int32(),
+  offset: float64(),
+  /** The same for the records of one call: see holders.ts. */
+  memberId: string(),
+  stateEpoch: int32(),
+  leaderEpoch: int32(),
+  /** On the leader's wall clock. */
+  expiresAtMs: float64(),
+}
+
+const leasedRecord = {
+  ...lease,
+  deliveryCount: int16(),
+  timestamp: float64(),
+  key: bytes({ nullable: true }),
+  value: bytes({ nullable: true }),
+  headers: array({ key: string(), value: bytes({ nullable: true }) }),
+  /** All headers as a batch holds them, if `headers` lacks any (protocol/records/headers.ts). */
+  encodedHeaders: bytes({ tag: 0, nullable: true, default: null }),
+  /** `value` is only the beginning of the record's. Set by ReceiveRecords alone. */
+  isTruncated: bool({ tag: 1 }),
+}
+
+const acquired = { errorCode: int16(), records: array(leasedRecord) }
+
+/** A lock on one record. It names everything that an acknowledgement needs, at any node. */
+export type Lease = Body<typeof lease>
+export type LeasedRecord = Body<typeof leasedRecord>
+export type Acquired = Body<typeof acquired>
+export type Subscription = Body<typeof subscription>
+
+const acquireRequest = {
+  ...subscription,
+  partitions: array(int32()),
+  maxRecords: int32(),
+  maxPayloadSize: int32(),
+  lockDurationMs: int32(),
+  /** The leader first applies the metadata up to here, so that it has the group configs that the caller has. */
+  metadataOffset: float64(),
+  /** If nothing is acquired, this broker gets one RecordsAvailable call when that may have changed. */
+  watcherId: int32(),
+  /** Who asks, for people who look at the locks. May be empty. */
+  holder: string(),
+}
+export type AcquireRequest = Body<typeof acquireRequest>
+export const AcquireRecords = privateCall('AcquireRecords', V0, acquireRequest, acquired)
+
+export const RecordsAvailable = privateCall('RecordsAvailable', V0, { ...subscription, brokerId: int32() }, {})
+
+const claimRequest = { ...subscription, partition: int32(), offsets: array(float64()), lockDurationMs: int32() }
+export type ClaimRequest = Body<typeof claimRequest>
+export const ClaimRecords = privateCall('ClaimRecords', V0, claimRequest, acquired)
+
+/** What became of an entry of SettleRecords. After UNAVAILABLE, the entry may or may not have been applied. */
+export const OUTCOME = { CONFIRMED: 0, RELEASED: 1, INVALID: 2, UNAVAILABLE: 3 } as const
+
+const settleRequest = {
+  ...subscription,
+  entries: array({ ...lease, isSuccess: bool() }),
+  /** An earlier entry was not confirmed. Successes are then released, and their deliveries are not counted. */
+  isStopped: bool(),
+  /** If the first entry is invalid, no entry is applied. */
+  needsValidFirst: bool(),
+}
+export type SettleRequest = Body<typeof settleRequest>
+export const SettleRecords = privateCall('SettleRecords', V0, settleRequest, { outcomes: array(int8()) })
+
+const inFlight = {
+  errorCode: int16(),
+  startOffset: float64(),
+  /** Records from here on were never delivered. */
+  nextOffset: float64(),
+  runs: array({
+    firstOffset: float64(),
+    lastOffset: float64(),
+    /** As in share/record-state.ts. */
+    state: int8(),
+    deliveryCount: int16(),
+    memberId: string(),
+    /** 0 unless the run is acquired. */
+    expiresAtMs: float64(),
+  }),
+}
+export type InFlight = Body<typeof inFlight>
+export const DescribeInFlight = privateCall('DescribeInFlight', V0, { ...subscription, partition: int32() }, inFlight)
+
+/** The subscribers of a broadcast group whose state a broker has in memory. Only those can hold locks there. */
+export const ListSubscribers = privateCall('ListSubscribers', V0, { groupId: string() }, { ids: array(string()) })
+
+export const ReloadShareState = privateCall('ReloadShareState', V0, { ...subscription, partitions: array(int32()) }, {})
+
+// The two calls that clients may send, with milena.client.leases.enable (handlers/share/client-leases.ts).
+
+const receiveRequest = { ...subscription, maxRecords: int32(), lockDurationMs: int32() }
+export type ReceiveRequest = Body<typeof receiveRequest>
+/** Does not wait for records. With `maxRecords` 0 it only checks the client's permissions. */
+export const ReceiveRecords = privateCall('ReceiveRecords', V0, receiveRequest, acquired)
+
+const acknowledgeRequest = { ...subscription, entries: array({ ...lease, isSuccess: bool() }) }
+export type AcknowledgeRequest = Body<typeof acknowledgeRequest>
+/** Each entry is applied by itself, and has its own OUTCOME. */
+export const AcknowledgeRecords = privateCall('AcknowledgeRecords', V0, acknowledgeRequest, {
+  errorCode: int16(),
+  outcomes: array(int8()),
+})

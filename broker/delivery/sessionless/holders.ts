@@ -1,0 +1,20 @@
+// The member id of a lease: random, so that each call's locks are its own, and followed by the name of its holder, so
+// that the locks themselves say who has them.
+
+import type { Random } from '../../../host/host.ts'
+import { randomUuid } from '../../../host/random/random-uuid.ts'
+
+const SEPARATOR = ' by '
+/** Every handle contains the member id. */
+const MAX_HOLDER_LENGTH = 80
+
+export function newMemberId(random: Random, holder: string): string {
+  const id = randomUuid(random)
+  return holder === '' ? id : `${id}${SEPARATOR}${holder.slice(0, MAX_HOLDER_LENGTH).toWellFormed()}`
+}
+
+/** null for a lease without a named holder, and for the members of Kafka's share groups. */
+export function holderOf(memberId: string): string | null {
+  const at = memberId.indexOf(SEPARATOR)
+  return at < 0 ? null : memberId.slice(at + SEPARATOR.length)
+}

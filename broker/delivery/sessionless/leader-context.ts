@@ -1,0 +1,15 @@
+// What the calls of calls.ts use at a partition's leader.
+
+import type { Host } from '../../../host/host.ts'
+import type { FetchMemory } from '../../data/fetch/delayed-fetch.ts'
+import type { MetadataLoader } from '../../metadata/loader.ts'
+import type { ReplicaManager } from '../../replication/replica-manager.ts'
+import type { LeasedPartitions } from './leased-partitions.ts'
+
+export interface LeaderContext {
+  readonly host: Host
+  readonly metadata: MetadataLoader
+  readonly replicas: ReplicaManager
+  readonly responseMemory: FetchMemory
+  readonly partitions: LeasedPartitions
+}

@@ -1,0 +1,133 @@
+// The share partitions that consumers without a session use on this broker: loads them, keeps them while locks may be
+// held, and notifies the brokers that wait for their records.
+
+import type { Host, Timer } from '../../../host/host.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { ReplicaManager } from '../../replication/replica-manager.ts'
+import type { PartitionWatcher } from '../../replication/watchers.ts'
+import { type SharePartition, type ShareWaiter, UNREADABLE } from '../share/share-partition.ts'
+import type { SharePartitions } from '../share/share-partitions.ts'
+import type { Subscription } from './calls.ts'
+
+/** How long a share partition stays loaded after its last lock could have expired. */
+const IDLE_MS = 60_000
+const LOAD_TIMEOUT_MS = 2000
+
+export interface LeasedPartitionsOptions {
+  readonly host: Host
+  readonly replicas: ReplicaManager
+  readonly shares: SharePartitions
+  readonly notify: (brokerId: number, subscription: Subscription) => void
+}
+
+export class LeasedPartitions {
+  readonly #options: LeasedPartitionsOptions
+  readonly #leased = new Map<SharePartition, LeasedPartition>()
+
+  constructor(options: LeasedPartitionsOptions) {
+    this.#options = options
+  }
+
+  /** Resolves to the loaded share partition or to an error code. */
+  async open({ groupId, topicId }: Subscription, index: number, lockDurationMs = 0): Promise<SharePartition | number> {
+    const { host, replicas, shares } = this.#options
+    const partition = replicas.find('', topicId, index)
+    if (typeof partition === 'number') return partition
+    if (!partition.isLeader) return ErrorCode.NOT_LEADER_OR_FOLLOWER
+    const share = shares.get(groupId, partition)
+    share.retain(lockDurationMs + IDLE_MS)
+    if (!this.#leased.has(share)) {
+      this.#leased.set(share, new LeasedPartition(this.#options, share, () => this.#leased.delete(share)))
+    }
+    if (share.records === null) await whenLoaded(host, share)
+    if (share.records !== null) return share
+    return share.errorCode === ErrorCode.NONE ? ErrorCode.COORDINATOR_LOAD_IN_PROGRESS : share.errorCode
+  }
+
+  watch(share: SharePartition, brokerId: number): void {
+    this.#leased.get(share)?.watch(brokerId)
+  }
+}
+
+function whenLoaded({ timers }: Host, share: SharePartition): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      timer.cancel()
+      share.removeWaiter(waiter)
+      resolve()
+    }
+    const waiter = { onShareProgress: end }
+    const timer = timers.after(LOAD_TIMEOUT_MS, end)
+    share.addWaiter(waiter)
+  })
+}
+
+class LeasedPartition implements PartitionWatcher, ShareWaiter {
+  waitIndex = -1
+  readonly #options: LeasedPartitionsOptions
+  readonly #share: SharePartition
+  readonly #onEnd: () => void
+  readonly #watchers = new Set<number>()
+  #idleTimer: Timer
+
+  constructor(options: LeasedPartitionsOptions, share: SharePartition, onEnd: () => void) {
+    this.#options = options
+    this.#share = share
+    this.#onEnd = onEnd
+    this.#idleTimer = options.host.timers.after(share.retainedMs, () => this.#onIdleTimer())
+    share.addWaiter(this)
+  }
+
+  watch(brokerId: number): void {
+    this.#watchers.add(brokerId)
+    this.#share.partition.watch(this)
+    // A fetch can end empty although records are there: after many skipped ones, or without memory to read them.
+    if (this.#hasRecords()) this.#options.host.timers.after(1, () => this.onProgress())
+  }
+
+  onProgress(): void {
+    if (this.#watchers.size > 0 && this.#hasRecords()) this.#notifyAll()
+  }
+
+  onShareProgress(): void {
+    if (this.#share.errorCode === ErrorCode.NONE) this.onProgress()
+    else this.#end()
+  }
+
+  #hasRecords(): boolean {
+    const share = this.#share
+    const { records, readableEnd } = share
+    if (records === null || share.isReading) return false
+    if (readableEnd === UNREADABLE) return true
+    share.followLogStart()
+    records.endRoundIfIdle(readableEnd)
+    if (records.canAcquire() && records.nextFetchOffset() < readableEnd) return true
+    share.requestFlush()
+    return false
+  }
+
+  #notifyAll(): void {
+    const watchers = [...this.#watchers]
+    this.#watchers.clear()
+    this.#share.partition.unwatch(this)
+    const { groupId, topicId } = this.#share.key
+    for (const brokerId of watchers) this.#options.notify(brokerId, { groupId, topicId })
+  }
+
+  #onIdleTimer(): void {
+    const share = this.#share
+    if (share.retainedMs > 0) {
+      this.#idleTimer = this.#options.host.timers.after(Math.ceil(share.retainedMs), () => this.#onIdleTimer())
+      return
+    }
+    this.#end()
+    if (!this.#options.shares.sessions.hasAny(share.key.groupId)) share.evictWhenIdle()
+  }
+
+  #end(): void {
+    this.#idleTimer.cancel()
+    this.#share.removeWaiter(this)
+    this.#onEnd()
+    this.#notifyAll()
+  }
+}

@@ -1,0 +1,234 @@
+// Receiving and acknowledging without a share session, at any node. The records are locked in the same share
+// partitions that Kafka's share consumers use, so both kinds of consumer can work in one group. The caller authorizes,
+// and has initialized the group's offsets.
+//
+// A call acquires at one leader at a time, because surplus locks would count as deliveries. A leader that has nothing
+// sends a notification when it has, so a waiting call holds no connection.
+
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { TopicImage } from '../../metadata/image.ts'
+import type { PrivateCalls } from '../../network/peers/private-calls.ts'
+import type { SharePartitions } from '../share/share-partitions.ts'
+import { acquire, claim } from './acquire.ts'
+import * as call from './calls.ts'
+import { type Acquired, type InFlight, type Lease, OUTCOME, type Subscription } from './calls.ts'
+import { describeInFlight, inFlightError } from './describe-in-flight.ts'
+import type { LeaderContext } from './leader-context.ts'
+import { LeasedPartitions } from './leased-partitions.ts'
+import { Receivers } from './receivers.ts'
+import { settle } from './settle.ts'
+
+export interface LeasesOptions extends Omit<LeaderContext, 'partitions'> {
+  readonly nodeId: number
+  readonly calls: PrivateCalls
+  readonly shares: SharePartitions
+}
+
+export interface ReceiveOptions {
+  readonly maxRecords: number
+  /** For keys, values and headers together. A single larger record is returned alone. */
+  readonly maxPayloadSize: number
+  readonly lockDurationMs: number
+  readonly waitMs: number
+  /** Names the consumer to people who look at the locks. */
+  readonly holder?: string
+  /** Records that are acquired after the abort are given back. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** A notification is lost when its sender crashes, so the leaders are asked again this often. */
+const RECHECK_MS = 5000
+const RETRY_MS = 100
+const SETTLE_RETRY_LIMIT_MS = 5000
+const CALL_TIMEOUT_MS = 15_000
+const NO_LEADER = -1
+const UNAVAILABLE: Acquired = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, records: [] }
+/** Errors that waiting does not cure. */
+const FINAL: ReadonlySet<number> = new Set([ErrorCode.GROUP_MAX_SIZE_REACHED, ErrorCode.UNKNOWN_SERVER_ERROR])
+
+export class Leases {
+  readonly #options: LeasesOptions
+  readonly #receivers = new Map<string, Receivers>()
+  /** Rotates the partition that is asked first, so that none starves. */
+  #rotation = 0
+  #isClosed = false
+
+  constructor(options: LeasesOptions) {
+    this.#options = options
+    const { calls, nodeId, shares } = options
+    const notify = (brokerId: number, of: Subscription) => {
+      if (!this.#isClosed) void calls.toBroker(brokerId, call.RecordsAvailable, { ...of, brokerId: nodeId })
+    }
+    const context = { ...options, partitions: new LeasedPartitions({ ...options, notify }) }
+    calls.serve(call.AcquireRecords, (request) => acquire(context, request))
+    calls.serve(call.ClaimRecords, (request) => claim(context, request))
+    calls.serve(call.SettleRecords, (request) => settle(context, request))
+    calls.serve(call.DescribeInFlight, (request) => describeInFlight(context, request, request.partition))
+    calls.serve(call.ListSubscribers, ({ groupId }) => ({ ids: shares.loadedSubscribers(groupId) }))
+    calls.serve(call.RecordsAvailable, (request) => {
+      this.#receivers.get(keyOf(request))?.notify(request.brokerId)
+      return {}
+    })
+    calls.serve(call.ReloadShareState, ({ groupId, topicId, partitions }) => {
+      for (const index of partitions) shares.onStateReplaced(groupId, topicId, index)
+      return {}
+    })
+  }
+
+  /** Resolves as soon as there are records, or without any after `waitMs`; then an error code says if that is why. */
+  async receive(of: Subscription, options: ReceiveOptions): Promise<Acquired> {
+    const key = keyOf(of)
+    const receivers = this.#receivers.get(key) ?? new Receivers()
+    this.#receivers.set(key, receivers)
+    receivers.count++
+    try {
+      const acquired = await this.#poll(of, options, receivers)
+      if (options.signal?.aborted !== true) return acquired
+      await this.giveBack(of, acquired.records)
+      return { errorCode: ErrorCode.NONE, records: [] }
+    } finally {
+      if (--receivers.count === 0) this.#receivers.delete(key)
+      else receivers.wakeOne()
+    }
+  }
+
+  async #poll(of: Subscription, options: ReceiveOptions, receivers: Receivers): Promise<Acquired> {
+    const { clock, timers } = this.#options.host
+    const isOver = () => this.#isClosed || options.signal?.aborted === true
+    const endMs = clock.monotonic() + options.waitMs
+    for (let firstId = NO_LEADER; ; firstId = receivers.notifierId) {
+      const { version } = receivers
+      const topic = this.#topic(of)
+      if (topic === undefined) return { errorCode: ErrorCode.UNKNOWN_TOPIC_ID, records: [] }
+      const acquired = await this.#acquireAnywhere(of, topic, options, firstId)
+      const leftMs = endMs - clock.monotonic()
+      if (acquired.records.length > 0 || FINAL.has(acquired.errorCode) || leftMs <= 0 || isOver()) return acquired
+      const isHealthy = acquired.errorCode === ErrorCode.NONE
+      if (isHealthy && version !== receivers.version) continue
+      await receivers.wait(timers, Math.ceil(Math.min(leftMs, isHealthy ? RECHECK_MS : RETRY_MS)), options.signal)
+      if (isOver()) return acquired
+    }
+  }
+
+  async #acquireAnywhere(of: Subscription, topic: TopicImage, options: ReceiveOptions, firstId: number) {
+    const { calls, metadata, nodeId } = this.#options
+    const { maxRecords, maxPayloadSize, lockDurationMs } = options
+    const asked = {
+      maxRecords,
+      maxPayloadSize,
+      lockDurationMs,
+      metadataOffset: metadata.image.offset,
+      watcherId: nodeId,
+      holder: options.holder ?? '',
+    }
+    let errorCode: number = ErrorCode.NONE
+    for (const [brokerId, partitions] of byLeader(topic, this.#rotation++, firstId)) {
+      const request = { groupId: of.groupId, topicId: of.topicId, partitions, ...asked }
+      const acquired = (await calls.toBroker(brokerId, call.AcquireRecords, request, CALL_TIMEOUT_MS)) ?? UNAVAILABLE
+      if (acquired.records.length > 0) return { errorCode: ErrorCode.NONE, records: acquired.records }
+      errorCode ||= acquired.errorCode
+    }
+    return { errorCode, records: [] }
+  }
+
+  /** Locks the given records of one partition. Those that are completed, locked or deleted are left out. */
+  async claim(of: Subscription, partition: number, offsets: readonly number[], lockDurationMs: number) {
+    const request = { ...of, partition, offsets: [...offsets], lockDurationMs }
+    const leaderId = this.#leaderOf(of, partition)
+    return (await this.#options.calls.toBroker(leaderId, call.ClaimRecords, request)) ?? UNAVAILABLE
+  }
+
+  /**
+   * Resolves to an OUTCOME for each entry, once the changes are durable; settle.ts has the rules. If the first entry is
+   * invalid, all are reported so and nothing changes.
+   */
+  acknowledge(of: Subscription, entries: readonly (Lease & { readonly isSuccess: boolean })[]): Promise<number[]> {
+    return this.#settle(of, [...entries], false)
+  }
+
+  /** Releases records without counting their delivery. One that cannot be released returns when its lock expires. */
+  async giveBack(of: Subscription, leases: readonly Lease[]): Promise<void> {
+    const entries = leases.map((lease) => ({ ...lease, isSuccess: true }))
+    await this.#settle(of, entries, true)
+  }
+
+  async #settle(of: Subscription, entries: call.SettleRequest['entries'], isGivingBack: boolean): Promise<number[]> {
+    const { calls, host } = this.#options
+    const endMs = host.clock.monotonic() + SETTLE_RETRY_LIMIT_MS
+    const outcomes: number[] = []
+    for (let isRetry = false; outcomes.length < entries.length; ) {
+      const rest = entries.slice(outcomes.length)
+      const leaderId = this.#leaderOf(of, rest[0]!.partition)
+      const end = rest.findIndex(({ partition }) => this.#leaderOf(of, partition) !== leaderId)
+      const request = {
+        ...of,
+        entries: end < 0 ? rest : rest.slice(0, end),
+        isStopped: isGivingBack || outcomes.some((outcome) => outcome !== OUTCOME.CONFIRMED),
+        needsValidFirst: !isGivingBack && outcomes.length === 0,
+      }
+      const response = await calls.toBroker(leaderId, call.SettleRecords, request, CALL_TIMEOUT_MS)
+      const results = response?.outcomes ?? request.entries.map(() => OUTCOME.UNAVAILABLE)
+      const isUnavailable = results.every((outcome) => outcome === OUTCOME.UNAVAILABLE)
+      if (isUnavailable && host.clock.monotonic() < endMs && !this.#isClosed) {
+        isRetry = true
+        await new Promise<void>((resolve) => host.timers.after(RETRY_MS, resolve))
+        continue
+      }
+      // An earlier attempt may have been applied, and then the lease is invalid for that reason.
+      for (const result of results) outcomes.push(isRetry && result === OUTCOME.INVALID ? OUTCOME.UNAVAILABLE : result)
+      if (request.needsValidFirst && results[0]! >= OUTCOME.INVALID) return entries.map(() => outcomes[0]!)
+      isRetry = false
+    }
+    return outcomes
+  }
+
+  async describe(of: Subscription, partition: number): Promise<InFlight> {
+    const leaderId = this.#leaderOf(of, partition)
+    const response = await this.#options.calls.toBroker(leaderId, call.DescribeInFlight, { ...of, partition })
+    return response ?? inFlightError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  }
+
+  /** The subscribers of a broadcast group that may hold locks in a partition; null if its leader does not respond. */
+  async activeSubscribers(of: Subscription, partition: number): Promise<string[] | null> {
+    const leaderId = this.#leaderOf(of, partition)
+    return (await this.#options.calls.toBroker(leaderId, call.ListSubscribers, { groupId: of.groupId }))?.ids ?? null
+  }
+
+  /**
+   * The group's persisted state was reset or deleted. A leader that misses this call is fenced by its next write. Only
+   * queue groups need it: the others have no state in memory while they are empty, which a reset requires.
+   */
+  async onStateReplaced(of: Subscription, partitions: readonly number[]): Promise<void> {
+    const { calls, shares, nodeId } = this.#options
+    const leaders = shares.settingsOf(of.groupId).isQueue ? partitions.map((index) => this.#leaderOf(of, index)) : []
+    const request = { ...of, partitions: [...partitions] }
+    const brokerIds = [...new Set([nodeId, ...leaders])]
+    await Promise.all(brokerIds.map((id) => calls.toBroker(id, call.ReloadShareState, request, RECHECK_MS)))
+  }
+
+  /** Ends the calls that wait. */
+  close(): void {
+    this.#isClosed = true
+    for (const receivers of this.#receivers.values()) receivers.wakeAll()
+  }
+
+  #topic({ topicId }: Subscription): TopicImage | undefined {
+    return this.#options.metadata.image.topics.byId(topicId)
+  }
+
+  #leaderOf(of: Subscription, partition: number): number {
+    return this.#topic(of)?.partitions[partition]?.leader ?? NO_LEADER
+  }
+}
+
+const keyOf = ({ groupId, topicId }: Subscription): string => `${topicId}:${groupId}`
+
+function byLeader({ partitions }: TopicImage, rotation: number, firstId: number): [number, number[]][] {
+  const groups = new Map<number, number[]>([[firstId, []]])
+  for (let step = 0; step < partitions.length; step++) {
+    const index = (rotation + step) % partitions.length
+    const leaderId = partitions[index]?.leader ?? NO_LEADER
+    groups.set(leaderId, [...(groups.get(leaderId) ?? []), index])
+  }
+  return [...groups].filter(([, indexes]) => indexes.length > 0)
+}

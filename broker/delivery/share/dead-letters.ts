@@ -1,0 +1,218 @@
+// Dead letters (KIP-1191): records that were rejected, or delivered too often, are written to the topic that the group
+// names, with headers that say where they come from and why; with their keys and values when the group wants that. The
+// topic must allow it, and is created when the cluster allows that.
+//
+// Unlike in Kafka, which gives up after five attempts, a dead letter is never dropped. The write is retried until it
+// succeeds or the group no longer names a dead letter topic; meanwhile its record holds the group's start offset back.
+
+import type { Host } from '../../../host/host.ts'
+import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
+import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
+import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
+import { BatchBuilder, buildBatchWithin } from '../../../protocol/records/builder.ts'
+import { editHeaders, encodeHeaders } from '../../../protocol/records/headers.ts'
+import { CAUSE_HEADER, DEAD_LETTER_HEADERS } from '../../../protocol/records/queue-headers.ts'
+import type { Partition } from '../../replication/partition.ts'
+import type { Ending } from './in-flight-run.ts'
+import { type OffsetRange, SourceRecords } from './source-records.ts'
+
+export interface DeadLetter extends OffsetRange {
+  readonly groupId: string
+  readonly partition: Partition
+  readonly deliveryCount: number
+  readonly reason: string
+  readonly ending: Ending
+}
+
+/** What is configured, read at each attempt. */
+export interface DeadLetterSettings {
+  /** The group's dead letter topic. */
+  readonly topic: string
+  readonly copiesRecords: boolean
+  readonly copiesHeaders: boolean
+  /** The prefix that the cluster requires of dead letter topics. */
+  readonly prefix: string
+  readonly createsTopics: boolean
+  /** Whether the topic accepts dead letters; undefined if it does not exist. */
+  readonly isAllowedByTopic: boolean | undefined
+}
+
+export interface DeadLetterDependencies {
+  readonly host: Host
+  readonly settings: (groupId: string) => DeadLetterSettings
+  readonly partitionCount: (topic: string) => number
+  readonly maxMessageBytes: (topic: string) => number
+  /** The largest record that the topic takes in a compressed batch. */
+  readonly maxDecompressedSize: (topic: string) => number
+  /** Resolves to an error code once the batch is committed or has failed, wherever the partition is led. */
+  readonly produce: (topic: string, index: number, batch: Uint8Array) => Promise<number>
+  /** Resolves once the partition's leader encrypts, if the source topic is encrypted. */
+  readonly inheritEncryption: (source: string, topic: string, index: number) => Promise<void>
+  readonly createTopics: (request: RequestOf<'CreateTopics'>) => Promise<ResponseInputOf<'CreateTopics'>>
+}
+
+const FIRST_PAUSE_MS = 100
+/** A new topic or a change of leader explains shorter failures. */
+const LOG_FROM_PAUSE_MS = 1_000
+const MAX_PAUSE_MS = 10_000
+const CREATE_TIMEOUT_MS = 30_000
+const DEFAULT = -1
+const encoder = new TextEncoder()
+
+export class DeadLetters {
+  readonly #dependencies: DeadLetterDependencies
+  readonly #errors: LogRateLimiter
+
+  constructor(dependencies: DeadLetterDependencies) {
+    this.#dependencies = dependencies
+    this.#errors = new LogRateLimiter(dependencies.host.clock)
+  }
+
+  /** `letters` are of one group and partition, and ascend. Resolves when they are committed, or once `isCancelled`. */
+  async write(letters: readonly DeadLetter[], isCancelled: () => boolean): Promise<void> {
+    const { timers, logger } = this.#dependencies.host
+    const { groupId, partition } = letters[0]!
+    const fields = { group: groupId, topic: partition.topic, partition: partition.index }
+    const sources = new SourceRecords(partition, letters)
+    let next: Position | null = { letter: 0, offset: letters[0]!.firstOffset }
+    for (let pauseMs = FIRST_PAUSE_MS; next !== null && !isCancelled(); ) {
+      const settings = this.#dependencies.settings(groupId)
+      if (settings.topic === '') {
+        logger.warn('share: the group no longer has a dead letter topic; records are archived without a copy', fields)
+        return
+      }
+      const from: Position = next
+      try {
+        checkSettings(settings)
+        const target = await this.#target(settings.topic, partition.index)
+        await this.#dependencies.inheritEncryption(partition.topic, target.topic, target.index)
+        next = await this.#append(letters, from, settings.copiesRecords ? sources : null, target, settings)
+        pauseMs = FIRST_PAUSE_MS
+      } catch (error) {
+        if (pauseMs >= LOG_FROM_PAUSE_MS && this.#errors.take()) {
+          const text = error instanceof Error ? error.message : String(error)
+          logger.error('share: dead letters cannot be written; retrying', {
+            ...fields,
+            first: from.offset,
+            error: text,
+          })
+        }
+        await new Promise<void>((resolve) => timers.after(pauseMs, resolve))
+        pauseMs = Math.min(MAX_PAUSE_MS, pauseMs * 2)
+      }
+    }
+  }
+
+  /** The partition with the source's index, modulo the number of partitions. */
+  async #target(topic: string, sourceIndex: number): Promise<Target> {
+    const { partitionCount } = this.#dependencies
+    if (partitionCount(topic) === 0) await this.#create(topic)
+    const count = partitionCount(topic)
+    if (count === 0) throw new Error(`the topic ${topic} is not in this broker's metadata yet`)
+    return { topic, index: sourceIndex % count }
+  }
+
+  async #create(name: string): Promise<void> {
+    const configs = [
+      { name: 'errors.deadletterqueue.group.enable', value: 'true' },
+      { name: 'message.timestamp.type', value: 'CreateTime' },
+    ]
+    const topic = { name, numPartitions: DEFAULT, replicationFactor: DEFAULT, assignments: [], configs }
+    const { topics } = await this.#dependencies.createTopics({
+      topics: [topic],
+      timeoutMs: CREATE_TIMEOUT_MS,
+      validateOnly: false,
+    })
+    const errorCode = topics[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR
+    if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return
+    throw new Error(`the topic ${name} cannot be created: ${errorName(errorCode)}`)
+  }
+
+  /** Appends one batch, as large as the topic allows. Returns the first record left out, or null. */
+  async #append(
+    letters: readonly DeadLetter[],
+    from: Position,
+    sources: SourceRecords | null,
+    target: Target,
+    { copiesHeaders }: DeadLetterSettings,
+  ): Promise<Position | null> {
+    const timestamp = this.#dependencies.host.clock.now()
+    const builder = new BatchBuilder({ timestamp })
+    const maxMessageBytes = this.#dependencies.maxMessageBytes(target.topic)
+    let batch: Uint8Array | null = null
+    let next: Position | null = from
+    while (next !== null && batch === null) {
+      const { offset } = next
+      if (sources?.has(offset) === false) await sources.read(offset)
+      const source = sources?.get(offset)
+      const letter = letters[next.letter]!
+      const headers = headersOf(letter, offset)
+      if (copiesHeaders) headers.push({ key: CAUSE_HEADER, value: encoder.encode(letter.ending) })
+      const copied = copiesHeaders && source ? (source.encodedHeaders ?? encodeHeaders(source.headers)) : null
+      const encodedHeaders = copied && editHeaders(copied, DEAD_LETTER_HEADERS, headers)
+      const whole = { key: source?.key ?? null, value: source?.value ?? null, headers, encodedHeaders }
+      if (builder.size + builder.sizeOf(whole) <= maxMessageBytes) builder.append(whole)
+      else if (builder.count > 0) break
+      else {
+        const alone = buildBatchWithin(maxMessageBytes, { records: [whole], timestamp })
+        const fits =
+          alone.length <= maxMessageBytes &&
+          builder.sizeOf(whole) <= this.#dependencies.maxDecompressedSize(target.topic)
+        // A record too large for the topic is written without its content, so that it does not block the others.
+        if (fits) batch = alone
+        else {
+          builder.append({ key: null, value: null, headers })
+          this.#warnOfEmptyLetter(letter, offset)
+        }
+      }
+      next = after(letters, next)
+    }
+    const errorCode = await this.#dependencies.produce(target.topic, target.index, batch ?? builder.build())
+    if (errorCode !== ErrorCode.NONE) throw new Error(`${target.topic}-${target.index}: ${errorName(errorCode)}`)
+    return next
+  }
+
+  #warnOfEmptyLetter({ groupId, partition }: DeadLetter, offset: number): void {
+    if (!this.#errors.take()) return
+    const fields = { group: groupId, topic: partition.topic, partition: partition.index, offset }
+    this.#dependencies.host.logger.warn('share: a dead letter is too large, and is written without its content', fields)
+  }
+}
+
+function checkSettings({ topic, prefix, createsTopics, isAllowedByTopic }: DeadLetterSettings): void {
+  if (topic.startsWith('__')) throw new Error(`the dead letter topic ${topic} begins with __`)
+  if (isAllowedByTopic === false) throw new Error(`the topic ${topic} is not enabled as a dead letter topic`)
+  if (isAllowedByTopic === undefined && !createsTopics) {
+    throw new Error(`the dead letter topic ${topic} does not exist and may not be created`)
+  }
+  if (!topic.startsWith(prefix)) throw new Error(`the dead letter topic ${topic} does not begin with ${prefix}`)
+}
+
+interface Target {
+  readonly topic: string
+  readonly index: number
+}
+
+/** One record of one of the letters. */
+interface Position {
+  readonly letter: number
+  readonly offset: number
+}
+
+function after(letters: readonly DeadLetter[], { letter, offset }: Position): Position | null {
+  if (offset < letters[letter]!.lastOffset) return { letter, offset: offset + 1 }
+  const following = letters[letter + 1]
+  return following === undefined ? null : { letter: letter + 1, offset: following.firstOffset }
+}
+
+function headersOf({ groupId, partition, deliveryCount, reason }: DeadLetter, offset: number) {
+  const header = (name: string, value: string) => ({ key: `__dlq.errors.${name}`, value: encoder.encode(value) })
+  return [
+    header('topic', partition.topic),
+    header('partition', String(partition.index)),
+    header('offset', String(offset)),
+    header('group', groupId),
+    header('delivery.count', String(deliveryCount)),
+    header('message', reason),
+  ]
+}

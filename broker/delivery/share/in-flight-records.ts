@@ -1,0 +1,630 @@
+// The records of one partition that a share group has begun with and not ended: a state machine without clock, disk or
+// clients. Source: SharePartition of Apache Kafka, KIP-932.
+//
+//        startOffset                                    nextOffset
+//   ─────────┼──────────────────────────────────────────────┼─────────────▶  log
+//    all of  │ runs: available, acquired, acknowledged, …   │ not fetched
+//    it done │ (in-flight-run.ts)                           │ yet
+//
+// A change that a member requests is applied at once and stays pending until it is durable; then `settle` completes it
+// or rolls it back. No other member gets the record meanwhile. After a rollback the record returns to its member, or
+// becomes available if its lock has expired. Locks expire without waiting for the write, as in Kafka: at worst a record
+// is delivered once more.
+//
+// Queue groups differ from Kafka's share groups so that one record cannot stall the others. Their lock limit counts
+// open records, not the span from the start offset. A record that has failed repeatedly is a suspect: it is delivered
+// alone, and once per round; a round ends when new records are delivered or nothing else is left.
+
+import type { ApiError } from '../../../protocol/api-error.ts'
+import * as fault from './acknowledge-errors.ts'
+import { type InFlightRun, InFlightRuns, isCompleted, NOBODY, InFlightRun as Run } from './in-flight-run.ts'
+import type { StateBatch } from './record-state.ts'
+import * as state from './record-state.ts'
+
+/** The group settings that affect delivery. */
+export interface DeliverySettings {
+  readonly maxDeliveryCount: number
+  readonly maxRecordLocks: number
+  readonly lockDurationMs: number
+  /** Members may renew their acquisition locks. */
+  readonly mayRenew: boolean
+  /** Records that are rejected, or released too often, are copied to a dead letter queue before they are archived. */
+  readonly hasDeadLetters: boolean
+  readonly isQueue: boolean
+  /** Nothing is acquired while a record is acquired, pending or on its way to the dead letters. */
+  readonly isFifo: boolean
+}
+
+/** The offsets of the batches that were read, in order. Entries from `count` on are unused. */
+export interface FetchedBatches {
+  readonly count: number
+  readonly bases: readonly number[]
+  readonly lasts: readonly number[]
+}
+
+export interface Acquisition {
+  readonly memberId: string
+  /** KIP-1206: not a record more than `maxRecords`; otherwise whole batches. */
+  readonly isRecordLimit: boolean
+  readonly batchSize: number
+  readonly maxRecords: number
+  /** Where the batches were read from. */
+  readonly fetchOffset: number
+  readonly nowMs: number
+  /** Replaces the group's lock duration. */
+  readonly lockDurationMs?: number | undefined
+}
+
+type Lock = Pick<Acquisition, 'memberId' | 'nowMs' | 'lockDurationMs'>
+
+/** The offsets from the fetch offset to `lastOffset` are for the group, except for `skipped`. */
+export interface Selection {
+  readonly lastOffset: number
+  readonly skipped: FetchedBatches
+}
+
+/** Fields as in ShareFetchResponse. */
+export interface AcquiredRecords {
+  readonly firstOffset: number
+  lastOffset: number
+  readonly deliveryCount: number
+}
+
+/** `types`: one for all, or one for each offset. */
+export interface Acknowledgement {
+  readonly firstOffset: number
+  readonly lastOffset: number
+  readonly types: readonly number[]
+}
+
+const NOTHING: AcquiredRecords[] = []
+/** Batches that have failed before are delivered in smaller pieces, but not after the first failure. */
+const MIN_THROTTLED_DELIVERIES = 2
+/** The persisted count is an int16, and a queue group may have no delivery limit. */
+const MAX_COUNTED_DELIVERIES = 32_767
+
+export class InFlightRecords {
+  #startOffset: number
+  #nextOffset: number
+  readonly #runs = new InFlightRuns()
+  readonly #settings: () => DeliverySettings
+  /** Some run may be available; false: none is. */
+  #mayHaveAvailable = false
+  #acquisitions = 0
+  /** The suspects below this offset have been delivered in the current round. */
+  #roundOffset = 0
+
+  /** `batches` is the persisted state. Offsets missing between them were acquired, and become available. */
+  constructor(startOffset: number, batches: readonly StateBatch[], settings: () => DeliverySettings) {
+    this.#settings = settings
+    this.#startOffset = startOffset
+    this.#nextOffset = startOffset
+    for (const { firstOffset, lastOffset, deliveryState, deliveryCount } of batches) {
+      if (firstOffset < this.#nextOffset || lastOffset < firstOffset || !state.isRecordState(deliveryState)) {
+        throw new Error(`share state: ${firstOffset}-${lastOffset} ${deliveryState} after ${this.#nextOffset}`)
+      }
+      if (firstOffset > this.#nextOffset) this.#add(new Run(this.#nextOffset, firstOffset - 1, state.AVAILABLE, 0))
+      const kept = deliveryState === state.ACQUIRED ? state.AVAILABLE : deliveryState
+      this.#add(new Run(firstOffset, lastOffset, kept, deliveryCount))
+    }
+    this.#mayHaveAvailable = this.#runs.runs.length > 0
+    this.#advance()
+  }
+
+  get startOffset(): number {
+    return this.#startOffset
+  }
+
+  /** After the last record that was ever acquired. */
+  get nextOffset(): number {
+    return this.#nextOffset
+  }
+
+  get runs(): readonly InFlightRun[] {
+    return this.#runs.runs
+  }
+
+  get isEmpty(): boolean {
+    return this.#runs.runs.length === 0
+  }
+
+  /** Where to read on: the first record that is available again, or else what was never fetched. */
+  nextFetchOffset(): number {
+    if (!this.#mayHaveAvailable) return this.#nextOffset
+    let isAnyAvailable = false
+    for (const run of this.#runs.runs) {
+      if (!isAvailable(run)) continue
+      isAnyAvailable = true
+      const first = this.#firstDue(run)
+      if (first <= run.last) return first
+    }
+    this.#mayHaveAvailable = isAnyAvailable
+    return this.#nextOffset
+  }
+
+  /** False if the group has reached its limit of record locks, or must wait to keep the order. */
+  canAcquire(): boolean {
+    if (this.#settings().isFifo && !this.#runs.runs.every((run) => isAvailable(run) || isCompleted(run))) return false
+    return this.nextFetchOffset() !== this.#nextOffset || this.freeLocks() > 0
+  }
+
+  freeLocks(): number {
+    return this.#settings().maxRecordLocks - this.#inFlightCount()
+  }
+
+  /** Starts the next round of suspects if nothing else below `readableEnd` can be acquired. */
+  endRoundIfIdle(readableEnd: number): void {
+    if (this.#roundOffset > 0 && (!this.canAcquire() || this.nextFetchOffset() >= readableEnd)) this.#roundOffset = 0
+  }
+
+  /** The first offset of an available run that may be delivered in this round; past its end if there is none. */
+  #firstDue(run: InFlightRun): number {
+    return run.first < this.#roundOffset && this.#isSuspect(run) ? this.#roundOffset : run.first
+  }
+
+  /** A record is a suspect after two deliveries, and in any case before its last one. */
+  #isSuspect({ deliveryCount }: InFlightRun): boolean {
+    if (deliveryCount === 0) return false
+    return deliveryCount >= Math.min(MIN_THROTTLED_DELIVERIES, this.#settings().maxDeliveryCount - 1)
+  }
+
+  /** The completed records above the start offset (KIP-1226), which do not count towards the lag. */
+  deliveryCompleteCount(): number {
+    let count = 0
+    for (const run of this.#runs.runs) if (state.isTerminal(run.state)) count += run.count
+    return count
+  }
+
+  // Acquiring
+
+  acquire(ask: Acquisition, fetched: FetchedBatches, aborted: FetchedBatches | null): AcquiredRecords[] {
+    if (fetched.count === 0 || ask.maxRecords <= 0) return NOTHING
+    const lastFetched = fetched.lasts[fetched.count - 1]!
+    if (lastFetched < this.#startOffset) return NOTHING
+    const free = this.freeLocks()
+    // Records that became available again can be acquired even at the lock limit.
+    const isFull = free <= 0
+    if (isFull && ask.fetchOffset >= this.#nextOffset) return NOTHING
+    const upTo = isFull ? Math.min(lastFetched, this.#nextOffset - 1) : lastFetched
+    const limit = isFull ? ask.maxRecords : Math.min(ask.maxRecords, free)
+    const base = fetched.bases[0]!
+    if (ask.fetchOffset < base) this.#archiveCompacted(ask.fetchOffset, base)
+    this.#acquisitions++
+    const from = Math.max(base, this.#startOffset)
+    const left = this.#acquireAgain(ask, from, upTo, limit)
+    if (left > 0 && upTo >= this.#nextOffset) this.#acquireNew(ask, fetched, from, upTo, left)
+    if (aborted !== null) this.#archiveAborted(aborted)
+    return this.#acquiredRanges(from, upTo)
+  }
+
+  /** Acquires for a queue group. The selection has applied the limits on records and bytes. */
+  acquireSelected(ask: Acquisition, { lastOffset, skipped }: Selection): AcquiredRecords[] {
+    const { isFifo } = this.#settings()
+    // The state may have changed during a read from disk.
+    if (!this.canAcquire() || (isFifo && ask.fetchOffset !== this.nextFetchOffset())) return NOTHING
+    if (ask.fetchOffset >= this.#nextOffset) this.#roundOffset = 0
+    if (this.freeLocks() > 0) this.#extendTo(lastOffset)
+    for (let index = 0; index < skipped.count; index++) {
+      this.#archive(skipped.bases[index]!, skipped.lasts[index]!, isAvailable)
+    }
+    const acquired: AcquiredRecords[] = []
+    const { runs } = this.#runs
+    for (let index = this.#runs.indexFrom(ask.fetchOffset); index < runs.length; index++) {
+      const run = runs[index]!
+      if (run.first > lastOffset) break
+      const first = Math.max(ask.fetchOffset, this.#firstDue(run))
+      if (!isAvailable(run) || first > Math.min(run.last, lastOffset)) continue
+      const isSuspect = this.#isSuspect(run)
+      if (isSuspect && acquired.length > 0) break
+      index = this.#acquireRange(index, first, isSuspect ? first : lastOffset, ask)
+      acquired.push({ firstOffset: first, lastOffset: runs[index]!.last, deliveryCount: runs[index]!.deliveryCount })
+      if (!isSuspect) continue
+      if (!isFifo) this.#roundOffset = first + 1
+      break
+    }
+    this.#advance()
+    return acquired
+  }
+
+  /** Acquires one given record, out of order. Returns its delivery count, or 0 if it is not available. */
+  claim(offset: number, ask: Lock): number {
+    this.#extendTo(offset)
+    const index = this.#runs.indexFrom(offset)
+    const run = this.#runs.runs[index]
+    if (run === undefined || run.first > offset || !isAvailable(run)) return 0
+    return this.#runs.runs[this.#acquireRange(index, offset, offset, ask)]!.deliveryCount
+  }
+
+  /** Adds the offsets that were never fetched as available records. */
+  #extendTo(lastOffset: number): void {
+    if (lastOffset < this.#nextOffset) return
+    this.#add(new Run(this.#nextOffset, lastOffset, state.AVAILABLE, 0))
+    this.#mayHaveAvailable = true
+  }
+
+  /** Acquires a part of the run at `index`, and returns the index of that part. */
+  #acquireRange(index: number, first: number, last: number, ask: Lock): number {
+    const at = this.#runs.cut(index, first)
+    const run = this.#runs.runs[at]!
+    if (run.last > last) this.#runs.cut(at, last + 1)
+    run.deliveryCount = Math.min(MAX_COUNTED_DELIVERIES, run.deliveryCount + 1)
+    this.#give(run, ask)
+    return at
+  }
+
+  /** Acquires records for redelivery. Returns how many more may be acquired. */
+  #acquireAgain(ask: Acquisition, from: number, upTo: number, limit: number): number {
+    const { runs } = this.#runs
+    const { maxDeliveryCount } = this.#settings()
+    const throttledFrom = Math.max(MIN_THROTTLED_DELIVERIES, Math.ceil(maxDeliveryCount / 2))
+    let left = limit
+    /** The batch of the last acquired run. The rest of that batch is acquired too, unless a record limit applies. */
+    let batchFirst = -1
+    if (!this.#mayHaveAvailable) return left
+    for (let index = this.#runs.indexFrom(from); index < runs.length; index++) {
+      if (left <= 0 && (ask.isRecordLimit || runs[index]!.batchFirst !== batchFirst)) break
+      if (runs[index]!.first > upTo) break
+      if (!isAvailable(runs[index]!)) continue
+      index = this.#runs.cut(index, from)
+      const run = runs[index]!
+      const isThrottled = run.deliveryCount >= throttledFrom
+      // A record that has failed often is delivered alone, so that it does not make its neighbours fail.
+      if (isThrottled && left < limit) return 0
+      let count = Math.min(run.last, upTo) - run.first + 1
+      if (ask.isRecordLimit) count = Math.min(count, left)
+      if (isThrottled) count = Math.min(count, throttledCount(run, throttledFrom, maxDeliveryCount))
+      if (count < run.count) this.#runs.cut(index, run.first + count)
+      run.deliveryCount++
+      this.#give(run, ask)
+      batchFirst = run.batchFirst
+      left -= count
+      if (isThrottled) return 0
+    }
+    return left
+  }
+
+  #acquireNew(ask: Acquisition, fetched: FetchedBatches, from: number, upTo: number, limit: number): void {
+    const first = Math.max(this.#nextOffset, from)
+    let last = upTo
+    if (last - first + 1 > limit) {
+      last = first + limit - 1
+      if (!ask.isRecordLimit) last = Math.min(upTo, endOfBatch(fetched, last))
+    }
+    if (this.isEmpty) this.#startOffset = first
+    let begin = first
+    if (!ask.isRecordLimit && last - first + 1 > ask.batchSize) {
+      for (let index = 0; index < fetched.count && fetched.bases[index]! <= last; index++) {
+        const base = fetched.bases[index]!
+        if (base - begin < ask.batchSize) continue
+        this.#addAcquired(begin, base - 1, ask)
+        begin = base
+      }
+    }
+    this.#addAcquired(begin, last, ask)
+  }
+
+  #addAcquired(first: number, last: number, ask: Acquisition): void {
+    const run = new Run(first, last, state.ACQUIRED, 1)
+    this.#give(run, ask)
+    this.#add(run)
+  }
+
+  #add(run: InFlightRun): void {
+    this.#runs.runs.push(run)
+    this.#nextOffset = run.last + 1
+  }
+
+  #give(run: InFlightRun, ask: Lock): void {
+    run.state = state.ACQUIRED
+    run.memberId = ask.memberId
+    run.lockedUntilMs = ask.nowMs + (ask.lockDurationMs ?? this.#settings().lockDurationMs)
+    run.acquisition = this.#acquisitions
+  }
+
+  /** The ranges of the current acquisition. Adjacent runs that were cut from one batch are merged. */
+  #acquiredRanges(from: number, upTo: number): AcquiredRecords[] {
+    const { runs } = this.#runs
+    const ranges: AcquiredRecords[] = []
+    let before: InFlightRun | null = null
+    for (let index = this.#runs.indexFrom(from); index < runs.length && runs[index]!.first <= upTo; index++) {
+      const run = runs[index]!
+      if (run.acquisition !== this.#acquisitions || run.state !== state.ACQUIRED) continue
+      const last = ranges[ranges.length - 1]
+      const isSame =
+        before?.batchFirst === run.batchFirst &&
+        last?.lastOffset === run.first - 1 &&
+        last.deliveryCount === run.deliveryCount
+      if (isSame) last.lastOffset = run.last
+      else ranges.push({ firstOffset: run.first, lastOffset: run.last, deliveryCount: run.deliveryCount })
+      before = run
+    }
+    return ranges
+  }
+
+  /** Archives the available offsets that compaction has removed. */
+  #archiveCompacted(from: number, end: number): void {
+    this.#archive(from, end - 1, isAvailable)
+    this.#advance()
+  }
+
+  #archiveAborted(aborted: FetchedBatches): void {
+    const isNew = (run: InFlightRun) => run.state === state.ACQUIRED && run.acquisition === this.#acquisitions
+    for (let index = 0; index < aborted.count; index++) {
+      this.#archive(aborted.bases[index]!, aborted.lasts[index]!, isNew)
+    }
+    this.#advance()
+  }
+
+  #archive(first: number, last: number, isMeant: (run: InFlightRun) => boolean): void {
+    const { runs } = this.#runs
+    for (let index = this.#runs.indexFrom(first); index < runs.length; index++) {
+      if (runs[index]!.first > last) return
+      if (!isMeant(runs[index]!)) continue
+      index = this.#runs.cut(index, first)
+      const run = runs[index]!
+      if (run.last > last) this.#runs.cut(index, last + 1)
+      run.state = state.ARCHIVED
+      run.memberId = NOBODY
+    }
+  }
+
+  // Acknowledging
+
+  /** Applies all acknowledgements, which ascend, or none. Changed runs become pending and are added to `changed`. */
+  acknowledge(
+    memberId: string,
+    acknowledgements: readonly Acknowledgement[],
+    nowMs: number,
+    changed: InFlightRun[],
+  ): ApiError | null {
+    let end = -1
+    for (const one of acknowledgements) {
+      const { firstOffset, lastOffset, types } = one
+      // Overlap with the previous acknowledgement is an error, unless it lies below the start offset.
+      const isTwice = firstOffset <= end && end >= this.#startOffset
+      const twice = isTwice
+        ? this.#runs.runs[this.#runs.indexFrom(Math.max(firstOffset, this.#startOffset))]
+        : undefined
+      const isWholeTwice = twice?.isWhole === true
+      const found = this.#acknowledgeProblem(memberId, one)
+      if (found !== null) return found
+      if (isTwice) return isWholeTwice ? fault.NOT_ACQUIRED : fault.OFFSET_NOT_ACQUIRED
+      // A renewed record is still acquired.
+      end = types[types.length - 1] === state.RENEW ? lastOffset - 1 : lastOffset
+    }
+    for (const { firstOffset, lastOffset, types } of acknowledgements) {
+      if (types.length === 1) {
+        this.#acknowledgeRange(firstOffset, lastOffset, types[0]!, nowMs, changed)
+        continue
+      }
+      for (let begin = 0, end = 1; begin < types.length; begin = end++) {
+        while (end < types.length && types[end] === types[begin]) end++
+        this.#acknowledgeRange(firstOffset + begin, firstOffset + end - 1, types[begin]!, nowMs, changed)
+      }
+    }
+    return null
+  }
+
+  #acknowledgeProblem(memberId: string, { firstOffset, lastOffset, types }: Acknowledgement): ApiError | null {
+    const start = this.#startOffset
+    // The log start offset has moved past these records.
+    if (lastOffset < start) return null
+    const { runs } = this.#runs
+    if (runs.length === 0 || (firstOffset < runs[0]!.first && firstOffset >= start)) return fault.NOT_FOUND
+    if (firstOffset >= this.#nextOffset) return fault.FIRST_PAST
+    if (lastOffset >= this.#nextOffset) return fault.LAST_PAST
+    const from = Math.max(firstOffset, start)
+    let isAny = false
+    for (let index = this.#runs.indexFrom(from); index < runs.length; index++) {
+      const run = runs[index]!
+      if (run.first > lastOffset) break
+      isAny = true
+      const { isWhole, batchFirst, batchCount } = run
+      if (run.state !== state.ACQUIRED) return isWhole ? fault.NOT_ACQUIRED : fault.OFFSET_NOT_ACQUIRED
+      if (run.isPending) return fault.IS_PENDING
+      if (run.memberId !== memberId) return isWhole ? fault.NOT_OWNER : fault.NOT_OWNER_OF_OFFSET
+      if (types.length > 1 || batchFirst < firstOffset || batchFirst + batchCount - 1 > lastOffset) run.isWhole = false
+    }
+    if (!isAny) return fault.NOT_FOUND
+    return types.includes(state.RENEW) && !this.#settings().mayRenew ? fault.NO_RENEWAL : null
+  }
+
+  #acknowledgeRange(first: number, last: number, type: number, nowMs: number, changed: InFlightRun[]): void {
+    const { runs } = this.#runs
+    const from = Math.max(first, this.#startOffset)
+    for (let index = this.#runs.indexFrom(from); index < runs.length; index++) {
+      // A run that contains the start offset stays uncut while an earlier run is pending.
+      if (runs[index]!.first > last || last < from) return
+      index = this.#runs.cut(index, from)
+      const run = runs[index]!
+      if (run.last > last) this.#runs.cut(index, last + 1)
+      if (type === state.RENEW) run.lockedUntilMs = nowMs + this.#settings().lockDurationMs
+      else this.#change(run, this.#stateFor(run, type), changed)
+    }
+  }
+
+  #stateFor(run: InFlightRun, type: number): state.RecordState {
+    run.ending = type === state.REJECT ? 'rejected' : 'failed'
+    switch (type) {
+      case state.ACCEPT:
+        return state.ACKNOWLEDGED
+      case state.RELEASE:
+        return this.#releasedState(run)
+      case state.REJECT:
+        return this.#settings().hasDeadLetters ? state.ARCHIVING : state.ARCHIVED
+      default:
+        return state.ARCHIVED
+    }
+  }
+
+  #releasedState({ deliveryCount }: InFlightRun): state.RecordState {
+    const { maxDeliveryCount, hasDeadLetters } = this.#settings()
+    if (deliveryCount < maxDeliveryCount) return state.AVAILABLE
+    return hasDeadLetters ? state.ARCHIVING : state.ARCHIVED
+  }
+
+  #change(run: InFlightRun, next: state.RecordState, changed: InFlightRun[]): void {
+    run.previousMemberId = run.memberId
+    run.memberId = NOBODY
+    run.state = next
+    run.isPending = true
+    changed.push(run)
+  }
+
+  /** Whether the member has the record, with a lock that has not expired. */
+  isHeldBy(memberId: string, offset: number, nowMs: number): boolean {
+    const run = this.#runs.runs[this.#runs.indexFrom(offset)]
+    if (run === undefined || run.first > offset || run.state !== state.ACQUIRED) return false
+    return run.memberId === memberId && run.lockedUntilMs > nowMs
+  }
+
+  /** Undoes the delivery of a held record. Nothing is written, because acquisitions are not persisted. */
+  giveBack(offset: number): void {
+    const index = this.#runs.cut(this.#runs.indexFrom(offset), offset)
+    const run = this.#runs.runs[index]!
+    if (run.last > offset) this.#runs.cut(index, offset + 1)
+    run.state = state.AVAILABLE
+    run.memberId = NOBODY
+    run.deliveryCount--
+    this.#mayHaveAvailable = true
+  }
+
+  /** The runs that were merged since the last call, which the next write persists. */
+  takeMerged(): InFlightRun[] {
+    const merged = this.#runs.runs.filter(({ isMerged }) => isMerged)
+    for (const run of merged) run.isMerged = false
+    return merged
+  }
+
+  /** The member is gone: all that it has acquired is released, and pending. */
+  release(memberId: string, changed: InFlightRun[]): void {
+    for (const run of this.#runs.runs) {
+      if (run.state === state.ACQUIRED && run.memberId === memberId)
+        this.#change(run, this.#releasedState(run), changed)
+    }
+  }
+
+  /** Completes the pending change if it is durable, and rolls it back otherwise. */
+  settle(changed: readonly InFlightRun[], isKept: boolean, nowMs: number): void {
+    for (const run of changed) {
+      run.isPending = false
+      if (!isKept) this.#takeBack(run, nowMs)
+      run.previousMemberId = NOBODY
+      if (run.state === state.AVAILABLE) this.#mayHaveAvailable = true
+    }
+    this.#dropBelowStart()
+    this.#advance()
+  }
+
+  #takeBack(run: InFlightRun, nowMs: number): void {
+    if (nowMs >= run.lockedUntilMs) {
+      run.state = this.#releasedState(run)
+      return
+    }
+    run.state = state.ACQUIRED
+    run.memberId = run.previousMemberId
+  }
+
+  /** Expires locks. Changed runs are added to `changed`, but do not become pending. */
+  expire(nowMs: number, changed: InFlightRun[]): void {
+    for (const run of this.#runs.runs) {
+      if (run.state !== state.ACQUIRED || run.lockedUntilMs > nowMs) continue
+      run.state = this.#releasedState(run)
+      run.ending = 'timeout'
+      run.memberId = NOBODY
+      changed.push(run)
+      if (run.state === state.AVAILABLE) this.#mayHaveAvailable = true
+    }
+    this.#advance()
+  }
+
+  /** When the first lock ends; Infinity when there is none. */
+  firstLockEndMs(): number {
+    let first = Number.POSITIVE_INFINITY
+    for (const run of this.#runs.runs) {
+      if (run.state === state.ACQUIRED && run.lockedUntilMs < first) first = run.lockedUntilMs
+    }
+    return first
+  }
+
+  /** Called when the dead letter is written, or never will be. */
+  archive(run: InFlightRun): void {
+    if (run.state === state.ARCHIVING) run.state = state.ARCHIVED
+  }
+
+  /** Advances the start offset. Called once the change made by `archive` is durable. */
+  advance(): void {
+    this.#advance()
+  }
+
+  /** Follows the log start offset: records below it can no longer be delivered. */
+  moveStart(logStartOffset: number): void {
+    if (logStartOffset <= this.#startOffset) return
+    this.#startOffset = logStartOffset
+    this.#dropBelowStart()
+    if (this.#nextOffset < logStartOffset) this.#nextOffset = logStartOffset
+    this.#advance()
+  }
+
+  /** Pending runs stay until they are settled. */
+  #dropBelowStart(): void {
+    const { runs } = this.#runs
+    const start = this.#startOffset
+    while (runs.length > 0 && runs[0]!.first < start && !runs[0]!.isPending) {
+      if (runs[0]!.last >= start) {
+        // The run keeps its identity: a dead letter write may be in flight, and archives this object when it ends.
+        runs[0]!.first = start
+        return
+      }
+      runs.shift()
+    }
+  }
+
+  #advance(): void {
+    const { runs } = this.#runs
+    if (this.#settings().isQueue) this.#runs.mergeCompleted()
+    let done = 0
+    while (done < runs.length && isCompleted(runs[done]!)) done++
+    if (done === 0) return
+    runs.splice(0, done)
+    this.#startOffset = Math.max(this.#startOffset, runs[0]?.first ?? this.#nextOffset)
+  }
+
+  #inFlightCount(): number {
+    if (this.#settings().isQueue) return this.#runs.openCount()
+    return this.isEmpty ? 0 : this.#nextOffset - this.#startOffset
+  }
+}
+
+const isAvailable = (run: InFlightRun): boolean => run.state === state.AVAILABLE && !run.isPending
+
+/** Half of the batch after half of the deliveries, then a quarter, …, and one record the last time. */
+function throttledCount(run: InFlightRun, throttledFrom: number, maxDeliveryCount: number): number {
+  if (maxDeliveryCount > 2 && run.deliveryCount === maxDeliveryCount - 1) return 1
+  return Math.max(1, run.batchCount >> (run.deliveryCount - throttledFrom + 1))
+}
+
+/** The last offset of the batch that holds `offset`; the offset itself when none does. */
+function endOfBatch(fetched: FetchedBatches, offset: number): number {
+  for (let index = 0; index < fetched.count; index++) {
+    if (fetched.lasts[index]! < offset) continue
+    return fetched.bases[index]! <= offset ? fetched.lasts[index]! : offset
+  }
+  return offset
+}
+
+/** Converts ascending runs to their persisted form, merging neighbours in the same state. */
+export function stateBatches(runs: readonly InFlightRun[]): StateBatch[] {
+  const batches: { firstOffset: number; lastOffset: number; deliveryState: number; deliveryCount: number }[] = []
+  for (const run of runs) {
+    const last = batches[batches.length - 1]
+    const isSame =
+      last?.lastOffset === run.first - 1 && last.deliveryState === run.state && last.deliveryCount === run.deliveryCount
+    if (isSame) last.lastOffset = run.last
+    else {
+      const { first, last: lastOffset, state: deliveryState, deliveryCount } = run
+      batches.push({ firstOffset: first, lastOffset, deliveryState, deliveryCount })
+    }
+  }
+  return batches
+}

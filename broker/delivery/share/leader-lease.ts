@@ -1,0 +1,63 @@
+// Keeps a replaced leader from delivering a queue group's records that were accepted through its successor.
+// Acquisitions are not persisted, so only a write of the delivery state tells a leader that it has been replaced.
+//
+// A write that succeeds was ordered before any successor loaded the state. A leader delivers for LEASE_MS from the
+// start of such a write, and a successor confirms nothing for LEASE_MS after loading. A busy group renews the lease
+// with its acknowledgements; an idle one needs an empty write before its next delivery.
+
+import type { Host } from '../../../host/host.ts'
+
+const LEASE_MS = 500
+/** Bounds how long an unavailable share coordinator holds up a fetch. */
+const VERIFY_TIMEOUT_MS = 5000
+
+export class LeaderLease {
+  readonly #host: Host
+  #expiresAtMs = Number.NEGATIVE_INFINITY
+  #predecessorExpiresAtMs = Number.NEGATIVE_INFINITY
+  #verification: { readonly startedAtMs: number; readonly isLeader: Promise<boolean> } | null = null
+
+  constructor(host: Host) {
+    this.#host = host
+  }
+
+  get isValid(): boolean {
+    return this.#host.clock.monotonic() < this.#expiresAtMs
+  }
+
+  /** The state was loaded, and another broker may have led before. */
+  onTakeover(): void {
+    this.#predecessorExpiresAtMs = this.#host.clock.monotonic() + LEASE_MS
+  }
+
+  /** `startedAtMs` is of a write that has succeeded. */
+  renew(startedAtMs: number): void {
+    this.#expiresAtMs = Math.max(this.#expiresAtMs, startedAtMs + LEASE_MS)
+  }
+
+  /** Returns `value`, or a promise of it while a predecessor may still deliver. */
+  afterPredecessor<T>(value: T): T | Promise<T> {
+    const leftMs = this.#predecessorExpiresAtMs - this.#host.clock.monotonic()
+    if (leftMs <= 0) return value
+    return new Promise((resolve) => this.#host.timers.after(Math.ceil(leftMs), () => resolve(value)))
+  }
+
+  /**
+   * Resolves to true if the lease was valid at the time of this call, however long the write took. Concurrent calls
+   * share a write.
+   */
+  verify(write: (done: (isWritten: boolean) => void) => void): Promise<boolean> {
+    const { clock, timers } = this.#host
+    const nowMs = clock.monotonic()
+    if (this.#verification === null || nowMs >= this.#verification.startedAtMs + LEASE_MS) {
+      const { promise, resolve } = Promise.withResolvers<boolean>()
+      const timeout = timers.after(VERIFY_TIMEOUT_MS, () => resolve(false))
+      this.#verification = { startedAtMs: nowMs, isLeader: promise }
+      write((isWritten) => {
+        timeout.cancel()
+        resolve(isWritten)
+      })
+    }
+    return this.#verification.isLeader
+  }
+}

@@ -1,0 +1,425 @@
+// One ShareFetch over the partitions of a session: reads where records may be acquired, acquires them, and waits when
+// there are none (Kafka: DelayedShareFetch).
+//
+//   try all ──records, an error, or no time to wait──▶ done
+//     │  ▲
+//     ▼  └── more is visible, or something was released ──┐
+//    wait ────────────────────────────────────────────────┘
+//
+// A partition is read by one fetch at a time: a second one would read the same records in vain. What is read from
+// memory is acquired within the call, so two fetches see each other only when one of them reads from the disk.
+//
+// The bytes that are read are retained (host/memory/slab.ts), and the response takes over those that it carries. They
+// count against fetch memory until `release`, because a response may wait for the request's acknowledgements to be
+// durable. While that memory is exhausted, nothing is read until the fetch is woken or times out.
+
+import { DiskError } from '../../../host/disk.ts'
+import { releaseAll } from '../../../host/memory/slab.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { CodecUnavailable } from '../../../protocol/records/errors.ts'
+import { STALE_READ } from '../../../storage/log/log-reader.ts'
+import type { FetchMemory } from '../../data/fetch/delayed-fetch.ts'
+import { isUnknownOrDenied } from '../../data/fetch/fetch-target.ts'
+import { Deadline, type Deadlines } from '../../replication/deadlines.ts'
+import type { Partition } from '../../replication/partition.ts'
+import type { PartitionWatcher } from '../../replication/watchers.ts'
+import type { AcquiredRecords, Acquisition, FetchedBatches, InFlightRecords } from './in-flight-records.ts'
+import { abortedBatches, ReadBatches } from './read-batches.ts'
+import { select } from './selection.ts'
+import type { ShareGroupSettings } from './share-group-settings.ts'
+import { type SharePartition, type ShareWaiter, UNREADABLE } from './share-partition.ts'
+
+export interface ShareFetchLimits {
+  readonly memberId: string
+  readonly maxWaitMs: number
+  readonly minSize: number
+  readonly maxSize: number
+  readonly maxRecords: number
+  readonly batchSize: number
+  readonly isRecordLimit: boolean
+  /** Set for a consumer without a session, which gets single records and chooses the duration of their locks. */
+  readonly lease?: { readonly lockDurationMs: number; readonly maxPayloadSize: number }
+}
+
+/** What a fetch wants of a share partition. */
+export interface FetchedShare
+  extends Pick<SharePartition, 'errorCode' | 'records' | 'readableEnd' | 'readableCount' | 'followLogStart'>,
+    Pick<
+      SharePartition,
+      'isReading' | 'recordSize' | 'requestFlush' | 'watchLocks' | 'wake' | 'addWaiter' | 'removeWaiter' | 'onSkipped'
+    >,
+    Pick<SharePartition, 'mayBeReplaced' | 'verifyLeadership'> {
+  readonly settings: Pick<ShareGroupSettings, 'readCommitted' | 'isQueue' | 'filter'>
+  readonly partition: Pick<Partition, 'watch' | 'unwatch'> & {
+    readonly log: Pick<Partition['log'], 'read' | 'abortedTransactions' | 'segments'>
+  }
+}
+
+/** Where a read began; some of the segments may have been deleted since. */
+interface ReadFrom {
+  readonly fetchOffset: number
+  readonly segments: Partition['log']['segments']
+}
+
+/** The result of one attempt to read a target. */
+type Turn = typeof DONE | typeof AGAIN | typeof READING
+const DONE = 0
+const AGAIN = 1
+const READING = 2
+
+const NO_RECORDS: readonly Uint8Array[] = []
+const NOTHING: readonly AcquiredRecords[] = []
+/** One read is for about as many records as may be acquired; some are larger than the last ones were. */
+const READ_SLACK = 1.25
+const MIN_READ_SIZE = 64 * 1024
+/** Reads of one partition in a row that bring nothing to acquire: aborted transactions, say. The next fetch goes on. */
+const MAX_EMPTY_READS = 8
+
+/** One partition of a fetch, and its result. */
+export class ShareFetchTarget implements PartitionWatcher, ShareWaiter {
+  readonly topicId: string
+  readonly index: number
+  /** Null: it cannot be fetched from, and errorCode says why. */
+  readonly share: FetchedShare | null
+  errorCode: number
+  records: readonly Uint8Array[] = NO_RECORDS
+  acquired: readonly AcquiredRecords[] = NOTHING
+  emptyReads = 0
+  /** The current attempt has verified that this broker is the leader. */
+  isVerified = false
+  waitIndex = -1
+  fetch: ShareFetch | null = null
+
+  constructor(topicId: string, index: number, share: FetchedShare | number) {
+    this.topicId = topicId
+    this.index = index
+    this.share = typeof share === 'number' ? null : share
+    this.errorCode = typeof share === 'number' ? share : ErrorCode.NONE
+  }
+
+  onProgress(): void {
+    this.fetch?.tryAgain()
+  }
+
+  onShareProgress(): void {
+    this.fetch?.tryAgain()
+  }
+}
+
+export class ShareFetch extends Deadline {
+  readonly #targets: readonly ShareFetchTarget[]
+  readonly #limits: ShareFetchLimits
+  readonly #deadlines: Pick<Deadlines, 'add' | 'remove'>
+  readonly #memory: FetchMemory
+  readonly #now: () => number
+  readonly #done: () => void
+  #isDone = false
+  #isTimeUp: boolean
+  #isWaiting = false
+  /** An attempt is running. A call of `tryAgain` during it only asks for another attempt. */
+  #isTrying = false
+  #isStale = false
+  #index = 0
+  #acquiredCount = 0
+  #size = 0
+  #payloadSize = 0
+  /** The bytes reserved in #memory for the records read, until they are sent. */
+  #granted = 0
+
+  /** `done` is called once, now or later, when `targets` hold their results. It takes ownership of their records. */
+  constructor(
+    targets: readonly ShareFetchTarget[],
+    limits: ShareFetchLimits,
+    deadlines: Pick<Deadlines, 'add' | 'remove'>,
+    memory: FetchMemory,
+    now: () => number,
+    done: () => void,
+  ) {
+    super()
+    this.#targets = targets
+    this.#limits = limits
+    this.#deadlines = deadlines
+    this.#memory = memory
+    this.#now = now
+    this.#done = done
+    this.#isTimeUp = limits.maxWaitMs <= 0 || targets.length === 0
+  }
+
+  start(): void {
+    this.tryAgain()
+  }
+
+  /** There may be something to acquire now. */
+  tryAgain(): void {
+    if (this.#isDone) return
+    if (this.#isTrying) {
+      this.#isStale = true
+      return
+    }
+    if (!this.#isTimeUp && !this.#isEnough()) {
+      for (const { share } of this.#targets) share?.requestFlush()
+      this.#wait()
+      return
+    }
+    this.#isTrying = true
+    this.#isStale = false
+    this.#index = 0
+    for (const target of this.#targets) {
+      target.emptyReads = 0
+      target.isVerified = false
+    }
+    this.#tryOn()
+  }
+
+  override onDue(): void {
+    this.#isTimeUp = true
+    this.tryAgain()
+  }
+
+  /** The connection has closed, so there is no response. Acquired records are released with the session. */
+  cancel(): void {
+    if (this.#isDone) return
+    this.#end()
+    this.#drop()
+    // A read under way holds its memory until it ends.
+    if (!this.#isTrying) this.release()
+  }
+
+  /** Returns the reserved memory. Called just before the response is sent, which is accounted for separately. */
+  release(): void {
+    this.#giveBack(this.#granted)
+  }
+
+  #giveBack(size: number): void {
+    this.#granted -= size
+    this.#memory.release(size)
+  }
+
+  /** Whether the wanted minimum is there, by the size of the records seen lately. */
+  #isEnough(): boolean {
+    const { minSize } = this.#limits
+    if (minSize <= 1) return true
+    let size = 0
+    let isSomewhere = false
+    for (const { share, errorCode } of this.#targets) {
+      if (isUnknownOrDenied(errorCode)) continue
+      isSomewhere = true
+      if (share === null || errorCode !== ErrorCode.NONE || share.errorCode !== ErrorCode.NONE) return true
+      const { records } = share
+      if (share.readableEnd === UNREADABLE) return true
+      if (records?.canAcquire() === true) size += share.readableCount(records) * share.recordSize
+    }
+    return !isSomewhere || size >= minSize
+  }
+
+  #tryOn(): void {
+    while (this.#index < this.#targets.length) {
+      const next = this.#tryTarget(this.#targets[this.#index]!)
+      if (next === READING) return
+      if (next === DONE) this.#index++
+    }
+    this.#onAllTried()
+  }
+
+  /** After READING, the attempt continues when the read completes. */
+  #tryTarget(target: ShareFetchTarget): Turn {
+    const { share } = target
+    if (share === null || target.errorCode !== ErrorCode.NONE) return DONE
+    if (share.errorCode !== ErrorCode.NONE) {
+      target.errorCode = share.errorCode
+      return DONE
+    }
+    const { records } = share
+    const { maxRecords, maxSize } = this.#limits
+    if (records === null || share.isReading || target.acquired !== NOTHING) return DONE
+    if (this.#acquiredCount >= maxRecords || (this.#size > 0 && this.#size >= maxSize)) return DONE
+    share.followLogStart()
+    const end = share.readableEnd
+    records.endRoundIfIdle(end)
+    if (!records.canAcquire()) return DONE
+    const { partition } = share
+    const fetchOffset = records.nextFetchOffset()
+    if (end === UNREADABLE) target.errorCode = ErrorCode.KAFKA_STORAGE_ERROR
+    if (fetchOffset >= end) {
+      share.requestFlush()
+      return DONE
+    }
+    if (!target.isVerified && share.mayBeReplaced) return this.#verify(target, share, records)
+    const wanted = Math.max(MIN_READ_SIZE, (maxRecords - this.#acquiredCount) * share.recordSize * READ_SLACK)
+    const size = Math.min(Math.ceil(wanted), maxSize - this.#size)
+    const granted = this.#memory.grant(size)
+    if (granted === 0 && size > 0) return DONE
+    this.#granted += granted
+    share.isReading = true
+    let turn: Turn = READING
+    let isAsync = false
+    const from: ReadFrom = { fetchOffset, segments: partition.log.segments }
+    partition.log.read(fetchOffset, granted, end, this.#size === 0, (errorCode, slices, size, nextOffset) => {
+      share.isReading = false
+      const sizeBefore = this.#size
+      turn = this.#take(target, share, from, errorCode, slices, size, nextOffset)
+      // The amount is negative if a batch was larger than the reservation.
+      this.#giveBack(this.#isDone ? this.#granted : granted - (this.#size - sizeBefore))
+      if (!isAsync) return
+      if (turn === DONE) this.#index++
+      if (!this.#isDone) this.#tryOn()
+      // Wakes the fetches that skipped the partition while it was being read.
+      share.wake()
+    })
+    isAsync = turn === READING
+    return turn
+  }
+
+  /** The attempt continues with the same target, as it does after a read from disk. */
+  #verify(target: ShareFetchTarget, share: FetchedShare, records: InFlightRecords): Turn {
+    void share.verifyLeadership(records).then((isLeader) => {
+      target.isVerified = isLeader
+      if (!isLeader) target.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER
+      if (this.#isDone) this.release()
+      else this.#tryOn()
+    })
+    return READING
+  }
+
+  /** Acquires from what was read. AGAIN: nothing could be acquired, but more records may follow. */
+  #take(
+    target: ShareFetchTarget,
+    share: FetchedShare,
+    from: ReadFrom,
+    errorCode: number,
+    slices: readonly Uint8Array[],
+    size: number,
+    nextOffset: number,
+  ): Turn {
+    const { records } = share
+    const { fetchOffset } = from
+    if (this.#isDone || records === null || errorCode !== ErrorCode.NONE || size === 0) {
+      releaseAll(slices)
+      if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) target.errorCode = errorCode
+      return nextOffset === STALE_READ && records !== null && ++target.emptyReads < MAX_EMPTY_READS ? AGAIN : DONE
+    }
+    const batches = new ReadBatches(slices)
+    const aborted = this.#findAborted(target, share, batches, from, nextOffset)
+    if (aborted === undefined) {
+      releaseAll(slices)
+      return DONE
+    }
+    const { memberId, isRecordLimit, batchSize, maxRecords, lease } = this.#limits
+    share.recordSize = Math.max(1, size / (batches.lasts[batches.count - 1]! - batches.bases[0]! + 1))
+    const ask = {
+      memberId,
+      isRecordLimit,
+      batchSize: Math.max(1, batchSize),
+      maxRecords: maxRecords - this.#acquiredCount,
+      fetchOffset,
+      nowMs: this.#now(),
+      lockDurationMs: lease?.lockDurationMs,
+    }
+    let acquired: AcquiredRecords[]
+    try {
+      acquired =
+        share.settings.isQueue || lease !== undefined
+          ? this.#acquireSelected(share, records, ask, batches, aborted)
+          : records.acquire(ask, batches, aborted)
+    } catch (error) {
+      // A selection decompresses, and nothing catches what the callback of a read throws.
+      if (!(error instanceof CodecUnavailable)) throw error
+      releaseAll(slices)
+      target.errorCode = ErrorCode.KAFKA_STORAGE_ERROR
+      return DONE
+    }
+    if (acquired.length === 0) {
+      releaseAll(slices)
+      return records.nextFetchOffset() !== fetchOffset && ++target.emptyReads < MAX_EMPTY_READS ? AGAIN : DONE
+    }
+    share.watchLocks(lease?.lockDurationMs)
+    const kept = batches.keep(acquired[0]!.firstOffset, acquired[acquired.length - 1]!.lastOffset)
+    target.records = kept
+    target.acquired = acquired
+    for (const { firstOffset, lastOffset } of acquired) this.#acquiredCount += lastOffset - firstOffset + 1
+    for (const { length } of kept) this.#size += length
+    return DONE
+  }
+
+  #acquireSelected(
+    share: FetchedShare,
+    records: InFlightRecords,
+    ask: Acquisition,
+    batches: ReadBatches,
+    aborted: FetchedBatches | null,
+  ): AcquiredRecords[] {
+    const { fetchOffset, isRecordLimit, maxRecords } = ask
+    const selection = select(batches, aborted, share.settings.filter, {
+      fetchOffset,
+      isRecordLimit,
+      maxRecords: fetchOffset < records.nextOffset ? maxRecords : Math.min(maxRecords, records.freeLocks()),
+      maxPayloadSize: (this.#limits.lease?.maxPayloadSize ?? Number.POSITIVE_INFINITY) - this.#payloadSize,
+      needsOne: this.#acquiredCount === 0,
+    })
+    const acquired = records.acquireSelected(ask, selection)
+    if (acquired.length > 0) this.#payloadSize += selection.payloadSize
+    if (selection.skipped.count > 0) share.onSkipped()
+    return acquired
+  }
+
+  /** Undefined if the transaction index cannot be read. */
+  #findAborted(
+    target: ShareFetchTarget,
+    share: FetchedShare,
+    batches: ReadBatches,
+    { fetchOffset, segments }: ReadFrom,
+    nextOffset: number,
+  ) {
+    if (!share.settings.readCommitted) return null
+    try {
+      const aborted = share.partition.log.abortedTransactions(fetchOffset, nextOffset, segments)
+      return aborted.length === 0 ? null : abortedBatches(batches, aborted)
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      target.errorCode = ErrorCode.KAFKA_STORAGE_ERROR
+      return undefined
+    }
+  }
+
+  #onAllTried(): void {
+    this.#isTrying = false
+    const somewhere = this.#targets.filter(({ errorCode }) => !isUnknownOrDenied(errorCode))
+    const hasError = somewhere.length === 0 || somewhere.some(({ errorCode }) => errorCode !== ErrorCode.NONE)
+    // The next fetch continues after the skipped records.
+    const hasMore = this.#targets.some(({ emptyReads }) => emptyReads >= MAX_EMPTY_READS)
+    if (this.#acquiredCount > 0 || hasError || hasMore || this.#isTimeUp) {
+      this.#end()
+      this.#done()
+    } else if (this.#isStale) this.tryAgain()
+    else this.#wait()
+  }
+
+  #wait(): void {
+    if (this.#isWaiting) return
+    this.#isWaiting = true
+    this.#deadlines.add(this, this.#limits.maxWaitMs)
+    for (const target of this.#targets) {
+      target.fetch = this
+      target.share?.addWaiter(target)
+      target.share?.partition.watch(target)
+    }
+  }
+
+  #end(): void {
+    this.#isDone = true
+    this.#deadlines.remove(this)
+    if (!this.#isWaiting) return
+    for (const target of this.#targets) {
+      target.fetch = null
+      target.share?.removeWaiter(target)
+      target.share?.partition.unwatch(target)
+    }
+  }
+
+  #drop(): void {
+    for (const target of this.#targets) {
+      releaseAll(target.records)
+      target.records = NO_RECORDS
+    }
+  }
+}

@@ -1,0 +1,81 @@
+// The settings of a share group: its overrides on top of the broker's defaults, cached until either changes.
+
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { type ConfigTable, canonicalText, configFault, parseConfig, splitList } from '../../config/config-row.ts'
+import { groupConfigs } from '../../config/group-configs.ts'
+import type { DeliverySettings } from './in-flight-records.ts'
+import { RecordFilter } from './selection.ts'
+
+export interface ShareGroupSettings extends DeliverySettings {
+  /** Aborted transactions are not delivered, and undecided ones not yet. */
+  readonly readCommitted: boolean
+  /** latest, earliest or by_duration:…, for a group that has no offsets yet. */
+  readonly autoOffsetReset: string
+  /** Empty: there is none. */
+  readonly deadLetterTopic: string
+  readonly copiesDeadLetters: boolean
+  readonly isBroadcast: boolean
+  readonly filter: RecordFilter
+}
+
+type Name = keyof typeof groupConfigs
+const table: ConfigTable = groupConfigs
+
+export function shareGroupSettings(
+  config: BrokerConfig,
+  own: ReadonlyMap<string, string>,
+  hasDeadLetters: boolean,
+  groupId: string,
+): ShareGroupSettings {
+  const text = (name: Name): string => {
+    const value = own.get(name)
+    const row = table[name]!
+    const isValid = value !== undefined && configFault(name, row, value) === null
+    return isValid ? canonicalText(row, value) : (row.default ?? '')
+  }
+  // An override outside the broker's bounds is clamped to them.
+  const bounded = (name: Name, server: number, min: number, max: number): number => {
+    const value = own.get(name)
+    const row = table[name]!
+    const parsed = value !== undefined && configFault(name, row, value) === null ? parseConfig(row, value) : undefined
+    return typeof parsed === 'number' ? Math.min(max, Math.max(min, parsed)) : server
+  }
+  const deadLetterTopic = text('errors.deadletterqueue.topic.name')
+  const limit = text('milena.delivery.limit')
+  const labels = splitList(text('milena.labels'))
+  const isFifo = text('milena.fifo.enable') === 'true'
+  const isBroadcast = text('milena.broadcast.enable') === 'true'
+  const queueLimit = limit === '' ? null : limit === '-1' ? Number.POSITIVE_INFINITY : Number(limit)
+  return {
+    isQueue: queueLimit !== null || labels.length > 0 || isFifo || isBroadcast,
+    isFifo,
+    isBroadcast,
+    filter: new RecordFilter(groupId, labels, text('milena.labels.match') === 'and'),
+    maxDeliveryCount:
+      queueLimit ??
+      bounded(
+        'share.delivery.count.limit',
+        config.get('group.share.delivery.count.limit'),
+        config.get('group.share.min.delivery.count.limit'),
+        config.get('group.share.max.delivery.count.limit'),
+      ),
+    maxRecordLocks: bounded(
+      'share.partition.max.record.locks',
+      config.get('group.share.partition.max.record.locks'),
+      config.get('group.share.min.partition.max.record.locks'),
+      config.get('group.share.max.partition.max.record.locks'),
+    ),
+    lockDurationMs: bounded(
+      'share.record.lock.duration.ms',
+      config.get('group.share.record.lock.duration.ms'),
+      config.get('group.share.min.record.lock.duration.ms'),
+      config.get('group.share.max.record.lock.duration.ms'),
+    ),
+    mayRenew: text('share.renew.acknowledge.enable') === 'true',
+    hasDeadLetters: hasDeadLetters && deadLetterTopic !== '',
+    readCommitted: text('share.isolation.level') === 'read_committed',
+    autoOffsetReset: text('share.auto.offset.reset'),
+    deadLetterTopic,
+    copiesDeadLetters: text('errors.deadletterqueue.copy.record.enable') === 'true',
+  }
+}

@@ -1,0 +1,452 @@
+// A partition as one share group sees it, on the broker that leads it: its records in flight, the state that is kept of
+// them, the locks that time out, the fetches that wait for records.
+//
+//   loading ──▶ active ──▶ fenced      fenced: the partition is led elsewhere or gone, or the group's offsets were
+//      └───────────────────▶ ┘         set anew. Whoever comes next begins with what is kept (share-partitions.ts).
+//
+// Source: SharePartition of Apache Kafka.
+
+import { DiskError } from '../../../host/disk.ts'
+import type { Host, Timer } from '../../../host/host.ts'
+import { every } from '../../../host/scheduling/every.ts'
+import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
+import type { ShareKey } from '../../coordinator/share/share-machine.ts'
+import type { ReadResponse, StateResponse, StateWrite } from '../../coordinator/share/share-state-events.ts'
+import { isSubscriber, owningGroup, SUBSCRIBER_IDLE_MS } from '../../coordinator/share/subscribers.ts'
+import type { Partition } from '../../replication/partition.ts'
+import type { DeadLetters } from './dead-letters.ts'
+import { type Acknowledgement, InFlightRecords, stateBatches } from './in-flight-records.ts'
+import type { InFlightRun } from './in-flight-run.ts'
+import { EARLIEST, initialOffset } from './initial-offset.ts'
+import { LeaderLease } from './leader-lease.ts'
+import { ARCHIVING, RENEW, type StateBatch } from './record-state.ts'
+import type { ShareGroupSettings } from './share-group-settings.ts'
+
+/** Persists delivery state. A call resolves when the state is durable. */
+export interface SharePersister {
+  read(key: ShareKey, leaderEpoch: number): Promise<ReadResponse>
+  write(key: ShareKey, asked: StateWrite): Promise<StateResponse>
+}
+
+/** Waits for records that may be acquired. */
+export interface ShareWaiter {
+  onShareProgress(): void
+}
+
+export interface SharePartitionOptions {
+  readonly host: Host
+  readonly key: ShareKey
+  readonly partition: Partition
+  readonly persister: SharePersister
+  readonly deadLetters: DeadLetters
+  readonly settings: () => ShareGroupSettings
+  /** Called when the share partition is fenced. */
+  readonly onFenced: (partition: SharePartition) => void
+}
+
+export type AcknowledgeDone = (errorCode: number, errorMessage: string | null) => void
+
+/** A first guess of how large records are, until some were seen. */
+const RECORD_SIZE = 1024
+
+/** How soon the start offset is persisted after it has passed records that were not for the group. */
+const SKIPPED_WRITE_MS = 1000
+
+/** The coordinator deletes a subscriber's state unless it is written, even while the subscriber waits for records. */
+const KEEP_ALIVE_MS = SUBSCRIBER_IDLE_MS / 7
+
+/** Returned in place of an offset that could not be read from disk. */
+export const UNREADABLE = -1
+
+export class SharePartition {
+  readonly key: ShareKey
+  readonly partition: Partition
+  readonly #options: SharePartitionOptions
+  /** The leader epoch used to read and write the state. The partition's own epoch may move on. */
+  readonly leaderEpoch: number
+  readonly #lease: LeaderLease
+  #stateEpoch = 0
+  #records: InFlightRecords | null = null
+  /** Set once it is fenced. */
+  #errorCode: number = ErrorCode.NONE
+  /** A fetch is reading from disk. A second one would read the same records. */
+  isReading = false
+  /** The recent average size of a record, in bytes. */
+  recordSize = RECORD_SIZE
+  readonly #waiters = new Set<ShareWaiter>()
+  /** A flush of the visible records is in flight. */
+  #isFlushRequested = false
+  /** The number of state writes and dead letter writes in flight. */
+  #openCount = 0
+  /** The group has no session left. The share partition is evicted once no write is in flight. */
+  #isEvicting = false
+  #lockTimer: Timer | null = null
+  #lockTimerAt = 0
+  #skippedTimer: Timer | null = null
+  #keepAliveTimer: Timer | null = null
+  /** Postpones the eviction while consumers without a session may hold locks. */
+  #retainedUntilMs = 0
+
+  constructor(options: SharePartitionOptions) {
+    this.#options = options
+    this.key = options.key
+    this.partition = options.partition
+    this.leaderEpoch = options.partition.leaderEpoch
+    this.#lease = new LeaderLease(options.host)
+    this.#load().catch((error: unknown) => this.#onBug('cannot load the delivery state', error))
+  }
+
+  /** Null: it is not loaded yet, or fenced. */
+  get records(): InFlightRecords | null {
+    return this.#errorCode === ErrorCode.NONE ? this.#records : null
+  }
+
+  /** The error that it was fenced with; NONE while it is loading or active. */
+  get errorCode(): number {
+    return this.#errorCode
+  }
+
+  /** Changes when the group's offsets are reset. Valid once the state is loaded. */
+  get stateEpoch(): number {
+    return this.#stateEpoch
+  }
+
+  get settings(): ShareGroupSettings {
+    return this.#options.settings()
+  }
+
+  /**
+   * Members get the records below this offset; UNREADABLE if it cannot be read from disk. Records that a power loss
+   * could remove are excluded: their acknowledgements are durable, and would apply to the records that replace them.
+   */
+  get readableEnd(): number {
+    const { log, committedOffset } = this.partition
+    if (!this.settings.readCommitted) return committedOffset
+    try {
+      return Math.min(log.lastStableOffset, committedOffset)
+    } catch (error) {
+      if (error instanceof DiskError) return UNREADABLE
+      throw error
+    }
+  }
+
+  /** Called when a fetch waits: records produced with acks=1 cannot be delivered until they are durable. */
+  requestFlush(): void {
+    const { partition } = this
+    const end = partition.log.highWatermark
+    if (this.#isFlushRequested || partition.committedOffset >= end) return
+    this.#isFlushRequested = true
+    const onOffset = (errorCode: number) => {
+      this.#isFlushRequested = false
+      if (errorCode === ErrorCode.NONE) this.wake()
+    }
+    partition.whenCommitted(end, { onOffset })
+    partition.requestSync()
+  }
+
+  /** Whether a fetch must call `verifyLeadership` before it acquires. Only another replica can become the leader. */
+  get mayBeReplaced(): boolean {
+    return this.settings.isQueue && this.partition.leader?.isr.replicas.length !== 1 && !this.#lease.isValid
+  }
+
+  verifyLeadership(records: InFlightRecords): Promise<boolean> {
+    return this.#lease.verify((done) => this.#write(records, [], ({ errorCode }) => done(errorCode === ErrorCode.NONE)))
+  }
+
+  /** About how many records may be read from where a fetch would go on. */
+  readableCount(records: InFlightRecords): number {
+    return Math.max(0, this.readableEnd - records.nextFetchOffset())
+  }
+
+  addWaiter(waiter: ShareWaiter): void {
+    this.#waiters.add(waiter)
+  }
+
+  removeWaiter(waiter: ShareWaiter): void {
+    this.#waiters.delete(waiter)
+  }
+
+  async #load(): Promise<void> {
+    const { persister, settings } = this.#options
+    const { errorCode, errorMessage, startOffset, stateEpoch, batches } = await persister.read(
+      this.key,
+      this.leaderEpoch,
+    )
+    if (this.#errorCode !== ErrorCode.NONE) return
+    if (errorCode !== ErrorCode.NONE) {
+      this.#log('cannot read the delivery state', errorCode, errorMessage)
+      // ShareFetch has no error for an unavailable coordinator, only one for a change of leader.
+      const isTransient = clientError(errorCode) === ErrorCode.COORDINATOR_NOT_AVAILABLE
+      this.fence(isTransient ? ErrorCode.NOT_LEADER_OR_FOLLOWER : clientError(errorCode))
+      return
+    }
+    this.#stateEpoch = stateEpoch
+    if (this.leaderEpoch > 0 && this.settings.isQueue) this.#lease.onTakeover()
+    const start = startOffset >= 0 ? startOffset : await this.#initialOffset()
+    if (this.#errorCode !== ErrorCode.NONE) return
+    if (start === UNREADABLE) {
+      this.fence(ErrorCode.KAFKA_STORAGE_ERROR)
+      return
+    }
+    this.#records = new InFlightRecords(start, batches, settings)
+    // Choosing again at the next load would skip records appended meanwhile, except with `earliest`.
+    if (startOffset < 0 && this.settings.autoOffsetReset !== EARLIEST) this.#write(this.#records, [], () => {})
+    if (isSubscriber(this.key.groupId)) this.#keepAlive(this.#records)
+    this.#deadLetter(this.#records.runs)
+    this.wake()
+  }
+
+  /** Also writes at once, because a subscriber that polls rarely is evicted between its calls. */
+  #keepAlive(records: InFlightRecords): void {
+    const write = () => this.#write(records, [], () => {})
+    this.#keepAliveTimer = every(this.#options.host.timers, KEEP_ALIVE_MS, write)
+    write()
+  }
+
+  async #initialOffset(): Promise<number> {
+    const { partition, settings, host } = this.#options
+    try {
+      return await initialOffset(partition.log, settings(), host.clock)
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      this.#log('cannot determine the start offset', ErrorCode.KAFKA_STORAGE_ERROR, error.message)
+      return UNREADABLE
+    }
+  }
+
+  /** Must be called before anything is read or acquired. */
+  followLogStart(): void {
+    this.#records?.moveStart(this.partition.log.logStartOffset)
+  }
+
+  /** Schedules the lock timeout after records were acquired. */
+  watchLocks(lockDurationMs = this.settings.lockDurationMs): void {
+    this.#armLockTimer(this.#now() + lockDurationMs)
+  }
+
+  /** Records were archived without a delivery. Unless that is persisted, the group's lag would never fall. */
+  onSkipped(): void {
+    this.#skippedTimer ??= this.#options.host.timers.after(SKIPPED_WRITE_MS, () => {
+      this.#skippedTimer = null
+      if (this.records !== null) this.#write(this.records, [], () => {})
+    })
+  }
+
+  /** `done` is called, now or later, when the change is durable or with the error that prevented it. */
+  acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[], done: AcknowledgeDone): void {
+    const records = this.records
+    if (records === null) {
+      done(this.#errorCode === ErrorCode.NONE ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : this.#errorCode, null)
+      return
+    }
+    this.followLogStart()
+    const changed: InFlightRun[] = []
+    const fault = records.acknowledge(memberId, acknowledgements, this.#now(), changed)
+    if (fault !== null) done(fault.errorCode, fault.errorMessage)
+    else if (changed.length === 0) done(ErrorCode.NONE, null)
+    else this.#keep(records, changed, done)
+    if (acknowledgements.some(({ types }) => types.includes(RENEW))) this.watchLocks()
+  }
+
+  /** Releases the records of a member that has left. */
+  release(memberId: string, done: AcknowledgeDone): void {
+    const { records } = this
+    const changed: InFlightRun[] = []
+    records?.release(memberId, changed)
+    if (records === null || changed.length === 0) done(ErrorCode.NONE, null)
+    else this.#keep(records, changed, done)
+  }
+
+  /** Makes pending changes durable. */
+  #keep(records: InFlightRecords, changed: readonly InFlightRun[], done: AcknowledgeDone): void {
+    this.#write(records, stateBatches(changed), ({ errorCode, errorMessage }) => {
+      records.settle(changed, errorCode === ErrorCode.NONE, this.#now())
+      done(clientError(errorCode), errorCode === ErrorCode.NONE ? null : errorMessage)
+      // After a rollback, a lock may have expired on its last delivery. The other locks are watched again.
+      this.#deadLetter(changed)
+      if (errorCode !== ErrorCode.NONE) this.#watchFirstLock(records)
+      this.wake()
+    })
+  }
+
+  #write(records: InFlightRecords, batches: readonly StateBatch[], done: (response: StateResponse) => void): void {
+    const merged = this.settings.isQueue ? stateBatches(records.takeMerged()) : []
+    const startedAtMs = this.#now()
+    this.#openCount++
+    this.#options.persister
+      .write(this.key, {
+        stateEpoch: this.#stateEpoch,
+        leaderEpoch: this.leaderEpoch,
+        // A start offset chosen by `latest` may not be durable yet, and the persisted one must not exceed the log end.
+        startOffset: Math.min(records.startOffset, this.partition.committedOffset),
+        deliveryCompleteCount: records.deliveryCompleteCount(),
+        batches: merged.length === 0 ? batches : [...batches, ...merged],
+      })
+      .then((response) => (batches.length === 0 ? response : this.#lease.afterPredecessor(response)))
+      .then((response) => {
+        if (response.errorCode === ErrorCode.NONE) this.#lease.renew(startedAtMs)
+        else this.#onWriteFailed(response)
+        done(response)
+        // Decremented last: the callback may have closed the group's last session and left dead letters to write.
+        this.#openCount--
+        if (this.#isEvicting) this.evictWhenIdle()
+      })
+      .catch((error: unknown) => this.#onBug('a delivery state update failed', error))
+  }
+
+  #onWriteFailed({ errorCode, errorMessage }: StateResponse): void {
+    this.#log('a delivery state update was rejected', errorCode, errorMessage)
+    if (FENCING.has(errorCode)) this.fence(clientError(errorCode))
+  }
+
+  /** Copies the records that are being archived to the dead letter topic, and then archives them. `runs` ascend. */
+  #deadLetter(runs: readonly InFlightRun[]): void {
+    const archiving = runs.filter(({ state }) => state === ARCHIVING)
+    if (archiving.length === 0) return
+    const { maxDeliveryCount } = this.settings
+    const letters = archiving.map(({ first, last, deliveryCount, ending }) => ({
+      groupId: owningGroup(this.key.groupId),
+      partition: this.partition,
+      firstOffset: first,
+      lastOffset: last,
+      deliveryCount,
+      ending,
+      reason:
+        ending === 'rejected' || deliveryCount < maxDeliveryCount
+          ? 'Offset rejected by client.'
+          : 'Offset delivery count exceeded the threshold.',
+    }))
+    // Counts as in flight, because a share partition that reloaded the state would write the letters again.
+    this.#openCount++
+    this.#options.deadLetters
+      .write(letters, () => this.#errorCode !== ErrorCode.NONE)
+      .then(() => this.#archive(archiving))
+      .catch((error: unknown) => this.#onBug('dead letters cannot be archived', error))
+  }
+
+  #archive(runs: readonly InFlightRun[]): void {
+    this.#openCount--
+    const { records } = this
+    if (records === null) return
+    for (const run of runs) records.archive(run)
+    this.#write(records, stateBatches(runs), () => {
+      records.advance()
+      this.wake()
+    })
+  }
+
+  #armLockTimer(at: number): void {
+    if (this.#lockTimer !== null && this.#lockTimerAt <= at) return
+    this.#lockTimer?.cancel()
+    this.#lockTimerAt = at
+    this.#lockTimer = this.#options.host.timers.after(Math.max(1, at - this.#now()), () => this.#onLockTimer())
+  }
+
+  #onLockTimer(): void {
+    this.#lockTimer = null
+    const { records } = this
+    if (records === null) return
+    const changed: InFlightRun[] = []
+    records.expire(this.#now(), changed)
+    this.#watchFirstLock(records)
+    if (changed.length === 0) return
+    // The other runs may be acquired and part of another change by the time this one is durable.
+    const archiving = changed.filter(({ state }) => state === ARCHIVING)
+    this.#write(records, stateBatches(changed), () => {
+      this.#deadLetter(archiving)
+      this.wake()
+    })
+    this.wake()
+  }
+
+  #watchFirstLock(records: InFlightRecords): void {
+    const at = records.firstLockEndMs()
+    if (at !== Number.POSITIVE_INFINITY && this.#errorCode === ErrorCode.NONE) this.#armLockTimer(at)
+  }
+
+  /** Stops serving, and notifies the waiting fetches. Idempotent. */
+  fence(errorCode: number): void {
+    if (this.#errorCode !== ErrorCode.NONE) return
+    this.#errorCode = errorCode
+    this.#lockTimer?.cancel()
+    this.#lockTimer = null
+    this.#skippedTimer?.cancel()
+    this.#keepAliveTimer?.cancel()
+    this.#options.onFenced(this)
+    this.wake()
+  }
+
+  /** The group has no session left. A later session loads the persisted state. */
+  evictWhenIdle(): void {
+    if (this.retainedMs > 0) return
+    this.#isEvicting = true
+    if (this.#openCount === 0) this.fence(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  }
+
+  /** Prevents the eviction for this long. The caller must call `evictWhenIdle` afterwards. */
+  retain(durationMs: number): void {
+    this.#retainedUntilMs = Math.max(this.#retainedUntilMs, this.#now() + durationMs)
+  }
+
+  get retainedMs(): number {
+    return this.#retainedUntilMs - this.#now()
+  }
+
+  /** A new session has arrived before the eviction. */
+  cancelEviction(): void {
+    this.#isEvicting = false
+  }
+
+  /** A waiter that is added during the wake-up waits for the next one. */
+  wake(): void {
+    for (const waiter of [...this.#waiters]) if (this.#waiters.has(waiter)) waiter.onShareProgress()
+  }
+
+  #now(): number {
+    return this.#options.host.clock.monotonic()
+  }
+
+  #onBug(message: string, error: unknown): void {
+    const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
+    this.#options.host.logger.error(`share: ${message}`, { ...this.#fields(), error: text })
+    this.fence(ErrorCode.UNKNOWN_SERVER_ERROR)
+  }
+
+  #log(message: string, errorCode: number, errorMessage: string | null): void {
+    const fields = { ...this.#fields(), error: errorName(errorCode), message: errorMessage ?? '' }
+    this.#options.host.logger.warn(`share: ${message}`, fields)
+  }
+
+  #fields() {
+    return { group: this.key.groupId, topic: this.partition.topic, partition: this.partition.index }
+  }
+}
+
+/** Errors after which the state in memory cannot be used. */
+const FENCING: ReadonlySet<number> = new Set([
+  ErrorCode.FENCED_LEADER_EPOCH,
+  ErrorCode.FENCED_STATE_EPOCH,
+  ErrorCode.GROUP_ID_NOT_FOUND,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.INVALID_REQUEST,
+])
+
+/** Maps a coordinator error to one that share consumers understand. */
+function clientError(errorCode: number): number {
+  switch (errorCode) {
+    case ErrorCode.NONE:
+    case ErrorCode.GROUP_ID_NOT_FOUND:
+    case ErrorCode.GROUP_MAX_SIZE_REACHED:
+    case ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+      return errorCode
+    case ErrorCode.NOT_COORDINATOR:
+    case ErrorCode.COORDINATOR_NOT_AVAILABLE:
+    case ErrorCode.COORDINATOR_LOAD_IN_PROGRESS:
+      return ErrorCode.COORDINATOR_NOT_AVAILABLE
+    case ErrorCode.FENCED_LEADER_EPOCH:
+    case ErrorCode.FENCED_STATE_EPOCH:
+      return ErrorCode.NOT_LEADER_OR_FOLLOWER
+    default:
+      return ErrorCode.UNKNOWN_SERVER_ERROR
+  }
+}

@@ -1,0 +1,139 @@
+// The share partitions of this broker: made when a member first fetches from them, gone with the leadership, the topic,
+// or the last session of the group. Source: SharePartitionManager, SharePartitionCache.
+
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { MAX_SUBSCRIBER_NAME_LENGTH, owningGroup, subscriberId } from '../../coordinator/share/subscribers.ts'
+import type { Partition } from '../../replication/partition.ts'
+import type { ShareGroupSettings } from './share-group-settings.ts'
+import { SharePartition, type SharePartitionOptions } from './share-partition.ts'
+import { type ShareSession, ShareSessions } from './share-sessions.ts'
+
+export interface SharePartitionsOptions extends Pick<SharePartitionOptions, 'host' | 'persister' | 'deadLetters'> {
+  readonly settingsOf: (groupId: string) => ShareGroupSettings
+  readonly maxSessions: () => number
+  readonly onLeaderChange: (
+    listener: (topic: string, index: number, isLeader: boolean, leaderEpoch: number) => void,
+  ) => void
+}
+
+export class SharePartitions {
+  readonly sessions: ShareSessions
+  readonly #options: SharePartitionsOptions
+  /** By group, then by `topicId:index`. */
+  readonly #byGroup = new Map<string, Map<string, SharePartition>>()
+
+  constructor(options: SharePartitionsOptions) {
+    this.#options = options
+    this.sessions = new ShareSessions(options.maxSessions, {
+      onMemberGone: (session, done) => this.#release(session, done),
+      onGroupGone: (groupId) => this.#forget(groupId),
+    })
+    options.onLeaderChange((topic, index, isLeader) => this.#onLeaderChange(topic, index, isLeader))
+  }
+
+  settingsOf(groupId: string): ShareGroupSettings {
+    return this.#options.settingsOf(groupId)
+  }
+
+  /** The id under which a client's deliveries are kept: its own in a broadcast group, otherwise the group's. */
+  subscriptionOf(groupId: string, clientId: string | null): string {
+    if (!this.settingsOf(groupId).isBroadcast) return groupId
+    return subscriberId(groupId, (clientId ?? '').slice(0, MAX_SUBSCRIBER_NAME_LENGTH))
+  }
+
+  /** The group's share partition, if the group has fetched from it. */
+  find(groupId: string, topicId: string, index: number): SharePartition | undefined {
+    return this.#byGroup.get(groupId)?.get(`${topicId}:${index}`)
+  }
+
+  /** The ids of a broadcast group's subscribers that have a share partition here. */
+  loadedSubscribers(groupId: string): string[] {
+    return [...this.#byGroup.keys()].filter((id) => id !== groupId && owningGroup(id) === groupId)
+  }
+
+  /** The persisted state was reset or deleted, so the next fetch must load it again. */
+  onStateReplaced(groupId: string, topicId: string, index: number): void {
+    const ids = this.settingsOf(groupId).isBroadcast ? [...this.#byGroup.keys()] : [groupId]
+    for (const id of ids) {
+      if (id === groupId || owningGroup(id) === groupId)
+        this.find(id, topicId, index)?.fence(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    }
+  }
+
+  get(groupId: string, partition: Partition): SharePartition {
+    let ofGroup = this.#byGroup.get(groupId)
+    if (ofGroup === undefined) {
+      ofGroup = new Map()
+      this.#byGroup.set(groupId, ofGroup)
+    }
+    const name = `${partition.topicId}:${partition.index}`
+    let found = ofGroup.get(name)
+    if (found === undefined) {
+      const { host, persister, deadLetters, settingsOf } = this.#options
+      found = new SharePartition({
+        host,
+        key: { groupId, topicId: partition.topicId, partition: partition.index },
+        partition,
+        persister,
+        deadLetters,
+        settings: () => settingsOf(groupId),
+        onFenced: (fenced) => this.#drop(fenced),
+      })
+      ofGroup.set(name, found)
+    }
+    found.cancelEviction()
+    return found
+  }
+
+  onConnectionLost(connectionId: number): void {
+    this.sessions.onConnectionLost(connectionId)
+  }
+
+  /** Nothing is released, since locks do not outlive the broker. Unwritten dead letters are the next leader's. */
+  close(): void {
+    for (const ofGroup of [...this.#byGroup.values()]) {
+      for (const partition of [...ofGroup.values()]) partition.fence(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    }
+  }
+
+  #release(session: ShareSession, done: () => void): void {
+    // Starts at one, so that the count cannot reach zero before every partition has been asked.
+    let open = 1
+    const end = () => {
+      if (--open === 0) done()
+    }
+    for (const { topicId, index } of session.partitions) {
+      const share = this.find(session.groupId, topicId, index)
+      if (share === undefined) continue
+      open++
+      share.release(session.memberId, end)
+    }
+    end()
+  }
+
+  /** All state but the locks is persisted, and no member is left to hold a lock. */
+  #forget(groupId: string): void {
+    for (const partition of [...(this.#byGroup.get(groupId)?.values() ?? [])]) {
+      partition.evictWhenIdle()
+    }
+  }
+
+  #drop(fenced: SharePartition): void {
+    const { groupId, topicId, partition } = fenced.key
+    const ofGroup = this.#byGroup.get(groupId)
+    const name = `${topicId}:${partition}`
+    if (ofGroup?.get(name) === fenced) ofGroup.delete(name)
+    if (ofGroup?.size === 0) this.#byGroup.delete(groupId)
+  }
+
+  #onLeaderChange(topic: string, index: number, isLeader: boolean): void {
+    for (const ofGroup of [...this.#byGroup.values()]) {
+      for (const one of [...ofGroup.values()]) {
+        const { partition } = one
+        if (partition.topic !== topic || partition.index !== index) continue
+        if (isLeader && !partition.isClosed && partition.leaderEpoch === one.leaderEpoch) continue
+        one.fence(partition.notLeaderError)
+      }
+    }
+  }
+}

@@ -1,0 +1,83 @@
+// Wires share group delivery to the other parts of the broker.
+
+import { MAX_DECOMPRESSED_SIZE } from '../../../protocol/records/layout.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { CreateTopics } from '../../coordinator/runtime/internal-topic.ts'
+import type { ShareStateClient } from '../../coordinator/share/share-state-client.ts'
+import { owningGroup } from '../../coordinator/share/subscribers.ts'
+import { type ProduceRoute, produceToLeader } from '../../data/produce/produce-to-leader.ts'
+import { RESOURCE } from '../../metadata/image.ts'
+import type { Encryption } from '../../security/encryption/encryption.ts'
+import { DeadLetters } from './dead-letters.ts'
+import { type ShareGroupSettings, shareGroupSettings } from './share-group-settings.ts'
+import { SharePartitions } from './share-partitions.ts'
+
+export interface ShareDependencies extends ProduceRoute {
+  readonly config: BrokerConfig
+  readonly shareState: ShareStateClient
+  readonly encryption: Pick<Encryption, 'inherit'>
+  readonly createTopics: CreateTopics
+}
+
+/** Since this level of share.version there are dead letter queues. */
+const DEAD_LETTERS_LEVEL = 2
+const MAX_KNOWN_GROUPS = 1000
+
+export function createSharePartitions(dependencies: ShareDependencies): SharePartitions {
+  const { host, config, metadata, replicas, shareState, createTopics } = dependencies
+  const ownValues = (groupId: string) => metadata.image.configs.of(RESOURCE.group, groupId)
+  const hasDeadLetters = () => (metadata.image.features.get('share.version') ?? 0) >= DEAD_LETTERS_LEVEL
+  /** A cache, valid until any configuration changes. */
+  let known = {
+    configs: metadata.image.configs,
+    features: metadata.image.features,
+    byGroup: new Map<string, ShareGroupSettings>(),
+  }
+  const settingsOf = (groupOrSubscriber: string): ShareGroupSettings => {
+    const groupId = owningGroup(groupOrSubscriber)
+    const { configs, features } = metadata.image
+    if (known.configs !== configs || known.features !== features) known = { configs, features, byGroup: new Map() }
+    let settings = known.byGroup.get(groupId)
+    if (settings === undefined) {
+      // The cache is bounded, because a client can name any group.
+      if (known.byGroup.size >= MAX_KNOWN_GROUPS) known.byGroup.clear()
+      settings = shareGroupSettings(config, ownValues(groupId), hasDeadLetters(), groupId)
+      known.byGroup.set(groupId, settings)
+    }
+    return settings
+  }
+  const isAllowedByTopic = (topic: string): boolean | undefined => {
+    const { topics, configs } = metadata.image
+    if (topics.byName(topic) === undefined) return undefined
+    return config.topicValues(configs.of(RESOURCE.topic, topic))['errors.deadletterqueue.group.enable']
+  }
+  const deadLetters = new DeadLetters({
+    host,
+    settings: (groupId) => {
+      const { deadLetterTopic, copiesDeadLetters, isQueue } = settingsOf(groupId)
+      return {
+        topic: deadLetterTopic,
+        copiesRecords: copiesDeadLetters || isQueue,
+        copiesHeaders: isQueue,
+        prefix: config.get('errors.deadletterqueue.topic.name.prefix') ?? '',
+        createsTopics: config.get('errors.deadletterqueue.auto.create.topics.enable'),
+        isAllowedByTopic: isAllowedByTopic(deadLetterTopic),
+      }
+    },
+    partitionCount: (topic) => metadata.image.topics.byName(topic)?.partitions.length ?? 0,
+    maxMessageBytes: (topic) => config.logConfigFor(topic).maxMessageBytes,
+    maxDecompressedSize: (topic) =>
+      Math.min(MAX_DECOMPRESSED_SIZE, config.logConfigFor(topic).maxDecompressedMessageBytes),
+    produce: (topic, index, batch) => produceToLeader(dependencies, topic, index, batch),
+    inheritEncryption: (source, topic, index) => dependencies.encryption.inherit(source, topic, index),
+    createTopics,
+  })
+  return new SharePartitions({
+    host,
+    persister: shareState,
+    deadLetters,
+    settingsOf,
+    maxSessions: () => config.get('group.share.max.share.sessions'),
+    onLeaderChange: (listener) => replicas.onLeaderChange(listener),
+  })
+}

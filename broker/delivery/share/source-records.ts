@@ -1,0 +1,123 @@
+// Reads the original records of dead letters, one chunk at a time: a change may produce many letters, and they often
+// share batches.
+
+import { releaseAll } from '../../../host/memory/slab.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { isControl, viewOf } from '../../../protocol/records/batch.ts'
+import { BatchCursor } from '../../../protocol/records/cursor.ts'
+import { CorruptBatch } from '../../../protocol/records/errors.ts'
+import { type Headers, memorySizeOf } from '../../../protocol/records/headers.ts'
+import type { LogRecord } from '../../../protocol/records/log-record.ts'
+import { copyRecord, MAX_WALKED_SIZE, walkRecords } from '../../../protocol/records/record.ts'
+import { STALE_READ } from '../../../storage/log/log-reader.ts'
+import type { ReadableLog } from '../../replication/partition.ts'
+
+const READ_SIZE = 1024 * 1024
+/** A chunk ends with the record that reaches this size. */
+const MAX_COPIED_SIZE = 4 * 1024 * 1024
+
+export interface OffsetRange {
+  readonly firstOffset: number
+  readonly lastOffset: number
+}
+
+export class SourceRecords {
+  /** The log is looked up for each read: retries can last minutes, and a move between directories replaces it. */
+  readonly #partition: { readonly log: ReadableLog }
+  /** Ascending. */
+  readonly #wanted: readonly OffsetRange[]
+  /** The wanted records of the last chunk read, and the chunk's offset range. */
+  #records = new Map<number, LogRecord & Headers>()
+  #from = 0
+  #end = 0
+
+  constructor(partition: { readonly log: ReadableLog }, wanted: readonly OffsetRange[]) {
+    this.#partition = partition
+    this.#wanted = wanted
+  }
+
+  has(offset: number): boolean {
+    return offset >= this.#from && offset < this.#end
+  }
+
+  /** Undefined if the record was deleted or cannot be parsed. */
+  get(offset: number): (LogRecord & Headers) | undefined {
+    return this.#records.get(offset)
+  }
+
+  /** Reads the chunk that starts at this offset. Rejects if the disk or a key fails, or the log is damaged. */
+  async read(offset: number): Promise<void> {
+    this.#records = new Map()
+    // If the read fails, the records of the last chunk must be read again, or they would count as deleted.
+    this.#end = this.#from
+    const { log } = this.#partition
+    const from = Math.max(offset, log.logStartOffset)
+    let isOvertaken = false
+    const end = await new Promise<number>((resolve, reject) => {
+      log.read(from, READ_SIZE, log.highWatermark, true, (errorCode, slices, _size, nextOffset) => {
+        isOvertaken = nextOffset === STALE_READ
+        try {
+          if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR || errorCode === ErrorCode.CORRUPT_MESSAGE) {
+            throw new Error('the source records cannot be read')
+          }
+          resolve(errorCode === ErrorCode.NONE ? this.#collect(slices, from) : from)
+        } catch (error) {
+          // A codec's package may fail to load, and nothing catches what this callback throws.
+          reject(error)
+        } finally {
+          releaseAll(slices)
+        }
+      })
+    })
+    // The log was truncated or moved during the read, which returned nothing.
+    if (isOvertaken || (end === from && log !== this.#partition.log)) return await this.read(offset)
+    this.#from = offset
+    this.#end = Math.max(end, offset + 1)
+  }
+
+  /** Returns the offset after the last record that was looked at. */
+  #collect(slices: readonly Uint8Array[], from: number): number {
+    const wanted = this.#wanted
+    const cursor = new BatchCursor()
+    let end = from
+    let index = 0
+    let walkedSize = 0
+    let copiedSize = 0
+    /** The first range that does not end before `offset`, which only grows. */
+    const rangeFrom = (offset: number): OffsetRange | undefined => {
+      while (index < wanted.length && wanted[index]!.lastOffset < offset) index++
+      return wanted[index]
+    }
+    for (const slice of slices) {
+      const view = viewOf(slice)
+      cursor.reset(slice, view, 0, slice.length)
+      while (cursor.next()) {
+        const range = rangeFrom(cursor.baseOffset)
+        if (range === undefined || walkedSize >= MAX_WALKED_SIZE || copiedSize >= MAX_COPIED_SIZE) return end
+        end = cursor.lastOffset + 1
+        if (range.firstOffset >= end || (cursor.magic === 2 && isControl(view, cursor.position))) continue
+        const start = Math.max(from, range.firstOffset)
+        walkedSize += walkReadable(slice, view, cursor.position, start, (record, headers, headersSize) => {
+          const first = rangeFrom(record.offset)?.firstOffset
+          if (first === undefined || record.offset < first) return first !== undefined
+          const copy = copyRecord(record, headers, headersSize)
+          this.#records.set(record.offset, copy)
+          copiedSize += memorySizeOf(copy)
+          if (copiedSize >= MAX_COPIED_SIZE) end = record.offset + 1
+          return copiedSize < MAX_COPIED_SIZE
+        })
+      }
+    }
+    return end
+  }
+}
+
+/** A batch with a valid checksum can still hold records that cannot be parsed. */
+export function walkReadable(...parameters: Parameters<typeof walkRecords>): number {
+  try {
+    return walkRecords(...parameters)
+  } catch (error) {
+    if (!(error instanceof CorruptBatch)) throw error
+    return 0
+  }
+}

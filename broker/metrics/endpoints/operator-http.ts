@@ -1,0 +1,121 @@
+// The HTTP endpoints for operators, on the addresses of milena.http.listeners.
+//
+//   /metrics   Prometheus text (scrapes.ts)
+//   /healthz   200 as long as the event loop turns: any response means that a restart would not help
+//   /readyz    200 while clients are served; otherwise 503 with `starting`, `stopping` or the reasons of readiness.ts
+
+import type { Host } from '../../../host/host.ts'
+import {
+  type HttpLimits,
+  type HttpListener,
+  type HttpRequest,
+  type HttpResponse,
+  type HttpService,
+  textResponse,
+} from '../../../host/http.ts'
+import { RateLimitedLog } from '../../../host/logging/rate-limited-log.ts'
+import type { Address } from '../../../host/network.ts'
+import { ListenerError } from '../../network/listeners.ts'
+import { brokerFamilies, clientFamilies, serviceFamilies } from '../families.ts'
+import { groupEndOffsets } from '../group-positions.ts'
+import type { MetricSources } from '../sources.ts'
+import { reasonsNotReady } from './readiness.ts'
+import { Scrapes } from './scrapes.ts'
+
+const LIMITS: HttpLimits = {
+  maxConnections: 128,
+  maxHeaderSize: 16 * 1024,
+  requestTimeoutMs: 30_000,
+  // Well above the usual scrape timeouts, so that the scraper is the one who gives up.
+  responseTimeoutMs: 120_000,
+}
+const LISTENER = /^http:\/\/(\[[0-9a-fA-F:.]+\]|[^:/\s]*):(\d{1,5})\/?$/
+
+type Route = (request: HttpRequest) => HttpResponse | Promise<HttpResponse>
+
+export class OperatorHttp implements HttpService {
+  readonly limits = LIMITS
+  /** What a start is waiting for, if that is another node. */
+  waitingFor: () => string | null = () => null
+  readonly #host: Host
+  readonly #log: RateLimitedLog
+  readonly #listeners: HttpListener[] = []
+  readonly #routes = new Map<string, Route>([
+    ['/metrics', (request) => this.#metrics(request)],
+    ['/healthz', () => textResponse(200, 'ok\n')],
+    ['/readyz', () => this.#readiness()],
+  ])
+  #state: 'starting' | 'stopping' | { readonly sources: MetricSources; readonly scrapes: Scrapes } = 'starting'
+
+  constructor(host: Host) {
+    this.#host = host
+    this.#log = new RateLimitedLog(host.logger, host.timers)
+  }
+
+  /** Takes `milena.http.listeners`, and resolves to the bound addresses. Throws ListenerError, NetworkError. */
+  async listen(listeners: readonly string[]): Promise<Address[]> {
+    for (const url of listeners) {
+      const [, host = '', port = ''] = LISTENER.exec(url) ?? []
+      if (port === '' || Number(port) > 65_535) {
+        throw new ListenerError(`milena.http.listeners: '${url}' is not http://HOST:PORT`)
+      }
+      const listener = await this.#host.http.listen({ host: host.replace(/^\[|\]$/g, ''), port: Number(port) }, this)
+      this.#listeners.push(listener)
+      this.#host.logger.info('metrics and health are served', { at: `http://${host}:${listener.address.port}` })
+    }
+    return this.#listeners.map(({ address }) => address)
+  }
+
+  serve(sources: MetricSources): void {
+    const source = {
+      brokerFamilies: async () => {
+        const [endOffsetOf, ofService] = await Promise.all([groupEndOffsets(sources), serviceFamilies(sources)])
+        return [...brokerFamilies(sources, endOffsetOf), ...ofService]
+      },
+      clientFamilies: () => clientFamilies(sources),
+    }
+    this.#state = { sources, scrapes: new Scrapes(this.#host, this.#log, source) }
+  }
+
+  /** The listeners stay open while the broker stops, so that probes are told. */
+  stopping(): void {
+    if (typeof this.#state !== 'string') this.#state.scrapes.stop()
+    this.#state = 'stopping'
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#listeners.splice(0).map((listener) => listener.close()))
+    this.#log.flush()
+  }
+
+  async handle(request: HttpRequest): Promise<HttpResponse> {
+    const { method, path } = request
+    const route = this.#routes.get(path)
+    if (route === undefined) return textResponse(404, `not found; try ${[...this.#routes.keys()].join(' ')}\n`)
+    if (method !== 'GET' && method !== 'HEAD') return textResponse(405, 'GET and HEAD only\n', { Allow: 'GET, HEAD' })
+    try {
+      return await route(request)
+    } catch (error) {
+      this.#host.logger.error('an HTTP request failed', { path, error })
+      return textResponse(500, "internal error; see the broker's log\n")
+    }
+  }
+
+  onDropped(from: Address | null, reason: string): void {
+    const fields = { from: from === null ? undefined : `${from.host}:${from.port}`, reason }
+    this.#log.write('warn', 'HTTP connection closed', reason, fields)
+  }
+
+  #readiness(): HttpResponse {
+    const state = this.#state
+    const reasons = typeof state === 'string' ? [state] : [...reasonsNotReady(state.sources)]
+    const waitingFor = this.waitingFor()
+    if (waitingFor !== null) reasons.push(waitingFor)
+    return reasons.length === 0 ? textResponse(200, 'ready\n') : textResponse(503, `${reasons.join('\n')}\n`)
+  }
+
+  #metrics(request: HttpRequest): HttpResponse | Promise<HttpResponse> {
+    const state = this.#state
+    return typeof state === 'string' ? textResponse(503, `${state}\n`) : state.scrapes.respond(request)
+  }
+}

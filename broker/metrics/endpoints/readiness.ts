@@ -1,0 +1,20 @@
+// The reasons why a running broker is not ready. /readyz lists them under status 503, one a line.
+//
+// Operators alert on these lines, so a released one keeps its wording.
+
+import type { MetricSources } from '../sources.ts'
+
+/** Empty when the broker can serve clients. Runs on every probe, so each check has to be cheap. */
+export function* reasonsNotReady(sources: MetricSources): Generator<string> {
+  const { host, environment, metadata, nodeId, replicas } = sources
+  const broker = metadata.image.brokers.get(nodeId)
+  if (broker === undefined || broker.fenced) yield 'fenced'
+  if (metadata.refusal !== null) yield metadata.refusal
+  if (replicas.directories.every(({ isOffline }) => isOffline)) yield 'no log directory is online'
+  for (const directory of environment.space.fullDirectories()) yield `the disk is full: ${directory}`
+  yield* sources.health.problems
+  const offlineCount = environment.space.offlineLogs.size
+  if (offlineCount > 0) yield `logs are offline until a restart, as an fsync found no space: ${offlineCount}`
+  if (host.descriptors?.acceptsConnections === false) yield 'too many open files: new connections are refused'
+  yield* sources.settingProblems()
+}

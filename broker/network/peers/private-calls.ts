@@ -1,0 +1,173 @@
+// Requests between Milena brokers for which Kafka has no API. A call is a name and two messages, declared with the
+// protocol's schema functions, and travels inside MilenaCall. A call to this broker is a function call.
+//
+//   const Ping = privateCall('Ping', versions(0, 0, { flexible: 0 }), { text: string() }, { text: string() })
+//   calls.serve(Ping, ({ text }) => ({ text }))
+//   await calls.toLeader(topic, 0, Ping, { text: 'hello' })
+//
+// The sender uses the call's highest version, and repeats it in a lower one if the receiver asks for that.
+
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { MalformedRequest } from '../../../protocol/errors.ts'
+import type { Fields } from '../../../protocol/field.ts'
+import {
+  MILENA_CALL_KEY,
+  type MilenaCallRequest,
+  type MilenaCallResponse,
+} from '../../../protocol/messages/cluster/milena-call.ts'
+import { type Infer, type Message, request, response, type Versions } from '../../../protocol/schema.ts'
+import { brokerProof, isBrokerProof } from '../../metadata/broker-proof.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import type { Router } from './router.ts'
+
+export interface PrivateCall<Request extends Fields, Response extends Fields> {
+  readonly name: string
+  readonly request: Message<Request>
+  readonly response: Message<Response>
+}
+
+export function privateCall<Request extends Fields, Response extends Fields>(
+  name: string,
+  of: Versions,
+  requestFields: Request,
+  responseFields: Response,
+): PrivateCall<Request, Response> {
+  return {
+    name,
+    request: request(name, MILENA_CALL_KEY, of, requestFields),
+    response: response(name, MILENA_CALL_KEY, of, responseFields),
+  }
+}
+
+/** A message with all its fields, since a call to this broker is not encoded and gets no defaults. */
+export type Body<F extends Fields> = Infer<Message<F>>
+
+/** The byte fields of `request` are views of a reused buffer: copy what is needed after the first `await`. */
+export type PrivateHandler<Request extends Fields, Response extends Fields> = (
+  request: Body<Request>,
+) => Body<Response> | Promise<Body<Response>>
+
+export interface PrivateCallsOptions {
+  readonly router: Router
+  readonly metadata: { readonly image: MetadataImage }
+  /** The name of the inter-broker listener, the only one that serves these calls. */
+  readonly listener: string
+}
+
+interface Served {
+  readonly call: PrivateCall<Fields, Fields>
+  readonly handle: (request: never) => unknown
+}
+
+type Reply = Pick<MilenaCallResponse, 'errorCode' | 'maxCallVersion' | 'body'>
+
+/** The broker runs a release that lacks the call, or has no version of it in common with this one. */
+export const UNKNOWN_CALL = 'unknown call'
+
+const NO_BODY = new Uint8Array(0)
+const DEFAULT_TIMEOUT_MS = 30_000
+
+export class PrivateCalls {
+  readonly #options: PrivateCallsOptions
+  readonly #served = new Map<string, Served>()
+
+  constructor(options: PrivateCallsOptions) {
+    this.#options = options
+  }
+
+  serve<Request extends Fields, Response extends Fields>(
+    call: PrivateCall<Request, Response>,
+    handle: PrivateHandler<Request, Response>,
+  ): void {
+    if (this.#served.has(call.name)) throw new Error(`assertion: the call ${call.name} is served twice`)
+    this.#served.set(call.name, { call, handle })
+  }
+
+  /** As `toBroker`, to the current leader of a partition. */
+  toLeader<Request extends Fields, Response extends Fields>(
+    topic: string,
+    index: number,
+    call: PrivateCall<Request, Response>,
+    body: Body<Request>,
+    timeoutMs?: number,
+  ): Promise<Body<Response> | null> {
+    return this.toBroker(this.#options.router.leaderOf(topic, index), call, body, timeoutMs)
+  }
+
+  /**
+   * Resolves to null if there is no such broker, or it refused the call or did not respond; the call may then have
+   * taken effect. Each call has its own limit of requests in flight to one broker (client.ts), and more are queued.
+   * The timeout does not apply to a call to this broker.
+   */
+  async toBroker<Request extends Fields, Response extends Fields>(
+    brokerId: number,
+    call: PrivateCall<Request, Response>,
+    body: Body<Request>,
+    timeoutMs?: number,
+  ): Promise<Body<Response> | null> {
+    const response = await this.attempt(brokerId, call, body, timeoutMs)
+    return response === UNKNOWN_CALL ? null : response
+  }
+
+  /** As `toBroker`, for a caller that must not wait for a broker which will never serve the call. */
+  async attempt<Request extends Fields, Response extends Fields>(
+    brokerId: number,
+    call: PrivateCall<Request, Response>,
+    body: Body<Request>,
+    timeoutMs = DEFAULT_TIMEOUT_MS,
+  ): Promise<Body<Response> | null | typeof UNKNOWN_CALL> {
+    const { router, metadata } = this.#options
+    // The table of handlers has lost the link between a call and its types, hence the casts.
+    if (brokerId === router.nodeId) return ((await this.#served.get(call.name)?.handle(body as never)) ?? null) as never
+    const proof = brokerProof(metadata.image, router.nodeId)
+    for (let callVersion = call.request.maxVersion; ; ) {
+      const encode = () => call.request.encodeBytes(body as never, callVersion)
+      const reply: Reply | null = await router.toBroker<'MilenaCall', Reply | null>(brokerId, {
+        api: 'MilenaCall',
+        lane: call.name,
+        timeoutMs,
+        request: () => ({ brokerProof: proof, callName: call.name, callVersion, body: encode() }),
+        result: (received) => received,
+        local: () => null,
+        unavailable: () => null,
+      })
+      if (reply?.errorCode === ErrorCode.NONE) return decodeOrNull(call.response, reply.body, callVersion)
+      if (reply?.errorCode !== ErrorCode.UNSUPPORTED_VERSION) return null
+      if (reply.maxCallVersion >= callVersion || !call.request.supports(reply.maxCallVersion)) return UNKNOWN_CALL
+      callVersion = reply.maxCallVersion
+    }
+  }
+
+  /** Handles a call from the network. The sender must prove that it is a broker, also where nobody is authenticated. */
+  async receive(request: MilenaCallRequest, listener: string): Promise<Reply> {
+    const isPeer = isBrokerProof(this.#options.metadata.image, request.brokerProof)
+    if (!isPeer || listener !== this.#options.listener) return refusal(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+    return await this.receiveTrusted(request)
+  }
+
+  /** Handles a call from the network whose sender the caller has authorized. */
+  async receiveTrusted({ callName, callVersion, body }: MilenaCallRequest): Promise<Reply> {
+    const served = this.#served.get(callName)
+    if (!served?.call.request.supports(callVersion)) {
+      return { ...refusal(ErrorCode.UNSUPPORTED_VERSION), maxCallVersion: served?.call.request.maxVersion ?? -1 }
+    }
+    const decoded = decodeOrNull(served.call.request, body, callVersion)
+    if (decoded === null) return refusal(ErrorCode.INVALID_REQUEST)
+    const result = await served.handle(decoded as never)
+    const encoded = served.call.response.encodeBytes(result as never, callVersion)
+    return { errorCode: ErrorCode.NONE, maxCallVersion: -1, body: encoded }
+  }
+}
+
+export function refusal(errorCode: number): Reply {
+  return { errorCode, maxCallVersion: -1, body: NO_BODY }
+}
+
+function decodeOrNull<F extends Fields>(message: Message<F>, bytes: Uint8Array, version: number): Body<F> | null {
+  try {
+    return message.decode(bytes, version) as Body<F>
+  } catch (error) {
+    if (error instanceof MalformedRequest) return null
+    throw error
+  }
+}

@@ -1,0 +1,122 @@
+// Takes a request to the broker that must handle it: a partition's leader, a key's coordinator or a given broker. When
+// that is this broker, the call's `local` function runs at once, with no encoding and no promise in between. Requests
+// for the controller go through a ControllerChannel (metadata/controller-channel.ts), which is local or remote too.
+
+import { PeerClient, type SendOptions } from '../../../client/connection/peer-client.ts'
+import { PeerError } from '../../../client/connection/peer-error.ts'
+import type { PeerSecurity } from '../../../client/connection/peer-security.ts'
+import type { Host } from '../../../host/host.ts'
+import type { ApiName, RequestInputOf, ResponseOf } from '../../../protocol/apis.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+
+const NO_BROKER = -1
+
+/** One operation in both its forms, a function call and a request, with the same result. */
+export interface RoutedCall<Name extends ApiName, Result> extends SendOptions {
+  readonly api: Name
+  local(): Result | Promise<Result>
+  request(): RequestInputOf<Name>
+  result(response: ResponseOf<Name>): Result
+  /** There is no such broker at present, or it did not respond. The request may have taken effect all the same. */
+  unavailable(): Result
+}
+
+/** An internal topic whose partition leaders are the coordinators of its keys. */
+export interface KeyedTopic {
+  readonly name: string
+  /** undefined while the topic does not exist. */
+  partitionOf(key: string): number | undefined
+  /** Asks the controller to create the topic. Never rejects. */
+  create(): Promise<void>
+}
+
+export interface RouterOptions {
+  readonly host: Host
+  readonly nodeId: number
+  readonly metadata: { readonly image: MetadataImage }
+  /** The name of the listener at which brokers reach each other. */
+  readonly listener: string
+  readonly security?: PeerSecurity
+}
+
+export class Router {
+  readonly nodeId: number
+  readonly #options: RouterOptions
+  /** By broker id. A new registration gets a new client, so that nothing waits on a connection to the old process. */
+  readonly #clients = new Map<number, { readonly epoch: bigint; readonly client: PeerClient }>()
+  #isClosed = false
+
+  constructor(options: RouterOptions) {
+    this.#options = options
+    this.nodeId = options.nodeId
+  }
+
+  /** The broker id in the current metadata; -1 when the partition has no leader or does not exist. */
+  leaderOf(topic: string, index: number): number {
+    return this.#options.metadata.image.topics.partition(topic, index)?.leader ?? NO_BROKER
+  }
+
+  toLeader<Name extends ApiName, Result>(topic: string, index: number, call: RoutedCall<Name, Result>) {
+    return this.toBroker(this.leaderOf(topic, index), call)
+  }
+
+  /** While the topic does not exist the coordinator is unavailable, and its creation is started. */
+  toCoordinator<Name extends ApiName, Result>(topic: KeyedTopic, key: string, call: RoutedCall<Name, Result>) {
+    const index = topic.partitionOf(key)
+    if (index === undefined) void topic.create()
+    return this.toBroker(index === undefined ? NO_BROKER : this.leaderOf(topic.name, index), call)
+  }
+
+  toBroker<Name extends ApiName, Result>(brokerId: number, call: RoutedCall<Name, Result>): Result | Promise<Result> {
+    if (brokerId === this.nodeId) return call.local()
+    const client = this.#clientOf(brokerId)
+    if (client === undefined) return call.unavailable()
+    return client.send(call.api, call.request(), call).then(
+      (response) => call.result(response),
+      (error: unknown) => {
+        if (!(error instanceof PeerError)) throw error
+        const fields = { api: call.api, brokerId, error: error.message }
+        this.#options.host.logger.debug('request to another broker failed', fields)
+        return call.unavailable()
+      },
+    )
+  }
+
+  /** A client that the caller owns and closes. undefined if the broker is fenced or has no inter-broker listener. */
+  newClient(brokerId: number, clientId: string): PeerClient | undefined {
+    const { host, metadata, listener } = this.#options
+    const endpoint = metadata.image.brokers.endpoint(brokerId, listener)
+    return (
+      endpoint && new PeerClient(host, { host: endpoint.host, port: endpoint.port }, clientId, this.#options.security)
+    )
+  }
+
+  /** Fails what waits for brokers that were fenced or have registered again: a frozen process never responds. */
+  onBrokersChanged(brokerIds: Iterable<number>): void {
+    for (const brokerId of brokerIds) this.#dropIfStale(brokerId)
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const { client } of this.#clients.values()) client.close()
+    this.#clients.clear()
+  }
+
+  #clientOf(brokerId: number): PeerClient | undefined {
+    this.#dropIfStale(brokerId)
+    const known = this.#clients.get(brokerId)
+    if (known !== undefined || this.#isClosed) return known?.client
+    const epoch = this.#options.metadata.image.brokers.get(brokerId)?.epoch
+    const client = this.newClient(brokerId, `broker-${this.nodeId}`)
+    if (epoch !== undefined && client !== undefined) this.#clients.set(brokerId, { epoch, client })
+    return client
+  }
+
+  #dropIfStale(brokerId: number): void {
+    const known = this.#clients.get(brokerId)
+    const broker = this.#options.metadata.image.brokers.get(brokerId)
+    if (known === undefined || (broker?.epoch === known.epoch && !broker.fenced)) return
+    this.#clients.delete(brokerId)
+    known.client.close()
+  }
+}

@@ -1,0 +1,158 @@
+// Checks twice a second whether this broker can commit, and reports its faults in the heartbeats. The controller then
+// moves its partitions (controller/unhealthy-brokers.ts). A single node has nobody to hand over to, and checks nothing.
+
+import type { Host, Timer } from '../../../host/host.ts'
+import { every } from '../../../host/scheduling/every.ts'
+import type { Starvation } from '../../../host/scheduling/starvation.ts'
+import type { DiskSpace } from '../../../storage/limits/disk-space.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { bitsOf, FAULTS, type Fault, recordedBits } from '../../metadata/broker-health.ts'
+import type { BrokerLifecycle } from '../../metadata/broker-lifecycle.ts'
+import type { ControllerChannel } from '../../metadata/controller-channel.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import type { MetadataLoader } from '../../metadata/loader.ts'
+import type { PrivateCalls } from '../../network/peers/private-calls.ts'
+import type { Router } from '../../network/peers/router.ts'
+import type { ReplicaManager } from '../replica-manager.ts'
+import { BusyFollowers } from './busy-followers.ts'
+import { DiskWatch } from './disk-watch.ts'
+import { checkFollowers } from './follower-watch.ts'
+import { PathChecks } from './path-checks.ts'
+import { nextSelfFencing, type SelfFencing } from './self-fencing.ts'
+import { StallTimer } from './stall-timer.ts'
+
+const ROUND_MS = 500
+/** On starved CPUs a stall may last this many times as long. With the default, a hand-over still takes under 15 s. */
+const MAX_SLOWDOWN = 2
+/** A fault counts for this long after its last sign. The time doubles with each relapse, which damps flapping. */
+const FIRST_HOLD_MS = 1000
+const MAX_HOLD_MS = 8000
+/** A fault is no relapse if the broker has been healthy for this long. */
+const RELAPSE_WINDOW_MS = 600_000
+
+export interface HealthOptions {
+  readonly host: Host
+  readonly config: BrokerConfig
+  readonly metadata: MetadataLoader
+  readonly channel: Pick<ControllerChannel, 'controllerId' | 'isKafka'>
+  readonly lifecycle: BrokerLifecycle
+  readonly router: Router
+  readonly calls: PrivateCalls
+  readonly replicas: ReplicaManager
+  readonly space: DiskSpace
+  readonly starvation: Starvation
+  readonly commits: { readonly startedCount: number }
+  readonly keys: { readonly problem: string | null }
+}
+
+export class Health {
+  readonly #options: HealthOptions
+  readonly #stalls = new StallTimer()
+  readonly #disks: DiskWatch
+  readonly #paths: PathChecks
+  readonly #busy: BusyFollowers
+  readonly #faults = new Map<Fault, { readonly detail: string; readonly seenMs: number }>()
+  #holdMs = FIRST_HOLD_MS
+  #recoveredMs = Number.NEGATIVE_INFINITY
+  #selfFencing: SelfFencing = 'undecided'
+  /** The rounds since this broker was last seen fenced. */
+  #unfencedRounds = 0
+  #timer: Timer | null = null
+  #isStopped = false
+
+  /** The first check runs at once, so that a broker that starts on a full disk is not elected. */
+  constructor(options: HealthOptions) {
+    const { host, metadata, commits, replicas, space } = options
+    this.#options = options
+    this.#disks = new DiskWatch({ disk: host.disk, commits, replicas, space, stalls: this.#stalls })
+    this.#paths = new PathChecks({ ...options, slowdown: () => options.starvation.slowdown })
+    this.#busy = new BusyFollowers({ ...options, isHealthy: () => this.#faults.size === 0 })
+    const startInCluster = ({ brokers }: MetadataImage) => {
+      if (this.#timer !== null || this.#isStopped || brokers.size < 2) return
+      this.#timer = every(host.timers, ROUND_MS, () => this.#check())
+    }
+    metadata.subscribe(startInCluster)
+    startInCluster(metadata.image)
+    if (this.#timer !== null) this.#check()
+  }
+
+  get faults(): Fault[] {
+    return [...this.#faults.keys()]
+  }
+
+  /** One line for each fault. */
+  get problems(): string[] {
+    return Array.from(this.#faults, ([fault, { detail }]) => `unhealthy: ${FAULTS[fault].text}: ${detail}`)
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#timer?.cancel()
+  }
+
+  #check(): void {
+    const { host } = this.#options
+    const nowMs = host.clock.monotonic()
+    const wasHealthy = this.#faults.size === 0
+    for (const [fault, detail] of this.#findFaults(nowMs)) {
+      if (!this.#faults.has(fault)) {
+        host.logger.warn(`this broker is unhealthy, and hands over its partitions: ${FAULTS[fault].text}`, { detail })
+      }
+      this.#faults.set(fault, { detail, seenMs: nowMs })
+    }
+    if (wasHealthy && this.#faults.size > 0) {
+      const isRelapse = nowMs - this.#recoveredMs < RELAPSE_WINDOW_MS
+      this.#holdMs = isRelapse ? Math.min(MAX_HOLD_MS, 2 * this.#holdMs) : FIRST_HOLD_MS
+    }
+    for (const [fault, { seenMs }] of this.#faults) if (nowMs - seenMs >= this.#holdMs) this.#faults.delete(fault)
+    if (!wasHealthy && this.#faults.size === 0) {
+      this.#recoveredMs = nowMs
+      host.logger.info('this broker is healthy again')
+    }
+    this.#report()
+  }
+
+  #findFaults(nowMs: number): Map<Fault, string> {
+    const { config, metadata, replicas, keys } = this.#options
+    const { image } = metadata
+    const limitMs = config.get('milena.stall.timeout.ms') * Math.min(MAX_SLOWDOWN, this.#options.starvation.slowdown)
+    this.#stalls.beginRound(Math.ceil(limitMs / ROUND_MS))
+    const found = new Map(this.#disks.faults(image, nowMs))
+    if (keys.problem !== null) found.set('key_unavailable', keys.problem)
+    const { cutOff } = this.#paths
+    const stalled = checkFollowers({
+      image,
+      partitions: replicas.partitions(),
+      stalls: this.#stalls,
+      busy: this.#busy,
+      silentBeforeMs: nowMs - config.get('replica.fetch.wait.max.ms') - ROUND_MS,
+      dropsFollowers: !config.staticValues.has('replica.lag.time.max.ms'),
+    })
+    for (const id of stalled) cutOff.add(id)
+    // A broken path to one broker may be that broker's fault just as well.
+    if (cutOff.size < 2) cutOff.clear()
+    else found.set('unreachable', `brokers ${[...cutOff].sort((a, b) => a - b).join(', ')}`)
+    this.#paths.checkAll()
+    this.#unfencedRounds = image.brokers.get(config.nodeId)?.fenced === false ? this.#unfencedRounds + 1 : 0
+    // The check waits a round, because the others do not call a broker that they still see as fenced.
+    if (this.#unfencedRounds === 2) void this.#paths.checkAfterUnfencing()
+    return found
+  }
+
+  #report(): void {
+    const { config, metadata, channel, lifecycle } = this.#options
+    const { image } = metadata
+    const faultBits = bitsOf(this.#faults.keys())
+    const controller = image.brokers.get(channel.controllerId)
+    const ignoresFaults = channel.isKafka || (controller !== undefined && recordedBits(controller) === undefined)
+    if (faultBits === 0) this.#selfFencing = 'undecided'
+    else if (ignoresFaults || this.#selfFencing === 'fenced') {
+      const minIsrOf = (topic: string) => config.logConfigFor(topic).minInsyncReplicas
+      this.#selfFencing = nextSelfFencing(this.#selfFencing, image, config.nodeId, minIsrOf)
+    }
+    const wantsFence = this.#selfFencing === 'fenced'
+    if (lifecycle.health.faultBits === faultBits && lifecycle.health.wantsFence === wantsFence) return
+    lifecycle.health = { faultBits, wantsFence }
+    lifecycle.report()
+  }
+}

@@ -1,0 +1,98 @@
+// Finds out whether other brokers can reach this one while it leads nothing, and so nobody fetches from it: after it
+// has handed over its partitions, and after it was fenced. It asks them to connect and to read a large response.
+
+import { PeerError } from '../../../client/connection/peer-error.ts'
+import { bool, bytes, int32, versions } from '../../../protocol/schema.ts'
+import { isHealthy, recordedBits } from '../../metadata/broker-health.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import { type PrivateCalls, privateCall } from '../../network/peers/private-calls.ts'
+import type { Router } from '../../network/peers/router.ts'
+
+const CheckPath = privateCall('CheckPath', versions(0, 0, { flexible: 0 }), { toId: int32() }, { isOpen: bool() })
+const ReadPadding = privateCall('ReadPadding', versions(0, 0, { flexible: 0 }), {}, { padding: bytes() })
+
+/** More than a jumbo frame, because a path with a wrong MTU still carries small packets. */
+const PADDING_SIZE = 16 * 1024
+const TIMEOUT_MS = 1500
+
+export interface PathChecksOptions {
+  readonly metadata: { readonly image: MetadataImage }
+  readonly router: Router
+  readonly calls: PrivateCalls
+  /** The factor for timeouts on starved CPUs. */
+  readonly slowdown: () => number
+}
+
+export class PathChecks {
+  /** The followers that have not passed a check since they stalled. */
+  readonly cutOff = new Set<number>()
+  readonly #options: PathChecksOptions
+  readonly #inFlight = new Set<number>()
+
+  constructor(options: PathChecksOptions) {
+    this.#options = options
+    const { calls } = options
+    calls.serve(ReadPadding, () => ({ padding: new Uint8Array(PADDING_SIZE) }))
+    calls.serve(CheckPath, async ({ toId }) => ({
+      isOpen: (await this.#connects(toId)) && (await calls.toBroker(toId, ReadPadding, {}, this.#timeoutMs)) !== null,
+    }))
+  }
+
+  /** Starts a check for each follower that has none in flight. A follower that is down says nothing of this broker. */
+  checkAll(): void {
+    const { metadata } = this.#options
+    for (const id of this.cutOff) {
+      if (metadata.image.brokers.get(id)?.fenced !== false) this.cutOff.delete(id)
+      else if (!this.#inFlight.has(id)) void this.#check(id)
+    }
+  }
+
+  /** This broker may have been fenced because nobody could reach it, which would stall whatever it leads next. */
+  async checkAfterUnfencing(): Promise<void> {
+    const { metadata, router } = this.#options
+    const { image } = metadata
+    const asked = [...image.brokers.values()]
+      .filter((broker) => broker.id !== router.nodeId && isHealthy(image, broker.id) && recordedBits(broker) === 0)
+      .slice(0, 2)
+    if (asked.length < 2) return
+    const results = await Promise.all(asked.map(({ id }) => this.#callsBack(id)))
+    if (results.every((isOpen) => isOpen === false)) for (const { id } of asked) this.cutOff.add(id)
+  }
+
+  get #timeoutMs(): number {
+    return Math.round(TIMEOUT_MS * this.#options.slowdown())
+  }
+
+  /** Undefined: that broker has not responded. */
+  async #callsBack(brokerId: number): Promise<boolean | undefined> {
+    const { router, calls } = this.#options
+    return (await calls.toBroker(brokerId, CheckPath, { toId: router.nodeId }, 3 * this.#timeoutMs))?.isOpen
+  }
+
+  async #check(brokerId: number): Promise<void> {
+    const { metadata, router } = this.#options
+    const { brokers } = metadata.image
+    // Nobody calls a fenced broker, and Kafka and earlier releases cannot be asked to. One direction has to do then.
+    const canCallBack = recordedBits(brokers.get(brokerId)) !== undefined && !brokers.get(router.nodeId)?.fenced
+    this.#inFlight.add(brokerId)
+    const isOpen = await (canCallBack ? this.#callsBack(brokerId) : this.#connects(brokerId))
+    this.#inFlight.delete(brokerId)
+    if (isOpen) this.cutOff.delete(brokerId)
+  }
+
+  /** Uses a new connection, because a firewall or a lack of file descriptors may spare the open ones. */
+  async #connects(brokerId: number): Promise<boolean> {
+    const { router } = this.#options
+    const client = router.newClient(brokerId, `broker-${router.nodeId}`)
+    if (client === undefined) return false
+    try {
+      await client.send('Metadata', { topics: [], allowAutoTopicCreation: false }, { timeoutMs: this.#timeoutMs })
+      return true
+    } catch (error) {
+      if (error instanceof PeerError) return false
+      throw error
+    } finally {
+      client.close()
+    }
+  }
+}

@@ -1,0 +1,229 @@
+// Which log directory each replica of this broker lies in (KIP-858): finds or chooses it, opens and deletes the log
+// there, keeps the controller informed, and remembers the replicas whose directory or log is not available.
+
+import { DiskError } from '../../../host/disk.ts'
+import type { Host } from '../../../host/host.ts'
+import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
+import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
+import type { Log } from '../../../storage/log/log.ts'
+import type { LogConfig } from '../../../storage/log/log-config.ts'
+import { DIRECTORIES_METADATA_VERSION } from '../../metadata/features.ts'
+import { DIRECTORY, type TopicImage } from '../../metadata/image.ts'
+import { DirectoryAssignments, type SendAssignments } from './directory-assignments.ts'
+import { IncompleteReplicas } from './incomplete-replicas.ts'
+import type { MovableReplica } from './replica-move.ts'
+import { ReplicaMoves } from './replica-moves.ts'
+
+export interface LogPlacementOptions {
+  readonly nodeId: number
+  readonly host: Host
+  readonly directories: readonly LogDirectory[]
+  /** The entries of log.dirs that could not be opened. */
+  readonly offlinePaths: readonly string[]
+  readonly assignReplicas: SendAssignments
+  /** No new replica is put in a directory of cordoned.log.dirs (KIP-1066). */
+  readonly isCordoned: (path: string) => boolean
+  /** The rate limit of moves between log directories; Infinity: none. */
+  readonly moveBytesPerSecond: () => number
+  readonly metadataVersion: () => number
+  readonly isControllerKafka: () => boolean
+}
+
+/** How long a start waits for the controller to learn of lost records. Those replicas take no role until it has. */
+const REPORT_LIMIT_MS = 10_000
+
+export interface ReplicaId {
+  readonly topicId: string
+  readonly index: number
+}
+
+export class LogPlacement {
+  readonly directories: readonly LogDirectory[]
+  readonly moves: ReplicaMoves
+  readonly incomplete: IncompleteReplicas
+  readonly #options: LogPlacementOptions
+  readonly #assignments: DirectoryAssignments
+  /** Replicas whose log could not be opened yet, on a full disk for example; by `topicId-index`. */
+  readonly #unopened = new Map<string, ReplicaId>()
+  /** Replicas whose log lies, or may lie, in a directory that is offline. */
+  readonly #offline = new Set<string>()
+  #hasStarted = false
+
+  constructor(options: LogPlacementOptions) {
+    this.#options = options
+    const { host, directories } = options
+    this.directories = directories
+    this.#assignments = new DirectoryAssignments(host, options.assignReplicas)
+    this.incomplete = new IncompleteReplicas({
+      nodeId: options.nodeId,
+      logger: host.logger,
+      directories,
+      assignments: this.#assignments,
+      hasDirectories: () => options.metadataVersion() >= DIRECTORIES_METADATA_VERSION,
+      isControllerKafka: options.isControllerKafka,
+    })
+    const onMoved = ({ topicId, index }: MovableReplica, { directoryId }: LogDirectory): void => {
+      this.#assignments.add(topicId, index, directoryId)
+    }
+    this.moves = new ReplicaMoves(host, directories, onMoved, options.moveBytesPerSecond)
+  }
+
+  get offlinePaths(): readonly string[] {
+    const failed = this.directories.filter(({ isOffline }) => isOffline).map(({ path }) => path)
+    return [...this.#options.offlinePaths, ...failed]
+  }
+
+  /** The replicas for which opening the log is worth another attempt. */
+  get unopened(): readonly ReplicaId[] {
+    return [...this.#unopened.values()]
+  }
+
+  isUnavailable(topicId: string, index: number): boolean {
+    const key = keyOf(topicId, index)
+    return this.#unopened.has(key) || this.#offline.has(key)
+  }
+
+  markOffline(topicId: string, index: number): void {
+    this.#offline.add(keyOf(topicId, index))
+    this.#unopened.delete(keyOf(topicId, index))
+  }
+
+  /** undefined: the replica is unavailable, and requests for it fail with KAFKA_STORAGE_ERROR. */
+  *openLog(topic: TopicImage, index: number, config: LogConfig): Coroutine<Log | undefined> {
+    const key = keyOf(topic.id, index)
+    if (this.#offline.has(key)) return undefined
+    const directory = this.#directoryFor(topic, index)
+    if (directory !== undefined) {
+      this.#assign(topic, index, directory)
+      try {
+        if (directory.directoryId === this.#assignedDirectory(topic, index))
+          directory.promoteFutureLog(topic.name, index)
+        const state = topic.partitions[index]!
+        const known = state.replicas.length > 1 ? { replicatedEpoch: state.leaderEpoch } : {}
+        const log = yield* directory.openingLog(topic.name, topic.id, index, config, known)
+        this.incomplete.onOpened(directory, log, state)
+        this.#unopened.delete(key)
+        return log
+      } catch (error) {
+        if (!(error instanceof DiskError)) throw error
+        // Logged once, although opening is retried every few seconds.
+        if (!this.#unopened.has(key)) {
+          const fields = { topic: topic.name, partition: index, error: error.message }
+          this.#options.host.logger.error('a log cannot be opened', fields)
+        }
+        this.#unopened.set(key, { topicId: topic.id, index })
+        if (!directory.isOffline) return undefined
+      }
+    }
+    this.markOffline(topic.id, index)
+    return undefined
+  }
+
+  /** To be awaited before the broker is unfenced, when it could be elected in place of a complete replica. */
+  async whenLossesReported(): Promise<void> {
+    if (this.incomplete.hasUnreported) await this.#assignments.whenAccepted(REPORT_LIMIT_MS)
+  }
+
+  /** The broker has no such replica any more. */
+  forget(topicId: string, index: number): void {
+    this.incomplete.forget(topicId, index)
+    this.#offline.delete(keyOf(topicId, index))
+    this.#unopened.delete(keyOf(topicId, index))
+  }
+
+  deleteLog(replica: MovableReplica, cause: 'reassigned' | 'topic deleted'): void {
+    this.moves.cancel(replica)
+    for (const directory of this.directories) {
+      const log = directory.log(replica.topic, replica.index)
+      if (log !== null && log === replica.log) directory.deleteLog(log, cause === 'reassigned')
+    }
+  }
+
+  /**
+   * Once every replica's log is open: resumes moves, and marks as stray the logs that no replica claims. Those were
+   * deleted or reassigned while the broker was down, or began anew elsewhere while their directory was missing.
+   */
+  finishStart(
+    find: (topic: string, index: number) => MovableReplica | undefined,
+    isUnavailable: (topic: string, index: number) => boolean,
+  ): void {
+    this.#hasStarted = true
+    this.moves.resume(find)
+    this.removeAbandonedCopies(isUnavailable)
+    const { logger } = this.#options.host
+    for (const directory of this.directories) {
+      const strays = directory.unopened().filter(({ topic, partition }) => !isUnavailable(topic, partition))
+      for (const { topic, partition } of strays) {
+        const served = find(topic, partition)?.log.directory
+        const fields = { topic, partition, in: directory.path }
+        if (served === undefined) logger.warn('a partition that no topic has is set aside', fields)
+        else logger.error('a partition lies in two log directories: one is set aside', { ...fields, served })
+        directory.markStray(topic, partition)
+      }
+      if (strays.length > 0) directory.dropStrayEndOffsets()
+    }
+  }
+
+  /** Copies left by unfinished moves. The copy of an unavailable replica stays, since it may be the only one. */
+  removeAbandonedCopies(isUnavailable: (topic: string, index: number) => boolean): void {
+    for (const { futures } of this.directories) futures.removeLeft((topic, index) => !isUnavailable(topic, index))
+  }
+
+  stop(): void {
+    this.#assignments.stop()
+    this.moves.stop()
+  }
+
+  /**
+   * Where the log is; for a new one, the assigned directory or the one with the fewest logs, as in Kafka. undefined:
+   * the log may lie in a directory that is offline, and must not begin anew elsewhere.
+   */
+  #directoryFor(topic: TopicImage, index: number): LogDirectory | undefined {
+    const online = this.directories.filter(({ isOffline }) => !isOffline)
+    const assigned = this.#assignedDirectory(topic, index)
+    const having = online.filter((directory) => directory.hasLog(topic.name, index))
+    const found = having.find(({ directoryId }) => directoryId === assigned) ?? having[0]
+    if (found !== undefined) return found
+    const isAssigned = assigned !== DIRECTORY.unassigned && assigned !== DIRECTORY.migrating
+    const wanted = online.find(({ directoryId }) => directoryId === assigned)
+    if (isAssigned && wanted !== undefined) return wanted
+    if (this.offlinePaths.length > 0 && (isAssigned || !this.#hasStarted)) {
+      // The journals keep their entries of this log for the next start.
+      if (!isAssigned) for (const { journal } of online) journal.opening(topic.id, index)
+      return undefined
+    }
+    const withEntries = online.find(({ journal }) => journal.has(topic.id, index))
+    return withEntries ?? this.moves.preferred(topic.name, index) ?? this.#leastLoaded(online)
+  }
+
+  #leastLoaded(online: readonly LogDirectory[]): LogDirectory | undefined {
+    const open = online.filter(({ path }) => !this.#options.isCordoned(path))
+    const choice = open.length > 0 ? open : online
+    return choice.reduce<LogDirectory | undefined>(
+      (best, next) => (best === undefined || next.logCount < best.logCount ? next : best),
+      undefined,
+    )
+  }
+
+  #assignedDirectory({ partitions }: TopicImage, index: number): string {
+    const partition = partitions[index]
+    const place = partition?.replicas.indexOf(this.#options.nodeId) ?? -1
+    return partition?.directories[place] ?? DIRECTORY.unassigned
+  }
+
+  /**
+   * The controller assigns the directory itself when a broker has only one. A replica whose former directory is gone
+   * can lead again only once the controller knows its new one. Older metadata versions do not record directories.
+   */
+  #assign(topic: TopicImage, index: number, { directoryId }: LogDirectory): void {
+    if (this.#options.metadataVersion() < DIRECTORIES_METADATA_VERSION) return
+    const assigned = this.#assignedDirectory(topic, index)
+    const isOnly = this.directories.length + this.#options.offlinePaths.length === 1
+    if (assigned === directoryId || (isOnly && assigned === DIRECTORY.unassigned)) return
+    this.#assignments.add(topic.id, index, directoryId)
+  }
+}
+
+function keyOf(topicId: string, index: number): string {
+  return `${topicId}-${index}`
+}

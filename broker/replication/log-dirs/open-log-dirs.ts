@@ -1,0 +1,152 @@
+// Opens log.dirs. A directory that cannot be opened is logged and marked offline, and the broker serves the rest. The
+// start fails if that directory holds the metadata log, or if another process or cluster owns a directory, which is an
+// operator's mistake.
+//
+// The start also fails if there are partitions but no metadata log: a new one would mark them all as stray, and clients
+// would find an empty broker. (Kafka does that with a static quorum, and waits for ever with a dynamic one.) Source:
+// LogManager.createAndValidateLogDirs, KafkaRaftServer.initializeLogDirs.
+
+import { type Disk, DiskError, type DiskLock } from '../../../host/disk.ts'
+import { claimDirectory } from '../../../storage/directory/claimed-directory.ts'
+import { LogDirectory } from '../../../storage/directory/log-directory.ts'
+import { readMetaProperties } from '../../../storage/directory/meta-properties.ts'
+import type { StorageEnvironment } from '../../../storage/environment.ts'
+import { METADATA_LOG } from '../../../storage/file-names.ts'
+import { StorageFault } from '../../../storage/storage-fault.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { logDirPath, logDirPaths } from '../../config/log-dir-path.ts'
+import { hasMetadataLog } from '../../controller/log-check.ts'
+
+/** The longest delay before an expired flush.ms is noticed. */
+const MAX_FLUSH_CHECK_MS = 1_000
+
+export interface LogDirs {
+  readonly online: readonly LogDirectory[]
+  readonly offlinePaths: readonly string[]
+  /** The directory with the metadata log, or the first one if the metadata log has its own directory. */
+  readonly first: LogDirectory
+  /** null on a node that keeps no metadata log. */
+  readonly metadata: MetadataDirectory | null
+}
+
+/** Where the metadata log is: one of log.dirs, or a directory of its own, which is then locked here. */
+export interface MetadataDirectory {
+  readonly path: string
+  readonly directoryId: string
+  /** False for a separate metadata directory: log.dirs may have changed, so its log is scanned at every start. */
+  readonly wasCleanShutdown: boolean
+  readonly lock: DiskLock | null
+}
+
+/** `onOpen` is called for each directory before the next is opened. Throws DiskError, StorageFault. */
+export function openLogDirs(
+  environment: StorageEnvironment,
+  config: BrokerConfig,
+  home: { readonly isLocal: boolean; readonly newClusterId: string | null },
+  onOpen: (directory: LogDirectory) => void,
+): LogDirs {
+  const paths = logDirPaths(config.get('log.dirs'))
+  const metadataPath = home.isLocal ? logDirPath(config.get('metadata.log.dir') || paths[0] || '') : null
+  const { disk } = environment.host
+  const online: LogDirectory[] = []
+  const offlinePaths: string[] = []
+  const clusterId = (metadataPath === null ? paths : [...paths, metadataPath]).reduce(
+    (found: string | null, path) => found ?? clusterIdOf(disk, path),
+    null,
+  )
+  const wantedId = config.get('milena.cluster.id')
+  if (wantedId !== null && clusterId !== null && wantedId !== clusterId) {
+    const reason = `belongs to cluster ${clusterId}, but CLUSTER_ID or milena.cluster.id is ${wantedId}`
+    throw new StorageFault(paths.join(','), `${reason}: correct or unset it`)
+  }
+  for (const path of paths) {
+    try {
+      const directory = open(
+        environment,
+        path,
+        config,
+        online[0]?.clusterId ?? clusterId ?? wantedId ?? home.newClusterId,
+      )
+      online.push(directory)
+      onOpen(directory)
+    } catch (error) {
+      const isFatal = !(error instanceof DiskError) || error.reason === 'locked' || path === metadataPath
+      if (isFatal || paths.length === 1) throw error
+      environment.host.logger.error('a log directory is offline', { path, error: error.message })
+      offlinePaths.push(path)
+    }
+  }
+  const first = online.find(({ path }) => path === metadataPath) ?? online[0]
+  if (first === undefined) throw new DiskError('failed', paths.join(','), 'no log directory can be opened')
+  if (metadataPath !== null) refuseWithoutMetadata(disk, online, metadataPath)
+  const metadata = metadataPath === null ? null : metadataDirectory(environment, config, first, metadataPath)
+  for (const { path } of metadata === null ? online : [...online, metadata]) environment.space.protect(path)
+  return { online, offlinePaths, first, metadata }
+}
+
+/** Kafka also requires a meta.properties in this directory, and that the id in it is among the voters. */
+function metadataDirectory(
+  { host }: StorageEnvironment,
+  { nodeId }: BrokerConfig,
+  { path: firstPath, directoryId, clusterId, wasCleanShutdown }: LogDirectory,
+  path: string,
+): MetadataDirectory {
+  if (path === firstPath) return { path, directoryId, wasCleanShutdown, lock: null }
+  const { properties, lock } = claimDirectory(host, path, { clusterId, nodeId })
+  return { path, directoryId: properties.directoryId, wasCleanShutdown: false, lock }
+}
+
+/** Whether one of log.dirs has been formatted. */
+export function hasClusterId(disk: Disk, config: BrokerConfig): boolean {
+  return logDirPaths(config.get('log.dirs')).some((path) => clusterIdOf(disk, path) !== null)
+}
+
+/** Lets an empty directory listed first adopt the cluster id of the others. Null also if the id cannot be read. */
+function clusterIdOf(disk: Disk, path: string): string | null {
+  try {
+    return disk.exists(path) ? (readMetaProperties(disk, path)?.clusterId ?? null) : null
+  } catch (error) {
+    if (error instanceof DiskError || error instanceof StorageFault) return null
+    throw error
+  }
+}
+
+function refuseWithoutMetadata(disk: Disk, online: readonly LogDirectory[], metadataPath: string): void {
+  for (const { path } of online) {
+    if (path === metadataPath || !disk.exists(`${path}/${METADATA_LOG}`)) continue
+    const advice = `set metadata.log.dir=${path}, or move it away if it is not the one in use`
+    throw new StorageFault(
+      `${path}/${METADATA_LOG}`,
+      `is not in the metadata log directory, ${metadataPath}: ${advice}`,
+    )
+  }
+  if (hasMetadataLog(disk, `${metadataPath}/${METADATA_LOG}`)) return
+  const partitionCount = online.reduce((count, { logCount }) => count + logCount, 0)
+  // A previous broker epoch proves that a metadata log existed: the broker was registered in it.
+  if (partitionCount === 0 && online.every(({ previousBrokerEpoch }) => previousBrokerEpoch < 0)) return
+  const places = online.map(({ path }) => path).join(', ')
+  const lost = `is gone or empty, though a broker has been served from ${places} (partitions there: ${partitionCount})`
+  const advice = 'restore it from a copy, set metadata.log.dir to its location, or start with an empty directory'
+  throw new StorageFault(`${metadataPath}/${METADATA_LOG}`, `${lost}, and nothing can be served without it: ${advice}`)
+}
+
+function open(
+  environment: StorageEnvironment,
+  path: string,
+  config: BrokerConfig,
+  clusterId: string | null,
+): LogDirectory {
+  const flushCheckMs = config.get('log.flush.scheduler.interval.ms')
+  return LogDirectory.open({
+    environment,
+    path,
+    nodeId: config.nodeId,
+    clusterId,
+    checkpointIntervalMs: config.get('log.flush.offset.checkpoint.interval.ms'),
+    highWatermarkCheckpointIntervalMs: config.get('replica.high.watermark.checkpoint.interval.ms'),
+    retentionCheckIntervalMs: config.get('log.retention.check.interval.ms'),
+    firstRetentionCheckMs: config.get('log.initial.task.delay.ms'),
+    // Kafka's default is never, which leaves flush.ms without effect.
+    flushCheckIntervalMs: flushCheckMs > 0 ? Math.min(flushCheckMs, MAX_FLUSH_CHECK_MS) : MAX_FLUSH_CHECK_MS,
+  })
+}

@@ -1,0 +1,144 @@
+// The running moves of partitions between log directories (KIP-113), and the preferred directories of partitions that
+// do not exist here yet. A partition has at most one move; a new request replaces the old one.
+
+import { DiskError } from '../../../host/disk.ts'
+import type { Host } from '../../../host/host.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
+import { parsePartitionDirectory } from '../../../storage/file-names.ts'
+import { type MovableReplica, ReplicaMove } from './replica-move.ts'
+
+const MAX_PAUSE_MS = 1000
+/** The most bytes copied in one step. A throttled move copies at most one second's worth. */
+const PIECE_SIZE = 1024 * 1024
+/** The limit on preferred directories for partitions that are not here: a client can name any partition. */
+const MAX_PREFERRED = 10_000
+
+export class ReplicaMoves {
+  readonly #host: Host
+  readonly #directories: readonly LogDirectory[]
+  readonly #onMoved: (partition: MovableReplica, directory: LogDirectory) => void
+  readonly #bytesPerSecond: () => number
+  /** The bytes copied ahead of the rate limit, and when that was computed. */
+  #owed = { size: 0, at: 0 }
+  readonly #moves = new Map<MovableReplica, ReplicaMove>()
+  readonly #preferred = new Map<string, LogDirectory>()
+  #isStopped = false
+
+  constructor(
+    host: Host,
+    directories: readonly LogDirectory[],
+    onMoved: (partition: MovableReplica, directory: LogDirectory) => void,
+    bytesPerSecond: () => number,
+  ) {
+    this.#host = host
+    this.#bytesPerSecond = bytesPerSecond
+    this.#directories = directories
+    this.#onMoved = onMoved
+  }
+
+  values(): IterableIterator<ReplicaMove> {
+    return this.#moves.values()
+  }
+
+  /** Always finite, because Infinity times 0 is NaN. */
+  get #rate(): number {
+    return Math.min(Number.MAX_SAFE_INTEGER, Math.max(1, this.#bytesPerSecond()))
+  }
+
+  /** All moves together copy replica.alter.log.dirs.io.max.bytes.per.second. */
+  get pieceSize(): number {
+    return Math.min(PIECE_SIZE, this.#rate)
+  }
+
+  /** A negative size refunds bytes that were charged but not copied. */
+  copied(size: number): void {
+    this.#owed = { size: Math.max(0, this.#owedSize() + size), at: this.#host.clock.monotonic() }
+  }
+
+  /** How long to wait before more is copied, or before asking again: the rate may have changed by then. 0: copy. */
+  get pauseMs(): number {
+    return Math.min(MAX_PAUSE_MS, (this.#owedSize() * 1000) / this.#rate)
+  }
+
+  #owedSize(): number {
+    const passedMs = this.#host.clock.monotonic() - this.#owed.at
+    return Math.max(0, this.#owed.size - (passedMs * this.#rate) / 1000)
+  }
+
+  /** The preferred directory for a new partition. */
+  preferred(topic: string, index: number): LogDirectory | undefined {
+    const directory = this.#preferred.get(`${topic}-${index}`)
+    return directory?.isOffline ? undefined : directory
+  }
+
+  prefer(topic: string, index: number, target: LogDirectory): void {
+    if (this.#preferred.size < MAX_PREFERRED) this.#preferred.set(`${topic}-${index}`, target)
+  }
+
+  /** Returns an error code. If the log is already in `target`, a move to another directory is cancelled. */
+  begin(partition: MovableReplica, target: LogDirectory): number {
+    const source = this.#directories.find(
+      (directory) => directory.log(partition.topic, partition.index) === partition.log,
+    )
+    const log = source?.log(partition.topic, partition.index)
+    if (source === undefined || !log || source.isOffline || target.isOffline) return ErrorCode.KAFKA_STORAGE_ERROR
+    if (this.#moves.get(partition)?.target === target) return ErrorCode.NONE
+    this.cancel(partition)
+    if (source === target) return ErrorCode.NONE
+    try {
+      const move = new ReplicaMove(this.#host, partition, log, source, target, this, this.#ended)
+      this.#moves.set(partition, move)
+      move.start()
+      return ErrorCode.NONE
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      this.#host.logger.error('a move between log directories cannot start', {
+        path: target.path,
+        error: error.message,
+      })
+      return ErrorCode.KAFKA_STORAGE_ERROR
+    }
+  }
+
+  readonly #ended = (move: ReplicaMove, isMoved: boolean): void => {
+    if (this.#moves.get(move.partition) === move) this.#moves.delete(move.partition)
+    if (isMoved) this.#onMoved(move.partition, move.target)
+  }
+
+  /** Restarts the moves that were running before the last shutdown. */
+  resume(find: (topic: string, index: number) => MovableReplica | undefined): void {
+    for (const target of this.#directories) {
+      for (const [name, log] of [...target.futures.logs]) {
+        const parsed = log === null ? parsePartitionDirectory(name) : null
+        const partition = parsed === null ? undefined : find(parsed.topic, parsed.partition)
+        if (partition !== undefined) this.begin(partition, target)
+      }
+    }
+  }
+
+  /** The partition's log is about to be truncated, so its copy restarts afterwards. */
+  restart(partition: MovableReplica): void {
+    const move = this.#moves.get(partition)
+    if (move === undefined) return
+    move.cancel('the log was truncated; the move restarts')
+    this.#host.timers.endOfTurn(() => {
+      if (!partition.isClosed && !this.#isStopped && !this.#moves.has(partition)) this.begin(partition, move.target)
+    })
+  }
+
+  cancel(partition: MovableReplica): void {
+    this.#moves.get(partition)?.cancel('a later request replaced or cancelled the move')
+  }
+
+  directoryFailed(directory: LogDirectory): void {
+    for (const move of [...this.#moves.values()]) {
+      if (move.isOf(directory)) move.cancel(`${directory.path} has failed`)
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    for (const move of [...this.#moves.values()]) move.stop()
+  }
+}

@@ -1,0 +1,36 @@
+// AES-256-GCM for small values, as text: base64 of nonce (12 bytes), ciphertext and tag (16 bytes).
+
+import { createCipheriv, createDecipheriv } from 'node:crypto'
+import type { Random } from '../../../host/host.ts'
+import { TAG_SIZE } from '../../../protocol/records/sealed.ts'
+
+export const ALGORITHM = 'aes-256-gcm'
+export const KEY_SIZE = 32
+export const NONCE_SIZE = 12
+
+/** `context` is authenticated, and must be given again to `decrypt`. */
+export function encrypt(key: Uint8Array, clear: Uint8Array, context: string, random: Random): string {
+  const nonce = random.fill(new Uint8Array(NONCE_SIZE))
+  const cipher = createCipheriv(ALGORITHM, key, nonce).setAAD(Buffer.from(context))
+  return Buffer.concat([nonce, cipher.update(clear), cipher.final(), cipher.getAuthTag()]).toString('base64')
+}
+
+/** null if the text was changed, or was made with another key or context. */
+export function decrypt(key: Uint8Array, text: string, context: string): Buffer | null {
+  const bytes = Buffer.from(text, 'base64')
+  if (bytes.length < NONCE_SIZE + TAG_SIZE) return null
+  const decipher = createDecipheriv(ALGORITHM, key, bytes.subarray(0, NONCE_SIZE))
+  decipher.setAAD(Buffer.from(context)).setAuthTag(bytes.subarray(-TAG_SIZE))
+  const clear = decipher.update(bytes.subarray(NONCE_SIZE, -TAG_SIZE))
+  return isAuthentic(decipher) ? clear : null
+}
+
+/** Node reports a wrong tag only by an exception from `final`. */
+export function isAuthentic(decipher: { final(): unknown }): boolean {
+  try {
+    decipher.final()
+    return true
+  } catch {
+    return false
+  }
+}

@@ -1,0 +1,176 @@
+// Encrypted storage: decides which logs are encrypted, and gives them their ciphers (docs/ENCRYPTION.md).
+//
+//   master key ──wraps──▶ data keys in the catalog ──▶ KeyRing in memory ──derives──▶ BatchSealer of a partition
+//
+// A topic is encrypted if its config says so or the catalog has keys for it. The second rule holds when the config is
+// lost, as under Apache Kafka, which drops configs that it does not know. A node that has a master key, or has
+// ever known an encrypted topic, therefore appends to no user topic before it has loaded the catalog. Other nodes do
+// not depend on the catalog.
+
+import type { Host } from '../../../host/host.ts'
+import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
+import { string, uuid, versions } from '../../../protocol/schema.ts'
+import { type CipherOwner, KeyUnavailable, type LogCipher, type LogCiphers } from '../../../storage/log-cipher.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { Catalog } from '../../coordinator/catalog/catalog.ts'
+import type { ControllerChannel } from '../../metadata/controller-channel.ts'
+import { mayBeEncrypted } from '../../metadata/encrypted-topics.ts'
+import type { MetadataLoader } from '../../metadata/loader.ts'
+import { type PrivateCalls, privateCall } from '../../network/peers/private-calls.ts'
+import { AwaitedCatalog } from './awaited-catalog.ts'
+import { Nonces } from './batch-sealer.ts'
+import { KeyMaintenance } from './key-maintenance.ts'
+import { KeyMarker } from './key-marker.ts'
+import { KeyRing, type KeyRingOptions } from './key-ring.ts'
+import { DATA_KEYS, KeyStore, SECRETS } from './key-store.ts'
+import { KeyWatch } from './key-watch.ts'
+import type { MasterKey } from './master-key.ts'
+import { PartitionCipher, type PartitionCipherOptions } from './partition-cipher.ts'
+import { Secrets } from './secrets.ts'
+
+/** Makes a topic encrypted, and returns once the called broker seals its batches. */
+const EncryptTopic = privateCall(
+  'EncryptTopic',
+  versions(0, 0, { flexible: 0 }),
+  { topicId: uuid() },
+  { problem: string({ nullable: true }) },
+)
+
+export interface EncryptionOptions {
+  readonly host: Host
+  readonly config: BrokerConfig
+  readonly metadata: Pick<MetadataLoader, 'image' | 'subscribe'>
+  readonly controller: Pick<ControllerChannel, 'send'>
+  readonly catalog: Catalog
+  readonly calls: PrivateCalls
+  readonly master: MasterKey
+  /** The paths of the log directories that are online. */
+  readonly directories: readonly string[]
+}
+
+interface EncryptedTopic {
+  readonly ring: KeyRing
+  readonly ciphers: (PartitionCipher | undefined)[]
+}
+
+export class Encryption implements LogCiphers {
+  readonly secrets: Secrets
+  readonly keyWatch: KeyWatch
+  readonly #options: EncryptionOptions
+  readonly #parts: KeyRingOptions & PartitionCipherOptions
+  readonly #maintenance: KeyMaintenance
+  readonly #marker: KeyMarker
+  readonly #errors: LogRateLimiter
+  /** By topic id. */
+  readonly #topics = new Map<string, EncryptedTopic>()
+  /** The cipher of every user topic until the catalog that existed at the start is loaded; then null. */
+  #untilLoaded: AwaitedCatalog | null = null
+
+  /** Must be created with the metadata loaded, before any log is opened. */
+  constructor(options: EncryptionOptions) {
+    const { host, metadata, catalog, calls, master } = options
+    this.#options = options
+    this.#errors = new LogRateLimiter(host.clock)
+    const store = new KeyStore(host, catalog, master, metadata)
+    const onFailure = (owner: string, problem: string) => this.#report(owner, problem)
+    this.keyWatch = new KeyWatch({ host, nodeId: options.config.nodeId, metadata, calls, store })
+    this.#parts = { host, metadata, catalog, store, nonces: new Nonces(host.random), onFailure }
+    this.#maintenance = new KeyMaintenance({ ...options, store })
+    const secretKeys = new KeyRing(this.#parts, SECRETS)
+    this.secrets = new Secrets(secretKeys, host.random)
+    this.#marker = new KeyMarker(host, options.directories)
+    const mayHaveKeys = master.isConfigured || this.#marker.wasFound
+    if (mayHaveKeys && catalog.exists && !catalog.isLoaded) this.#untilLoaded = new AwaitedCatalog(host, catalog)
+    catalog.subscribe(DATA_KEYS, (owner, entry) => {
+      if (entry === undefined) this.#topics.delete(owner)
+      else (owner === SECRETS ? secretKeys : this.#topic(owner).ring).onStoredKeysChanged()
+      if (owner === SECRETS) this.#maintenance.request()
+    })
+    catalog.onStatusChange(() => {
+      if (catalog.isLoaded) {
+        this.#untilLoaded?.end()
+        this.#untilLoaded = null
+      }
+      this.#maintenance.request()
+    })
+    metadata.subscribe((_image, { deletedTopics, changedConfigs }) => {
+      for (const { id } of deletedTopics) this.#topics.delete(id)
+      if (deletedTopics.length > 0 || changedConfigs.length > 0) this.#maintenance.request()
+    })
+    calls.serve(EncryptTopic, async ({ topicId }) => ({ problem: await this.#encryptTopic(topicId) }))
+  }
+
+  stop(): void {
+    this.#maintenance.stop()
+    this.keyWatch.stop()
+  }
+
+  of({ topic, topicId, partition, config }: CipherOwner): LogCipher | null {
+    if (topicId === null || (!config.isEncrypted && this.#topics.size === 0 && this.#untilLoaded === null)) return null
+    let known = this.#topics.get(topicId)
+    if (known === undefined) {
+      const isEncrypted = config.isEncrypted || this.#topics.has(config.encryptedWithTopicId ?? '')
+      if ((!isEncrypted && this.#untilLoaded === null) || !mayBeEncrypted(topic)) return null
+      if (!isEncrypted) return this.#untilLoaded
+      known = this.#topic(topicId)
+    }
+    known.ciphers[partition] ??= new PartitionCipher(this.#parts, known.ring, topicId, partition)
+    return known.ciphers[partition]
+  }
+
+  onSealedCopied({ topicId }: CipherOwner): void {
+    if (topicId !== null) this.#topic(topicId)
+  }
+
+  /**
+   * To be awaited before records of `source` are written to a partition of a derived topic, such as one for dead
+   * letters. If the source is encrypted, the whole derived topic is from then on. Rejects with KeyUnavailable.
+   */
+  async inherit(source: string, derived: string, index: number): Promise<void> {
+    const { config, metadata, calls } = this.#options
+    const idOf = (name: string) => metadata.image.topics.byName(name)?.id
+    await this.#untilLoaded?.loadKeys()
+    if (this.#untilLoaded !== null) throw new KeyUnavailable(this.#untilLoaded.appendProblem)
+    const sourceId = idOf(source)
+    // The caller may still hold records of a source that was deleted, and nothing says whether it was encrypted.
+    if (sourceId === undefined) throw new KeyUnavailable(`the topic ${source} does not exist`)
+    if (!this.#topics.has(sourceId) && !config.logConfigFor(source).isEncrypted) return
+    const topicId = idOf(derived)
+    const response = topicId === undefined ? null : await calls.toLeader(derived, index, EncryptTopic, { topicId })
+    const problem = response === null ? 'it has no leader that responds' : response.problem
+    if (problem !== null) throw new KeyUnavailable(`${derived} cannot be encrypted: ${problem}`)
+  }
+
+  async #encryptTopic(topicId: string): Promise<string | null> {
+    const topic = this.#options.metadata.image.topics.byId(topicId)
+    if (topic === undefined || !mayBeEncrypted(topic.name)) return 'its leader knows no such user topic'
+    const { ring } = this.#topic(topicId)
+    if (!ring.hasKey) await ring.load()
+    return ring.hasKey ? null : ring.problem
+  }
+
+  #topic(topicId: string): EncryptedTopic {
+    const known = this.#topics.get(topicId) ?? { ring: this.#newRing(topicId), ciphers: [] }
+    this.#topics.set(topicId, known)
+    this.#marker.write()
+    return known
+  }
+
+  #newRing(topicId: string): KeyRing {
+    const onFailure = (_owner: string, problem: string): void => {
+      this.#report(topicId, problem)
+      if (!ring.hasKey) this.keyWatch.onLoadFailed(topicId)
+    }
+    const ring = new KeyRing({ ...this.#parts, onFailure }, topicId)
+    return ring
+  }
+
+  #report(owner: string, problem: string): void {
+    if (!this.#errors.take()) return
+    const topic = this.#options.metadata.image.topics.byId(owner)?.name ?? owner
+    this.#options.host.logger.error('encryption: a topic cannot be served; its data is left as it is', {
+      topic,
+      problem,
+    })
+  }
+}

@@ -1,0 +1,158 @@
+// What the catalog's leader does to the stored keys, periodically and after a config change: it wraps them under a new
+// master key, adds the versions that are due, removes the keys of deleted topics, and sets milena.encryption.enable
+// again on topics that have keys. Every step is a conditional write, so a pass can stop anywhere and be repeated.
+
+import type { Host, Timer } from '../../../host/host.ts'
+import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
+import { BROKER_PRINCIPAL } from '../../../protocol/acl.ts'
+import { apis } from '../../../protocol/apis.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { Catalog } from '../../coordinator/catalog/catalog.ts'
+import { type Entry, remove } from '../../coordinator/catalog/entries.ts'
+import type { ControllerChannel } from '../../metadata/controller-channel.ts'
+import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
+import { DATA_KEYS, type KeyStore, SECRETS, type StoredKeys } from './key-store.ts'
+import { type MasterKey, masterVersionOf } from './master-key.ts'
+
+const FILE_INTERVAL_MS = 5_000
+/** Each pass costs the transit service one request. */
+const TRANSIT_INTERVAL_MS = 60_000
+/** Keeps an entry far below the size limit of a catalog write. Old versions are never dropped. */
+const MAX_VERSIONS = 2_000
+const SET = 0
+
+export interface KeyMaintenanceOptions {
+  readonly host: Host
+  readonly config: BrokerConfig
+  readonly metadata: { readonly image: MetadataImage }
+  readonly controller: Pick<ControllerChannel, 'send'>
+  readonly catalog: Catalog
+  readonly master: MasterKey
+  readonly store: KeyStore
+}
+
+export class KeyMaintenance {
+  readonly #options: KeyMaintenanceOptions
+  readonly #errors: LogRateLimiter
+  /** Topics whose config the controller would not set. Kafka's controllers know no milena.* configs. */
+  readonly #unsettable = new Set<string>()
+  #timer: Timer | null = null
+  #isRunning = false
+  #isRequested = false
+  #isStopped = false
+
+  constructor(options: KeyMaintenanceOptions) {
+    this.#options = options
+    this.#errors = new LogRateLimiter(options.host.clock)
+  }
+
+  /** Starts a pass, after the one that is running. It does nothing unless this node leads a catalog with keys. */
+  request(): void {
+    this.#isRequested = true
+    if (!this.#isRunning && this.#isResponsible) void this.#run()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#timer?.cancel()
+  }
+
+  get #isResponsible(): boolean {
+    const { catalog } = this.#options
+    return !this.#isStopped && catalog.isLeader && catalog.get(DATA_KEYS, SECRETS) !== undefined
+  }
+
+  async #run(): Promise<void> {
+    const { host, master } = this.#options
+    this.#isRunning = true
+    this.#timer?.cancel()
+    while (this.#isRequested && this.#isResponsible) {
+      this.#isRequested = false
+      await this.#attempt(() => this.#pass())
+    }
+    this.#isRunning = false
+    if (!this.#isResponsible) return
+    this.#timer = host.timers.after(master.isRemote ? TRANSIT_INTERVAL_MS : FILE_INTERVAL_MS, () => this.request())
+  }
+
+  async #pass(): Promise<void> {
+    const { catalog } = this.#options
+    await catalog.sync()
+    await this.#attempt(() => this.#rewrapAll())
+    for (const entry of catalog.list(DATA_KEYS)) {
+      if (!this.#isResponsible) return
+      if (entry.key !== SECRETS) await this.#attempt(() => this.#maintainTopic(entry))
+    }
+  }
+
+  /** A failure is logged, and the step is repeated by the next pass. */
+  async #attempt(step: () => Promise<void>): Promise<void> {
+    try {
+      await step()
+    } catch (error) {
+      if (!this.#isResponsible || !this.#errors.take()) return
+      const text = error instanceof Error ? error.message : String(error)
+      this.#options.host.logger.error('encryption: key maintenance failed; retrying', { error: text })
+    }
+  }
+
+  async #rewrapAll(): Promise<void> {
+    const { host, catalog, master, store } = this.#options
+    const current = await master.currentVersion()
+    const outdated = () =>
+      catalog
+        .list(DATA_KEYS)
+        .filter(({ value }) => value.versions.some((key) => masterVersionOf(key.wrapped) !== current))
+    const entries = outdated()
+    for (const entry of entries) if (this.#isResponsible) await store.rewrap(entry)
+    if (entries.length > 0 && outdated().length === 0) {
+      host.logger.info('encryption: all data keys are wrapped by the current master key', { masterKey: current })
+    }
+  }
+
+  async #maintainTopic(entry: Entry<StoredKeys>): Promise<void> {
+    const { host, config, metadata, catalog, store } = this.#options
+    const { image } = metadata
+    const topic = image.topics.byId(entry.key)
+    if (topic === undefined) {
+      if (image.offset > entry.value.metadataOffset) await catalog.write([remove(DATA_KEYS, entry.key, entry.revision)])
+      return
+    }
+    const { isEncrypted, minKeyVersion, keyRotationMs } = config.logConfigFor(topic.name)
+    if (!isEncrypted && !this.#unsettable.has(topic.id)) await this.#enable(topic.name, topic.id)
+    const { versions } = entry.value
+    const latest = versions.at(-1)!
+    const isOld = host.clock.now() - latest.createdMs >= keyRotationMs
+    if (latest.version >= minKeyVersion && !isOld) return
+    if (versions.length >= MAX_VERSIONS) throw new Error(`${topic.name} has the most key versions, ${MAX_VERSIONS}`)
+    await store.checkMasterKey()
+    const version = Math.max(latest.version + 1, minKeyVersion)
+    if (await store.addVersion(entry, version)) {
+      host.logger.info('encryption: data key rotated', { topic: topic.name, version })
+    }
+  }
+
+  async #enable(topic: string, topicId: string): Promise<void> {
+    const { host, controller, catalog } = this.#options
+    // The request names the topic, and must not encrypt a later one with that name.
+    const clientId = catalog.term()?.clientId(topicId)
+    if (clientId === undefined) return
+    const apiVersion = apis.IncrementalAlterConfigs.maxVersion
+    const client = { apiVersion, clientId, clientHost: '127.0.0.1', principal: BROKER_PRINCIPAL }
+    const configs = [{ name: 'milena.encryption.enable', configOperation: SET, value: 'true' }]
+    const resources = [{ resourceType: RESOURCE.topic, resourceName: topic, configs }]
+    const { responses } = await controller.send(
+      'IncrementalAlterConfigs',
+      { resources, validateOnly: false },
+      { client },
+    )
+    const errorCode = responses[0]?.errorCode
+    // The next pass tries again.
+    if (errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER || errorCode === ErrorCode.REQUEST_TIMED_OUT) return
+    const isSet = errorCode === ErrorCode.NONE
+    if (!isSet) this.#unsettable.add(topicId)
+    const outcome = isSet ? 'milena.encryption.enable is set to true' : 'its config does not show that'
+    host.logger.warn(`encryption: a topic with data keys stays encrypted; ${outcome}`, { topic })
+  }
+}

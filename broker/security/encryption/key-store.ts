@@ -1,0 +1,88 @@
+// Data keys as the catalog keeps them: one entry for each topic id, with every version of its key, wrapped. An entry's
+// existence makes its topic encrypted, whatever the topic's config says.
+
+import type { Host } from '../../../host/host.ts'
+import type { Catalog } from '../../coordinator/catalog/catalog.ts'
+import { ABSENT, catalogKind, type Entry, put } from '../../coordinator/catalog/entries.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import { KEY_SIZE } from './aes-gcm.ts'
+import type { MasterKey } from './master-key.ts'
+
+export interface WrappedKey {
+  readonly version: number
+  readonly wrapped: string
+  readonly createdMs: number
+}
+
+export interface StoredKeys {
+  /** The topic existed in the metadata at this offset. A later image without it proves that it was deleted. */
+  readonly metadataOffset: number
+  /** Ascending. */
+  readonly versions: readonly WrappedKey[]
+}
+
+export const DATA_KEYS = catalogKind<StoredKeys>('data-keys')
+
+/**
+ * In place of a topic id: the keys for secrets in the catalog. They are created first, and a node must unwrap them
+ * before it wraps anything, so that a node with the wrong master key cannot create keys that no other node can use.
+ */
+export const SECRETS = 'secrets'
+
+export class KeyStore {
+  readonly #host: Host
+  readonly #catalog: Catalog
+  readonly #master: MasterKey
+  readonly #metadata: { readonly image: MetadataImage }
+
+  constructor(host: Host, catalog: Catalog, master: MasterKey, metadata: { readonly image: MetadataImage }) {
+    this.#host = host
+    this.#catalog = catalog
+    this.#master = master
+    this.#metadata = metadata
+  }
+
+  // All of these reject with KeyUnavailable or CatalogUnavailable.
+
+  /** The owner's keys; the first version is created if the view has none. */
+  async obtain(owner: string): Promise<StoredKeys> {
+    for (;;) {
+      const entry = this.#catalog.get(DATA_KEYS, owner)
+      if (entry !== undefined) return entry.value
+      if (owner !== SECRETS) await this.checkMasterKey()
+      const value = { metadataOffset: this.#metadata.image.offset, versions: [await this.#newKey(owner, 1)] }
+      await this.#catalog.write([put(DATA_KEYS, owner, value, ABSENT)])
+    }
+  }
+
+  async checkMasterKey(): Promise<void> {
+    await this.unwrap(SECRETS, (await this.obtain(SECRETS)).versions.at(-1)!)
+  }
+
+  unwrap(owner: string, { version, wrapped }: WrappedKey): Promise<Uint8Array> {
+    return this.#master.unwrap(wrapped, nameOf(owner, version))
+  }
+
+  /** Resolves to false if the entry has changed meanwhile. */
+  async addVersion({ key: owner, value, revision }: Entry<StoredKeys>, version: number): Promise<boolean> {
+    const versions = [...value.versions, await this.#newKey(owner, version)]
+    return await this.#catalog.write([put(DATA_KEYS, owner, { ...value, versions }, revision)])
+  }
+
+  /** Wraps every version under the current master key. Resolves to false if the entry has changed meanwhile. */
+  async rewrap({ key: owner, value, revision }: Entry<StoredKeys>): Promise<boolean> {
+    const versions: WrappedKey[] = []
+    for (const key of value.versions) {
+      const wrapped = await this.#master.wrap(await this.unwrap(owner, key), nameOf(owner, key.version))
+      versions.push({ ...key, wrapped })
+    }
+    return await this.#catalog.write([put(DATA_KEYS, owner, { ...value, versions }, revision)])
+  }
+
+  async #newKey(owner: string, version: number): Promise<WrappedKey> {
+    const wrapped = await this.#master.wrap(this.#host.random.fill(new Uint8Array(KEY_SIZE)), nameOf(owner, version))
+    return { version, wrapped, createdMs: this.#host.clock.now() }
+  }
+}
+
+const nameOf = (owner: string, version: number): string => `${owner}/${version}`

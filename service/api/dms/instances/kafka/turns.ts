@@ -1,0 +1,40 @@
+// Runs the changes of one instance one after the other on this node. Most consist of several requests to the instance,
+// which must not interleave with those of another change.
+
+import { holderOf } from '../../../../http/admission.ts'
+import type { Caller } from '../../../../http/route.ts'
+import type { Pool } from '../../../../shares/pool.ts'
+import type { Shares } from '../../../../shares/shares.ts'
+
+export class Turns {
+  readonly #shares: Shares
+  /** By instance id. */
+  readonly #queues = new Map<string, { last: Promise<unknown>; readonly pool: Pool }>()
+
+  constructor(shares: Shares) {
+    this.#shares = shares
+  }
+
+  /** `confirm` is the call's: the caller may have lost its rights when its turn comes. Rejects with ShareExceeded. */
+  async run<Result>(instanceId: string, confirm: () => Caller, change: () => Promise<Result>): Promise<Result> {
+    const queue = this.#queues.get(instanceId) ?? {
+      last: Promise.resolve(),
+      pool: this.#shares.newPool('instance_changes'),
+    }
+    const release = queue.pool.take(holderOf(confirm()))
+    this.#queues.set(instanceId, queue)
+    const confirmed = () => {
+      confirm()
+      return change()
+    }
+    // The failure of an earlier change has gone to its own caller.
+    const result = queue.last.then(confirmed, confirmed)
+    queue.last = result
+    try {
+      return await result
+    } finally {
+      release()
+      if (queue.last === result) this.#queues.delete(instanceId)
+    }
+  }
+}

@@ -1,0 +1,281 @@
+// Creates, lists and deletes the consumer groups of a queue, and resets their positions.
+
+import { type Static, Type } from 'typebox'
+import { DMS_ERROR } from '../../../http/failure.ts'
+import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
+import { failsWith, type Route, route } from '../../../http/route.ts'
+import { applied, type QueueContext } from '../../../queues/context.ts'
+import { groupCounters, groupLags } from '../../../queues/counters.ts'
+import { deadLetterName, type Group, labelRuleOf, newId, type Queue } from '../../../queues/definition.ts'
+import { badRequest, QUEUE_ERROR, unknownGroup } from '../../../queues/errors.ts'
+import { groupState } from '../../../queues/inspect/delivery-state.ts'
+import { planReset, type ResetTarget, reset } from '../../../queues/reset.ts'
+import {
+  auditedGroup,
+  Counter,
+  GROUP,
+  GroupParams,
+  LabelMatch,
+  Labels,
+  name,
+  Offset,
+  oneOf,
+  ownPaths,
+  paths,
+  QUEUE,
+  QueueParams,
+} from './schemas.ts'
+
+/** The highest value of milena.queues.max.groups. */
+const MAX_QUOTA = 10
+/** Bounds the queue's entry in the catalog while Kafka consumers keep deleted groups alive. */
+const MAX_DELETED_GROUPS = 100
+
+const Mode = oneOf(['shared', 'broadcast'])
+
+const NewGroup = Type.Object({
+  name: name(32, QUEUE_ERROR.groupNameLength),
+  mode: Type.Optional(Mode),
+  tags: Type.Optional(Labels),
+  tag_type: Type.Optional(LabelMatch),
+})
+
+const NewGroups = Type.Array(NewGroup, {
+  minItems: 1,
+  maxItems: MAX_QUOTA,
+  ...failsWith(DMS_ERROR.invalidField, { maxItems: QUEUE_ERROR.tooManyGroups }),
+})
+
+const NamedGroup = Type.Object({ id: Type.String(), name: Type.String() })
+
+const ShownGroup = Type.Object({
+  ...NamedGroup.properties,
+  mode: Mode,
+  tags: Type.Optional(Labels),
+  tag_type: Type.Optional(LabelMatch),
+  produced_messages: Counter,
+  consumed_messages: Counter,
+  available_messages: Counter,
+  produced_deadletters: Counter,
+  available_deadletters: Counter,
+  deadletter_topic: Type.Optional(Type.String()),
+})
+
+const ListQuery = Type.Object({
+  include_deadletter: Type.Optional(Type.Boolean()),
+  include_messages_num: Type.Optional(Type.Boolean()),
+  page_size: Type.Optional(Type.String({ description: 'Pages only if this and current_page are positive integers' })),
+  current_page: Type.Optional(Type.String()),
+})
+
+const GroupList = Type.Object({
+  queue_id: Type.String(),
+  queue_name: Type.String(),
+  redrive_policy: Type.Optional(Type.String()),
+  groups: Type.Array(ShownGroup),
+})
+
+const Reset = Type.Object({
+  position: Type.Optional(oneOf(['begin', 'end'])),
+  timestamp: Type.Optional(Offset),
+  message_offset: Type.Optional(Offset),
+  partition: Type.Optional(Type.Integer({ minimum: -1, description: 'All partitions if absent or -1' })),
+  partitions: Type.Optional(
+    Type.Array(Type.Object({ partition: Type.Integer({ minimum: 0 }), message_offset: Offset }), {
+      minItems: 1,
+      description: 'Instead of all other members: an offset for each partition, such as those of a preview',
+    }),
+  ),
+})
+
+const PlannedMove = Type.Object({
+  partition: Type.Integer(),
+  message_offset: Type.Integer(),
+  new_message_offset: Type.Integer(),
+  available_messages: Type.Integer(),
+  new_available_messages: Type.Integer(),
+})
+
+export const groupRoutes = (context: QueueContext): Route[] => [
+  route({
+    method: 'POST',
+    paths: paths(`${QUEUE}/groups`),
+    summary: 'Creates consumer groups, all or none',
+    access: 'full',
+    params: QueueParams,
+    body: Type.Object({ groups: NewGroups }),
+    responses: { 201: Type.Object({ groups: Type.Array(NamedGroup) }) },
+    audit: {
+      name: 'createGroup',
+      resources: ({ params, body }) => body.groups.map(({ name }) => ({ type: 'group', name, queue: params.queue_id })),
+    },
+    handle: async ({ caller, params, body }) => {
+      const { id } = await context.access.queue(caller, 'CreateGroup', params.queue_id)
+      const queue = await context.store.update(caller, id, (next) => withGroups(context, next, body.groups))
+      await applied(context, queue)
+      return jsonResponse(201, {
+        groups: queue.groups.slice(-body.groups.length).map(({ id, name }) => ({ id, name })),
+      })
+    },
+  }),
+  route({
+    method: 'GET',
+    paths: paths(`${QUEUE}/groups`),
+    summary: "Lists a queue's consumer groups with their counters",
+    access: 'read-only',
+    params: QueueParams,
+    query: ListQuery,
+    responses: { 200: GroupList },
+    audit: null,
+    handle: async ({ caller, params, query }) => {
+      await context.services.catalog.sync()
+      const queue = await context.access.queue(caller, 'GetGroups', params.queue_id)
+      const visible = queue.groups.filter((group) => context.access.allows(caller, 'GetGroups', queue, group))
+      const redrive = queue.maxConsumeCount === null ? 'disable' : 'enable'
+      return jsonResponse(200, {
+        queue_id: queue.id,
+        queue_name: queue.name,
+        redrive_policy: query.include_deadletter ? redrive : undefined,
+        groups: await Promise.all(pageOf(visible, query).map((group) => show(context, queue, group, query))),
+      })
+    },
+  }),
+  route({
+    method: 'DELETE',
+    paths: paths(GROUP),
+    summary: 'Deletes a consumer group with its dead letters',
+    access: 'full',
+    params: GroupParams,
+    responses: { 204: null },
+    audit: { name: 'deleteGroup', resources: auditedGroup },
+    handle: async ({ caller, params }) => {
+      const { queue, group } = await context.access.group(caller, 'DeleteGroup', params)
+      const changed = await context.store.update(caller, queue.id, (next) => {
+        const groups = next.groups.filter(({ id }) => id !== group.id)
+        if (groups.length === next.groups.length) throw unknownGroup(group.id)
+        return { ...next, groups, deletedGroups: [...next.deletedGroups, group] }
+      })
+      await applied(context, changed)
+      return NO_CONTENT
+    },
+  }),
+  route({
+    method: 'POST',
+    paths: paths(`${GROUP}/reset-message-offset`),
+    summary: 'Moves a consumer group to the beginning, the end, a time or an offset',
+    access: 'user',
+    params: GroupParams,
+    body: Reset,
+    responses: { 204: null },
+    audit: {
+      name: 'resetGroupOffset',
+      resources: ({ params, body }) =>
+        auditedGroup({ params }).flatMap((group) => auditedMoves(body).map((move) => ({ ...group, ...move }))),
+    },
+    handle: async ({ caller, params, body }) => {
+      const found = await context.access.group(caller, 'ResetOffsets', params)
+      const target = targetOf(body)
+      await context.access.whenReady(found.queue, found.group)
+      await reset(context, found, target)
+      return NO_CONTENT
+    },
+  }),
+  route({
+    method: 'POST',
+    paths: ownPaths(`${GROUP}/reset-message-offset/preview`),
+    summary: 'Shows where a reset would move a consumer group, and changes nothing',
+    access: 'read-only',
+    params: GroupParams,
+    body: Reset,
+    responses: { 200: Type.Object({ partitions: Type.Array(PlannedMove) }) },
+    audit: null,
+    handle: async ({ caller, params, body }) => {
+      const found = await context.access.group(caller, 'GetGroups', params)
+      const target = targetOf(body)
+      await context.access.whenReady(found.queue, found.group)
+      const { extent, positions } = await planReset(context, found.queue, target)
+      const lags = await groupLags(context, found, extent)
+      const moves = positions.map(async ({ partitionIndex: partition, startOffset }) => ({
+        partition,
+        // The leader's start offset, because the persisted one is an acknowledgement behind.
+        message_offset: Math.max(extent.starts[partition]!, (await groupState(context, found, partition)).startOffset),
+        new_message_offset: startOffset,
+        available_messages: lags[partition],
+        new_available_messages: extent.ends[partition]! - Number(startOffset),
+      }))
+      const partitions = await Promise.all(moves)
+      caller.confirm()
+      return jsonResponse(200, { partitions })
+    },
+  }),
+]
+
+function withGroups({ services }: QueueContext, queue: Queue, asked: readonly Static<typeof NewGroup>[]): Queue {
+  const { config, host } = services
+  const names = [...queue.groups, ...asked].map((group) => group.name)
+  const repeated = names.find((one, at) => names.indexOf(one) < at)
+  if (repeated !== undefined) throw badRequest(QUEUE_ERROR.groupExists, `A group named ${repeated} exists already.`)
+  const quota = config.get('milena.queues.max.groups')
+  if (names.length > quota) throw badRequest(QUEUE_ERROR.tooManyGroups, `A queue may have ${quota} consumer groups.`)
+  if (queue.deletedGroups.length >= MAX_DELETED_GROUPS) {
+    throw badRequest(QUEUE_ERROR.tooManyGroups, 'Too many deleted groups of the queue still have Kafka consumers.')
+  }
+  const added = asked.map(({ name, mode, tags, tag_type: match }): Group => {
+    const id = `g-${newId(host.random)}`
+    return {
+      id,
+      name,
+      isBroadcast: mode === 'broadcast',
+      labelRule: tags === undefined || tags.length === 0 ? null : labelRuleOf(tags, match ?? 'or'),
+      deadLetters: queue.maxConsumeCount === null ? null : deadLetterName(config, id),
+      version: queue.version,
+    }
+  })
+  return { ...queue, groups: [...queue.groups, ...added] }
+}
+
+function pageOf(groups: readonly Group[], query: Static<typeof ListQuery>): readonly Group[] {
+  const [size, page] = [Number(query.page_size), Number(query.current_page)]
+  const isPaged = [size, page].every((number) => Number.isInteger(number) && number > 0)
+  return isPaged ? groups.slice((page - 1) * size, page * size) : groups
+}
+
+async function show(context: QueueContext, queue: Queue, group: Group, query: Static<typeof ListQuery>) {
+  const counters = query.include_messages_num === false ? null : await groupCounters(context, queue, group)
+  const { id, name, isBroadcast, labelRule, deadLetters } = group
+  return {
+    id,
+    name,
+    mode: isBroadcast ? 'broadcast' : 'shared',
+    ...(labelRule !== null && labelRule.labels.length > 0 && { tags: labelRule.labels, tag_type: labelRule.match }),
+    produced_messages: counters?.produced,
+    consumed_messages: counters?.consumed,
+    available_messages: counters?.available,
+    ...(query.include_deadletter && {
+      produced_deadletters: counters?.producedDeadLetters,
+      available_deadletters: counters?.availableDeadLetters,
+      deadletter_topic: deadLetters ?? undefined,
+    }),
+  }
+}
+
+function auditedMoves({ position, timestamp, partitions, ...one }: Static<typeof Reset>) {
+  return (partitions ?? [one]).map(({ message_offset: offset = null, partition = -1 }) => {
+    return { position: position ?? null, timestamp: timestamp ?? null, offset, partition }
+  })
+}
+
+function targetOf(request: Static<typeof Reset>): ResetTarget {
+  const { position, timestamp, message_offset: offset, partition: asked, partitions } = request
+  if ([position, timestamp, offset, partitions].filter((member) => member !== undefined).length !== 1) {
+    throw badRequest(DMS_ERROR.invalidField, 'Give exactly one of position, timestamp, message_offset and partitions.')
+  }
+  if (partitions !== undefined) {
+    const offsetsByPartition = new Map(partitions.map((one) => [one.partition, one.message_offset]))
+    if (asked === undefined && offsetsByPartition.size === partitions.length) return { offsetsByPartition }
+    throw badRequest(DMS_ERROR.invalidField, 'Name each partition once, and only in partitions.')
+  }
+  const partition = asked === undefined || asked < 0 ? null : asked
+  if (timestamp !== undefined) return { partition, timestamp }
+  return { partition, offset: offset ?? (position === 'begin' ? 0 : Number.MAX_SAFE_INTEGER) }
+}

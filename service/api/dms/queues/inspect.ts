@@ -1,0 +1,180 @@
+// Shows the delivery state of a queue: locks, the causes of dead letters, due times, and the fate of one message.
+
+import { Type } from 'typebox'
+import { BROKER } from '../../../../broker/api/local-client/local-client.ts'
+import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
+import { jsonResponse } from '../../../http/json-response.ts'
+import { type Route, route } from '../../../http/route.ts'
+import type { QueueGroup } from '../../../queues/access.ts'
+import type { QueueContext } from '../../../queues/context.ts'
+import { topicOf } from '../../../queues/definition.ts'
+import { FATES, fateOf } from '../../../queues/inspect/fate.ts'
+import { BLOCKERS, describeLocks } from '../../../queues/inspect/locks.ts'
+import { CAUSES, listLetters } from '../../../queues/inspect/sources.ts'
+import { toStoredMessage } from '../../../queues/message-format.ts'
+import { scan } from '../../milena/messages/scan.ts'
+import { messageParams } from '../../milena/messages/schemas.ts'
+import { GROUP, GroupParams, oneOf, ownPaths, QUEUE, QueueParams, StoredMessage } from './schemas.ts'
+
+const COUNT_LIMIT_MS = 2000
+const MINUTE_MS = 60_000
+const BUCKET_MINUTES = [1, 5, 15, 60, 180]
+const MAX_BUCKETS = 60
+
+const place = { partition: Type.Integer(), subscriber: Type.Optional(Type.String()) }
+
+const Locks = Type.Object({
+  locks: Type.Array(
+    Type.Object({
+      ...place,
+      first_offset: Type.Integer(),
+      last_offset: Type.Integer(),
+      holder: Type.String(),
+      locked_until: Type.Integer(),
+      delivery_count: Type.Integer(),
+    }),
+  ),
+  complete: Type.Boolean(),
+  partitions: Type.Array(
+    Type.Object({
+      ...place,
+      message_offset: Type.Integer({ description: 'Everything before it is completed' }),
+      next_offset: Type.Integer({ description: 'Nothing from here on has been delivered' }),
+      locked: Type.Integer(),
+      returned: Type.Integer({ description: 'Messages between the two that wait for a delivery' }),
+      max_locks: Type.Integer(),
+      blocked_by: Type.Optional(oneOf(BLOCKERS)),
+    }),
+  ),
+})
+
+const Causes = Type.Object({
+  causes: Type.Array(Type.Object({ cause: oneOf(CAUSES), count: Type.Integer() })),
+  complete: Type.Boolean({ description: 'false: the counts are lower bounds' }),
+})
+
+const DueTimes = Type.Object({
+  count: Type.Integer(),
+  exact: Type.Boolean({ description: 'false: the counts are lower bounds' }),
+  bucket_minutes: Type.Integer(),
+  buckets: Type.Array(Type.Object({ start: Type.Integer(), count: Type.Integer() })),
+})
+
+const MessageFate = Type.Object({
+  ...StoredMessage.properties,
+  groups: Type.Array(
+    Type.Object({
+      id: Type.String(),
+      name: Type.String(),
+      state: oneOf(FATES),
+      detail: Type.String(),
+      delivery_count: Type.Optional(Type.Integer()),
+      holder: Type.Optional(Type.String()),
+      locked_until: Type.Optional(Type.Integer()),
+      deadletter_offset: Type.Optional(Type.Integer()),
+    }),
+  ),
+})
+
+export const inspectionRoutes = (context: QueueContext): Route[] => [
+  route({
+    method: 'GET',
+    paths: ownPaths(`${GROUP}/locks`),
+    summary: "Shows who holds which of a group's messages, and what blocks its partitions",
+    access: 'read-only',
+    params: GroupParams,
+    responses: { 200: Locks },
+    audit: null,
+    handle: async ({ caller, params }) => {
+      const found = await context.access.group(caller, 'GetGroups', params)
+      await context.access.whenReady(found.queue, found.group)
+      return jsonResponse(200, await describeLocks(context, found))
+    },
+  }),
+  route({
+    method: 'GET',
+    paths: ownPaths(`${GROUP}/deadletters/causes`),
+    summary: "Counts a group's dead letters by cause",
+    access: 'read-only',
+    params: GroupParams,
+    pool: 'searches',
+    responses: { 200: Causes },
+    audit: null,
+    handle: async ({ caller, params }) => {
+      const found = await context.access.group(caller, 'GetGroups', params)
+      await context.access.whenReady(found.queue, found.group)
+      return jsonResponse(200, await countCauses(context, found))
+    },
+  }),
+  route({
+    method: 'GET',
+    paths: ownPaths(`${QUEUE}/delayed`),
+    summary: "Counts a queue's delayed messages by due time",
+    access: 'read-only',
+    params: QueueParams,
+    responses: { 200: DueTimes },
+    audit: null,
+    handle: async ({ caller, params }) => {
+      const queue = await context.access.queue(caller, 'GetQueue', params.queue_id)
+      return jsonResponse(200, await countDueTimes(context, topicOf(queue)))
+    },
+  }),
+  route({
+    method: 'GET',
+    paths: ownPaths(`${QUEUE}/messages/{partition}/{offset}/fate`),
+    summary: 'Shows a message, and what has become of it in each group',
+    access: 'user',
+    params: Type.Object({ ...QueueParams.properties, ...messageParams }),
+    pool: 'searches',
+    responses: { 200: MessageFate },
+    audit: null,
+    handle: async ({ caller, params: { queue_id: id, partition, offset }, request: { signal } }) => {
+      const { access, localClient } = context
+      const queue = await access.queue(caller, 'ConsumeMessages', id)
+      await access.whenReady(queue)
+      const request = { partition: Number(partition), from_offset: offset, to_offset: offset, limit: 1 }
+      const step = await scan(localClient.as(BROKER), topicOf(queue), request, { present: (one) => one, signal })
+      const [record] = step.messages
+      if (record === undefined) {
+        const message = `Partition ${partition} has no message at ${offset}: it has expired, or has not been sent.`
+        throw new ApiFailure(404, DMS_ERROR.unknownUrl, message)
+      }
+      const groups = []
+      // One after the other, because a node runs only so many searches at once.
+      for (const group of queue.groups.filter((one) => access.allows(caller, 'GetGroups', queue, one))) {
+        await access.whenReady(queue, group)
+        const maySeeLetters = access.allows(caller, 'ConsumeDeadLetters', queue, group)
+        const fate = await fateOf(context, { queue, group }, record, maySeeLetters)
+        groups.push({ id: group.id, name: group.name, ...fate })
+      }
+      return jsonResponse(200, { ...toStoredMessage(record), groups })
+    },
+  }),
+]
+
+async function countCauses(context: QueueContext, target: QueueGroup) {
+  const { clock } = context.services.host
+  const endMs = clock.monotonic() + COUNT_LIMIT_MS
+  const causes = CAUSES.map((cause) => ({ cause, count: 0 }))
+  let complete = false
+  for await (const { letters, isLast } of listLetters(context, target)) {
+    for (const { cause } of letters) causes[CAUSES.indexOf(cause)]!.count++
+    complete = isLast
+    if (clock.monotonic() > endMs) break
+  }
+  return { causes: causes.filter(({ count }) => count > 0), complete }
+}
+
+/** The buckets are as short as they can be for the time from now to the last message. */
+async function countDueTimes({ services }: QueueContext, topic: string) {
+  const { count, isExact, buckets } = await services.delay.countWaiting(topic, 1)
+  const spanMs = (buckets.at(-1)?.startMs ?? 0) - services.host.clock.now()
+  const minutes = BUCKET_MINUTES.find((one) => spanMs <= one * MINUTE_MS * MAX_BUCKETS) ?? BUCKET_MINUTES.at(-1)!
+  const merged = Map.groupBy(buckets, ({ startMs }) => startMs - (startMs % (minutes * MINUTE_MS)))
+  return {
+    count,
+    exact: isExact,
+    bucket_minutes: minutes,
+    buckets: Array.from(merged, ([start, parts]) => ({ start, count: parts.reduce((sum, one) => sum + one.count, 0) })),
+  }
+}

@@ -1,0 +1,302 @@
+// Creates, lists, shows, changes and deletes queues, and reports the quota.
+
+import { type Static, Type } from 'typebox'
+import { DMS_ERROR } from '../../../http/failure.ts'
+import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
+import { failsWith, type ProjectCaller, type Route, route } from '../../../http/route.ts'
+import { InstanceStore } from '../../../instances/store.ts'
+import { applied, type QueueContext } from '../../../queues/context.ts'
+import { groupCounters, queueCounters } from '../../../queues/counters.ts'
+import {
+  deadLetterName,
+  type Group,
+  isKafkaMode,
+  newId,
+  QUEUE_MODES,
+  type Queue,
+  type QueueMode,
+  RETENTION_HOURS,
+  topicOf,
+} from '../../../queues/definition.ts'
+import { MAX_PAYLOAD_SIZE } from '../../../queues/delivery.ts'
+import { badRequest, QUEUE_ERROR } from '../../../queues/errors.ts'
+import { STORAGE_QUOTA } from '../../../queues/storage-quota.ts'
+import { auditedQueue, Counter, name, oneOf, ownPaths, paths, QUEUE, QueueParams } from './schemas.ts'
+
+const MAX_QUOTA = 500
+const MAX_CONSUME_COUNT = 100
+const MIB = 1024 * 1024
+const MAX_INT32 = 2 ** 31 - 1
+
+const QueueChange = Type.Object({
+  description: Type.Optional(
+    Type.String({
+      maxLength: 160,
+      pattern: '^[^<>]*$',
+      ...failsWith(QUEUE_ERROR.descriptionCharacters, { maxLength: QUEUE_ERROR.descriptionLength }),
+    }),
+  ),
+  redrive_policy: Type.Optional(oneOf(['enable', 'disable'])),
+  max_consume_count: Type.Optional(
+    Type.Integer({ description: '1 to 100; needed with redrive', ...failsWith(QUEUE_ERROR.maxConsumeCount) }),
+  ),
+  retention_hours: Type.Optional(
+    Type.Integer({ minimum: 1, maximum: RETENTION_HOURS, ...failsWith(QUEUE_ERROR.retentionRange) }),
+  ),
+})
+
+const NewQueue = Type.Object({
+  name: name(64, QUEUE_ERROR.queueNameLength),
+  queue_mode: Type.Optional(oneOf(QUEUE_MODES)),
+  ...QueueChange.properties,
+})
+
+const Created = Type.Object({ id: Type.String(), name: Type.String(), kafka_topic: Type.String() })
+
+const ShownQueue = Type.Object({
+  ...Created.properties,
+  description: Type.String(),
+  queue_mode: oneOf(QUEUE_MODES),
+  reservation: Type.Integer({ description: 'The retention in minutes' }),
+  created: Type.Integer(),
+  eff_date: Type.Integer(),
+  max_msg_size_byte: Type.Integer(),
+  produced_messages: Counter,
+  delayed_messages: Counter,
+  group_count: Type.Integer(),
+  redrive_policy: Type.String(),
+  max_consume_count: Type.Optional(Type.Integer()),
+  retention_hours: Type.Optional(Type.Integer()),
+  partition_count: Type.Integer(),
+  available_messages: Type.Optional(Type.Integer({ description: 'Of the shared group that has the most' })),
+  available_deadletters: Type.Optional(Type.Integer({ description: 'Of all groups together' })),
+})
+
+const Quota = Type.Object({
+  type: Type.String(),
+  quota: Type.Integer(),
+  used: Type.Integer(),
+  min: Type.Integer(),
+  max: Type.Integer(),
+})
+
+/** Accepted for the SDKs' sake; the members that it asks for are always sent. */
+const query = Type.Object({ include_deadletter: Type.Optional(Type.Boolean()) })
+
+const ListQuery = Type.Object({
+  ...query.properties,
+  name: Type.Optional(Type.String({ description: 'Only the queue with exactly this name' })),
+  include_backlog: Type.Optional(Type.Boolean({ description: 'Adds available_messages and available_deadletters' })),
+})
+
+export const definitionRoutes = (context: QueueContext): Route[] => [
+  route({
+    method: 'POST',
+    paths: paths('/queues'),
+    summary: 'Creates a queue',
+    access: 'full',
+    body: NewQueue,
+    responses: { 201: Created },
+    audit: { name: 'createQueue', resources: ({ body }) => [{ type: 'queue', name: body.name }] },
+    handle: async ({ caller, body }) => {
+      const queue = define(context, caller.project.id, body)
+      await context.store.create(caller, queue)
+      await applied(context, queue)
+      return jsonResponse(201, { id: queue.id, name: queue.name, kafka_topic: topicOf(queue) })
+    },
+  }),
+  route({
+    method: 'GET',
+    paths: paths('/queues'),
+    summary: "Lists the project's queues",
+    access: 'read-only',
+    query: ListQuery,
+    responses: { 200: Type.Object({ total: Type.Integer(), queues: Type.Array(ShownQueue) }) },
+    audit: null,
+    handle: async ({ caller, query }) => {
+      const { services, store, access } = context
+      await services.catalog.sync()
+      const named = store.ofProject(caller.project.id).filter(({ name }) => name === (query.name ?? name))
+      const visible = named.filter((queue) => access.allows(caller, 'GetQueue', queue))
+      const queues = await Promise.all(
+        visible.map(async (queue) => {
+          const backlog = query.include_backlog ? backlogOf(context, caller, queue) : null
+          return Object.assign({}, ...(await Promise.all([show(context, queue), backlog])))
+        }),
+      )
+      return jsonResponse(200, { total: queues.length, queues })
+    },
+  }),
+  route({
+    method: 'GET',
+    paths: paths(QUEUE),
+    summary: 'Shows a queue',
+    access: 'read-only',
+    params: QueueParams,
+    query,
+    responses: { 200: ShownQueue },
+    audit: null,
+    handle: async ({ caller, params }) => {
+      await context.services.catalog.sync()
+      return jsonResponse(200, await show(context, await context.access.queue(caller, 'GetQueue', params.queue_id)))
+    },
+  }),
+  route({
+    method: 'PATCH',
+    paths: ownPaths(QUEUE),
+    summary: "Changes a queue's description, retention or number of attempts, or enables its dead letters",
+    access: 'full',
+    params: QueueParams,
+    body: QueueChange,
+    responses: { 200: ShownQueue },
+    audit: { name: 'updateQueue', resources: auditedQueue },
+    handle: async ({ caller, params, body }) => {
+      const { id } = await context.access.queue(caller, 'ChangeSettings', params.queue_id)
+      const queue = await context.store.update(caller, id, (next) => changed(context, next, body))
+      await applied(context, queue)
+      return jsonResponse(200, await show(context, queue, context.access.allows(caller, 'GetQueue', queue)))
+    },
+  }),
+  route({
+    method: 'DELETE',
+    paths: paths(QUEUE),
+    summary: 'Deletes a queue with its messages and its groups',
+    access: 'full',
+    params: QueueParams,
+    responses: { 204: null },
+    audit: { name: 'deleteQueue', resources: auditedQueue },
+    handle: async ({ caller, params }) => {
+      const { id } = await context.access.queue(caller, 'DeleteQueue', params.queue_id)
+      await applied(context, await context.store.update(caller, id, (next) => ({ ...next, isDeleted: true })))
+      return NO_CONTENT
+    },
+  }),
+  route({
+    method: 'GET',
+    paths: ['/v1.0/{project_id}/quotas/dms', '/v2/{project_id}/quotas'],
+    summary: "Shows the project's quotas of queues, instances and queue storage",
+    access: 'read-only',
+    responses: { 200: Type.Object({ quotas: Type.Object({ resources: Type.Array(Quota) }) }) },
+    audit: null,
+    handle: async ({ caller }) => {
+      const { catalog, config, queueStorage } = context.services
+      await catalog.sync()
+      const { id } = caller.project
+      const resource = (type: string, quota: number, { length: used }: readonly unknown[]) => ({
+        type,
+        quota,
+        used,
+        min: 0,
+        max: MAX_QUOTA,
+      })
+      const instances = new InstanceStore(context.services).ofProject(id)
+      const resources = [
+        resource('queue', config.get('milena.queues.max.per.project'), context.store.ofProject(id)),
+        resource('kafkaInstance', config.get('milena.instances.max.per.project'), instances),
+        storageQuota(config.get(STORAGE_QUOTA), await queueStorage.usedBy(id)),
+      ]
+      return jsonResponse(200, { quotas: { resources } })
+    },
+  }),
+]
+
+/** In MiB, because the SDKs read these numbers as 32-bit integers. */
+function storageQuota(quotaSize: number, usedSize: number): Static<typeof Quota> {
+  const inMib = (size: number) => Math.min(MAX_INT32, Math.ceil(size / MIB))
+  return { type: 'queueStorageMiB', quota: inMib(quotaSize), used: inMib(usedSize), min: 0, max: MAX_INT32 }
+}
+
+function define({ services }: QueueContext, projectId: string, body: Static<typeof NewQueue>): Queue {
+  const { host, config } = services
+  const mode = body.queue_mode ?? 'NORMAL'
+  const maxConsumeCount = body.redrive_policy === 'enable' ? (body.max_consume_count ?? 0) : null
+  checkSettings(mode, maxConsumeCount, body)
+  return {
+    id: newId(host.random),
+    projectId,
+    name: body.name,
+    description: body.description ?? '',
+    mode,
+    retentionHours: body.retention_hours ?? RETENTION_HOURS,
+    maxConsumeCount,
+    partitionCount: mode === 'FIFO' ? 1 : config.get('milena.queues.partitions'),
+    createdAtMs: Math.floor(host.clock.now()),
+    groups: [],
+    deletedGroups: [],
+    tags: [],
+    policies: [],
+    isDeleted: false,
+    version: 1,
+  }
+}
+
+function changed({ services }: QueueContext, queue: Queue, body: Static<typeof QueueChange>): Queue {
+  const hasDeadLetters = queue.maxConsumeCount !== null
+  if (hasDeadLetters && body.redrive_policy === 'disable') {
+    throw badRequest(DMS_ERROR.invalidField, 'redrive_policy cannot be disabled, because dead letters would be lost.')
+  }
+  const wantsDeadLetters = hasDeadLetters || body.redrive_policy === 'enable'
+  if (!wantsDeadLetters && body.max_consume_count !== undefined) {
+    throw badRequest(QUEUE_ERROR.maxConsumeCount, 'max_consume_count needs the redrive_policy enable.')
+  }
+  const maxConsumeCount = wantsDeadLetters ? (body.max_consume_count ?? queue.maxConsumeCount ?? 0) : null
+  checkSettings(queue.mode, maxConsumeCount, body)
+  const withDeadLetters = (group: Group): Group => {
+    return { ...group, deadLetters: deadLetterName(services.config, group.id), version: queue.version }
+  }
+  return {
+    ...queue,
+    description: body.description ?? queue.description,
+    retentionHours: body.retention_hours ?? queue.retentionHours,
+    maxConsumeCount,
+    groups: wantsDeadLetters && !hasDeadLetters ? queue.groups.map(withDeadLetters) : queue.groups,
+  }
+}
+
+function checkSettings(mode: QueueMode, maxConsumeCount: number | null, body: Static<typeof QueueChange>): void {
+  if (body.retention_hours !== undefined && !isKafkaMode(mode)) {
+    throw badRequest(QUEUE_ERROR.retentionNotAllowed, 'retention_hours is only for KAFKA_HA and KAFKA_HT queues.')
+  }
+  if (maxConsumeCount !== null && isKafkaMode(mode)) {
+    throw badRequest(DMS_ERROR.invalidField, 'redrive_policy can be enabled only for NORMAL and FIFO queues.')
+  }
+  if (maxConsumeCount !== null && (maxConsumeCount < 1 || maxConsumeCount > MAX_CONSUME_COUNT)) {
+    throw badRequest(QUEUE_ERROR.maxConsumeCount, `Redrive needs a max_consume_count from 1 to ${MAX_CONSUME_COUNT}.`)
+  }
+}
+
+/** null while a counter is unavailable. Counts only the groups that the caller may see. */
+async function backlogOf(context: QueueContext, caller: ProjectCaller, queue: Queue) {
+  const visible = queue.groups.filter((group) => context.access.allows(caller, 'GetGroups', queue, group))
+  const all = await Promise.all(visible.map((group) => groupCounters(context, queue, group)))
+  const known = all.filter((counters) => counters !== null)
+  if (known.length === 0 || known.length < all.length) return null
+  // A broadcast group's own position does not move when its subscribers acknowledge.
+  const backlogs = known.flatMap(({ available }, index) => (visible[index]!.isBroadcast ? [] : available))
+  return {
+    available_messages: backlogs.length === 0 ? undefined : Math.max(...backlogs),
+    available_deadletters: known.reduce((sum, { availableDeadLetters }) => sum + availableDeadLetters, 0),
+  }
+}
+
+async function show(context: QueueContext, queue: Queue, hasCounters = true) {
+  const counters = hasCounters ? await queueCounters(context, queue) : null
+  return {
+    id: queue.id,
+    name: queue.name,
+    description: queue.description,
+    queue_mode: queue.mode,
+    reservation: queue.retentionHours * 60,
+    created: queue.createdAtMs,
+    eff_date: queue.createdAtMs,
+    max_msg_size_byte: MAX_PAYLOAD_SIZE,
+    produced_messages: counters?.produced,
+    delayed_messages: counters?.delayed,
+    group_count: queue.groups.length,
+    redrive_policy: queue.maxConsumeCount === null ? 'disable' : 'enable',
+    max_consume_count: queue.maxConsumeCount ?? undefined,
+    retention_hours: isKafkaMode(queue.mode) ? queue.retentionHours : undefined,
+    kafka_topic: topicOf(queue),
+    partition_count: queue.partitionCount,
+  }
+}

@@ -1,0 +1,78 @@
+// The paths and the schemas that several routes of queues share.
+
+import { type Static, Type } from 'typebox'
+import { DMS_ERROR } from '../../../http/failure.ts'
+import { failsWith } from '../../../http/route.ts'
+import { QUEUE_ERROR } from '../../../queues/errors.ts'
+
+export const paths = (path: string): string[] => [`/v1.0/{project_id}${path}`, `/v2/{project_id}${path}`]
+
+/** For routes that DMS does not have. */
+export const ownPaths = (path: string): string[] => [`/v2/{project_id}${path}`]
+
+export const QUEUE = '/queues/{queue_id}'
+export const GROUP = `${QUEUE}/groups/{group_id}`
+
+const UUID = '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}'
+const NAME_CHARACTERS = '^[A-Za-z0-9_-]*$'
+
+export const QueueParams = Type.Object({
+  queue_id: Type.String({ pattern: `^${UUID}$`, ...failsWith(QUEUE_ERROR.queueIdFormat) }),
+})
+
+export const GroupParams = Type.Object({
+  ...QueueParams.properties,
+  group_id: Type.String({ pattern: `^g-${UUID}$`, ...failsWith(QUEUE_ERROR.groupIdFormat) }),
+})
+
+export function oneOf<const Value extends string>(values: readonly Value[], code: number = DMS_ERROR.invalidField) {
+  return Type.Unsafe<Value>({ type: 'string', enum: values, ...failsWith(code) })
+}
+
+export function name(maxLength: number, lengthCode: number) {
+  const codes = { minLength: lengthCode, maxLength: lengthCode, required: lengthCode }
+  return Type.String({
+    minLength: 1,
+    maxLength,
+    pattern: NAME_CHARACTERS,
+    ...failsWith(QUEUE_ERROR.nameCharacters, codes),
+  })
+}
+
+const Label = Type.String({ minLength: 1, maxLength: 64, pattern: NAME_CHARACTERS, ...failsWith(QUEUE_ERROR.label) })
+export const Labels = Type.Array(Label, { maxItems: 3, ...failsWith(QUEUE_ERROR.label) })
+export const LabelMatch = oneOf(['or', 'and'], QUEUE_ERROR.labelMatch)
+
+export const Offset = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })
+
+/** Absent while a leader does not respond. */
+export const Counter = Type.Optional(Type.Integer())
+
+export const StoredMessage = Type.Object({
+  message: Type.Object({
+    body: Type.Unknown(),
+    body_encoding: Type.Optional(oneOf(['base64'])),
+    attributes: Type.Object({}),
+    tags: Type.Array(Type.String()),
+    truncated: Type.Optional(Type.Boolean({ description: 'The record is too large to show whole' })),
+  }),
+  message_id: Type.Optional(Type.String()),
+  partition: Type.Integer(),
+  message_offset: Type.Integer(),
+  timestamp: Type.Integer(),
+})
+
+export const Origin = Type.Object({
+  cause: Type.String(),
+  delivery_count: Type.Integer(),
+  partition: Type.Integer(),
+  message_offset: Type.Integer(),
+})
+
+export const auditedQueue = ({ params }: { readonly params: Static<typeof QueueParams> }) => [
+  { type: 'queue', id: params.queue_id },
+]
+
+export const auditedGroup = ({ params }: { readonly params: Static<typeof GroupParams> }) => [
+  { type: 'group', id: params.group_id, queue: params.queue_id },
+]

@@ -1,0 +1,100 @@
+// Sends messages. The whole request is checked before anything is stored.
+
+import { type Static, Type } from 'typebox'
+import type { JsonSource } from '../../../../client/records/json-source.ts'
+import { MAX_DELAY_MS } from '../../../../protocol/records/queue-headers.ts'
+import { DMS_ERROR } from '../../../http/failure.ts'
+import { jsonResponse, RawJson } from '../../../http/json-response.ts'
+import { failsWith, type Route, route } from '../../../http/route.ts'
+import type { QueueContext } from '../../../queues/context.ts'
+import { isKafkaMode, newId } from '../../../queues/definition.ts'
+import { MAX_PAYLOAD_SIZE } from '../../../queues/delivery.ts'
+import { badRequest } from '../../../queues/errors.ts'
+import { payloadSize, toRecord } from '../../../queues/message-format.ts'
+import { type Outgoing, send } from '../../../queues/send.ts'
+import { Labels, paths, QUEUE, QueueParams } from './schemas.ts'
+
+const MAX_MESSAGES = 10
+/** The payload and the JSON around it. */
+const MAX_REQUEST_SIZE = MAX_PAYLOAD_SIZE + 64 * 1024
+
+/** A fraction is cut off. */
+const Delay = Type.Optional(
+  Type.Number({ minimum: 0, exclusiveMaximum: MAX_DELAY_MS + 1, ...failsWith(DMS_ERROR.requestFormat) }),
+)
+
+const Message = Type.Object({
+  body: Type.Unknown(),
+  attributes: Type.Optional(Type.Object({})),
+  tags: Type.Optional(Labels),
+  delayTime: Delay,
+  delay_time: Delay,
+})
+
+const SendRequest = Type.Object({
+  messages: Type.Array(Message, { minItems: 1, maxItems: MAX_MESSAGES, ...failsWith(DMS_ERROR.requestFormat) }),
+  returnId: Type.Optional(Type.Boolean()),
+  return_id: Type.Optional(Type.Boolean()),
+})
+
+const SendResult = Type.Object({
+  state: Type.Integer({ description: '0: stored; 1: failed' }),
+  id: Type.Optional(Type.String()),
+  error: Type.Optional(Type.String()),
+  error_code: Type.Optional(Type.Integer()),
+})
+
+export const sendRoute = (context: QueueContext): Route =>
+  route({
+    method: 'POST',
+    paths: paths(`${QUEUE}/messages`),
+    summary: 'Sends messages',
+    access: 'user',
+    params: QueueParams,
+    body: SendRequest,
+    maxBodySize: MAX_REQUEST_SIZE,
+    responses: { 201: Type.Object({ messages: Type.Array(SendResult) }) },
+    audit: null,
+    handle: async ({ caller, params, body, source }) => {
+      const queue = await context.access.queue(caller, 'ProduceMessages', params.queue_id)
+      const needsIds = body.returnId === true || body.return_id === true
+      const ids = body.messages.map(() => (needsIds ? newId(context.services.host.random) : null))
+      const sources = source.member('messages')!.items()
+      const messages = body.messages.map((message, at) => toOutgoing(message, sources[at]!, ids[at]!))
+      const size = messages.reduce((sum, { record }) => sum + payloadSize(record), 0)
+      if (size > MAX_PAYLOAD_SIZE) {
+        throw badRequest(DMS_ERROR.tooLarge, `The messages have ${size} bytes; the limit is ${MAX_PAYLOAD_SIZE}.`)
+      }
+      if (isKafkaMode(queue.mode) && messages.some(({ delayMs }) => delayMs > 0)) {
+        throw badRequest(DMS_ERROR.requestFormat, 'Only NORMAL and FIFO queues can delay messages.')
+      }
+      await context.access.whenReady(queue)
+      caller.confirm()
+      const failures = await send(context, queue, messages)
+      if (!failures.includes(null)) throw failures[0]
+      const results = failures.map((failure, at) =>
+        failure === null
+          ? { state: 0, id: ids[at] ?? undefined }
+          : { state: 1, error: failure.message, error_code: failure.code },
+      )
+      return jsonResponse(201, new RawJson(JSON.stringify({ messages: results })))
+    },
+  })
+
+function toOutgoing(message: Static<typeof Message>, source: JsonSource, id: string | null): Outgoing {
+  const members = source.members()
+  const attributes = message.attributes === undefined ? undefined : members.get('attributes')
+  const names = attributes === undefined ? [] : Array.from(attributes.eachMember(), ([name]) => name)
+  if (new Set(names).size < names.length) {
+    throw badRequest(DMS_ERROR.invalidField, 'The attributes of a message must have different names.')
+  }
+  return {
+    record: toRecord({
+      body: members.get('body')!.text,
+      attributes: attributes?.text ?? null,
+      labels: message.tags ?? [],
+      id,
+    }),
+    delayMs: Math.trunc(message.delayTime ?? message.delay_time ?? 0),
+  }
+}

@@ -1,0 +1,23 @@
+// All routes of queues.
+
+import type { Route } from '../../../http/route.ts'
+import type { QueueContext } from '../../../queues/context.ts'
+import { browseRoutes } from './browse.ts'
+import { consumeRoutes } from './consume.ts'
+import { groupRoutes } from './groups.ts'
+import { inspectionRoutes } from './inspect.ts'
+import { policyRoutes } from './policies.ts'
+import { definitionRoutes } from './queues.ts'
+import { sendRoute } from './send.ts'
+import { tagRoutes } from './tags.ts'
+
+export const queueRoutes = (context: QueueContext): Route[] => [
+  ...definitionRoutes(context),
+  ...groupRoutes(context),
+  sendRoute(context),
+  ...consumeRoutes(context),
+  ...browseRoutes(context),
+  ...inspectionRoutes(context),
+  ...tagRoutes(context),
+  ...policyRoutes(context),
+]

@@ -1,0 +1,155 @@
+// Access keys, at the paths of the vendor's IAM API. Users manage their own; an administrator manages everybody's.
+
+import * as Type from 'typebox'
+import { ABSENT, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
+import type { Random } from '../../../host/host.ts'
+import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
+import { type ActiveCaller, type Route, route } from '../../http/route.ts'
+import { accessKeyContext } from '../../identity/authenticator.ts'
+import type { Identity } from '../../identity/identity.ts'
+import { storeSecret } from '../../identity/stored-secrets.ts'
+import { ACCESS_KEYS, type AccessKey, USERS } from '../../identity/user-store.ts'
+import {
+  ById,
+  changeAs,
+  checkLimit,
+  checkSelfOrAdmin,
+  existingUser,
+  type IdentityContext,
+  notFound,
+  Text,
+  userName,
+} from './common.ts'
+import { keystoneTime } from './tokens.ts'
+import { checkNoEscalation } from './users.ts'
+
+const MAX_KEYS_PER_USER = 10
+const KEYS = '/v3.0/OS-CREDENTIAL/credentials'
+/** Base 32, so that each random byte gives five unbiased bits. */
+const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567'
+
+const Status = Type.Enum(['active', 'inactive'])
+const keyView = {
+  access: Type.String(),
+  user_id: Type.String(),
+  status: Status,
+  create_time: Type.String(),
+  description: Type.String(),
+}
+const OneKey = Type.Object({ credential: Type.Object(keyView) })
+
+const viewOf = ({ key, value }: Entry<AccessKey>) => ({
+  access: key,
+  user_id: value.userId,
+  description: value.description,
+  status: value.isActive ? 'active' : 'inactive',
+  create_time: keystoneTime(value.createdAtMs),
+})
+
+const randomText = (random: Random, length: number): string =>
+  Array.from(random.fill(new Uint8Array(length)), (byte) => ALPHABET[byte % ALPHABET.length]).join('')
+
+function visibleKey({ services }: Identity, caller: ActiveCaller, id: string): Entry<AccessKey> {
+  const key = services.catalog.get(ACCESS_KEYS, id)
+  if (key === undefined) throw notFound('access key')
+  checkSelfOrAdmin(caller, key.value.userId)
+  return key
+}
+
+export const accessKeyRoutes = ({ identity }: IdentityContext): Route[] => [
+  route({
+    method: 'POST',
+    paths: [KEYS],
+    summary: 'Creates an access key; only this response has its secret',
+    access: 'authenticated',
+    body: Type.Object({ credential: Type.Object({ user_id: Type.Optional(Text), description: Type.Optional(Text) }) }),
+    responses: { 201: Type.Object({ credential: Type.Object({ ...keyView, secret: Type.String() }) }) },
+    audit: {
+      name: 'createAccessKey',
+      resources: ({
+        caller,
+        body: {
+          credential: { user_id: id = caller.user.id },
+        },
+      }) => [{ type: 'access-key', user: userName(identity, id) ?? id }],
+    },
+    handle: async ({ caller, body }) => {
+      const { random, clock } = identity.services.host
+      const { user_id: userId = caller.user.id, description = '' } = body.credential
+      checkSelfOrAdmin(caller, userId)
+      const [id, secret] = [randomText(random, 20), randomText(random, 40)]
+      const stored = await storeSecret(identity.services, secret, accessKeyContext(id))
+      const key = { userId, secret: stored, description, isActive: true, createdAtMs: clock.now() }
+      await changeAs(identity, caller, () => {
+        const user = existingUser(identity, userId)
+        checkNoEscalation(identity, caller, user.value.name)
+        checkLimit(identity.directory.accessKeysOf(userId).length, MAX_KEYS_PER_USER, 'access keys per user')
+        // Rewriting the user makes this conflict with a concurrent creation, and with the user's deletion.
+        return [put(ACCESS_KEYS, id, key, ABSENT), put(USERS, userId, user.value, user.revision)]
+      })
+      return jsonResponse(201, { credential: { ...viewOf(visibleKey(identity, caller, id)), secret } })
+    },
+  }),
+  route({
+    method: 'GET',
+    paths: [KEYS],
+    summary: "Lists a user's access keys",
+    access: 'authenticated',
+    query: Type.Object({ user_id: Type.Optional(Text) }),
+    responses: { 200: Type.Object({ credentials: Type.Array(Type.Object(keyView)) }) },
+    audit: null,
+    handle: async ({ caller, query: { user_id: userId = caller.user.id } }) => {
+      checkSelfOrAdmin(caller, userId)
+      await identity.sync()
+      return jsonResponse(200, { credentials: identity.directory.accessKeysOf(userId).map(viewOf) })
+    },
+  }),
+  route({
+    method: 'GET',
+    paths: [`${KEYS}/{id}`],
+    summary: 'Describes an access key',
+    access: 'authenticated',
+    params: ById,
+    responses: { 200: OneKey },
+    audit: null,
+    handle: async ({ caller, params }) => {
+      await identity.sync()
+      return jsonResponse(200, { credential: viewOf(visibleKey(identity, caller, params.id)) })
+    },
+  }),
+  route({
+    method: 'PUT',
+    paths: [`${KEYS}/{id}`],
+    summary: 'Changes the description of an access key, or disables or enables it',
+    access: 'authenticated',
+    params: ById,
+    body: Type.Object({ credential: Type.Object({ status: Type.Optional(Status), description: Type.Optional(Text) }) }),
+    responses: { 200: OneKey },
+    audit: {
+      name: 'updateAccessKey',
+      resources: ({ params, body }) => [{ type: 'access-key', id: params.id, status: body.credential.status ?? null }],
+    },
+    handle: async ({ caller, params: { id }, body }) => {
+      await changeAs(identity, caller, () => {
+        const { value, revision } = visibleKey(identity, caller, id)
+        const { status, description = value.description } = body.credential
+        const isActive = status === undefined ? value.isActive : status === 'active'
+        return [put(ACCESS_KEYS, id, { ...value, description, isActive }, revision)]
+      })
+      return jsonResponse(200, { credential: viewOf(visibleKey(identity, caller, id)) })
+    },
+  }),
+  route({
+    method: 'DELETE',
+    paths: [`${KEYS}/{id}`],
+    summary: 'Deletes an access key',
+    access: 'authenticated',
+    params: ById,
+    responses: { 204: null },
+    audit: { name: 'deleteAccessKey', resources: ({ params }) => [{ type: 'access-key', id: params.id }] },
+    handle: async ({ caller, params: { id } }) => {
+      await changeAs(identity, caller, () => [remove(ACCESS_KEYS, id, visibleKey(identity, caller, id).revision)])
+      return NO_CONTENT
+    },
+  }),
+]

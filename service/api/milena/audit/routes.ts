@@ -1,0 +1,110 @@
+// The audit trail of the whole cluster, for administrators.
+
+import { Type } from 'typebox'
+import { type AuditEvent, OUTCOMES, summaryOf } from '../../../../client/audit/events.ts'
+import { matchesFilter } from '../../../../client/audit/filter.ts'
+import { AUDIT_TOPIC } from '../../../../protocol/internal-topics.ts'
+import { jsonResponse } from '../../../http/json-response.ts'
+import { type Route, route } from '../../../http/route.ts'
+import { type AdminContext, authorize, Decimal, nullable } from '../context.ts'
+import { MAX_SHOWN_RESOURCES, scan } from './scan.ts'
+
+const MAX_RECORDS = 20_000
+
+const Text = nullable(Type.String())
+const Fields = Type.Object({}, { additionalProperties: true })
+const Outcome = Type.Enum(OUTCOMES)
+const filterText = (description: string) => Type.Optional(Type.String({ maxLength: 1000, description }))
+const filterTime = Type.Optional(
+  Type.Integer({ minimum: 0, maximum: 2 ** 53, description: 'Epoch milliseconds, inclusive' }),
+)
+
+const Query = Type.Object({
+  from: filterTime,
+  to: filterTime,
+  user: filterText('A whole name or principal'),
+  operation: filterText('A part of the name, in any letter case'),
+  resource: filterText('A part of any value, in any letter case'),
+  outcome: Type.Optional(Outcome),
+  project_id: filterText("Only calls under this project's paths"),
+  cursor: Type.Optional(Decimal),
+  limit: Type.Optional(Type.Integer({ minimum: 1, maximum: 1000, default: 50 })),
+})
+
+const Event = Type.Object({
+  offset: Decimal,
+  time: Type.String(),
+  node: Type.Integer(),
+  kind: Type.String(),
+  operation: Type.String(),
+  outcome: Outcome,
+  principal: Text,
+  user: Text,
+  project_id: Text,
+  project_name: Text,
+  client_host: Text,
+  listener: Text,
+  client_id: Text,
+  forwarded: Type.Boolean(),
+  summary: Type.String(),
+  resources: Type.Array(Fields, { maxItems: MAX_SHOWN_RESOURCES }),
+  resource_count: Type.Integer(),
+  errors: Type.Array(Fields),
+  status: nullable(Type.Integer()),
+  reason: Text,
+  acl: nullable(Fields),
+  count: Type.Integer(),
+})
+
+const Events = Type.Object({
+  events: Type.Array(Event),
+  cursor: nullable(Decimal),
+  remaining_records: Decimal,
+  audit_enabled: Type.Boolean({ description: 'On the node that responds' }),
+})
+
+export const auditRoutes = (context: AdminContext): Route[] => [
+  route({
+    method: 'GET',
+    paths: ['/milena/v1/audit/events'],
+    summary: `Lists audit events, the newest first, from up to ${MAX_RECORDS} records; go on at the cursor`,
+    access: 'admin',
+    query: Query,
+    pool: 'audit_searches',
+    responses: { 200: Events },
+    audit: null,
+    handle: async ({ caller, query, request: { signal } }) => {
+      authorize(context, caller, 'read', 'topic', AUDIT_TOPIC)
+      const { from: fromMs, to: toMs, project_id: project, cursor, limit = 50, ...texts } = query
+      const filter = { fromMs, toMs, project, ...texts }
+      const before = cursor === undefined ? undefined : BigInt(cursor)
+      const matches = (event: AuditEvent) => matchesFilter(event, filter)
+      const options = { matches, limit, before, fromMs, maxRecords: MAX_RECORDS, signal }
+      const { events, next, remaining } = await scan(context, caller, options)
+      return jsonResponse(200, {
+        events: events.map((event) => viewOf(context, event)),
+        cursor: next === null ? null : String(next),
+        remaining_records: String(remaining),
+        audit_enabled: context.services.audit.isEnabled,
+      })
+    },
+  }),
+]
+
+function viewOf({ directory }: AdminContext, event: AuditEvent) {
+  const { offset, project, clientHost, clientId, isForwarded, resources, acl, ...same } = event
+  const { resourceType, resourceName, patternType, ...rule } = acl ?? {}
+  return {
+    offset: String(offset),
+    ...same,
+    project_id: project,
+    project_name: project === null ? null : (directory.project(project)?.value.name ?? null),
+    client_host: clientHost,
+    client_id: clientId,
+    forwarded: isForwarded,
+    summary: summaryOf(event),
+    resources: resources.slice(0, MAX_SHOWN_RESOURCES),
+    resource_count: resources.length,
+    acl: acl && { ...rule, resource_type: resourceType, pattern_type: patternType, resource_name: resourceName },
+  }
+}

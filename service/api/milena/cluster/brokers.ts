@@ -1,0 +1,140 @@
+// The brokers with their disks and their shares of the partitions, and a broker's configs.
+
+import { Type } from 'typebox'
+import { faultTextsOf } from '../../../../broker/metadata/broker-health.ts'
+import type { BrokerImage, MetadataImage } from '../../../../broker/metadata/image.ts'
+import { describeConfigs } from '../../../../client/admin/configs.ts'
+import { describeLogDirs, type LogDir } from '../../../../client/admin/log-dirs.ts'
+import { jsonResponse } from '../../../http/json-response.ts'
+import { type Route, route } from '../../../http/route.ts'
+import { notFound } from '../../keystone/common.ts'
+import { type AdminContext, authorize, nullable } from '../context.ts'
+import { partitionsOf } from './layout.ts'
+
+const Bytes = nullable(Type.Integer())
+
+const Broker = Type.Object({
+  id: Type.Integer(),
+  zone: nullable(Type.String({ description: 'broker.rack' })),
+  state: Type.Enum(['up', 'stopping', 'down']),
+  faults: Type.Array(Type.String(), { description: 'Why a running broker cannot commit; empty if it is healthy' }),
+  listeners: Type.Array(Type.Object({ name: Type.String(), host: Type.String(), port: Type.Integer() })),
+  leaders: Type.Integer(),
+  replicas: Type.Integer(),
+  out_of_sync_replicas: Type.Integer(),
+  disks: Type.Array(
+    Type.Object({
+      path: Type.String(),
+      offline: Type.Boolean(),
+      total_bytes: Bytes,
+      usable_bytes: Bytes,
+      log_bytes: Bytes,
+    }),
+  ),
+  disks_error: nullable(Type.String()),
+})
+
+const Cluster = Type.Object({
+  cluster_id: Type.String(),
+  controller_id: nullable(
+    Type.Integer({ description: 'The node with the active controller; it need not be a broker' }),
+  ),
+  partitions: Type.Integer(),
+  offline_partitions: Type.Integer(),
+  unpreferred_leaders: Type.Integer({ description: 'Partitions that their first replica does not lead' }),
+  reassignments: Type.Integer(),
+  brokers: Type.Array(Broker),
+})
+
+const Config = Type.Object({
+  name: Type.String(),
+  value: nullable(Type.String({ description: 'Always null for a secret' })),
+  source: Type.String(),
+  secret: Type.Boolean(),
+  read_only: Type.Boolean(),
+  documentation: nullable(Type.String()),
+})
+
+export const brokerRoutes = (context: AdminContext): Route[] => [
+  route({
+    method: 'GET',
+    paths: ['/milena/v1/brokers'],
+    summary: 'Lists the brokers, with their zones, states, disks, leaders and replicas',
+    access: 'domain:read-only',
+    responses: { 200: Cluster },
+    audit: null,
+    handle: async ({ caller }) => {
+      authorize(context, caller, 'describe', 'cluster')
+      const { logDirs, failures } = await describeLogDirs(context.localClient.as(caller))
+      const { metadata, controller, clusterId } = context.services
+      const { totals, byBroker } = count(metadata.image)
+      const brokers = [...metadata.image.brokers.values()].map((broker) => ({
+        id: broker.id,
+        zone: broker.rack,
+        state: stateOf(broker),
+        faults: faultTextsOf(broker),
+        listeners: broker.endPoints.map(({ name, host, port }) => ({ name, host, port })),
+        ...byBroker(broker.id),
+        disks: logDirs.filter(({ brokerId }) => brokerId === broker.id).map(diskOf),
+        disks_error: failures.find(({ brokerId }) => brokerId === broker.id)?.error.message ?? null,
+      }))
+      return jsonResponse(200, {
+        cluster_id: clusterId,
+        controller_id: controller.controllerId < 0 ? null : controller.controllerId,
+        ...totals,
+        brokers: brokers.sort((a, b) => a.id - b.id),
+      })
+    },
+  }),
+  route({
+    method: 'GET',
+    paths: ['/milena/v1/brokers/{broker_id}/configs'],
+    summary: "Lists a broker's configs, without the values of secrets",
+    access: 'domain:read-only',
+    params: Type.Object({ broker_id: Type.String({ pattern: '^(0|[1-9]\\d{0,9})$' }) }),
+    responses: { 200: Type.Object({ configs: Type.Array(Config) }) },
+    audit: null,
+    handle: async ({ caller, params: { broker_id: name } }) => {
+      authorize(context, caller, 'describeConfigs', 'cluster')
+      if (!context.services.metadata.image.brokers.has(Number(name))) throw notFound('broker')
+      const client = context.localClient.as(caller)
+      const entries = await describeConfigs(client, { type: 'broker', name }, { includeDocumentation: true })
+      const configs = entries.map(({ name, value, source, isSensitive, isReadOnly, documentation }) => {
+        return { name, value, source, secret: isSensitive, read_only: isReadOnly, documentation }
+      })
+      return jsonResponse(200, { configs })
+    },
+  }),
+]
+
+const stateOf = ({ fenced, inControlledShutdown }: BrokerImage) =>
+  fenced ? 'down' : inControlledShutdown ? 'stopping' : 'up'
+
+const diskOf = ({ path, isOffline, totalBytes, usableBytes, replicas }: LogDir) => ({
+  path,
+  offline: isOffline,
+  total_bytes: totalBytes,
+  usable_bytes: usableBytes,
+  log_bytes: isOffline ? null : replicas.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
+})
+
+function count(image: MetadataImage) {
+  const totals = { partitions: 0, offline_partitions: 0, unpreferred_leaders: 0, reassignments: 0 }
+  const counts = new Map<number, { leaders: number; replicas: number; out_of_sync_replicas: number }>()
+  const byBroker = (id: number) => {
+    if (!counts.has(id)) counts.set(id, { leaders: 0, replicas: 0, out_of_sync_replicas: 0 })
+    return counts.get(id)!
+  }
+  for (const { leader, replicas, isr, isMoving } of partitionsOf(image)) {
+    totals.partitions++
+    if (isMoving) totals.reassignments++
+    if (leader < 0) totals.offline_partitions++
+    else byBroker(leader).leaders++
+    if (leader >= 0 && leader !== replicas[0]) totals.unpreferred_leaders++
+    for (const id of replicas) {
+      byBroker(id).replicas++
+      if (!isr.includes(id)) byBroker(id).out_of_sync_replicas++
+    }
+  }
+  return { totals, byBroker }
+}

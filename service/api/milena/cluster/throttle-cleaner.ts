@@ -1,0 +1,71 @@
+// Removes the throttles of a reassignment that was started through the REST API, once it has ended. No client has to
+// stay connected: a catalog entry records that throttles are set, and the catalog's leader acts on it, also after a
+// restart. The entry is a lock too, so that no reassignment starts while the last one's throttles are being removed.
+
+import { BROKER } from '../../../../broker/api/local-client/local-client.ts'
+import { catalogKind, remove } from '../../../../broker/coordinator/catalog/entries.ts'
+import type { Term } from '../../../../broker/coordinator/catalog/term.ts'
+import type { Timer } from '../../../../host/host.ts'
+import { LogRateLimiter } from '../../../../host/logging/log-rate-limiter.ts'
+import type { ServiceParts } from '../../../parts.ts'
+import { isReassigning } from './layout.ts'
+
+export interface Throttle {
+  readonly bytesPerSecond: number
+  /** Until then a request may be between setting the throttles and starting its moves. It ends by writing 0. */
+  readonly startingUntilMs: number
+}
+
+export const THROTTLES = catalogKind<Throttle>('reassignment-throttle')
+export const THROTTLE_KEY = 'cluster'
+
+const CHECK_INTERVAL_MS = 1000
+
+/** Returns the shutdown hook. */
+export function startThrottleCleaner(parts: Pick<ServiceParts, 'services' | 'localClient'>): () => void {
+  const { catalog, metadata, host } = parts.services
+  const errors = new LogRateLimiter(host.clock)
+  /** Not null while a check waits or runs. */
+  let timer: Timer | null = null
+  let isStopped = false
+
+  function schedule(): void {
+    if (timer !== null || isStopped || !catalog.isLeader || catalog.get(THROTTLES, THROTTLE_KEY) === undefined) return
+    timer = host.timers.after(CHECK_INTERVAL_MS, async () => {
+      const term = catalog.term()
+      try {
+        if (term !== null) await clean(term)
+      } catch (error) {
+        term?.abandon()
+        if (!isStopped && errors.take())
+          host.logger.warn('replication throttles cannot be removed; retrying', { error })
+      }
+      timer = null
+      schedule()
+    })
+  }
+
+  async function clean(term: Term): Promise<void> {
+    if (isReassigning(metadata.image)) return
+    await catalog.sync()
+    const entry = catalog.get(THROTTLES, THROTTLE_KEY)
+    if (entry === undefined || entry.value.startingUntilMs > host.clock.now()) return
+    const [{ listUserReassignments }, { removeThrottles }] = await Promise.all([
+      import('../../../../client/admin/reassignments.ts'),
+      import('../../../../client/admin/throttles.ts'),
+    ])
+    const client = parts.localClient.as({ ...BROKER, clientId: term.clientId() })
+    // The controller may know of moves that have not reached this node's metadata.
+    if ((await listUserReassignments(client)).length > 0) return
+    await removeThrottles(client)
+    await catalog.write([remove(THROTTLES, THROTTLE_KEY, entry.revision)])
+  }
+
+  catalog.subscribe(THROTTLES, schedule)
+  catalog.onStatusChange(schedule)
+  schedule()
+  return () => {
+    isStopped = true
+    timer?.cancel()
+  }
+}

@@ -1,0 +1,171 @@
+// What the routes say about groups of all four types.
+
+import { Type } from 'typebox'
+import { Access } from '../../../../broker/security/acl/access.ts'
+import { mapConcurrently } from '../../../../client/admin/batches.ts'
+import {
+  describeGroup,
+  findGroup,
+  GROUP_TYPES,
+  type GroupListing,
+  type GroupType,
+} from '../../../../client/admin/groups.ts'
+import { type GroupLag, groupLag, groupLags } from '../../../../client/admin/lag.ts'
+import { ClientError } from '../../../../client/errors.ts'
+import type { KafkaClient } from '../../../../client/kafka-client.ts'
+import { byTopic } from '../../../../client/partitions.ts'
+import type { Caller } from '../../../http/route.ts'
+import { type AdminContext, Decimal, nullable } from '../context.ts'
+import { contains, type Paging, pageOf } from '../paging.ts'
+import { Ownership, OwningQueue } from '../topics/ownership.ts'
+import { Visibility } from '../visibility.ts'
+import { knownGroups } from './listing.ts'
+
+export const SORT_KEYS = ['id', 'type', 'state', 'lag'] as const
+
+export interface GroupQuery extends Paging<(typeof SORT_KEYS)[number]> {
+  readonly search?: string
+  readonly type?: GroupType
+  readonly topic?: string
+  readonly counts?: boolean
+}
+
+/** The age of a partition's oldest unconsumed message costs a Fetch. */
+const MAX_TIMED_PARTITIONS = 100
+
+const LagSeconds = nullable(Type.Integer({ description: 'The age of the oldest message that is not consumed' }))
+
+const common = {
+  id: Type.String(),
+  type: Type.Enum(GROUP_TYPES),
+  state: Type.String(),
+  queue: OwningQueue,
+  lag: nullable(Decimal),
+  lag_complete: Type.Boolean({ description: 'false: a partition has no commit or is offline; lag is a lower bound' }),
+}
+
+export const ListedGroup = Type.Object({
+  ...common,
+  member_count: nullable(Type.Integer()),
+  topics: Type.Array(Type.String(), { description: 'Those in which it has offsets or assigned partitions' }),
+})
+
+export const GroupDetails = Type.Object({
+  ...common,
+  lag_seconds: LagSeconds,
+  assignor: nullable(Type.String()),
+  members: Type.Array(
+    Type.Object({
+      id: Type.String(),
+      instance_id: nullable(Type.String()),
+      client_id: Type.String(),
+      host: Type.String(),
+      assignment: Type.Array(Type.Object({ topic: Type.String(), partitions: Type.Array(Type.Integer()) })),
+    }),
+  ),
+  partitions: Type.Array(
+    Type.Object({
+      topic: Type.String(),
+      partition: Type.Integer(),
+      offset: nullable(Type.String({ description: "Committed, or a share group's start offset" })),
+      start_offset: nullable(Decimal),
+      end_offset: nullable(Decimal),
+      lag: nullable(Decimal),
+      lag_seconds: LagSeconds,
+      client_ids: Type.Array(Type.String(), { description: 'Of the members to which it is assigned' }),
+    }),
+  ),
+})
+
+export const decimal = (value: bigint | null | undefined): string | null => value?.toString() ?? null
+
+export async function groupPage({ services, localClient }: AdminContext, caller: Caller, query: GroupQuery) {
+  const { search, type, topic, counts = true } = query
+  const kafka = localClient.as(caller)
+  const ownership = new Ownership(services)
+  const { groups, unavailableBrokers } = await knownGroups(services, kafka)
+  const visibility = new Visibility(services, caller, ownership)
+  const named = groups.filter((group) => {
+    const queue = ownership.queueOf('group', group.id)
+    const isNamed = contains(group.id, search) || (queue !== undefined && contains(queue.name, search))
+    return isNamed && (type === undefined || group.type === type) && !visibility.isDeniedByPolicy('group', group.id)
+  })
+  const chosen = topic === undefined || visibility.isDeniedByPolicy('topic', topic) ? [] : [topic]
+  const topics = topic === undefined ? visibility.topicsOfOffsets() : new Set(chosen)
+  const lagsOf = async (wanted: readonly GroupListing[]): Promise<Map<string, GroupLag>> => {
+    const lags = await groupLags(kafka, wanted, { topics })
+    return new Map(lags.map((lag) => [lag.id, lag]))
+  }
+  const allLags = topic !== undefined || query.sort === 'lag' ? await lagsOf(named) : null
+  const matches = named.filter(({ id }) => topic === undefined || allLags?.get(id)?.partitions.length)
+  const sortable = matches.map((group) => ({ ...group, lag: allLags?.get(group.id)?.lag }))
+  const { total, items } = pageOf(sortable, query, 'id')
+  const counted = counts ? items : []
+  const [lags, memberCounts] = await Promise.all([
+    allLags ?? lagsOf(counted),
+    mapConcurrently(counted, (group) => memberCountOf(kafka, group)),
+  ])
+  const rows = items.map(({ id, type, state }, index) => ({
+    id,
+    type,
+    state,
+    queue: ownership.shownQueue('group', id),
+    lag: decimal(lags.get(id)?.lag),
+    lag_complete: lags.get(id)?.lagComplete ?? false,
+    member_count: memberCounts[index] ?? null,
+    topics: [...new Set(lags.get(id)?.partitions.map((one) => one.topic))],
+  }))
+  return { total, groups: rows, unavailable_brokers: unavailableBrokers }
+}
+
+/** null if the group's coordinator does not tell, which must not fail the list. */
+async function memberCountOf(kafka: KafkaClient, { id, type, state }: GroupListing): Promise<number | null> {
+  if (state === 'Empty') return 0
+  try {
+    return (await findGroup(kafka, id, type))?.members.length ?? null
+  } catch (error) {
+    if (error instanceof ClientError) return null
+    throw error
+  }
+}
+
+export async function groupDetails({ services, localClient }: AdminContext, caller: Caller, id: string) {
+  const kafka = localClient.as(caller)
+  const access = new Access(services, caller, 'REST')
+  const group = await describeGroup(kafka, id)
+  const { lag, lagSeconds, lagComplete, partitions } = await groupLag(kafka, group, {
+    topics: new Visibility(services, caller).topicsOfOffsets(),
+    inSeconds: (topic) => access.allows('read', 'topic', topic),
+    maxTimedPartitions: MAX_TIMED_PARTITIONS,
+  })
+  return {
+    id,
+    type: group.type,
+    state: group.state,
+    queue: new Ownership(services).shownQueue('group', id),
+    lag: decimal(lag),
+    lag_complete: lagComplete,
+    lag_seconds: lagSeconds,
+    assignor: group.assignor,
+    members: group.members.map((member) => ({
+      id: member.id,
+      instance_id: member.instanceId,
+      client_id: member.clientId,
+      host: member.host,
+      assignment: byTopic(member.assignment).map(([topic, own]) => ({
+        topic,
+        partitions: own.map(({ partition }) => partition),
+      })),
+    })),
+    partitions: partitions.map((one) => ({
+      topic: one.topic,
+      partition: one.partition,
+      offset: decimal(one.offset),
+      start_offset: decimal(one.start),
+      end_offset: decimal(one.end),
+      lag: decimal(one.lag),
+      lag_seconds: one.lagSeconds,
+      client_ids: one.members.map(({ clientId }) => clientId),
+    })),
+  }
+}

@@ -1,0 +1,87 @@
+// Lists, describes, resets and deletes groups. Each change is audited where it is made, and not by its route.
+
+import { Type } from 'typebox'
+import { deleteGroup, GROUP_TYPES } from '../../../../client/admin/groups.ts'
+import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
+import { type Route, route } from '../../../http/route.ts'
+import type { AdminContext } from '../context.ts'
+import { pageSchema, pagingQuery } from '../paging.ts'
+import { authorizeUnmanaged } from '../topics/ownership.ts'
+import { TopicName } from '../topics/schemas.ts'
+import { authorizeLook } from '../visibility.ts'
+import { GroupDetails, groupDetails, groupPage, ListedGroup, SORT_KEYS } from './describe.ts'
+import { ResetRequest, ResetResponse, reset } from './reset.ts'
+
+const GROUPS = '/milena/v1/groups'
+const GROUP = `${GROUPS}/{group}`
+const GroupParams = Type.Object({ group: Type.String({ minLength: 1 }) })
+const MAX_RESET_BODY_SIZE = 4 * 1024 * 1024
+
+export function groupRoutes(context: AdminContext): Route[] {
+  return [
+    route({
+      method: 'GET',
+      paths: [GROUPS],
+      summary: 'Lists classic, consumer, share and streams groups, with the members and the lag of those on the page',
+      access: 'domain:read-only',
+      query: Type.Object({
+        ...pagingQuery(SORT_KEYS),
+        type: Type.Optional(Type.Enum(GROUP_TYPES)),
+        topic: Type.Optional(TopicName),
+        counts: Type.Optional(Type.Boolean({ default: true, description: 'false leaves out members, topics and lag' })),
+      }),
+      responses: {
+        200: Type.Object({
+          ...pageSchema('groups', ListedGroup).properties,
+          unavailable_brokers: Type.Array(Type.Integer(), { description: 'Their groups are missing' }),
+        }),
+      },
+      audit: null,
+      handle: async ({ caller, query }) => jsonResponse(200, await groupPage(context, caller, query)),
+    }),
+    route({
+      method: 'GET',
+      paths: [GROUP],
+      summary: "Describes a group's members, their assignments, and its lag in messages and seconds",
+      access: 'domain:read-only',
+      params: GroupParams,
+      responses: { 200: GroupDetails },
+      audit: null,
+      async handle({ caller, params: { group } }) {
+        await authorizeLook(context, caller, 'describe', 'group', group)
+        return jsonResponse(200, await groupDetails(context, caller, group))
+      },
+    }),
+    route({
+      method: 'POST',
+      paths: [`${GROUP}/reset`],
+      summary: 'Moves the offsets of a group without members; with dry_run, only shows where',
+      access: 'domain:full',
+      params: GroupParams,
+      body: ResetRequest,
+      maxBodySize: MAX_RESET_BODY_SIZE,
+      responses: { 200: ResetResponse },
+      audit: null,
+      isAuditedByHandler: true,
+      async handle({ caller, params: { group }, body }) {
+        await authorizeUnmanaged(context, caller, 'read', 'group', group)
+        return jsonResponse(200, await reset(context, caller, group, body))
+      },
+    }),
+    route({
+      method: 'DELETE',
+      paths: [GROUP],
+      summary: 'Deletes a group without members, with its offsets',
+      access: 'domain:full',
+      params: GroupParams,
+      responses: { 204: null },
+      audit: null,
+      isAuditedByHandler: true,
+      async handle({ caller, params: { group } }) {
+        await authorizeUnmanaged(context, caller, 'delete', 'group', group)
+        await deleteGroup(context.localClient.as(caller), group)
+        return NO_CONTENT
+      },
+    }),
+  ]
+}

@@ -1,0 +1,94 @@
+// Sends JSON lines to a topic. All lines of a request are checked before the first is sent.
+
+import { type Static, Type } from 'typebox'
+import type { Services } from '../../../../broker/api/services.ts'
+import { ClientError } from '../../../../client/errors.ts'
+import type { KafkaClient } from '../../../../client/kafka-client.ts'
+import { parseRecord } from '../../../../client/records/json-lines.ts'
+import { ProduceError, produceRecords } from '../../../../client/records/producer.ts'
+import { type OutgoingRecord, textOf } from '../../../../client/records/record.ts'
+import { encodeHeaders } from '../../../../protocol/records/headers.ts'
+import { BODY_LIMITS } from '../../../http/validation.ts'
+import { invalid } from '../invalid.ts'
+import { recordCheckOf } from './record-check.ts'
+
+const MAX_LINES = 10_000
+/** Of one line; also the most that an export writes. */
+export const MAX_LINE_HEADERS = 10_000
+const LINE_LIMITS = { maxDepth: BODY_LIMITS.maxDepth, maxHeaders: MAX_LINE_HEADERS }
+/** Other requests get a turn after this many bytes of lines. */
+const TURN_SIZE = 64 * 1024
+const NEWLINE = 0x0a
+
+export const ImportQuery = Type.Object({
+  validate_only: Type.Optional(Type.Boolean({ default: false })),
+  keep_partitions: Type.Optional(Type.Boolean({ default: true, description: 'false: the key chooses' })),
+  keep_timestamps: Type.Optional(Type.Boolean({ default: true, description: 'false: the time of sending' })),
+  first_line: Type.Optional(Type.Integer({ minimum: 1, default: 1, description: 'For errors in a part of a file' })),
+})
+
+/** Resolves to the number of messages. `adapt` changes each record before it is checked. */
+export async function importLines(
+  services: Services,
+  kafka: KafkaClient,
+  topic: string,
+  bytes: Uint8Array,
+  query: Static<typeof ImportQuery>,
+  adapt = (record: OutgoingRecord) => record,
+): Promise<number> {
+  const { keep_partitions: keepsPartitions = true, keep_timestamps: keepsTimestamps = true } = query
+  const faultOf = await recordCheckOf(services, kafka, topic)
+  const records: OutgoingRecord[] = []
+  const lineNumbers: number[] = []
+  let turnSize = 0
+  for (const [index, line] of linesOf(bytes).entries()) {
+    if (turnSize >= TURN_SIZE) {
+      await new Promise<void>((resolve) => services.host.timers.endOfTurn(resolve))
+      turnSize = 0
+    }
+    turnSize += line.length
+    const lineNumber = (query.first_line ?? 1) + index
+    const parsed = recordIn(line, lineNumber)
+    if (parsed === null) continue
+    const partition = keepsPartitions ? parsed.partition : undefined
+    const record = adapt({ ...parsed, partition, timestamp: keepsTimestamps ? parsed.timestamp : undefined })
+    const encodedHeaders = encodeHeaders(record.headers ?? [])
+    const fault = faultOf({ ...record, encodedHeaders })
+    if (fault !== null) throw invalid(`Line ${lineNumber}: ${fault}.`)
+    // As objects, the headers of all lines could take 30 times the size of the body.
+    records.push({ ...record, headers: undefined, encodedHeaders })
+    lineNumbers.push(lineNumber)
+  }
+  if (query.validate_only || records.length === 0) return records.length
+  try {
+    return (await produceRecords(kafka, topic, records)).length
+  } catch (error) {
+    if (!(error instanceof ProduceError)) throw error
+    const message = `line ${lineNumbers[error.tag]}: ${error.message}; earlier lines are stored, and later ones may be`
+    throw new ClientError(error.errorCode, message, { kind: error.kind, cause: error })
+  }
+}
+
+function linesOf(bytes: Uint8Array): Uint8Array[] {
+  const lines: Uint8Array[] = []
+  for (let start = 0; start < bytes.length; ) {
+    if (lines.length === MAX_LINES) throw invalid(`One request has at most ${MAX_LINES} lines.`)
+    const newline = bytes.indexOf(NEWLINE, start)
+    const end = newline === -1 ? bytes.length : newline
+    lines.push(bytes.subarray(start, end))
+    start = end + 1
+  }
+  return lines
+}
+
+/** null for a blank line. */
+function recordIn(line: Uint8Array, lineNumber: number): OutgoingRecord | null {
+  // `trim` removes a carriage return and a byte order mark too.
+  const text = textOf(line)?.trim()
+  if (text === undefined) throw invalid(`Line ${lineNumber}: not valid UTF-8.`)
+  try {
+    return text === '' ? null : parseRecord(text, LINE_LIMITS)
+  } catch (error) {
+    throw error instanceof ClientError ? invalid(`Line ${lineNumber}: ${error.message}.`) : error
+  }
+}

@@ -1,0 +1,59 @@
+// The responses of the three routes that the console's message browser needs. Their callers authorize.
+
+import type { KafkaClient } from '../../../../client/kafka-client.ts'
+import { encodeRecords } from '../../../../client/records/json-lines.ts'
+import type { ConsumedRecord } from '../../../../client/records/record.ts'
+import type { HttpResponse } from '../../../../host/http.ts'
+import { contentSizeOf, headerCountOf } from '../../../../protocol/records/headers.ts'
+import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
+import { encodedJson, jsonResponse } from '../../../http/json-response.ts'
+import { jsonString, MAX_SHOWN_SIZE } from '../../../http/record-text.ts'
+import { MAX_LINE_HEADERS } from './import.ts'
+import { previewOf, wholeMessageOf } from './present.ts'
+import { type ScanOptions, scan } from './scan.ts'
+import type { ScanRequest } from './schemas.ts'
+
+type Options = Pick<ScanOptions<unknown>, 'accepts' | 'signal'>
+
+const MAX_EXPORT_STEP = 10_000
+/** A line is JSON inside a JSON string, where a quote takes four bytes. Larger values are exported as base64. */
+const MAX_EXPORTED_TEXT_SIZE = 2 * 1024 * 1024
+
+/** As ScanResponse. */
+export async function searchResponse(kafka: KafkaClient, topic: string, request: ScanRequest, options: Options) {
+  const present = (record: ConsumedRecord) => encodedJson(previewOf(record))
+  return jsonResponse(200, await scan(kafka, topic, request, { ...options, present }))
+}
+
+/** As ExportResponse. */
+export async function exportResponse(kafka: KafkaClient, topic: string, request: ScanRequest, options: Options) {
+  const wanted = { order: 'oldest' as const, limit: MAX_EXPORT_STEP, ...request }
+  const reading = { ...options, present: exportedLine, isByPartition: true }
+  const { messages, ...progress } = await scan(kafka, topic, wanted, reading)
+  return jsonResponse(200, { lines: jsonString(Buffer.concat(messages), 'utf8'), count: messages.length, ...progress })
+}
+
+/** An export is a backup, so it fails where it would have to leave something out. */
+function exportedLine(record: ConsumedRecord): Uint8Array {
+  const [size, headerCount] = [contentSizeOf(record), headerCountOf(record)]
+  if (size <= MAX_SHOWN_SIZE && headerCount <= MAX_LINE_HEADERS) return encodeRecords([record], MAX_EXPORTED_TEXT_SIZE)
+  const message =
+    `The message at offset ${record.offset} of partition ${record.partition} has ${size} bytes and ${headerCount} ` +
+    `headers; an export takes ${MAX_SHOWN_SIZE} and ${MAX_LINE_HEADERS}. Export the offsets before and after it, ` +
+    'and read it with `milena consume --json` or another Kafka client.'
+  throw new ApiFailure(400, DMS_ERROR.tooLarge, message)
+}
+
+/** As Message. */
+export async function messageResponse(
+  kafka: KafkaClient,
+  topic: string,
+  { partition, offset }: { readonly partition: string; readonly offset: string },
+  options: Options,
+): Promise<HttpResponse> {
+  const request = { partition: Number(partition), from_offset: offset, to_offset: offset, limit: 1 }
+  const [message] = (await scan(kafka, topic, request, { ...options, present: wholeMessageOf })).messages
+  if (message !== undefined) return jsonResponse(200, message)
+  const reasons = 'it was deleted or compacted, is not committed, or has not been written'
+  throw new ApiFailure(404, DMS_ERROR.unknownUrl, `Partition ${partition} has no message at ${offset}: ${reasons}.`)
+}

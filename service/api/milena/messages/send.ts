@@ -1,0 +1,85 @@
+// Sends one message to a topic, or with a delay to its inlet.
+
+import { type Static, Type } from 'typebox'
+import type { Services } from '../../../../broker/api/services.ts'
+import { DELAY_ENABLE, inletName } from '../../../../broker/metadata/derived-topics.ts'
+import type { KafkaClient } from '../../../../client/kafka-client.ts'
+import { produceRecords } from '../../../../client/records/producer.ts'
+import type { OutgoingRecord } from '../../../../client/records/record.ts'
+import { RETRY_FOR_MS } from '../../../../client/retries.ts'
+import { DELAY_HEADER, LABEL_HEADER, MAX_DELAY_MS } from '../../../../protocol/records/queue-headers.ts'
+import { textHeader } from '../../../queues/message-format.ts'
+import { Decimal } from '../context.ts'
+import { invalid } from '../invalid.ts'
+import { isDelayEnabled } from '../topics/describe.ts'
+import { recordCheckOf } from './record-check.ts'
+import { PartitionIndex } from './schemas.ts'
+
+const MAX_HEADERS = 1000
+const MAX_LABELS = 3
+
+/** One schema with several types, because the error of a union would name only its first alternative. */
+const Content = Type.Unsafe<string | null | { encoding: 'utf8' | 'base64'; data: string }>({
+  type: ['string', 'null', 'object'],
+  description: 'Text, null, or data in an encoding',
+  required: ['encoding', 'data'],
+  properties: { encoding: { enum: ['utf8', 'base64'] }, data: { type: 'string' } },
+})
+
+export const SendRequest = Type.Object({
+  value: Content,
+  key: Type.Optional(Content),
+  headers: Type.Optional(Type.Array(Type.Object({ name: Type.String(), value: Content }), { maxItems: MAX_HEADERS })),
+  labels: Type.Optional(Type.Array(Type.String(), { description: 'Up to 3, of 1 to 64 letters, digits, _ and -' })),
+  partition: Type.Optional(PartitionIndex),
+  delay_ms: Type.Optional(Type.Integer({ minimum: 0, maximum: MAX_DELAY_MS })),
+})
+
+export const SendResponse = Type.Object({
+  topic: Type.String({ description: 'The inlet, for a delayed message' }),
+  partition: Type.Integer(),
+  offset: Type.Union([Decimal, Type.Literal('-1')]),
+})
+
+export async function send(services: Services, kafka: KafkaClient, name: string, request: Static<typeof SendRequest>) {
+  const { delay_ms: delayMs = 0 } = request
+  const record = recordOf(request)
+  const fault = (await recordCheckOf(services, kafka, name))(record)
+  if (fault !== null) throw invalid(`The message cannot be sent: ${fault}.`)
+  if (delayMs > 0 && !isDelayEnabled(services, name)) {
+    throw invalid(`A delay needs the config ${DELAY_ENABLE}=true on the topic ${name}.`)
+  }
+  const topic = delayMs > 0 ? inletName(name) : name
+  const headers = delayMs > 0 ? [...record.headers, textHeader(DELAY_HEADER, String(delayMs))] : record.headers
+  const [stored] = await produceRecords(kafka, topic, [{ ...record, headers }], { retryForMs: RETRY_FOR_MS })
+  return { topic, partition: stored!.partition, offset: String(stored!.offset) }
+}
+
+function recordOf({ key = null, value, headers = [], labels = [], partition }: Static<typeof SendRequest>) {
+  if (labels.length > MAX_LABELS || labels.some((label) => !/^[\w-]{1,64}$/.test(label))) {
+    throw invalid(`A message has up to ${MAX_LABELS} labels, each of 1 to 64 letters, digits, _ and -.`)
+  }
+  const own = headers.map((header, index) => {
+    if (!header.name.isWellFormed()) throw notUnicode(`name of header ${index + 1}`)
+    return { key: header.name, value: bytesOf(header.value, `value of header ${index + 1}`) }
+  })
+  return {
+    key: bytesOf(key, 'key'),
+    value: bytesOf(value, 'value'),
+    headers: [...own, ...labels.map((label) => textHeader(LABEL_HEADER, label))],
+    partition,
+  } satisfies OutgoingRecord
+}
+
+const notUnicode = (what: string) => invalid(`The ${what} has half of a surrogate pair, which UTF-8 cannot encode.`)
+
+function bytesOf(content: Static<typeof Content>, what: string): Uint8Array | null {
+  if (content === null) return null
+  const { encoding, data } = typeof content === 'string' ? { encoding: 'utf8' as const, data: content } : content
+  if (!data.isWellFormed()) throw notUnicode(what)
+  const bytes = Buffer.from(data, encoding)
+  // Node's decoder skips what is not base64.
+  const unpadded = (text: string) => text.replace(/={1,2}$/, '')
+  if (encoding === 'utf8' || unpadded(bytes.toString('base64')) === unpadded(data)) return bytes
+  throw invalid(`The ${what} is not valid base64.`)
+}

@@ -1,0 +1,150 @@
+// The overview of the cluster, and that of one project's queues (docs/CONSOLE.md).
+
+import type { Static } from 'typebox'
+import { owningGroup } from '../../../../broker/coordinator/share/subscribers.ts'
+import { formatAddress } from '../../../../client/connection/wire-client.ts'
+import { jsonResponse } from '../../../http/json-response.ts'
+import { type Caller, type ProjectCaller, type Route, route } from '../../../http/route.ts'
+import type { QueueContext } from '../../../queues/context.ts'
+import { topicOf } from '../../../queues/definition.ts'
+import { authorize } from '../context.ts'
+import { Visibility } from '../visibility.ts'
+import { Monitor, type Observation } from './monitor.ts'
+import { brokerFindings, groupFindings, isStalled, partitionFindings, problemsOf } from './problems.ts'
+import { type GroupSample, isDeadLetterName, isUserTopic, type Sample } from './sample.ts'
+import { ClusterOverview, ProjectOverview } from './schemas.ts'
+import { Subjects } from './subjects.ts'
+import { topicIndexOf } from './topic-index.ts'
+
+const TOP_COUNT = 5
+
+export function overviewRoutes(context: QueueContext): Route[] {
+  const monitor = new Monitor(context.services)
+  context.shutdownHooks.push(() => monitor.stop())
+  return [
+    route({
+      method: 'GET',
+      paths: ['/milena/v1/overview'],
+      summary: "Lists the cluster's problems, and its throughput and lag since the first such call, up to 10 minutes",
+      access: 'domain:read-only',
+      responses: { 200: ClusterOverview },
+      audit: null,
+      handle: async ({ caller }) => {
+        authorize(context, caller, 'describe', 'cluster')
+        return jsonResponse(200, clusterOverview(context, caller, await monitor.observe()))
+      },
+    }),
+    route({
+      method: 'GET',
+      paths: ['/v2/{project_id}/overview'],
+      summary: "Lists a project's queues with their throughput, lag and dead letters, and their problems",
+      access: 'read-only',
+      responses: { 200: ProjectOverview },
+      audit: null,
+      handle: async ({ caller }) =>
+        jsonResponse(200, projectOverview(context, caller, (await monitor.observe()).latest)),
+    }),
+  ]
+}
+
+const rounded = (rate: number): number => Math.round(rate * 100) / 100
+const lagOf = (groups: readonly GroupSample[]): number => groups.reduce((sum, { lag }) => sum + lag, 0)
+const isComplete = ({ hasAllGroups }: Sample, groups: readonly GroupSample[]): boolean =>
+  hasAllGroups && groups.every(({ uncountedCount }) => uncountedCount === 0)
+
+/** Names and counts cover what the caller may describe. The history covers the whole cluster. */
+function clusterOverview(
+  context: QueueContext,
+  caller: Caller,
+  { latest, history }: Observation,
+): Static<typeof ClusterOverview> {
+  const { services, store } = context
+  const { image } = services.metadata
+  const visibility = new Visibility(services, caller)
+  const isVisible = (topic: string) => visibility.shows('topic', topic)
+  const queues = store.all()
+  const subjects = new Subjects(context, queues)
+  const brokers = [...image.brokers.values()]
+  const live = brokers.filter(({ fenced }) => !fenced)
+  const topics = topicIndexOf(image).userTopics.filter(
+    ({ name }) => subjects.topic(name).type === 'topic' && isVisible(name),
+  )
+  const groups = [...latest.groups.values()].filter(({ id }) => visibility.shows('group', id))
+  return {
+    cluster_id: services.clusterId,
+    bootstrap_servers: live.flatMap(({ endPoints }) => endPoints.slice(0, 1).map(formatAddress)),
+    counts: {
+      brokers: brokers.length,
+      brokers_up: live.length,
+      topics: topics.length,
+      partitions: topics.reduce((sum, { partitions }) => sum + partitions.length, 0),
+      groups: groups.filter(({ id }) => subjects.group(id).type === 'group').length,
+      queues: queues.filter((queue) => !visibility.isDeniedByPolicy('topic', topicOf(queue))).length,
+    },
+    problems: problemsOf([
+      ...brokerFindings(image, latest),
+      ...partitionFindings(image, latest, subjects, isVisible),
+      ...groupFindings(groups, latest, subjects),
+    ]),
+    history: history.map(({ timeMs, rates, lag, isLagComplete }) => ({
+      time: timeMs,
+      messages_in: rates && rounded(rates.recordsIn),
+      bytes_in: rates && rounded(rates.bytesIn),
+      bytes_out: rates && rounded(rates.bytesOut),
+      lag,
+      lag_complete: isLagComplete,
+    })),
+    busiest: [...latest.rates]
+      .filter(([name, { recordsIn }]) => recordsIn > 0 && isUserTopic(image, name) && isVisible(name))
+      .sort(([, a], [, b]) => b.recordsIn - a.recordsIn)
+      .slice(0, TOP_COUNT)
+      .map(([name, { recordsIn, bytesIn }]) => ({
+        subject: subjects.topic(name),
+        messages_in: rounded(recordsIn),
+        bytes_in: rounded(bytesIn),
+      })),
+    lagging: groups
+      .filter(({ id, lag }) => lag > 0 && !isDeadLetterName(id))
+      .sort((a, b) => b.lag - a.lag)
+      .slice(0, TOP_COUNT)
+      .map((group) => ({
+        subject: subjects.group(group.id),
+        lag: group.lag,
+        lag_complete: isComplete(latest, [group]),
+        stalled: isStalled(group),
+      })),
+  }
+}
+
+function projectOverview(context: QueueContext, caller: ProjectCaller, sample: Sample): Static<typeof ProjectOverview> {
+  const { services, store, access } = context
+  const visible = store.ofProject(caller.project.id).filter((queue) => access.allows(caller, 'GetQueue', queue))
+  const subjects = new Subjects(context, visible)
+  const byOwner = Map.groupBy(sample.groups.values(), ({ id }) => owningGroup(id))
+  const queues = visible.map((queue) => {
+    const groups = queue.groups.filter((group) => access.allows(caller, 'GetGroups', queue, group))
+    return {
+      topic: topicOf(queue),
+      groupCount: groups.length,
+      readers: groups.flatMap(({ id }) => byOwner.get(id) ?? []),
+      deadLetters: groups.flatMap(({ deadLetters }) => (deadLetters === null ? [] : (byOwner.get(deadLetters) ?? []))),
+    }
+  })
+  const topics = new Set(queues.map(({ topic }) => topic))
+  const groups = queues.flatMap(({ readers, deadLetters }) => [...readers, ...deadLetters])
+  return {
+    problems: problemsOf([
+      ...partitionFindings(services.metadata.image, sample, subjects, (topic) => topics.has(topic)),
+      ...groupFindings(groups, sample, subjects),
+    ]),
+    queues: queues.map(({ topic, groupCount, readers, deadLetters }) => ({
+      subject: subjects.topic(topic),
+      groups: groupCount,
+      messages_in: rounded(sample.rates.get(topic)?.recordsIn ?? 0),
+      lag: lagOf(readers),
+      dead_letters: lagOf(deadLetters),
+      rate_complete: sample.totals.rates !== null,
+      lag_complete: isComplete(sample, [...readers, ...deadLetters]),
+    })),
+  }
+}

@@ -1,0 +1,83 @@
+// All routes of the REST API. This module, and with it the router and the validators, is loaded by the first request.
+
+import type { CallCounts } from '../http/call-counts.ts'
+import { Dispatcher } from '../http/dispatcher.ts'
+import { withOpenApi } from '../http/openapi.ts'
+import { Authenticator } from '../identity/authenticator.ts'
+import type { Identity } from '../identity/identity.ts'
+import { PasswordChecks } from '../identity/password-checks.ts'
+import { createInstanceContext } from '../instances/context.ts'
+import type { Keys } from '../keys/keys.ts'
+import type { QueueContext } from '../queues/context.ts'
+import { hierarchyRoute } from './cloud-eye/hierarchy.ts'
+import { cloudEyeRoutes } from './cloud-eye/routes.ts'
+import { ctsRoutes } from './cts/routes.ts'
+import { instanceRoutes } from './dms/instances/table.ts'
+import { withAuditedNames } from './dms/queues/audited-names.ts'
+import { queueRoutes } from './dms/queues/table.ts'
+import { accessKeyRoutes } from './keystone/access-keys.ts'
+import { discoveryRoutes } from './keystone/discovery.ts'
+import { projectRoutes } from './keystone/projects.ts'
+import { roleRoutes } from './keystone/roles.ts'
+import { secretRoutes } from './keystone/secrets.ts'
+import { tokenRoutes } from './keystone/tokens.ts'
+import { userRoutes } from './keystone/users.ts'
+import { dataKeyRoutes } from './kms/data-key-routes.ts'
+import { keyRoutes } from './kms/key-routes.ts'
+import { auditRoutes } from './milena/audit/routes.ts'
+import { brokerRoutes } from './milena/cluster/brokers.ts'
+import { planRoutes } from './milena/cluster/plans.ts'
+import { reassignmentRoutes } from './milena/cluster/reassignments.ts'
+import type { AdminContext } from './milena/context.ts'
+import { groupRoutes } from './milena/groups/routes.ts'
+import { messageRoutes } from './milena/messages/routes.ts'
+import { overviewRoutes } from './milena/overview/routes.ts'
+import { aclRoutes } from './milena/security/acls.ts'
+import { quotaRoutes } from './milena/security/quotas.ts'
+import { scramUserRoutes } from './milena/security/scram-users.ts'
+import { sessionRoutes } from './milena/session.ts'
+import { topicRoutes } from './milena/topics/routes.ts'
+
+/** The parts that run from the node's start, and that routes work with. */
+export interface RunningParts {
+  readonly identity: Identity
+  readonly counts: CallCounts
+  readonly keys: Keys
+  readonly queues: QueueContext
+}
+
+export function createDispatcher({ identity, counts, keys, queues }: RunningParts): Dispatcher {
+  const authenticator = new Authenticator(identity)
+  const context = { identity, authenticator, passwordChecks: new PasswordChecks(identity, queues.shares) }
+  const admin: AdminContext = queues
+  const instances = createInstanceContext(admin)
+  const routes = [
+    ...discoveryRoutes(context),
+    ...tokenRoutes(context),
+    ...projectRoutes(context),
+    ...userRoutes(context),
+    ...roleRoutes(context),
+    ...accessKeyRoutes(context),
+    ...secretRoutes(context),
+    ...withAuditedNames(queues, queueRoutes(queues)),
+    ...instanceRoutes(instances),
+    ...cloudEyeRoutes(queues),
+    hierarchyRoute(instances),
+    ...sessionRoutes(admin),
+    ...topicRoutes(admin),
+    ...messageRoutes(admin),
+    ...groupRoutes(admin),
+    ...overviewRoutes(queues),
+    ...auditRoutes(admin),
+    ...ctsRoutes(queues),
+    ...brokerRoutes(admin),
+    ...planRoutes(admin),
+    ...reassignmentRoutes(admin),
+    ...aclRoutes(admin),
+    ...scramUserRoutes(admin),
+    ...quotaRoutes(admin),
+    ...keyRoutes(identity, keys),
+    ...dataKeyRoutes(identity, keys),
+  ]
+  return new Dispatcher(queues, withOpenApi(routes), authenticator, counts)
+}

@@ -1,0 +1,224 @@
+// Takes a request through the steps that all routes share:
+//
+//   route ─▶ authenticate, check the role ─▶ admit ─▶ read the body ─▶ await a turn ─▶ validate ─▶ audit ─▶ handler
+//
+// Credentials can end while a request waits, so they and the role are checked again after each step that waits.
+// A read is checked again when it has ended; a change is checked by its handler, before it is made.
+
+import type { Services } from '../../broker/api/services.ts'
+import { CatalogUnavailable } from '../../broker/coordinator/catalog/entries.ts'
+import type { Outcome } from '../../broker/security/audit/audit.ts'
+import { ClientError } from '../../client/errors.ts'
+import { JsonSource } from '../../client/records/json-source.ts'
+import { DiskError } from '../../host/disk.ts'
+import type { HttpRequest, HttpResponse } from '../../host/http.ts'
+import { KeyUnavailable } from '../../storage/log-cipher.ts'
+import type { ServiceParts } from '../parts.ts'
+import { ShareExceeded } from '../shares/pool.ts'
+import type { Shares } from '../shares/shares.ts'
+import { Admission, guestHolder, holderOf } from './admission.ts'
+import type { CallCounts } from './call-counts.ts'
+import { clientFailure } from './client-failure.ts'
+import { ApiFailure, DMS_ERROR, failureResponse, shareFailure, unavailable } from './failure.ts'
+import {
+  type ActiveCaller,
+  type Call,
+  type Caller,
+  type Claimant,
+  DEFAULT_MAX_BODY_SIZE,
+  DOMAIN_ACCESS,
+  type Guest,
+  includesRole,
+  isDomainAccess,
+  type ReadBody,
+  type Role,
+  type Route,
+} from './route.ts'
+import { type Match, Router } from './router.ts'
+import { checkParams, parseBody, parseQuery } from './validation.ts'
+
+/** Denials with these codes are decided by roles. Those by ACLs are audited where they are decided. */
+const ROLE_DENIALS: readonly number[] = [DMS_ERROR.otherProject, DMS_ERROR.readOnly, DMS_ERROR.role]
+
+export interface Authentication {
+  /**
+   * `projectId` is that of the path. If the caller that this node knows is not `isSufficient`, the node catches up
+   * with the others first. Rejects with ApiFailure. The result returns the caller as it is at the time of its call,
+   * and throws ApiFailure once the credentials have ended.
+   */
+  authenticate(
+    request: HttpRequest,
+    projectId: string | undefined,
+    readBody: ReadBody,
+    isSufficient: (caller: Caller) => boolean,
+  ): Promise<() => Caller>
+}
+
+export class Dispatcher {
+  readonly #services: Pick<Services, 'host' | 'audit'>
+  readonly #router: Router
+  readonly #authentication: Authentication
+  readonly #counts: CallCounts
+  readonly #shares: Shares
+
+  constructor(
+    { services, shares }: Pick<ServiceParts, 'services' | 'shares'>,
+    routes: readonly Route[],
+    authentication: Authentication,
+    counts: CallCounts,
+  ) {
+    this.#services = services
+    this.#router = new Router(routes)
+    this.#authentication = authentication
+    this.#counts = counts
+    this.#shares = shares
+  }
+
+  /** Never rejects. */
+  async handle(request: HttpRequest): Promise<HttpResponse> {
+    // Assigned in a closure, which type narrowing does not follow.
+    let caller = null as Caller | null
+    let response: HttpResponse
+    const admission = new Admission(this.#shares, request)
+    try {
+      const match = this.#router.find(request.method, request.path)
+      const { route, params } = match
+      let body: Promise<Uint8Array> | undefined
+      const readOnce = (claimant?: Claimant) => (body ??= readBody(admission, route, claimant))
+      const isSufficient = (known: Caller) => denialOf(known, match) === null
+      const authenticate = () =>
+        this.#authentication.authenticate(request, params['project_id'], readOnce, isSufficient)
+      const currentCaller = route.access === 'public' ? null : await authenticate()
+      const guest = route.authenticate === undefined ? null : await route.authenticate(request, params, readOnce)
+      const conditions: ((current: Caller) => void)[] = []
+      const confirm = (): ActiveCaller | null => {
+        guest?.confirm()
+        caller = currentCaller?.() ?? null
+        if (caller === null) return null
+        const denial = denialOf(caller, match)
+        if (denial !== null) throw denial
+        for (const condition of conditions) condition(caller)
+        return { ...caller, confirm, addCondition: (condition) => void conditions.push(condition) }
+      }
+      const sender = confirm()
+      if (sender !== null) admission.admit(holderOf(sender))
+      else if (guest !== null) admission.admit(guestHolder(guest))
+      const rawBody = await readOnce()
+      await admission.turn()
+      const call = validCall(match, request, guest, rawBody, confirm)
+      admission.start(route.pool)
+      response = await this.#run(route, call)
+      // During a long poll this node may have lost the catalog, and missed a revocation.
+      if (route.pool === 'polls') await authenticate()
+      if (route.method === 'GET' || route.pool === 'searches') confirm()
+    } catch (error) {
+      const failure = this.#failureOf(error, request)
+      if (caller !== null && ROLE_DENIALS.includes(failure.code)) this.#auditDenial(caller, request, failure)
+      response = failureResponse(failure, request.path)
+    }
+    admission.end(response)
+    this.#counts.add(caller?.project ?? null, response.status)
+    return response
+  }
+
+  async #run(route: Route, call: Call): Promise<HttpResponse> {
+    if (route.audit === null || call.caller === null) return route.handle(call)
+    const resources = route.audit.resources(call)
+    const attempt = async () => {
+      try {
+        // The audit record has been written meanwhile.
+        return await route.handle({ ...call, caller: call.confirm() })
+      } catch (error) {
+        return this.#failureOf(error, call.request)
+      }
+    }
+    const { name } = route.audit
+    const operation = { api: typeof name === 'string' ? name : name(call), resources }
+    const result = await this.#services.audit.operation(call.caller, operation, attempt, outcomeOf)
+    if (result instanceof ApiFailure) throw result
+    return result
+  }
+
+  #failureOf(error: unknown, { method, path, signal }: HttpRequest): ApiFailure {
+    if (error instanceof ApiFailure) return error
+    if (error instanceof ShareExceeded) return shareFailure(error)
+    if (error instanceof ClientError) return clientFailure(error)
+    if (error instanceof CatalogUnavailable) return unavailable(`Try again: ${error.message}.`)
+    if (signal.aborted && error === signal.reason) return clientGone()
+    const { logger } = this.#services.host
+    if (error instanceof KeyUnavailable || error instanceof DiskError) {
+      // These messages name files and key services, which are the operator's business.
+      logger.warn('a REST request cannot be served', { method, path, reason: error.message })
+      return unavailable(`A ${error instanceof DiskError ? 'disk' : 'key'} is unavailable; see the broker's log.`)
+    }
+    logger.error('a REST request failed', { method, path, error })
+    return new ApiFailure(500, DMS_ERROR.internal, "Internal error; see the broker's log.")
+  }
+
+  #auditDenial(caller: Caller, { method, path }: HttpRequest, { message }: ApiFailure): void {
+    this.#services.audit.denied(caller, {
+      api: `REST ${method}`,
+      operation: method === 'GET' || method === 'HEAD' ? 'describe' : 'alter',
+      resourceType: 'cluster',
+      resourceName: path,
+      reason: message,
+      acl: null,
+    })
+  }
+}
+
+async function readBody(admission: Admission, route: Route, claimant: Claimant | undefined): Promise<Uint8Array> {
+  if (route.access === 'public' && route.body === undefined) return new Uint8Array(0)
+  const maxSize = route.maxBodySize ?? DEFAULT_MAX_BODY_SIZE
+  const body = await admission.readBody(maxSize, claimant)
+  if (body === 'too-large') throw new ApiFailure(400, DMS_ERROR.tooLarge, `The request body exceeds ${maxSize} bytes.`)
+  if (body === 'aborted') throw clientGone()
+  return body
+}
+
+/** Nobody receives this response; it is only counted. */
+const clientGone = () => new ApiFailure(400, DMS_ERROR.requestFormat, 'The connection was closed.')
+
+function denialOf({ project, role, domainRole }: Caller, { route: { access }, params }: Match): ApiFailure | null {
+  const projectId = params['project_id']
+  if (projectId !== undefined && projectId !== project?.id) {
+    return /^[0-9a-f]{32}$/.test(projectId)
+      ? new ApiFailure(401, DMS_ERROR.otherProject, 'The credentials are not for the project in the URL.')
+      : new ApiFailure(400, DMS_ERROR.invalidProjectId, 'A project id consists of 32 hexadecimal digits.')
+  }
+  if (access === 'public' || access === 'authenticated') return null
+  if (access === 'admin') return roleDenial(role, access, '')
+  if (isDomainAccess(access)) return roleDenial(domainRole, DOMAIN_ACCESS[access], ' on the domain')
+  if (project === null) {
+    return new ApiFailure(403, DMS_ERROR.role, 'This call needs credentials that are scoped to a project.')
+  }
+  return roleDenial(role, access, '')
+}
+
+function roleDenial(held: Role | null, needed: Role, where: string): ApiFailure | null {
+  if (includesRole(held, needed)) return null
+  const code = held === 'read-only' ? DMS_ERROR.readOnly : DMS_ERROR.role
+  return new ApiFailure(403, code, `This call needs the role ${needed}${where}; the caller has ${held ?? 'none'}.`)
+}
+
+function validCall(
+  { route, params }: Match,
+  request: HttpRequest,
+  guest: Guest | null,
+  rawBody: Uint8Array,
+  confirm: Call['confirm'],
+): Call {
+  const caller = confirm()
+  if (route.params !== undefined) checkParams(route.params, params)
+  const query = route.query && parseQuery(route.query, request.query)
+  const body = route.body && parseBody(route.body, rawBody)
+  const source = new JsonSource(body?.text ?? '')
+  return { caller, guest, params, query, body: body?.value, source, rawBody, request, confirm }
+}
+
+function outcomeOf(result: HttpResponse | ApiFailure): Outcome {
+  const { status } = result
+  if (status < 400) return { outcome: 'success', status, errors: [] }
+  const errors = [{ status, code: result instanceof ApiFailure ? result.code : null }]
+  return { outcome: status < 500 ? 'failure' : 'unknown', status, errors }
+}

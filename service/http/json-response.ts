@@ -1,0 +1,64 @@
+// JSON responses, which may contain fragments that are JSON text already.
+
+import { TextWriter } from '../../client/records/text-writer.ts'
+import type { HttpResponse } from '../../host/http.ts'
+
+const JSON_HEADERS = {
+  'Content-Type': 'application/json',
+  'Cache-Control': 'no-store',
+  'X-Content-Type-Options': 'nosniff',
+}
+
+/** Goes into a response unchanged. Its creator guarantees that the text is one valid JSON value. */
+export class RawJson {
+  /** Bytes are UTF-8. */
+  readonly text: string | Uint8Array
+
+  constructor(text: string | Uint8Array) {
+    this.text = text
+  }
+}
+
+/** `value` consists of plain objects, arrays, primitives, bigints and RawJson. Undefined members are left out. */
+export function jsonResponse(status: number, value: unknown, headers?: HttpResponse['headers']): HttpResponse {
+  return {
+    status,
+    headers: headers === undefined ? JSON_HEADERS : { ...JSON_HEADERS, ...headers },
+    body: [jsonBytes(value)],
+  }
+}
+
+export const NO_CONTENT: HttpResponse = { status: 204, headers: {}, body: [] }
+
+/** Encodes a part of a response now, so that it takes no heap and retains no batch while other parts are read. */
+export const encodedJson = (value: unknown): RawJson => new RawJson(jsonBytes(value))
+
+function jsonBytes(value: unknown): Uint8Array {
+  const writer = new TextWriter()
+  writeJson(writer, value)
+  return writer.finish()
+}
+
+function writeJson(writer: TextWriter, value: unknown): void {
+  if (typeof value === 'bigint') writer.write(String(value))
+  else if (typeof value !== 'object' || value === null) writer.write(JSON.stringify(value) ?? 'null')
+  else if (value instanceof RawJson) writer.write(value.text)
+  else if (Array.isArray(value)) {
+    writer.write('[')
+    for (const [index, item] of value.entries()) {
+      if (index > 0) writer.write(',')
+      writeJson(writer, item)
+    }
+    writer.write(']')
+  } else {
+    let separator = ''
+    writer.write('{')
+    for (const [name, member] of Object.entries(value)) {
+      if (member === undefined) continue
+      writer.write(`${separator}${JSON.stringify(name)}:`)
+      writeJson(writer, member)
+      separator = ','
+    }
+    writer.write('}')
+  }
+}

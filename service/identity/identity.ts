@@ -1,0 +1,121 @@
+// The identity state of a node: it completes the setup, and keeps its view of the users current enough to trust.
+
+import type { Services } from '../../broker/api/services.ts'
+import { CatalogUnavailable, type Change } from '../../broker/coordinator/catalog/entries.ts'
+import { DiskError } from '../../host/disk.ts'
+import { pause } from '../../host/scheduling/sleep.ts'
+import { KeyUnavailable } from '../../storage/log-cipher.ts'
+import { changeCatalog } from '../catalog-changes.ts'
+import { unavailable } from '../http/failure.ts'
+import { Passwords } from './passwords.ts'
+import { Setup } from './setup.ts'
+import { SigningKeys } from './signing-keys.ts'
+import { Directory } from './user-store.ts'
+
+const FIRST_RETRY_MS = 100
+const MAX_RETRY_MS = 5_000
+const SETUP_WAIT_MS = 10_000
+/** The view follows the catalog by itself. A sync only proves that it does, and starts at this age of the last. */
+const SYNC_AFTER_MS = 5_000
+/** A node that is cut off cannot learn of revocations, so it stops accepting credentials at this age. */
+const MAX_VIEW_AGE_MS = 30_000
+
+export class Identity {
+  readonly services: Services
+  readonly directory: Directory
+  readonly passwords: Passwords
+  readonly keys: SigningKeys
+  /** Resolves when the setup has been attempted once, successfully or not. */
+  readonly attempted: Promise<void>
+  readonly #setup: Setup
+  readonly #setupEnded: Promise<void>
+  #isSetUp = false
+  #syncedAtMs = Number.NEGATIVE_INFINITY
+  #runningSync: Promise<unknown> | null = null
+  #nextSync: Promise<void> | null = null
+  #isClosed = false
+
+  constructor(services: Services, logDir: string) {
+    this.services = services
+    this.directory = new Directory(services.catalog)
+    this.passwords = new Passwords(services.host, services.config.get('milena.service.password.cost'))
+    const attempted = Promise.withResolvers<void>()
+    this.attempted = attempted.promise
+    this.keys = new SigningKeys(services)
+    this.#setup = new Setup(services, this.directory, this.passwords, logDir)
+    this.#setupEnded = this.#runSetup(attempted.resolve)
+  }
+
+  /** See `Setup.generatedPassword`. Throws DiskError. */
+  generatedPassword(): string | null {
+    return this.#setup.generatedPassword()
+  }
+
+  /** Resolves when credentials can be checked. Rejects with ApiFailure, CatalogUnavailable or KeyUnavailable. */
+  async ready(): Promise<void> {
+    const { clock, timers } = this.services.host
+    if (!this.#isSetUp) await Promise.race([this.#setupEnded, pause(timers, SETUP_WAIT_MS)])
+    if (!this.#isSetUp) throw unavailable("The service is not set up yet; see the broker's log.")
+    const ageMs = clock.monotonic() - this.#syncedAtMs
+    if (ageMs > MAX_VIEW_AGE_MS) await this.sync()
+    else if (ageMs > SYNC_AFTER_MS && this.#runningSync === null) this.#startSync()
+    if (!this.keys.isOpen) await this.keys.open()
+  }
+
+  /** Resolves when the view holds every earlier write. Concurrent calls share one read of the catalog. */
+  sync(): Promise<void> {
+    if (this.#runningSync === null) return this.#startSync()
+    this.#nextSync ??= this.#runningSync.then(() => {
+      this.#nextSync = null
+      return this.#startSync()
+    })
+    return this.#nextSync
+  }
+
+  /** Writes the changes that `plan` derives from a current view, and plans again after a conflicting write. */
+  async change(plan: () => readonly Change[]): Promise<void> {
+    await this.sync()
+    await changeCatalog(this.services.catalog, plan)
+  }
+
+  close(): void {
+    this.#isClosed = true
+  }
+
+  /** Nobody has to await the result: a failure leaves the view to age, which `ready` reports. */
+  #startSync(): Promise<void> {
+    const startMs = this.services.host.clock.monotonic()
+    const sync = this.services.catalog.sync().then(async () => {
+      this.#syncedAtMs = Math.max(this.#syncedAtMs, startMs)
+      if (!this.keys.isOpen) await this.keys.open()
+    })
+    this.#runningSync = Promise.allSettled([sync]).then(() => {
+      this.#runningSync = null
+    })
+    return sync
+  }
+
+  async #runSetup(onAttempted: () => void): Promise<void> {
+    const { logger, timers } = this.services.host
+    let problem = ''
+    for (let retryMs = FIRST_RETRY_MS; !this.#isClosed; retryMs = Math.min(MAX_RETRY_MS, retryMs * 2)) {
+      try {
+        await this.#setup.run()
+        await this.keys.open()
+        this.#isSetUp = true
+        return
+      } catch (error) {
+        const isKnown =
+          error instanceof CatalogUnavailable || error instanceof KeyUnavailable || error instanceof DiskError
+        if (!isKnown) logger.error('the setup of the REST service failed', { error })
+        else if (error.message !== problem && !this.#isClosed) {
+          problem = error.message
+          logger.warn('the REST service is not ready yet', { reason: problem })
+        }
+      } finally {
+        onAttempted()
+      }
+      await pause(timers, retryMs)
+    }
+  }
+}

@@ -1,0 +1,67 @@
+// Password hashes, computed in the thread pool, a few at a time.
+//
+//   hash   "scrypt:" LOG2-N ":" base64(salt) ":" base64(key)      with r = 8 and p = 3
+
+import { scrypt, scryptSync, timingSafeEqual } from 'node:crypto'
+import type { Host } from '../../host/host.ts'
+
+/** The thread pool has four threads, and fsyncs need it too. A hash takes 32 MiB at the default cost. */
+const MAX_CONCURRENT = 2
+const SALT_SIZE = 16
+const KEY_SIZE = 32
+
+const toBase64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
+
+export class Passwords {
+  readonly #host: Host
+  readonly #cost: number
+  /** The pool of password checks bounds it, because only an administrator sets a password without a check. */
+  readonly #waiting = new Set<{ readonly rank: () => number; readonly start: () => void }>()
+  #runningCount = 0
+
+  /** `cost` is the binary logarithm of scrypt's N. */
+  constructor(host: Host, cost: number) {
+    this.#host = host
+    this.#cost = cost
+  }
+
+  async hash(password: string): Promise<string> {
+    const salt = this.#host.random.fill(new Uint8Array(SALT_SIZE))
+    const key = await this.inTurn(() => this.#derive(password, salt, this.#cost))
+    return `scrypt:${this.#cost}:${toBase64(salt)}:${toBase64(key)}`
+  }
+
+  /** To be called within `inTurn`. Without a hash it takes as long, so that the time does not reveal who exists. */
+  async matches(password: string, hash: string | null): Promise<boolean> {
+    const [, cost = this.#cost, salt = '', expected = ''] = hash?.split(':') ?? []
+    const key = await this.#derive(password, Buffer.from(salt, 'base64'), Number(cost))
+    return hash !== null && timingSafeEqual(key, Buffer.from(expected, 'base64'))
+  }
+
+  /** Runs `work` when fewer than MAX_CONCURRENT others run. The oldest of the lowest rank is next. */
+  async inTurn<Result>(work: () => Promise<Result>, rank = () => 0): Promise<Result> {
+    if (this.#runningCount < MAX_CONCURRENT) this.#runningCount++
+    else await new Promise<void>((start) => this.#waiting.add({ rank, start }))
+    try {
+      return await work()
+    } finally {
+      if (this.#waiting.size === 0) this.#runningCount--
+      else this.#startNext()
+    }
+  }
+
+  #startNext(): void {
+    const next = [...this.#waiting].reduce((best, other) => (other.rank() < best.rank() ? other : best))
+    this.#waiting.delete(next)
+    next.start()
+  }
+
+  #derive(password: string, salt: Uint8Array, cost: number): Promise<Buffer> {
+    const options = { N: 2 ** cost, r: 8, p: 3, maxmem: 2 ** (cost + 11) + 2 ** 20 }
+    const inPool = () =>
+      new Promise<Buffer>((resolve, reject) => {
+        scrypt(password, salt, KEY_SIZE, options, (error, key) => (error === null ? resolve(key) : reject(error)))
+      })
+    return this.#host.offload(inPool, () => scryptSync(password, salt, KEY_SIZE, options))
+  }
+}

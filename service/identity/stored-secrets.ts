@@ -1,0 +1,21 @@
+// Secrets that the service has to read back from the catalog: sealed where a master key is configured, else clear.
+
+import type { Services } from '../../broker/api/services.ts'
+
+const CLEAR = 'clear:'
+
+type SecretServices = Pick<Services, 'config' | 'encryption'>
+
+/** `context` names the secret's entry. Rejects with KeyUnavailable. */
+export async function storeSecret({ config, encryption }: SecretServices, secret: string, context: string) {
+  const hasMasterKey =
+    (config.get('milena.encryption.key.file') ?? config.get('milena.encryption.transit.url')) !== null
+  return hasMasterKey ? encryption.secrets.seal(secret, context) : CLEAR + secret
+}
+
+export const isSealed = (stored: string): boolean => !stored.startsWith(CLEAR)
+
+/** Rejects with KeyUnavailable. */
+export async function readSecret({ encryption }: SecretServices, stored: string, context: string): Promise<string> {
+  return isSealed(stored) ? encryption.secrets.open(stored, context) : stored.slice(CLEAR.length)
+}

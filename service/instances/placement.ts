@@ -1,0 +1,139 @@
+// Chooses the nodes and the ports of an instance's brokers. A zone is a rack.
+
+import type { Services } from '../../broker/api/services.ts'
+import { parsePortRange } from '../../broker/config/tables/instances.ts'
+import { brokerNotes } from '../../broker/metadata/controller-notes.ts'
+import { isMilena } from '../../broker/metadata/features.ts'
+import type { BrokerImage } from '../../broker/metadata/image.ts'
+import { privateCall } from '../../broker/network/peers/private-calls.ts'
+import { versions } from '../../protocol/schema.ts'
+import { allBrokersOf, type Instance, type InstanceBroker, type LeavingBroker } from './definition.ts'
+import { badRequest, INSTANCE_ERROR } from './errors.ts'
+
+interface PlacementServices extends Pick<Services, 'config' | 'metadata' | 'host'> {
+  /** Nodes that are down, but may not be fenced yet. */
+  readonly silentNodeIds?: readonly number[]
+}
+
+/** No node serves this call: the reply that it is unknown shows that the node lives, in any release. */
+const ProbeNode = privateCall('ProbeNode', versions(0, 0, { flexible: 0 }), {}, {})
+/** About a broker's session, so that a node that is only slow is not passed over. */
+const PROBE_TIMEOUT_MS = 9000
+
+export interface Demand {
+  readonly zones: readonly string[]
+  /** Of all its brokers, with those that it has. */
+  readonly count: number
+  readonly existing: readonly InstanceBroker[]
+  readonly leaving?: readonly LeavingBroker[]
+}
+
+export const usesEtcd = ({ config }: PlacementServices): boolean =>
+  config.get('milena.etcd.endpoints').some((url) => url !== '')
+
+const zoneOf = ({ config }: PlacementServices, { rack }: BrokerImage): string =>
+  rack || `${config.get('milena.service.region')}-01`
+
+/** An operator has moved the node's last replica away, as before removing it. */
+export const isDrained = ({ metadata }: PlacementServices, nodeId: number): boolean =>
+  brokerNotes(metadata.image.configs, nodeId).isDrained === true
+
+const isUsable = (services: PlacementServices, { id, fenced, inControlledShutdown }: BrokerImage): boolean =>
+  !fenced && !inControlledShutdown && !isDrained(services, id) && !services.silentNodeIds?.includes(id)
+
+export const responds = async ({ privateCalls, nodeId }: Services, id: number): Promise<boolean> =>
+  id === nodeId || (await privateCalls.attempt(id, ProbeNode, {}, PROBE_TIMEOUT_MS)) !== null
+
+/** A node that has died stays unfenced until its session ends, and a broker that is placed there would never start. */
+export async function withoutSilentNodes(services: Services, zones: readonly string[]): Promise<PlacementServices> {
+  const { config, metadata, host } = services
+  const nodes = nodesIn(services, zones).filter((node) => isUsable(services, node))
+  const silent = await Promise.all(nodes.map(async ({ id }) => ((await responds(services, id)) ? [] : [id])))
+  return { config, metadata, host, silentNodeIds: silent.flat() }
+}
+
+/** The nodes that can run instances, by zone, in the order of the zones' names. */
+export function nodesByZone(services: PlacementServices): Map<string, BrokerImage[]> {
+  const nodes = [...services.metadata.image.brokers.values()].filter(isMilena)
+  const zones = Map.groupBy(nodes, (node) => zoneOf(services, node))
+  return new Map([...zones].sort(([a], [b]) => (a < b ? -1 : 1)))
+}
+
+/** The most brokers that an instance in these zones can have: one on each node, and only one without etcd. */
+export function maxBrokerCount(services: PlacementServices, zones: readonly string[]): number {
+  return usesEtcd(services) ? nodesIn(services, zones).length : 1
+}
+
+function nodesIn(services: PlacementServices, zones: readonly string[]): BrokerImage[] {
+  return [...nodesByZone(services)].flatMap(([zone, nodes]) => (zones.includes(zone) ? nodes : []))
+}
+
+/** The brokers that an order can get now: it does not wait for a node that is down. */
+export function availableBrokerCount(services: PlacementServices, zones: readonly string[]): number {
+  const count = nodesIn(services, zones).filter((node) => isUsable(services, node)).length
+  return Math.max(1, Math.min(count, maxBrokerCount(services, zones)))
+}
+
+/** Throws ApiFailure. */
+export function place(services: PlacementServices, all: readonly Instance[], demand: Demand): InstanceBroker[] {
+  const { zones, count, existing, leaving = [] } = demand
+  const brokers = [...existing]
+  while (brokers.length < count) {
+    const added = placeOneMore(services, all, { zones, brokers, leaving }, brokers, brokers.length)
+    if (added === null) {
+      const quota = services.config.get('milena.instances.max.per.node')
+      const found = `The instance needs ${count} nodes in its zones, and only ${brokers.length} can take it`
+      throw badRequest(INSTANCE_ERROR.quota, `${found}: the others are down, or run ${quota} instances each.`)
+    }
+    brokers.push(added)
+  }
+  return brokers
+}
+
+/**
+ * A broker in the zone with the fewest of `staying`, and there on the least used node; null if no node can take it. A
+ * node has one directory for an instance, so it has at most one of its brokers. Throws ApiFailure if no port is free.
+ */
+export function placeOneMore(
+  services: PlacementServices,
+  all: readonly Instance[],
+  { zones, brokers, leaving = [] }: Pick<Instance, 'zones' | 'brokers' | 'leaving'>,
+  staying: readonly InstanceBroker[],
+  id: number,
+): InstanceBroker | null {
+  const quota = services.config.get('milena.instances.max.per.node')
+  const [own, others] = [[...brokers, ...leaving], all.flatMap(allBrokersOf)]
+  const countOn = (node: BrokerImage, of: readonly InstanceBroker[]) =>
+    of.filter((one) => one.nodeId === node.id).length
+  const nodes = nodesIn(services, zones)
+  const used = nodes.filter((node) => countOn(node, staying) > 0)
+  const inZone = (node: BrokerImage) => used.filter((one) => zoneOf(services, one) === zoneOf(services, node)).length
+  const [node] = nodes
+    .filter((one) => isUsable(services, one) && countOn(one, own) === 0 && countOn(one, others) < quota)
+    .sort((a, b) => inZone(a) - inZone(b) || countOn(a, others) - countOn(b, others) || a.id - b.id)
+  if (node === undefined) return null
+  return { id, nodeId: node.id, ...(sharedPorts(services, own, node) ?? freePorts(services, [...others, ...own])) }
+}
+
+/** Clients combine each host of `connect_address` with one port, so brokers on different hosts use the same ports. */
+function sharedPorts({ metadata }: PlacementServices, brokers: readonly InstanceBroker[], node: BrokerImage) {
+  const hostOf = (nodeId: number) => metadata.image.brokers.get(nodeId)?.endPoints[0]?.host
+  const [first] = brokers
+  if (first === undefined || brokers.some(({ nodeId }) => hostOf(nodeId) === hostOf(node.id))) return null
+  return { port: first.port, internalPort: first.internalPort }
+}
+
+/** At random, so that the clients of a deleted instance are unlikely to reach a new one. Throws ApiFailure. */
+export function freePorts(
+  { config, host }: PlacementServices,
+  brokers: readonly InstanceBroker[],
+  taken: Iterable<number> = [],
+): Pick<InstanceBroker, 'port' | 'internalPort'> {
+  const range = config.get('milena.instances.ports')
+  const { first, last } = parsePortRange(range)!
+  const used = new Set([...taken, ...brokers.flatMap(({ port, internalPort }) => [port, internalPort])])
+  const free = Array.from({ length: last - first + 1 }, (_, index) => first + index).filter((port) => !used.has(port))
+  if (free.length < 2) throw badRequest(INSTANCE_ERROR.quota, `All ports for instances (${range}) are taken.`)
+  const take = () => free.splice(host.random.below(free.length), 1)[0]!
+  return { port: take(), internalPort: take() }
+}

@@ -1,0 +1,117 @@
+// The directory of one instance on this node. It lies outside the log directories, where Kafka accepts only partitions.
+//
+//   data-instances/ID/data/          the broker's log directory
+//                     broker.log     its output, and broker.log.1 before that
+//                     restore-offset written by the operator: the broker's milena.etcd.restore.offset
+
+import { join, resolve } from 'node:path'
+import { readConfigFile } from '../../../host/config-file.ts'
+import { type Disk, DiskError, type DiskFile } from '../../../host/disk.ts'
+import type { Host } from '../../../host/host.ts'
+import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
+import { makePrivate } from '../../../storage/directory/private-directory.ts'
+import type { InstanceNode } from './node.ts'
+
+const MAX_LOG_SIZE = 4 * 1024 * 1024
+const MAX_OFFSET_FILE_SIZE = 64
+const INSTANCE_ID = /^[0-9a-f-]{32,36}$/
+
+export class InstanceDirectory {
+  readonly path: string
+  readonly dataPath: string
+  readonly logPath: string
+  readonly #host: Host
+  readonly #root: string
+  readonly #logErrors: LogRateLimiter
+  #log: DiskFile | null = null
+
+  /** `id` is made by the service, and never comes from a request. */
+  constructor({ services: { host, config, nodeId }, logDir }: InstanceNode, id: string) {
+    this.#host = host
+    const configured = config.get('milena.instances.dir')
+    // The nodes of `milena cluster` share their properties.
+    this.#root = configured === null ? `${resolve(logDir)}-instances` : resolve(configured, `node${nodeId}`)
+    this.path = join(this.#root, id)
+    this.dataPath = join(this.path, 'data')
+    this.logPath = join(this.path, 'broker.log')
+    this.#logErrors = new LogRateLimiter(host.clock)
+  }
+
+  get exists(): boolean {
+    return this.#host.disk.exists(this.dataPath)
+  }
+
+  /** As text, which the broker validates; null without the file. Throws DiskError. */
+  get restoreOffset(): string | null {
+    const path = join(this.path, 'restore-offset')
+    return this.#host.disk.exists(path)
+      ? readConfigFile(this.#host, path, MAX_OFFSET_FILE_SIZE).toString().trim()
+      : null
+  }
+
+  get hasData(): boolean {
+    return this.#host.disk.exists(join(this.dataPath, 'meta.properties'))
+  }
+
+  /** The broker of an earlier process of this node is still shutting down. Throws DiskError. */
+  get isLocked(): boolean {
+    const { disk } = this.#host
+    const path = join(this.dataPath, '.lock')
+    try {
+      if (disk.exists(path)) disk.lock(path).release()
+      return false
+    } catch (error) {
+      if (error instanceof DiskError && error.reason === 'locked') return true
+      throw error
+    }
+  }
+
+  /** Throws DiskError. */
+  create(): void {
+    const { disk } = this.#host
+    if (disk.exists(this.#root)) makePrivate(this.#host, this.#root, ({ name }) => INSTANCE_ID.test(name))
+    if (this.exists) return
+    disk.makeDirectory(this.dataPath)
+    // The broker syncs only what lies in its own directory.
+    for (const path of [this.path, this.#root, resolve(this.#root, '..')]) disk.syncDirectory(path)
+  }
+
+  /** A line that cannot be written is dropped, since the broker has to go on. */
+  appendToLog(line: string): void {
+    const { disk, logger } = this.#host
+    try {
+      this.#log ??= disk.open(this.logPath, 'write')
+      this.#log.writeSync([Buffer.from(`${line}\n`)], this.#log.size())
+      if (this.#log.size() < MAX_LOG_SIZE) return
+      this.closeLog()
+      disk.rename(this.logPath, `${this.logPath}.1`)
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      if (this.#logErrors.take()) logger.warn("instances: a broker's log loses lines", { error: error.message })
+    }
+  }
+
+  closeLog(): void {
+    this.#log?.close()
+    this.#log = null
+  }
+
+  /** Rejects with DiskError. */
+  async remove(): Promise<void> {
+    const { disk } = this.#host
+    this.closeLog()
+    if (!disk.exists(this.path)) return
+    await removeTree(disk, this.path)
+    disk.syncDirectory(this.#root)
+  }
+}
+
+/** File by file in the thread pool: removing a large one blocks for long. */
+async function removeTree(disk: Disk, directory: string): Promise<void> {
+  for (const { name, isDirectory } of disk.list(directory)) {
+    const path = join(directory, name)
+    if (isDirectory) await removeTree(disk, path)
+    else await new Promise<void>((done, fail) => disk.removeLater(path, (error) => (error ? fail(error) : done())))
+  }
+  disk.removeDirectory(directory)
+}

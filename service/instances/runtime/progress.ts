@@ -1,0 +1,113 @@
+// Moves one instance to its next state when the nodes have done their part. Only the catalog's leader does this. Each
+// write is conditional and each other action can be repeated, so a new leader simply goes on.
+
+import { ANY_REVISION, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
+import { alterConfigs } from '../../../client/admin/configs.ts'
+import type { InstanceClients } from '../clients.ts'
+import { allBrokersOf, BROKER_REPORTS, INSTANCES, type Instance, isEnding, reportKey } from '../definition.ts'
+import { limitProperties } from '../limits.ts'
+import { hasSettled, problemOf } from '../status.ts'
+import type { InstanceStore } from '../store.ts'
+import { withTaskEnded } from '../tasks.ts'
+import type { InstanceNode } from './node.ts'
+import { Worker } from './worker.ts'
+
+/** For a creation, and for each broker of a restart or an extension. */
+const TIMEOUT_MS = 120_000
+
+export async function failCreation(store: InstanceStore, id: string, failure: string): Promise<void> {
+  await store.update(id, (instance) =>
+    instance.state === 'creating' ? { ...instance, state: 'failed', failure } : null,
+  )
+}
+
+export class Progress {
+  readonly worker: Worker
+  readonly #node: InstanceNode
+  readonly #store: InstanceStore
+  readonly #clients: InstanceClients
+  readonly #id: string
+  /** The change under way, and when this leader first saw it: the time for which a cluster was down does not count. */
+  #change: { readonly name: string; readonly sinceMs: number } | null = null
+
+  constructor(node: InstanceNode, store: InstanceStore, clients: InstanceClients, id: string) {
+    this.#node = node
+    this.#store = store
+    this.#clients = clients
+    this.#id = id
+    this.worker = new Worker(node.services.host, id, () => this.#step())
+  }
+
+  async #step(): Promise<number | null> {
+    const { catalog } = this.#node.services
+    const entry = catalog.get(INSTANCES, this.#id)
+    if (!catalog.isLeader || entry === undefined || entry.value.state === 'running') {
+      this.#change = null
+      return null
+    }
+    const instance = entry.value
+    if (isEnding(instance)) return await this.#finishRemoval(entry)
+    return await (instance.state === 'creating' ? this.#finishCreation(instance) : this.#finishChange(entry))
+  }
+
+  #timeLeftMs({ state, taskId }: Instance, timeoutMs: number): number {
+    const nowMs = this.#node.services.host.clock.monotonic()
+    const name = `${state}/${taskId}`
+    if (this.#change?.name !== name) this.#change = { name, sinceMs: nowMs }
+    return this.#change.sinceMs + timeoutMs - nowMs
+  }
+
+  async #finishCreation(instance: Instance): Promise<number | null> {
+    const brokers = this.#store.brokersOf(instance)
+    const leftMs = this.#timeLeftMs(instance, TIMEOUT_MS)
+    if (brokers.every(({ state }) => state === 'running')) await this.#setRunning(instance, 'SUCCESS')
+    else if (leftMs > 0) return leftMs
+    else await failCreation(this.#store, this.#id, problemOf(brokers) ?? `no start within ${TIMEOUT_MS / 1000} s`)
+    return null
+  }
+
+  async #finishChange(entry: Entry<Instance>): Promise<number | null> {
+    const instance = entry.value
+    const brokers = this.#store.brokersOf(instance)
+    const leftMs = this.#timeLeftMs(instance, TIMEOUT_MS * brokers.length)
+    if (leftMs > 0 && !brokers.every((broker) => hasSettled(instance, broker))) return leftMs
+    if (instance.state !== 'restarting') {
+      const limits = limitProperties(this.#node.services.config, instance)
+      const client = await this.#clients.fenced(entry)
+      await alterConfigs(client, { type: 'broker', name: '' }, limits).finally(() => client.close())
+    }
+    await this.#setRunning(instance, brokers.every(({ state }) => state === 'running') ? 'SUCCESS' : 'FAILED')
+    return null
+  }
+
+  async #setRunning({ state, taskId }: Instance, outcome: 'SUCCESS' | 'FAILED'): Promise<void> {
+    const nowMs = this.#node.services.host.clock.now()
+    await this.#store.update(this.#id, (current) =>
+      current.state === state && current.taskId === taskId
+        ? { ...withTaskEnded(current, taskId, outcome, nowMs), state: 'running', taskId: null }
+        : null,
+    )
+  }
+
+  /** The entry stays, hidden, while a node that is down may still have a directory. */
+  async #finishRemoval({ value: instance, revision }: Entry<Instance>): Promise<null> {
+    const { services, removeEtcdCluster } = this.#node
+    const { catalog, metadata } = services
+    const { id, state, brokers, etcdName } = instance
+    const left = this.#store
+      .allBrokersOf(instance)
+      .filter((broker) => broker.state !== 'removed' && metadata.image.brokers.has(broker.nodeId))
+    if (left.some((broker) => broker.state !== 'unreachable')) return null
+    if (state === 'failed' ? brokers.length === 0 : state === 'deleted' && left.length > 0) return null
+    if (etcdName !== null) await removeEtcdCluster?.(etcdName)
+    if (left.length > 0) {
+      if (state === 'deleting') await catalog.write([put(INSTANCES, id, { ...instance, state: 'deleted' }, revision)])
+      return null
+    }
+    await catalog.write([
+      state === 'failed' ? put(INSTANCES, id, { ...instance, brokers: [] }, revision) : remove(INSTANCES, id, revision),
+      ...allBrokersOf(instance).map((broker) => remove(BROKER_REPORTS, reportKey(id, broker.id), ANY_REVISION)),
+    ])
+    return null
+  }
+}

@@ -1,0 +1,90 @@
+// Keeps three workers for each instance of the catalog: one for this node's broker of it, and two that advance its
+// state and move its brokers while this node leads the catalog.
+
+import { RESOURCE } from '../../../broker/metadata/image.ts'
+import { AUTHORITIES, Authority } from '../authority.ts'
+import { InstanceClients } from '../clients.ts'
+import { BROKER_REPORTS, INSTANCE_FORMAT, INSTANCES } from '../definition.ts'
+import { InstanceStore } from '../store.ts'
+import type { InstanceNode } from './node.ts'
+import { Progress } from './progress.ts'
+import { Relocation } from './relocation.ts'
+import { Supervisor } from './supervisor.ts'
+
+interface Workers {
+  readonly supervisor: Supervisor
+  readonly progress: Progress
+  readonly relocation: Relocation
+}
+
+export class InstanceRuntime {
+  readonly #node: InstanceNode
+  readonly #store: InstanceStore
+  readonly #authority: Authority
+  readonly #clients: InstanceClients
+  /** By instance id. */
+  readonly #workers = new Map<string, Workers>()
+  readonly #stopping = new Set<Promise<void>>()
+  #isStopped = false
+
+  constructor(node: InstanceNode) {
+    const { services } = node
+    const { catalog, metadata } = services
+    this.#node = node
+    this.#store = new InstanceStore(services)
+    this.#authority = new Authority(services)
+    this.#clients = new InstanceClients(services, this.#store, this.#authority)
+    catalog.subscribe(INSTANCES, (id) => this.#wake(id))
+    catalog.subscribe(BROKER_REPORTS, (key) => this.#wake(key.slice(0, key.indexOf('/'))))
+    catalog.subscribe(AUTHORITIES, () => this.#wakeAll())
+    catalog.onStatusChange(() => this.#wakeAll())
+    metadata.subscribe((_image, { changedBrokers, changedConfigs }) => {
+      // The controller notes in a node's configs that it is drained.
+      const isOfNode = [...changedConfigs].some(({ type }) => type === RESOURCE.broker)
+      if (changedBrokers.size > 0 || isOfNode) this.#wakeAll()
+    })
+    this.#wakeAll()
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    for (const id of [...this.#workers.keys()]) this.#forget(id)
+    this.#clients.close()
+    await Promise.all(this.#stopping)
+  }
+
+  #wakeAll(): void {
+    for (const { id } of this.#store.all()) this.#wake(id)
+  }
+
+  #wake(id: string): void {
+    const { catalog, host } = this.#node.services
+    const instance = catalog.get(INSTANCES, id)?.value
+    if (this.#isStopped) return
+    if (instance === undefined || instance.format > INSTANCE_FORMAT) {
+      if (instance !== undefined) host.logger.warn('instances: one is of a later release; upgrade', { instance: id })
+      // The directory stays: a catalog that has lost an entry must not cost the data.
+      this.#forget(id)
+      return
+    }
+    const workers = this.#workers.get(id) ?? {
+      supervisor: new Supervisor(this.#node, this.#store, this.#authority, id),
+      progress: new Progress(this.#node, this.#store, this.#clients, id),
+      relocation: new Relocation(this.#node, this.#store, this.#clients, id),
+    }
+    this.#workers.set(id, workers)
+    workers.supervisor.worker.wake()
+    workers.progress.worker.wake()
+    workers.relocation.worker.wake()
+  }
+
+  #forget(id: string): void {
+    const workers = this.#workers.get(id)
+    if (workers === undefined) return
+    this.#workers.delete(id)
+    workers.progress.worker.stop()
+    workers.relocation.worker.stop()
+    const stopping = workers.supervisor.stop().finally(() => this.#stopping.delete(stopping))
+    this.#stopping.add(stopping)
+  }
+}

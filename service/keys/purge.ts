@@ -1,0 +1,35 @@
+// Removes the keys whose deletion is due, and those of deleted projects. The catalog's leader does it once an hour.
+
+import type { Services } from '../../broker/api/services.ts'
+import { CatalogUnavailable, remove } from '../../broker/coordinator/catalog/entries.ts'
+import { earliestTime } from '../../host/earliest-time.ts'
+import { PROJECTS } from '../identity/user-store.ts'
+import { KEYS, type Keys } from './keys.ts'
+
+const INTERVAL_MS = 3_600_000
+
+/** Returns the function that stops it. */
+export function startKeyPurge(services: Services, keys: Keys): () => void {
+  const { host, catalog } = services
+  const run = (): void => {
+    timer = host.timers.after(INTERVAL_MS, run)
+    if (!catalog.isLeader) return
+    purge(services, keys).catch((error) => {
+      const level = error instanceof CatalogUnavailable ? 'warn' : 'error'
+      host.logger[level]('keys that are due for deletion stay for another hour', { error })
+    })
+  }
+  let timer = host.timers.after(INTERVAL_MS, run)
+  return () => timer.cancel()
+}
+
+async function purge({ catalog, host }: Services, keys: Keys): Promise<void> {
+  await catalog.sync()
+  for (const { key: name, value, revision } of catalog.list(KEYS)) {
+    const projectId = name.slice(0, name.indexOf('/'))
+    const isDue = value.deleteAtMs !== null && value.deleteAtMs <= earliestTime(host.clock)
+    if (!isDue && catalog.get(PROJECTS, projectId) !== undefined) continue
+    if (keys.userOf(projectId, value.id) !== undefined) continue
+    if (await catalog.write([remove(KEYS, name, revision)])) host.logger.info('a key is deleted', { key: value.id })
+  }
+}

@@ -1,0 +1,132 @@
+// The HTTP and HTTPS listeners of milena.service.listeners.
+
+import type { Services } from '../broker/api/services.ts'
+import { parseServiceListener } from '../broker/config/tables/service.ts'
+import type { NodeTls } from '../broker/security/tls/node-tls.ts'
+import type { HttpLimits, HttpListener, HttpRequest, HttpResponse, HttpService } from '../host/http.ts'
+import { RateLimitedLog } from '../host/logging/rate-limited-log.ts'
+import { type Address, NetworkError } from '../host/network.ts'
+import type { TlsServerOptions } from '../host/tls.ts'
+import { consoleFileOf, isCrossSiteChange } from './api/console/browsers.ts'
+import type { ConsoleFiles } from './api/console/files.ts'
+import { networkOf } from './http/client-network.ts'
+import { ApiFailure, DMS_ERROR, failureResponse, unavailable } from './http/failure.ts'
+import { maxConnectionsOf } from './shares/shares.ts'
+
+/** In audit records, and in `listener.name.service.ssl.…`. */
+export const LISTENER_NAME = 'SERVICE'
+
+const LIMITS = {
+  maxHeaderSize: 16 * 1024,
+  requestTimeoutMs: 10_000,
+  // Twice the longest long poll.
+  responseTimeoutMs: 120_000,
+  // The idle time is above the 60 s of common load balancers, so that they are the ones who close.
+  keepAlive: { idleTimeoutMs: 75_000, transferTimeoutMs: 30_000, maxUnsentSize: 64 * 1024 * 1024 },
+}
+
+const CROSS_SITE =
+  'Requests from pages of other sites are refused. Behind a proxy, pass the Host header on or set milena.service.url.'
+
+type Handler = Pick<HttpService, 'handle'>
+
+export class ServiceListeners implements HttpService {
+  readonly limits: HttpLimits
+  readonly clientAt = networkOf
+  /** With the ports that are bound. */
+  readonly urls: string[] = []
+  readonly #services: Services
+  readonly #log: RateLimitedLog
+  readonly #listeners: HttpListener[] = []
+  readonly #handler = Promise.withResolvers<() => Promise<Handler>>()
+  #loading: Promise<Handler> | null = null
+  #loaded: Handler | null = null
+  #console: Promise<ConsoleFiles> | null = null
+  #tls: NodeTls | null = null
+
+  constructor(services: Services) {
+    this.#services = services
+    this.#log = new RateLimitedLog(services.host.logger, services.host.timers)
+    this.limits = { ...LIMITS, maxConnections: maxConnectionsOf(services) }
+  }
+
+  /** Requests wait until `serve` is called. Rejects with NetworkError or TlsConfigError. */
+  async open(): Promise<void> {
+    const { config, host } = this.#services
+    for (const text of config.get('milena.service.listeners') ?? []) {
+      const { scheme, name, port } = parseServiceListener(text)!
+      const tls = scheme === 'https' ? await this.#tlsOptions() : undefined
+      try {
+        const listener = await host.http.listen({ host: name.replace(/^\[|\]$/g, ''), port }, this, tls)
+        this.#listeners.push(listener)
+        this.urls.push(`${scheme}://${name || '0.0.0.0'}:${listener.address.port}`)
+      } catch (error) {
+        if (!(error instanceof NetworkError && config.get('milena.service.listeners.optional'))) throw error
+        host.logger.warn('the REST API is not served; choose a port with --service HOST:PORT', {
+          reason: error.message,
+        })
+      }
+    }
+  }
+
+  /** `load` is called by the first request. */
+  serve(load: () => Promise<Handler>): void {
+    this.#handler.resolve(load)
+  }
+
+  handle(request: HttpRequest): Promise<HttpResponse> {
+    const file = consoleFileOf(request)
+    if (file !== null) return this.#serveConsole(file, request)
+    if (isCrossSiteChange(request, this.#services.config.get('milena.service.url'))) {
+      return Promise.resolve(failureResponse(new ApiFailure(403, DMS_ERROR.denied, CROSS_SITE), request.path))
+    }
+    return this.#loaded?.handle(request) ?? this.#loadAndHandle(request)
+  }
+
+  onDropped(from: Address | null, reason: string): void {
+    const fields = { from: from === null ? undefined : `${from.host}:${from.port}`, reason }
+    this.#log.write('warn', 'REST connection closed', reason, fields)
+  }
+
+  async close(): Promise<void> {
+    this.#tls?.close()
+    await Promise.all(this.#listeners.splice(0).map((listener) => listener.close()))
+    this.#log.flush()
+  }
+
+  async #serveConsole(file: string, request: HttpRequest): Promise<HttpResponse> {
+    this.#console ??= import('./api/console/files.ts').then(({ loadConsoleFiles }) => loadConsoleFiles())
+    try {
+      return (await this.#console)(file, request)
+    } catch (error) {
+      this.#console = null
+      this.#log.write('warn', 'the console cannot be loaded', '', { error })
+      return failureResponse(unavailable("The console cannot be loaded; see the broker's log."), request.path)
+    }
+  }
+
+  async #loadAndHandle(request: HttpRequest): Promise<HttpResponse> {
+    this.#loading ??= this.#handler.promise.then((load) => load())
+    try {
+      this.#loaded = await this.#loading
+    } catch (error) {
+      this.#loading = null
+      this.#log.write('warn', 'the REST API cannot be loaded', '', { error })
+      return failureResponse(unavailable("The API cannot be loaded; see the broker's log."), request.path)
+    }
+    return this.#loaded.handle(request)
+  }
+
+  async #tlsOptions(): Promise<() => TlsServerOptions> {
+    const { host, config, logins } = this.#services
+    if (this.#tls === null) {
+      // As on a SASL_SSL listener, clients log in by other means, so the common ssl.client.auth does not apply.
+      const protocols = new Map([[LISTENER_NAME, 'SASL_SSL' as const]])
+      const { NodeTls } = await import('../broker/security/tls/node-tls.ts')
+      this.#tls = new NodeTls(host, config, { protocols, interBroker: '', toControllers: null })
+      await this.#tls.load(LISTENER_NAME)
+      await this.#tls.watch()
+    }
+    return this.#tls.securityOf(LISTENER_NAME, logins)!.options
+  }
+}

@@ -1,0 +1,24 @@
+// What the parts of the message service are built from.
+
+import type { LocalClient } from '../broker/api/local-client/local-client.ts'
+import type { Services } from '../broker/api/services.ts'
+import type { Family } from '../broker/metrics/exposition.ts'
+import type { SigningKeys } from './identity/signing-keys.ts'
+import type { Directory } from './identity/user-store.ts'
+import type { Shares } from './shares/shares.ts'
+
+export interface ServiceParts {
+  readonly services: Services
+  readonly localClient: LocalClient
+  readonly directory: Directory
+  readonly shares: Shares
+  /**
+   * Secret MAC keys that are the same on every node, and different for each purpose. They are available in the handler
+   * of any authenticated call, and cached.
+   */
+  readonly signingKeys: Pick<SigningKeys, 'signing' | 'accepted'>
+  /** What is added here appears in /metrics. A function is called for each scrape, and must not reject. */
+  readonly metrics: (Family | (() => Promise<Family[]>))[]
+  /** Run in reverse order when the node stops, after the listeners have closed. */
+  readonly shutdownHooks: (() => void | Promise<void>)[]
+}

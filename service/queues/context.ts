@@ -1,0 +1,28 @@
+// What the operations on queues work with.
+
+import type { TopicImage } from '../../broker/metadata/image.ts'
+import { unavailable } from '../http/failure.ts'
+import type { ServiceParts } from '../parts.ts'
+import type { QueueAccess } from './access.ts'
+import type { Queue } from './definition.ts'
+import type { QueueStore } from './store.ts'
+
+const APPLY_TIMEOUT_MS = 20_000
+
+export interface QueueContext extends ServiceParts {
+  readonly store: QueueStore
+  readonly access: QueueAccess
+}
+
+/** The topic of a queue that is ready is missing only until the reconciler has replaced one that was deleted. */
+export function topicImage({ services }: QueueContext, name: string): TopicImage {
+  const topic = services.metadata.image.topics.byName(name)
+  if (topic === undefined) throw unavailable(`The topic ${name} does not exist at present.`)
+  return topic
+}
+
+/** Resolves when a change of the definition is in effect. */
+export async function applied({ store }: QueueContext, { id, version }: Queue): Promise<void> {
+  if (await store.whenApplied(id, version, APPLY_TIMEOUT_MS)) return
+  throw unavailable(`The change of the queue ${id} is stored, and takes effect as soon as the cluster can apply it.`)
+}

@@ -1,0 +1,89 @@
+// The counters of queues and groups, derived from offsets and the durable delivery state. They are the same at every
+// node and survive restarts. docs/QUEUES.md says when they are bounds.
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { ApiFailure } from '../http/failure.ts'
+import type { QueueGroup } from './access.ts'
+import { committedOffsets } from './consumer-groups.ts'
+import { type QueueContext, topicImage } from './context.ts'
+import { type Group, type Queue, topicOf } from './definition.ts'
+import { kafkaFailure } from './errors.ts'
+import { END, type Extent, extentOf, offsetsAt } from './offsets.ts'
+
+const TIME_LIMIT_MS = 5000
+
+export interface QueueCounters {
+  readonly produced: number
+  /** undefined while a leader of the delayed messages does not respond. */
+  readonly delayed: number | undefined
+}
+
+export interface GroupCounters {
+  readonly produced: number
+  readonly consumed: number
+  readonly available: number
+  readonly producedDeadLetters: number
+  readonly availableDeadLetters: number
+}
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((total, one) => total + one, 0)
+
+/** null while a leader does not respond. */
+export function queueCounters(context: QueueContext, queue: Queue): Promise<QueueCounters | null> {
+  return ifAvailable(context, async () => {
+    const topic = topicImage(context, topicOf(queue))
+    const [ends, waiting] = await Promise.all([
+      offsetsAt(context, topic, END),
+      context.services.delay.countWaiting(topic.name),
+    ])
+    return { produced: sum(ends), delayed: waiting.isAnswered ? waiting.count : undefined }
+  })
+}
+
+/** null while a leader or a coordinator does not respond. */
+export function groupCounters(context: QueueContext, queue: Queue, group: Group): Promise<GroupCounters | null> {
+  return ifAvailable(context, async () => {
+    const extent = await extentOf(context, topicImage(context, topicOf(queue)))
+    const available = sum(await groupLags(context, { queue, group }, extent))
+    const dead = group.deadLetters === null ? null : await extentOf(context, topicImage(context, group.deadLetters))
+    const produced = sum(extent.ends)
+    const producedDeadLetters = sum(dead?.ends ?? [])
+    return {
+      produced,
+      consumed: Math.max(0, produced - available - producedDeadLetters),
+      available,
+      producedDeadLetters,
+      availableDeadLetters: dead === null ? 0 : sum(await shareLags(context, dead.topic.name, dead)),
+    }
+  })
+}
+
+/** By partition. Throws ApiFailure. */
+export async function groupLags(context: QueueContext, target: QueueGroup, extent: Extent): Promise<number[]> {
+  const committed = await committedOffsets(context, target)
+  if (committed === null) return shareLags(context, target.group.id, extent)
+  return extent.ends.map((end, index) => Math.max(0, end - Math.max(extent.starts[index]!, committed[index] ?? -1)))
+}
+
+function shareLags({ services }: QueueContext, groupId: string, { topic, starts, ends }: Extent) {
+  const partitions = ends.map(async (end, partition) => {
+    const state = await services.shareState.summarise({ groupId, topicId: topic.id, partition })
+    if (state.errorCode !== ErrorCode.NONE) throw kafkaFailure('The position cannot be read', state.errorCode)
+    const lag = end - Math.max(0, state.startOffset) - Math.max(0, state.deliveryCompleteCount)
+    return Math.max(0, Math.min(lag, end - starts[partition]!))
+  })
+  return Promise.all(partitions)
+}
+
+async function ifAvailable<Counters>({ services }: QueueContext, count: () => Promise<Counters>) {
+  const { promise: late, resolve } = Promise.withResolvers<null>()
+  const timer = services.host.timers.after(TIME_LIMIT_MS, () => resolve(null))
+  try {
+    return await Promise.race([count(), late])
+  } catch (error) {
+    if (error instanceof ApiFailure) return null
+    throw error
+  } finally {
+    timer.cancel()
+  }
+}

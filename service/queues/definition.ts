@@ -1,0 +1,97 @@
+// A queue as the catalog holds it, and the Kafka resources that belong to it. Requests change the definition; the
+// reconciler creates the resources and reports that in the queue's status.
+//
+//   queue           topic k-PROJECT-QUEUE, and an inlet for delayed messages
+//   group           share group g-UUID
+//   dead letters    topic dlq.g-UUID, read by the share group of the same name
+
+import type { BrokerConfig } from '../../broker/config/broker-config.ts'
+import { catalogKind } from '../../broker/coordinator/catalog/entries.ts'
+import type { Random } from '../../host/host.ts'
+
+export const QUEUE_MODES = ['NORMAL', 'FIFO', 'KAFKA_HA', 'KAFKA_HT'] as const
+export type QueueMode = (typeof QUEUE_MODES)[number]
+
+export const RETENTION_HOURS = 72
+
+export interface LabelRule {
+  /** Sorted, and without duplicates. Empty: every message matches. */
+  readonly labels: readonly string[]
+  readonly match: 'and' | 'or'
+}
+
+export interface Group {
+  readonly id: string
+  readonly name: string
+  readonly isBroadcast: boolean
+  /** null until the first receive over REST, unless it was given at the creation. */
+  readonly labelRule: LabelRule | null
+  /** The name of the topic, and of the share group that reads it. null: the queue has no dead letters. */
+  readonly deadLetters: string | null
+  /** The version of the queue that has to be applied before the group is used. */
+  readonly version: number
+}
+
+export interface Policy {
+  readonly effect: 'Allow' | 'Deny'
+  /** `*`, `user:ID` or `project:ID`. Ids, because a name can pass to somebody else. */
+  readonly subjects: readonly string[]
+  readonly actions: readonly string[]
+}
+
+export interface Queue {
+  readonly id: string
+  readonly projectId: string
+  readonly name: string
+  readonly description: string
+  readonly mode: QueueMode
+  readonly retentionHours: number
+  /** Attempts after which a message becomes a dead letter; null: it is retried until it expires. */
+  readonly maxConsumeCount: number | null
+  readonly partitionCount: number
+  readonly createdAtMs: number
+  readonly groups: readonly Group[]
+  /** Deleted groups whose resources may still exist. */
+  readonly deletedGroups: readonly Group[]
+  readonly tags: readonly { readonly key: string; readonly value: string }[]
+  readonly policies: readonly Policy[]
+  /** The entry stays until the resources are gone. */
+  readonly isDeleted: boolean
+  /** Counts the changes, from 1. */
+  readonly version: number
+}
+
+export interface QueueStatus {
+  /** The version of the definition that the resources follow. */
+  readonly version: number
+  /** A metadata image at this offset has those resources. */
+  readonly metadataOffset: number
+  /** Groups that cannot become share groups, because Kafka consumers have made them groups of another kind. */
+  readonly consumerGroupIds: readonly string[]
+}
+
+/** Both by the queue's id. */
+export const QUEUES = catalogKind<Queue>('queue')
+export const QUEUE_STATUSES = catalogKind<QueueStatus>('queue-status')
+
+export const topicOf = ({ projectId, id }: Queue): string => `k-${projectId}-${id}`
+
+export const deadLetterName = (config: BrokerConfig, groupId: string): string =>
+  `${config.get('errors.deadletterqueue.topic.name.prefix') || 'dlq.'}${groupId}`
+
+export const isKafkaMode = (mode: QueueMode): boolean => mode === 'KAFKA_HA' || mode === 'KAFKA_HT'
+
+export function labelRuleOf(labels: readonly string[], match: string): LabelRule {
+  const distinct = [...new Set(labels)].sort()
+  return { labels: distinct, match: match === 'and' && distinct.length > 1 ? 'and' : 'or' }
+}
+
+/** A version 4 UUID in the usual form, with hyphens. */
+export function newId(random: Random): string {
+  const bytes = random.fill(new Uint8Array(16))
+  bytes[6] = (bytes[6]! & 0x0f) | 0x40
+  bytes[8] = (bytes[8]! & 0x3f) | 0x80
+  return Buffer.from(bytes)
+    .toString('hex')
+    .replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+}

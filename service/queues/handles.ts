@@ -1,0 +1,47 @@
+// The handle of a received message: its lease and its subscription, which let any node acknowledge it. A MAC covers
+// them, because a new leader trusts an unexpired lease that it has never seen.
+//
+//   base64url( MAC, 16 bytes │ JSON array of the fields )
+
+import { createHmac, timingSafeEqual } from 'node:crypto'
+import type { Lease, Subscription } from '../../broker/delivery/sessionless/calls.ts'
+
+/** The purpose of the MAC key. Another layout needs another purpose. */
+export const HANDLE_KEY = 'queue-handle-1'
+const MAC_SIZE = 16
+
+type Fields = [string, string, number, number, string, number, number, number]
+
+export interface Handle {
+  readonly subscription: Subscription
+  readonly lease: Lease
+}
+
+export function encodeHandle(key: Uint8Array, { groupId, topicId }: Subscription, lease: Lease): string {
+  const { partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs } = lease
+  const fields: Fields = [groupId, topicId, partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs]
+  const payload = Buffer.from(JSON.stringify(fields))
+  return Buffer.concat([macOf(key, payload), payload]).toString('base64url')
+}
+
+/** null unless this cluster has issued the handle. */
+export function decodeHandle(key: Uint8Array, text: string): Handle | null {
+  const bytes = Buffer.from(text, 'base64url')
+  // The decoder skips characters that do not belong to its alphabet.
+  if (bytes.length <= MAC_SIZE || bytes.toString('base64url') !== text) return null
+  const payload = bytes.subarray(MAC_SIZE)
+  if (!timingSafeEqual(bytes.subarray(0, MAC_SIZE), macOf(key, payload))) return null
+  const fields: Fields = JSON.parse(payload.toString())
+  const [groupId, topicId, partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs] = fields
+  return {
+    subscription: { groupId, topicId },
+    lease: { partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs },
+  }
+}
+
+function macOf(key: Uint8Array, payload: Uint8Array): Buffer {
+  const mac = createHmac('sha256', key).update(payload).digest().subarray(0, MAC_SIZE)
+  // The handle then begins with a letter, and never with a hyphen, which a command line would take for an option.
+  mac[0]! &= 0x7f
+  return mac
+}

@@ -1,0 +1,71 @@
+// What a group has done with each offset of a partition. Reading it locks nothing and counts no delivery.
+
+import type { InFlight, Subscription } from '../../../broker/delivery/sessionless/calls.ts'
+import { ACKNOWLEDGED, ACQUIRED, ARCHIVING, AVAILABLE } from '../../../broker/delivery/share/record-state.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { LABEL_HEADER, ONLY_GROUP_HEADER } from '../../../protocol/records/queue-headers.ts'
+import type { QueueGroup } from '../access.ts'
+import { committedOffsets } from '../consumer-groups.ts'
+import type { QueueContext } from '../context.ts'
+import { type Group, isKafkaMode } from '../definition.ts'
+import { messagesOf } from '../delivery.ts'
+import { kafkaFailure } from '../errors.ts'
+import { type MessageRecord, shortText } from '../message-format.ts'
+
+export type DeliveryState = Omit<InFlight, 'errorCode'>
+
+/** `completed`: the state does not say how. `dying`: the dead letter is being written. */
+export interface Delivery {
+  readonly state: 'waiting' | 'locked' | 'dying' | 'acknowledged' | 'completed'
+  readonly run?: DeliveryState['runs'][number]
+}
+
+/** Throws ApiFailure. */
+export async function shareState({ services }: QueueContext, of: Subscription, index: number): Promise<DeliveryState> {
+  const state = await services.leases.describe(of, index)
+  if (state.errorCode !== ErrorCode.NONE) throw kafkaFailure('The delivery state cannot be read', state.errorCode)
+  return state
+}
+
+/** Consumer groups, broadcast groups and unused groups have only a position. Throws ApiFailure. */
+export async function groupState(context: QueueContext, target: QueueGroup, index: number): Promise<DeliveryState> {
+  const { queue, group } = target
+  const committed = await committedOffsets(context, target)
+  if (committed !== null) return atPosition(committed[index] ?? 0)
+  const subscription = messagesOf(context, target)
+  if (group.isBroadcast || (isKafkaMode(queue.mode) && group.labelRule === null)) {
+    const summary = await context.services.shareState.summarise({ ...subscription, partition: index })
+    if (summary.errorCode !== ErrorCode.NONE) throw kafkaFailure('The position cannot be read', summary.errorCode)
+    const isUnused = summary.stateEpoch <= 0 && summary.startOffset < 0
+    if (group.isBroadcast || isUnused) return atPosition(summary.startOffset)
+  }
+  return shareState(context, subscription, index)
+}
+
+function atPosition(position: number): DeliveryState {
+  return { startOffset: Math.max(0, position), nextOffset: Math.max(0, position), runs: [] }
+}
+
+export function deliveryOf({ startOffset, nextOffset, runs }: DeliveryState, offset: number): Delivery {
+  if (offset >= nextOffset) return { state: 'waiting' }
+  const run = offset < startOffset ? undefined : runs.find(({ lastOffset }) => offset <= lastOffset)
+  if (run === undefined || run.firstOffset > offset) return { state: 'completed' }
+  if (run.state === AVAILABLE) return { state: 'waiting', run }
+  if (run.state === ACQUIRED) return { state: 'locked', run }
+  if (run.state === ARCHIVING) return { state: 'dying', run }
+  // Completed neighbours are merged into one run, so its delivery count is not that of any one message.
+  return { state: run.state === ACKNOWLEDGED ? 'acknowledged' : 'completed' }
+}
+
+export const isOpen = ({ state }: Delivery): boolean => state === 'waiting' || state === 'locked'
+
+/** Why the group skips a record; null if it gets it. The rule is that of share/selection.ts. */
+export function skipReason({ id, labelRule }: Group, { headers }: MessageRecord): 'other group' | 'labels' | null {
+  const valuesOf = (name: string) =>
+    headers.flatMap(({ key, value }) => (key === name && value !== null ? shortText(value) : []))
+  if (valuesOf(ONLY_GROUP_HEADER).some((groupId) => groupId !== id)) return 'other group'
+  if (labelRule === null || labelRule.labels.length === 0) return null
+  const labels = valuesOf(LABEL_HEADER)
+  const found = labelRule.labels.filter((label) => labels.includes(label)).length
+  return found >= (labelRule.match === 'and' ? labelRule.labels.length : 1) ? null : 'labels'
+}

@@ -1,0 +1,48 @@
+// A group's label rule is fixed by its first use: consumers with different rules would skip each other's messages.
+
+import { splitList } from '../../broker/config/config-row.ts'
+import { RESOURCE } from '../../broker/metadata/image.ts'
+import type { GrantedGroup } from './access.ts'
+import { committedOffsets } from './consumer-groups.ts'
+import type { QueueContext } from './context.ts'
+import { type Group, type LabelRule, labelRuleOf } from './definition.ts'
+import { badRequest, QUEUE_ERROR, unknownGroup } from './errors.ts'
+
+/** Resolves when the group is a share group that delivers by this rule. */
+export async function useLabelRule(context: QueueContext, { caller, queue, group }: GrantedGroup, rule: LabelRule) {
+  const { store, access } = context
+  const isConsumerGroup = () => store.status(queue.id)?.consumerGroupIds.includes(group.id) === true
+  let current = group
+  if (group.labelRule === null || isConsumerGroup()) {
+    checkRule(group.labelRule ?? configuredRule(context, group) ?? rule, rule)
+    if ((await committedOffsets(context, { queue, group })) !== null) throw usedByConsumers()
+    const { groups } = await store.update(caller, queue.id, (next) => {
+      const latest = next.groups.find(({ id }) => id === group.id)
+      if (latest === undefined || (latest.labelRule !== null && !isConsumerGroup())) return null
+      const fixed = { ...latest, labelRule: latest.labelRule ?? rule, version: next.version }
+      return { ...next, groups: next.groups.map((one) => (one === latest ? fixed : one)) }
+    })
+    const found = groups.find(({ id }) => id === group.id)
+    if (found === undefined) throw unknownGroup(group.id)
+    current = found
+  }
+  checkRule(current.labelRule ?? rule, rule)
+  await access.whenReady(queue, current)
+  if (isConsumerGroup()) throw usedByConsumers()
+}
+
+/** A rule that was set with Kafka's tools, for the group's share consumers. */
+function configuredRule({ services }: QueueContext, { id }: Group): LabelRule | null {
+  const configs = services.metadata.image.configs.of(RESOURCE.group, id)
+  const labels = splitList(configs.get('milena.labels') ?? '')
+  return labels.length === 0 ? null : labelRuleOf(labels, configs.get('milena.labels.match') ?? 'or')
+}
+
+function checkRule(fixed: LabelRule, asked: LabelRule): void {
+  if (fixed.match === asked.match && fixed.labels.join() === asked.labels.join()) return
+  const rule = fixed.labels.length === 0 ? 'no tags' : `the tags ${fixed.labels.join(` ${fixed.match} `)}`
+  throw badRequest(QUEUE_ERROR.consumeFailed, `This group consumes with ${rule}. Another rule needs another group.`)
+}
+
+const usedByConsumers = () =>
+  badRequest(QUEUE_ERROR.consumeFailed, 'Kafka consumers use this group as a consumer group. REST needs a share group.')

@@ -1,0 +1,84 @@
+// The counters of queues in /metrics. A queue is reported by the node that leads its first partition, so that sums over
+// all nodes are right. Every node reports the number of each project's queues.
+
+import { mapInWindows } from '../../broker/coordinator/runtime/in-windows.ts'
+import { type Family, family, type Labels } from '../../broker/metrics/exposition.ts'
+import type { QueueContext } from './context.ts'
+import { type GroupCounters, groupCounters, type QueueCounters, queueCounters } from './counters.ts'
+import { type Queue, topicOf } from './definition.ts'
+
+const CONCURRENT_QUEUES = 32
+/** Queues that have not been counted by then are left out, so that an outage does not fail the whole scrape. */
+const TIME_LIMIT_MS = 4000
+
+export interface Counted {
+  readonly queues: readonly { readonly labels: Labels; readonly counters: QueueCounters }[]
+  readonly groups: readonly { readonly labels: Labels; readonly counters: GroupCounters }[]
+  readonly projects: readonly { readonly labels: Labels; readonly value: number }[]
+}
+
+export async function countQueues(context: QueueContext): Promise<Counted> {
+  const { services, store, directory } = context
+  const { router, nodeId, host } = services
+  const deadline = host.clock.monotonic() + TIME_LIMIT_MS
+  const projectLabels = (id: string) => ({ project_id: id, project: directory.project(id)?.value.name ?? '' })
+  const all = store.all()
+  const own = all.filter((queue) => router.leaderOf(topicOf(queue), 0) === nodeId)
+  const count = async (queue: Queue) => {
+    if (host.clock.monotonic() >= deadline) return { queues: [], groups: [] }
+    const labels = { ...projectLabels(queue.projectId), queue: queue.name }
+    const [counters, ...ofGroups] = await Promise.all([
+      queueCounters(context, queue),
+      ...queue.groups.map((group) => groupCounters(context, queue, group)),
+    ])
+    return {
+      queues: counters === null ? [] : [{ labels, counters }],
+      groups: ofGroups.flatMap((counters, at) =>
+        counters === null ? [] : { labels: { ...labels, group: queue.groups[at]!.name }, counters },
+      ),
+    }
+  }
+  const counted = await mapInWindows(own, count, CONCURRENT_QUEUES)
+  const byProject = Map.groupBy(all, ({ projectId }) => projectId)
+  return {
+    queues: counted.flatMap(({ queues }) => queues),
+    groups: counted.flatMap(({ groups }) => groups),
+    projects: Array.from(byProject, ([id, queues]) => ({ labels: projectLabels(id), value: queues.length })),
+  }
+}
+
+export function queueFamilies({ queues, groups, projects }: Counted): Family[] {
+  const ofQueues = (name: keyof QueueCounters) => () =>
+    queues.flatMap(({ labels, counters: { [name]: value } }) => (value === undefined ? [] : { labels, value }))
+  const ofGroups = (name: keyof GroupCounters) => () =>
+    groups.map(({ labels, counters }) => ({ labels, value: counters[name] }))
+  return [
+    family('milena_project_queues', 'gauge', 'Queues of a project; the same at every node.', () => projects),
+    family('milena_queue_produced_messages_total', 'counter', 'Messages that entered a queue.', ofQueues('produced')),
+    family('milena_queue_delayed_messages', 'gauge', 'Messages that are not due yet.', ofQueues('delayed')),
+    family(
+      'milena_queue_consumed_messages',
+      'gauge',
+      'Messages that a group is done with, dead letters aside. A reset lowers it.',
+      ofGroups('consumed'),
+    ),
+    family(
+      'milena_queue_available_messages',
+      'gauge',
+      'Messages that a group has yet to acknowledge, locked ones included.',
+      ofGroups('available'),
+    ),
+    family(
+      'milena_queue_dead_letters_total',
+      'counter',
+      'Messages that became dead letters of a group.',
+      ofGroups('producedDeadLetters'),
+    ),
+    family(
+      'milena_queue_available_dead_letters',
+      'gauge',
+      'Dead letters of a group that are neither acknowledged nor resent.',
+      ofGroups('availableDeadLetters'),
+    ),
+  ]
+}

@@ -1,0 +1,41 @@
+// The offsets of a topic's partitions at their beginning, at their end or at a time, from their leaders.
+
+import { BROKER } from '../../broker/api/local-client/local-client.ts'
+import type { TopicImage } from '../../broker/metadata/image.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { QueueContext } from './context.ts'
+import { kafkaFailure } from './errors.ts'
+
+export const END = -1
+export const BEGINNING = -2
+const CONSUMER = -1
+const TIMEOUT_MS = 5000
+
+/** By partition. For a time after a partition's last message the offset is -1. Throws ApiFailure. */
+export async function offsetsAt({ localClient }: QueueContext, topic: TopicImage, time: number): Promise<number[]> {
+  const offsets = topic.partitions.map(() => -1)
+  const byLeader = Map.groupBy(topic.partitions.keys(), (index) => topic.partitions[index]!.leader)
+  const requests = Array.from(byLeader, async ([leaderId, indexes]) => {
+    const partitions = indexes.map((partitionIndex) => ({ partitionIndex, timestamp: BigInt(time) }))
+    const request = { replicaId: CONSUMER, timeoutMs: TIMEOUT_MS, topics: [{ name: topic.name, partitions }] }
+    const response = await localClient.toBroker(BROKER, leaderId, 'ListOffsets', request)
+    if (response === null) throw kafkaFailure('The offsets cannot be read', ErrorCode.LEADER_NOT_AVAILABLE)
+    for (const { partitionIndex, errorCode, offset } of response.topics.flatMap((one) => one.partitions)) {
+      if (errorCode !== ErrorCode.NONE) throw kafkaFailure('The offsets cannot be read', errorCode)
+      offsets[partitionIndex] = Number(offset)
+    }
+  })
+  await Promise.all(requests)
+  return offsets
+}
+
+export interface Extent {
+  readonly topic: TopicImage
+  readonly starts: readonly number[]
+  readonly ends: readonly number[]
+}
+
+export async function extentOf(context: QueueContext, topic: TopicImage): Promise<Extent> {
+  const [starts, ends] = await Promise.all([offsetsAt(context, topic, BEGINNING), offsetsAt(context, topic, END)])
+  return { topic, starts, ends }
+}

@@ -1,0 +1,78 @@
+// Brings the resources of one queue into line with its definition. Every step is idempotent, so after a crash or a
+// failure the whole is simply repeated. ACLs are created first and deleted last: no resource exists without them.
+
+import type { Services } from '../../../broker/api/services.ts'
+import { ABSENT, check, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
+import { type Group, isKafkaMode, QUEUE_STATUSES, QUEUES, type Queue } from '../definition.ts'
+import { groupPatterns, queuePatterns, wantedAcls } from './acls.ts'
+import { type Admin, AdminFailure } from './admin.ts'
+import { deadLetterTopics, shareGroupsOf, wantedTopics } from './resources.ts'
+
+export interface ApplyContext {
+  readonly services: Services
+  readonly admin: Admin
+  /** By queue id, the version and the topics for which this leader has started the share groups. */
+  readonly started: Map<string, string>
+}
+
+/** Resolves to false if deleted groups remain, because Kafka consumers are still members of them. */
+export async function applyQueue(context: ApplyContext, entry: Entry<Queue>): Promise<boolean> {
+  const { services, admin } = context
+  const { catalog } = services
+  const { key: id, value: queue, revision } = entry
+  const maxAcls = services.config.get('milena.queues.max.acls')
+  // A queue keeps the ACLs that it has from an earlier release or a higher limit, until it needs more.
+  await admin.setAcls(queuePatterns(queue), (count) => wantedAcls(catalog, queue, Math.max(count, maxAcls)))
+  const deletedTopics = queue.deletedGroups.flatMap(deadLetterTopics)
+  for (const { name } of queue.isDeleted ? [...wantedTopics(queue), ...deletedTopics] : deletedTopics) {
+    await admin.deleteTopic(name)
+  }
+  const consumerGroupIds = queue.isDeleted ? [] : await createResources(context, queue)
+  const status = catalog.get(QUEUE_STATUSES, id)
+  if (status?.value.version !== queue.version) {
+    // A request can succeed while this node's metadata lags, and the offset has to cover the groups' configs.
+    await admin.catchUp()
+    const applied = { version: queue.version, metadataOffset: services.metadata.image.offset, consumerGroupIds }
+    await catalog.write([check(QUEUES, id, revision), put(QUEUE_STATUSES, id, applied, status?.revision ?? ABSENT)])
+  }
+  const doomed = queue.isDeleted ? [...queue.groups, ...queue.deletedGroups] : queue.deletedGroups
+  const remaining: Group[] = []
+  for (const group of doomed) if (!(await deleteGroup(admin, queue, group))) remaining.push(group)
+  if (queue.isDeleted && remaining.length === 0) {
+    await admin.setAcls(queuePatterns(queue), () => [])
+    context.started.delete(id)
+    const statusRevision = catalog.get(QUEUE_STATUSES, id)?.revision ?? ABSENT
+    await catalog.write([remove(QUEUES, id, revision), remove(QUEUE_STATUSES, id, statusRevision)])
+  } else if (!queue.isDeleted && remaining.length < doomed.length) {
+    await catalog.write([put(QUEUES, id, { ...queue, deletedGroups: remaining }, revision)])
+  }
+  return remaining.length === 0
+}
+
+/** Resolves to the ids of the groups that cannot become share groups. */
+async function createResources({ services, admin, started }: ApplyContext, queue: Queue): Promise<readonly string[]> {
+  const topics = wantedTopics(queue)
+  for (const topic of topics) await admin.ensureTopic(topic)
+  for (const { groupId, configs } of queue.groups.flatMap((group) => shareGroupsOf(queue, group))) {
+    await admin.setGroupConfigs(groupId, configs)
+  }
+  const images = topics.map(({ name }) => services.metadata.image.topics.byName(name))
+  if (images.includes(undefined)) throw new AdminFailure('a new topic is not in the metadata of this node yet')
+  const layout = [queue.version, ...images.map((image) => `${image?.id}:${image?.partitions.length}`)].join()
+  const status = services.catalog.get(QUEUE_STATUSES, queue.id)?.value
+  if (started.get(queue.id) === layout && status?.version === queue.version) return status.consumerGroupIds
+  const consumerGroupIds: string[] = []
+  // In the Kafka modes a group's first use decides its kind.
+  const used = queue.groups.filter(({ labelRule }) => labelRule !== null || !isKafkaMode(queue.mode))
+  for (const { groupId, topic } of used.flatMap((group) => shareGroupsOf(queue, group))) {
+    if (!(await admin.startShareGroup(groupId, topic))) consumerGroupIds.push(groupId)
+  }
+  started.set(queue.id, layout)
+  return consumerGroupIds
+}
+
+async function deleteGroup(admin: Admin, queue: Queue, group: Group): Promise<boolean> {
+  for (const { groupId } of shareGroupsOf(queue, group)) if (!(await admin.deleteGroup(groupId))) return false
+  await admin.setAcls(groupPatterns(queue, [group]), () => [])
+  return true
+}

@@ -1,0 +1,249 @@
+// Sends dead letters back to their queue, marked for their group alone. A letter is locked, appended to the queue, and
+// only then acknowledged, so a crash in between repeats it and never loses it. Discarding leaves out the append.
+
+import { type LeasedRecord, OUTCOME, type Subscription } from '../../broker/delivery/sessionless/calls.ts'
+import { pause } from '../../host/scheduling/sleep.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { contentSizeOf, editHeaders, encodeHeaders } from '../../protocol/records/headers.ts'
+import { DEAD_LETTER_HEADERS, ONLY_GROUP_HEADER } from '../../protocol/records/queue-headers.ts'
+import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
+import type { GrantedGroup, QueueGroup } from './access.ts'
+import { type QueueContext, topicImage } from './context.ts'
+import { topicOf } from './definition.ts'
+import { deadLettersOf, MAX_PAYLOAD_SIZE } from './delivery.ts'
+import { badRequest, kafkaFailure } from './errors.ts'
+import { type Cause, listLetters } from './inspect/sources.ts'
+import { textHeader } from './message-format.ts'
+import { END, offsetsAt } from './offsets.ts'
+import { append, choosePartition } from './send.ts'
+
+const MAX_RECORDS_PER_STEP = 500
+/** Chosen letters are locked whatever their sizes, so few are taken at a time. */
+const MAX_CHOSEN_PER_STEP = 10
+/** Leaves room for other sends in the 32 MiB that the broker's producer holds. */
+const MAX_LETTER_SIZE = 24 * 1024 * 1024
+const STEPS_PER_SECOND = 10
+/** Longer than an append can take, so that nobody else gets a letter that is being appended. */
+const LOCK_DURATION_MS = 60_000
+const WAIT_MS = 100
+/** One request, like a long poll. */
+const TIME_LIMIT_MS = 60_000
+
+/** With neither member, all letters that are there at the start. */
+export interface Choice {
+  /** Offsets in the dead letters. */
+  readonly offsets: readonly number[] | undefined
+  readonly cause: Cause | undefined
+  /** Letters from this offset on are left out, such as those that have arrived since a user looked. */
+  readonly endOffset?: number | undefined
+}
+
+export interface ResendOptions {
+  /** Messages per second. */
+  readonly rate: number
+  readonly signal: AbortSignal
+}
+
+/** The next letters to send, locked; null when there are no more. */
+type Source = (maxRecords: number) => Promise<readonly LeasedRecord[] | null>
+
+/** Letters that somebody holds or has acknowledged are left out. `complete` is false if the time ran out. */
+export async function resend(
+  context: QueueContext,
+  target: GrantedGroup,
+  choice: Choice,
+  { rate, signal }: ResendOptions,
+) {
+  const { clock, timers } = context.services.host
+  const letters = deadLettersOf(context, target)
+  const next = await sourceOf(context, target, choice)
+  const stepSize = Math.min(MAX_RECORDS_PER_STEP, Math.ceil(rate / STEPS_PER_SECOND))
+  const startMs = clock.monotonic()
+  let resent = 0
+  try {
+    while (!signal.aborted && clock.monotonic() - startMs < TIME_LIMIT_MS) {
+      const records = await next(stepSize)
+      if (records === null) return { resent, complete: true }
+      const earlyMs = startMs + (resent * 1000) / rate - clock.monotonic()
+      if (earlyMs > 0) await pause(timers, Math.ceil(earlyMs))
+      await move(context, target, letters, records)
+      resent += records.length
+    }
+  } catch (error) {
+    throw withProgress(error, `Resent before that: ${resent}.`)
+  }
+  return { resent, complete: false }
+}
+
+/** Takes the same letters as `resend`. */
+export async function discard(context: QueueContext, target: GrantedGroup, choice: Choice, signal: AbortSignal) {
+  const { clock } = context.services.host
+  const letters = deadLettersOf(context, target)
+  const next = await sourceOf(context, target, choice)
+  const endMs = clock.monotonic() + TIME_LIMIT_MS
+  let discarded = 0
+  try {
+    while (!signal.aborted && clock.monotonic() < endMs) {
+      const records = await next(MAX_RECORDS_PER_STEP)
+      if (records === null) return { discarded, complete: true }
+      const failure = lossOfRights(target)
+      if (failure !== null) await giveUp(context, letters, records, failure)
+      await accept(context, letters, records, 'Dead letters')
+      discarded += records.length
+    }
+  } catch (error) {
+    throw withProgress(error, `Discarded before that: ${discarded}.`)
+  }
+  return { discarded, complete: false }
+}
+
+function withProgress(error: unknown, progress: string): unknown {
+  if (!(error instanceof ApiFailure)) return error
+  return new ApiFailure(error.status, error.code, `${error.message} ${progress}`, error.headers)
+}
+
+function lossOfRights({ caller }: GrantedGroup): ApiFailure | null {
+  try {
+    caller.confirm()
+    return null
+  } catch (error) {
+    if (error instanceof ApiFailure) return error
+    throw error
+  }
+}
+
+/** Unlocks the letters, so that others need not wait for them. */
+async function giveUp(
+  { services }: QueueContext,
+  letters: Subscription,
+  records: readonly LeasedRecord[],
+  failure: ApiFailure,
+) {
+  await services.leases.giveBack(letters, records)
+  throw failure
+}
+
+async function sourceOf(context: QueueContext, target: QueueGroup, choice: Choice): Promise<Source> {
+  const { offsets, cause, endOffset = Number.POSITIVE_INFINITY } = choice
+  const letters = deadLettersOf(context, target)
+  const chosen = (all: readonly number[]) =>
+    chosenLetters(
+      context,
+      letters,
+      all.filter((offset) => offset < endOffset),
+    )
+  if (offsets !== undefined) return chosen(offsets)
+  if (cause === undefined) return allLetters(context, letters, endOffset)
+  const steps = listLetters(context, target, cause)
+  let current = chosen([])
+  return async (maxRecords) => {
+    const records = await current(maxRecords)
+    if (records !== null) return records
+    const step = await steps.next()
+    if (step.done) return null
+    current = chosen(step.value.letters.map(({ offset }) => offset))
+    return []
+  }
+}
+
+/** Stops at the present end, or a message that fails again would go round for ever. */
+async function allLetters(context: QueueContext, letters: Subscription, endOffset: number): Promise<Source> {
+  const { leases } = context.services
+  const [logEnd = 0] = await offsetsAt(context, topicImage(context, letters.groupId), END)
+  const end = Math.min(logEnd, endOffset)
+  return async (maxRecords) => {
+    const limits = { maxRecords, maxPayloadSize: MAX_PAYLOAD_SIZE, lockDurationMs: LOCK_DURATION_MS, waitMs: WAIT_MS }
+    const { errorCode, records } = await leases.receive(letters, limits)
+    if (errorCode !== ErrorCode.NONE) throw kafkaFailure('The dead letters cannot be read', errorCode)
+    const later = records.filter(({ offset }) => offset >= end)
+    await leases.giveBack(letters, later)
+    return later.length === records.length ? null : records.filter(({ offset }) => offset < end)
+  }
+}
+
+function chosenLetters({ services }: QueueContext, letters: Subscription, offsets: readonly number[]): Source {
+  const left = [...new Set(offsets)].sort((a, b) => a - b)
+  return async (maxRecords) => {
+    if (left.length === 0) return null
+    const step = left.splice(0, Math.min(maxRecords, MAX_CHOSEN_PER_STEP))
+    const { errorCode, records } = await services.leases.claim(letters, 0, step, LOCK_DURATION_MS)
+    if (errorCode !== ErrorCode.NONE) throw kafkaFailure('The dead letters cannot be read', errorCode)
+    return records
+  }
+}
+
+async function move(
+  context: QueueContext,
+  target: GrantedGroup,
+  letters: Subscription,
+  records: readonly LeasedRecord[],
+): Promise<void> {
+  const { queue, group } = target
+  const topic = topicImage(context, topicOf(queue))
+  const index = choosePartition(context, topic)
+  const steps = bySize(records)
+  for (const [at, step] of steps.entries()) {
+    const failure = lossOfRights(target) ?? (await appendCopies(context, topic.name, index, group.id, step))
+    if (failure !== null) await giveUp(context, letters, steps.slice(at).flat(), failure)
+    await accept(context, letters, step, 'Resent dead letters')
+  }
+}
+
+/** Resolves to null once the letters are in the queue, with all their headers. */
+async function appendCopies(
+  context: QueueContext,
+  topic: string,
+  index: number,
+  groupId: string,
+  letters: readonly LeasedRecord[],
+): Promise<ApiFailure | null> {
+  const first = letters[0]!
+  const tooLarge = () => {
+    const advice = 'discard it, or choose the other letters by their offsets'
+    return badRequest(
+      DMS_ERROR.tooLarge,
+      `The dead letter at offset ${first.offset} is too large for the queue; ${advice}.`,
+    )
+  }
+  if (contentSizeOf(first) > MAX_LETTER_SIZE) return tooLarge()
+  const copies = letters.map(({ key, value, headers, encodedHeaders }) => {
+    const mark = textHeader(ONLY_GROUP_HEADER, groupId)
+    return {
+      key,
+      value,
+      headers: [],
+      encodedHeaders: editHeaders(encodedHeaders ?? encodeHeaders(headers), DEAD_LETTER_HEADERS, [mark]),
+    }
+  })
+  const failure = await append(context, topic, index, copies)
+  return failure?.code === DMS_ERROR.tooLarge && letters.length === 1 ? tooLarge() : failure
+}
+
+/** `what` begins the message of a failure. */
+async function accept(
+  { services }: QueueContext,
+  letters: Subscription,
+  records: readonly LeasedRecord[],
+  what: string,
+) {
+  const accepted = records.map((record) => ({ ...record, isSuccess: true }))
+  if ((await services.leases.acknowledge(letters, accepted)).some((outcome) => outcome !== OUTCOME.CONFIRMED)) {
+    throw kafkaFailure(`${what} cannot be acknowledged`, ErrorCode.COORDINATOR_NOT_AVAILABLE)
+  }
+}
+
+/** Splits records into appends that stay within the size of a batch. */
+function bySize(records: readonly LeasedRecord[]): LeasedRecord[][] {
+  const steps: LeasedRecord[][] = []
+  let size = Number.POSITIVE_INFINITY
+  for (const record of records) {
+    const recordSize = contentSizeOf(record)
+    size += recordSize
+    if (size > MAX_PAYLOAD_SIZE) {
+      steps.push([])
+      size = recordSize
+    }
+    steps.at(-1)!.push(record)
+  }
+  return steps
+}

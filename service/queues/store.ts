@@ -1,0 +1,126 @@
+// Reads and changes the definitions of queues at any node, and waits until the reconciler has applied a change.
+
+import type { Services } from '../../broker/api/services.ts'
+import { ABSENT, CatalogUnavailable, put } from '../../broker/coordinator/catalog/entries.ts'
+import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
+import type { ActiveCaller } from '../http/route.ts'
+import { PROJECTS } from '../identity/user-store.ts'
+import { QUEUE_STATUSES, QUEUES, type Queue, type QueueStatus } from './definition.ts'
+import { badRequest, QUEUE_ERROR, unknownQueue } from './errors.ts'
+
+/** A conflict means that another write has succeeded, so this many attempts outlast any burst within the quotas. */
+const MAX_ATTEMPTS = 1000
+/** Of one project, or its quota if that is more. Their entries and ACLs stay while their groups have members. */
+export const MAX_DELETED_QUEUES = 100
+
+export class QueueStore {
+  readonly #services: Services
+  /** By queue id, the calls that wait for its status. */
+  readonly #waiters = new Map<string, Set<() => void>>()
+
+  constructor(services: Services) {
+    this.#services = services
+    const wake = (id: string): void => {
+      for (const waiter of [...(this.#waiters.get(id) ?? [])]) waiter()
+    }
+    services.catalog.subscribe(QUEUES, wake)
+    services.catalog.subscribe(QUEUE_STATUSES, wake)
+  }
+
+  get(id: string): Queue | undefined {
+    const queue = this.#services.catalog.get(QUEUES, id)?.value
+    return queue?.isDeleted ? undefined : queue
+  }
+
+  status(id: string): QueueStatus | undefined {
+    return this.#services.catalog.get(QUEUE_STATUSES, id)?.value
+  }
+
+  all(): Queue[] {
+    return this.#services.catalog.list(QUEUES).flatMap(({ value }) => (value.isDeleted ? [] : value))
+  }
+
+  /** Oldest first. */
+  ofProject(projectId: string): Queue[] {
+    const queues = this.all().filter((queue) => queue.projectId === projectId)
+    return queues.sort((a, b) => a.createdAtMs - b.createdAtMs || (a.name < b.name ? -1 : 1))
+  }
+
+  async create(caller: ActiveCaller, queue: Queue): Promise<void> {
+    const { catalog, config } = this.#services
+    const { id, projectId, name } = queue
+    await catalog.sync()
+    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+      caller.confirm()
+      const project = catalog.get(PROJECTS, projectId)
+      if (project === undefined) throw new ApiFailure(403, DMS_ERROR.denied, 'The project has been deleted.')
+      const others = this.ofProject(projectId)
+      const quota = config.get('milena.queues.max.per.project')
+      if (others.some((other) => other.name === name)) {
+        throw badRequest(QUEUE_ERROR.queueExists, `A queue named ${name} exists already.`)
+      }
+      if (others.length >= quota) throw badRequest(DMS_ERROR.quotaExceeded, `A project may have ${quota} queues.`)
+      const deleted = catalog.list(QUEUES).filter(({ value }) => value.isDeleted && value.projectId === projectId)
+      if (deleted.length >= Math.max(quota, MAX_DELETED_QUEUES)) {
+        throw badRequest(DMS_ERROR.quotaExceeded, 'Too many deleted queues of the project still have Kafka consumers.')
+      }
+      // Rewriting the project serializes this with other creations, and with the deletion of the project.
+      const changes = [put(PROJECTS, projectId, project.value, project.revision), put(QUEUES, id, queue, ABSENT)]
+      if (await catalog.write(changes)) return
+    }
+    throw new CatalogUnavailable('too many queues are being created at once')
+  }
+
+  /** `change` gets the current definition with its next version, and runs again after a conflict. null: no change. */
+  async update(caller: ActiveCaller, id: string, change: (next: Queue) => Queue | null): Promise<Queue> {
+    const { catalog } = this.#services
+    await catalog.sync()
+    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+      caller.confirm()
+      const entry = catalog.get(QUEUES, id)
+      if (entry === undefined || entry.value.isDeleted) throw unknownQueue(id)
+      const changed = change({ ...entry.value, version: entry.value.version + 1 })
+      if (changed === null) return entry.value
+      if (await catalog.write([put(QUEUES, id, changed, entry.revision)])) return changed
+    }
+    throw new CatalogUnavailable('the queue is being changed by too many requests at once')
+  }
+
+  /** Whether this node's metadata has the resources of that version. */
+  isApplied(id: string, version: number): boolean {
+    const status = this.status(id)
+    const { offset } = this.#services.metadata.image
+    return status !== undefined && status.version >= version && offset >= status.metadataOffset
+  }
+
+  /** Resolves to false after the time limit, and to true also when the queue is gone. */
+  async whenApplied(id: string, version: number, timeoutMs: number): Promise<boolean> {
+    const { catalog, host, metadata } = this.#services
+    const deadline = host.clock.monotonic() + timeoutMs
+    for (;;) {
+      const status = this.status(id)
+      const leftMs = Math.ceil(deadline - host.clock.monotonic())
+      if (catalog.get(QUEUES, id) === undefined) return true
+      if (status !== undefined && status.version >= version) {
+        return await metadata.whenApplied(status.metadataOffset, Math.max(1, leftMs))
+      }
+      if (leftMs <= 0) return false
+      await this.#nextChange(id, leftMs)
+    }
+  }
+
+  #nextChange(id: string, maxWaitMs: number): Promise<void> {
+    const waiters = this.#waiters.get(id) ?? new Set()
+    this.#waiters.set(id, waiters)
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        timer.cancel()
+        waiters.delete(wake)
+        if (waiters.size === 0) this.#waiters.delete(id)
+        resolve()
+      }
+      const timer = this.#services.host.timers.after(maxWaitMs, wake)
+      waiters.add(wake)
+    })
+  }
+}

@@ -1,0 +1,74 @@
+// The message service of one node (docs/REST.md). It is loaded only if milena.service.listeners is set, and only once
+// the Kafka listeners serve.
+
+import type { Services } from '../broker/api/services.ts'
+import { ListenerError } from '../broker/network/listeners.ts'
+import { startThrottleCleaner } from './api/milena/cluster/throttle-cleaner.ts'
+import { CallCounts } from './http/call-counts.ts'
+import { Identity } from './identity/identity.ts'
+import { PROJECTS } from './identity/user-store.ts'
+import { guardInstances } from './instances/guards.ts'
+import { Keys } from './keys/keys.ts'
+import { startKeyPurge } from './keys/purge.ts'
+import { ServiceListeners } from './listeners.ts'
+import { sampleOnDemand } from './monitoring/on-demand.ts'
+import type { ServiceParts } from './parts.ts'
+import { startQueues } from './queues/queues.ts'
+import { Shares } from './shares/shares.ts'
+
+export interface ServiceOptions extends Omit<ServiceParts, 'directory' | 'shares' | 'signingKeys'> {
+  /** Where a generated password is written. */
+  readonly logDir: string
+  readonly isSingleNode: boolean
+}
+
+/** Resolves to the URLs that are served. Rejects with ListenerError or NetworkError. */
+export async function openService(options: ServiceOptions): Promise<readonly string[]> {
+  const { services, metrics, shutdownHooks } = options
+  const { host, config, catalog } = services
+  if (host.configDisk !== undefined && config.get('milena.service.admin.password') === null) {
+    throw new ListenerError('a broker in memory cannot write a password file: set milena.service.admin.password')
+  }
+  const listeners = new ServiceListeners(services)
+  shutdownHooks.push(() => listeners.close())
+  await listeners.open()
+  if (listeners.urls.length === 0) return []
+
+  const isFirstStart = !catalog.exists
+  const identity = new Identity(services, options.logDir)
+  shutdownHooks.push(() => identity.close())
+  const counts = new CallCounts()
+  const shares = new Shares(services)
+  metrics.push(counts.family(), shares.family())
+  catalog.subscribe(PROJECTS, (id, project) => {
+    if (project === undefined) counts.forget(id)
+  })
+  shutdownHooks.push(startThrottleCleaner(options))
+  const keys = new Keys(services)
+  guardInstances(catalog, identity.directory, keys)
+  shutdownHooks.push(startKeyPurge(services, keys))
+  const queues = startQueues({ ...options, shares, directory: identity.directory, signingKeys: identity.keys })
+  shutdownHooks.push(sampleOnDemand(queues))
+  listeners.serve(async () =>
+    (await import('./api/route-table.ts')).createDispatcher({ identity, counts, keys, queues }),
+  )
+  // Again, so that the listeners close before the parts that requests use.
+  shutdownHooks.push(() => listeners.close())
+
+  for (const url of listeners.urls) host.logger.info('the console and the REST API are served', { at: url })
+  warnOfExposure(services, listeners.urls)
+  // A script may read the password file as soon as the node is up. In a cluster the setup may need later nodes.
+  if (isFirstStart && options.isSingleNode) await identity.attempted
+  return listeners.urls
+}
+
+function warnOfExposure({ host: { logger }, config, authorizer }: Services, urls: readonly string[]): void {
+  const exposed = 'Kafka clients can reach the queues of all projects'
+  if (!authorizer.isEnabled) logger.warn(`${exposed}, because authorizer.class.name is not set`)
+  else if (config.get('allow.everyone.if.no.acl.found')) {
+    logger.warn(`${exposed} unless the cluster resource has an ACL, because allow.everyone.if.no.acl.found is true`)
+  }
+  for (const url of urls.filter((one) => !/^(https:|http:\/\/(127\.[\d.]+|localhost|\[::1\]):)/.test(one))) {
+    logger.warn('passwords and tokens cross the network unencrypted; use https', { at: url })
+  }
+}

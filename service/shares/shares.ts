@@ -1,0 +1,104 @@
+// The pools of one node's REST service (docs/REST.md, "Shares"), and the count of what they have refused.
+
+import type { Services } from '../../broker/api/services.ts'
+import { type Family, family } from '../../broker/metrics/exposition.ts'
+import { type Holder, Pool, ShareExceeded } from './pool.ts'
+import { RequestRate } from './request-rate.ts'
+import { Scheduler } from './scheduler.ts'
+
+const MIB = 1024 * 1024
+
+/**
+ * Requests and password checks keep their connections from being replaced. With their reserves they stay below the
+ * limit of connections, so a new connection always finds room. Long polls stay below the requests, so that whoever has
+ * used up its share of them can still send and acknowledge.
+ */
+const POOLS = {
+  requests: { what: 'requests in progress', capacity: (connections) => 0.75 * connections },
+  polls: { what: 'waiting requests', capacity: (connections) => 0.6 * connections },
+  // Each of these asks its instance four times a second.
+  instance_polls: { what: 'waiting requests', capacity: (connections) => Math.min(2000, 0.6 * connections) },
+  password_checks: { what: 'password checks', capacity: (connections) => Math.min(256, connections / 8) },
+  bodies: { what: 'memory for request bodies', capacity: () => 64 * MIB },
+  unverified_bodies: { what: 'memory for signed request bodies', capacity: () => 32 * MIB },
+  responses: { what: 'memory for unread responses', capacity: () => 64 * MIB },
+  searches: { what: 'searches of messages', capacity: () => 16 },
+  dead_letter_changes: { what: 'resends and discards of dead letters', capacity: () => 32 },
+  audit_searches: { what: 'searches of the audit trail', capacity: () => 8 },
+  instance_queries: { what: "queries of instances' messages", capacity: () => 8 },
+  instance_sessions: { what: 'sessions for HTTP access', capacity: () => 1000 },
+  // Each instance has a pool of its own.
+  instance_changes: { what: 'waiting changes of this instance', capacity: () => 200 },
+} as const satisfies Record<string, { what: string; capacity: (maxConnections: number) => number }>
+
+export type PoolName = keyof typeof POOLS
+
+const RATE = 'rate'
+
+type Environment = Pick<Services, 'host' | 'config'>
+
+/** Of each listener. A quarter of the process's descriptors stays for files and for the Kafka listeners. */
+export function maxConnectionsOf({ host, config }: Environment): number {
+  const listenerCount = config.get('milena.service.listeners')?.length || 1
+  const ofDescriptors = Math.floor((0.75 * (host.descriptors?.limit ?? Number.POSITIVE_INFINITY)) / listenerCount)
+  return Math.min(config.get('milena.service.max.connections'), ofDescriptors)
+}
+
+export class Shares {
+  readonly scheduler: Scheduler
+  readonly #host: Services['host']
+  readonly #maxConnections: number
+  readonly #pools = new Map<PoolName, Pool>()
+  readonly #rates: (readonly ['user' | 'project', RequestRate])[] = []
+  readonly #refusalCounts = new Map<string, number>([...Object.keys(POOLS), RATE].map((name) => [name, 0]))
+
+  constructor(environment: Environment) {
+    const { host, config } = environment
+    this.#host = host
+    this.#maxConnections = maxConnectionsOf(environment)
+    this.scheduler = new Scheduler(host)
+    for (const level of ['user', 'project'] as const) {
+      const perSecond = config.get(`milena.service.max.request.rate.per.${level}`)
+      if (perSecond > 0) this.#rates.push([level, new RequestRate(perSecond)])
+    }
+  }
+
+  /** The node's pool of this name. */
+  pool(name: PoolName): Pool {
+    let pool = this.#pools.get(name)
+    if (pool === undefined) {
+      pool = this.newPool(name)
+      this.#pools.set(name, pool)
+    }
+    return pool
+  }
+
+  newPool(name: PoolName): Pool {
+    const { what, capacity } = POOLS[name]
+    const message = `The caller or its project has used up its share of this node's ${what}`
+    return new Pool(Math.ceil(capacity(this.#maxConnections)), () => this.#refusal(name, message))
+  }
+
+  /** Throws ShareExceeded. A refused request does not count. */
+  countRequest(holder: Holder): void {
+    if (this.#rates.length === 0 || holder.isAdmin) return
+    const nowMs = this.#host.clock.monotonic()
+    for (const [level, rate] of this.#rates) {
+      const waitMs = rate.waitMs(holder[level], nowMs)
+      if (waitMs > 0) throw this.#refusal(RATE, `A ${level} may send ${rate.perSecond} requests per second`, waitMs)
+    }
+    for (const [level, rate] of this.#rates) rate.count(holder[level], nowMs)
+  }
+
+  family(): Family {
+    const help = 'REST calls that were refused because a share was used up, by pool.'
+    return family('milena_service_refusals_total', 'counter', help, () =>
+      [...this.#refusalCounts].map(([pool, value]) => ({ labels: { pool }, value })),
+    )
+  }
+
+  #refusal(pool: string, message: string, retryAfterMs?: number): ShareExceeded {
+    this.#refusalCounts.set(pool, this.#refusalCounts.get(pool)! + 1)
+    return new ShareExceeded(pool, message, retryAfterMs)
+  }
+}
