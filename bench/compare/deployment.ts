@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { replicationDefaults } from '../../broker/config/local-cluster.ts'
-import { Authority } from '../../test/certificates.ts'
+import { Authority } from '../../test/harness/certificates.ts'
 import { ThreeNodes } from '../cluster/three-nodes.ts'
 import { Admin } from '../load/admin.ts'
 import { BrokerProcess, type Kind } from '../load/broker.ts'

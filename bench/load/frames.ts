@@ -7,7 +7,7 @@
 import type { ApiName, RequestInputOf } from '../../protocol/apis.ts'
 import { BatchBuilder } from '../../protocol/records/builder.ts'
 import type { Codec } from '../../protocol/records/layout.ts'
-import { encodeRequest } from '../../test/frames.ts'
+import { encodeRequest } from '../../test/harness/frames.ts'
 
 export const correlationPosition = 8
 

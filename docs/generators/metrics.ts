@@ -8,7 +8,7 @@ import { Broker } from '../../broker/assembly/broker.ts'
 import { realHost } from '../../host/real/host.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
-import { WireClient } from '../../test/wire-client.ts'
+import { WireClient } from '../../test/harness/wire-client.ts'
 import { code, type Sections, table } from './markdown.ts'
 
 const HOST = '127.0.0.1'

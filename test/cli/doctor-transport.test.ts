@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import t from 'tap'
 import { diagnoseTls } from '../../cli/doctor/transport.ts'
-import { Authority, clientOptions } from '../certificates.ts'
+import { Authority, clientOptions } from '../harness/certificates.ts'
 
 const authority = new Authority()
 const address = { host: '127.0.0.1', port: 9093 }

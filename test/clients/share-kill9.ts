@@ -1,6 +1,6 @@
 // kill -9 of a real broker while twenty workers of a share group accept, release, reject and crash, again and again:
 // each record is accepted or a dead letter, none is lost, and what was accepted does not come again
-// (test/broker/share/share-workload.ts).
+// (test/broker/delivery/share/share-workload.ts).
 //
 //   node --conditions=milena-source test/clients/share-kill9.ts --rounds 50 [--seed N]
 
@@ -11,7 +11,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { realHost } from '../../host/real/host.ts'
 import { SeededRandom } from '../../host/simulated/random.ts'
-import { ShareWorkload, type ShareWorkloadReport, WORKLOAD_PROPERTIES } from '../broker/share/share-workload.ts'
+import {
+  ShareWorkload,
+  type ShareWorkloadReport,
+  WORKLOAD_PROPERTIES,
+} from '../broker/delivery/share/share-workload.ts'
 import { BrokerProcess } from './broker-process.ts'
 
 const RECORDS_A_ROUND = 3_000

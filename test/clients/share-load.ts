@@ -14,8 +14,8 @@ import { ACCEPT } from '../../broker/delivery/share/record-state.ts'
 import { realHost } from '../../host/real/host.ts'
 import type { RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
-import { batch, ShareMember } from '../broker/share/harness.ts'
-import { WireClient } from '../wire-client.ts'
+import { batch, ShareMember } from '../broker/delivery/share/harness.ts'
+import { WireClient } from '../harness/wire-client.ts'
 
 const FETCHES_A_ROUND = 340
 const RETRY_MS = 300

@@ -6,9 +6,9 @@ import { strict as assert } from 'node:assert'
 import { randomBytes } from 'node:crypto'
 import type { ApiName } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { WireClient } from '../harness/wire-client.ts'
 import { fetchedRecords } from '../sim/fetched.ts'
 import { type ClientSetting, LastingClient, Setback } from '../sim/lasting-client.ts'
-import type { WireClient } from '../wire-client.ts'
 
 const GROUP = 'swapped-readers'
 const HEARTBEAT_MS = 500

@@ -7,7 +7,7 @@ import type { Timers } from '../../host/host.ts'
 import { SlabPool } from '../../host/memory/slab.ts'
 import { type Connection, canonicalAddress, type Listener, type Network } from '../../host/network.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
-import { Authority, clientOptions } from '../certificates.ts'
+import { Authority, clientOptions } from '../harness/certificates.ts'
 import { seed, subjects } from './implementations.ts'
 
 /** As much as both ends and the kernel between them hold and then some. */

@@ -3,7 +3,7 @@
 
 import { connect, type Socket } from 'node:net'
 import type { ApiName, RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
-import { decodeResponse, encodeRequest } from '../frames.ts'
+import { decodeResponse, encodeRequest } from '../harness/frames.ts'
 
 /** null: the connection is closed. */
 type OnResponse = (frame: Buffer | null) => void

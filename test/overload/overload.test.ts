@@ -3,9 +3,9 @@
 import t from 'tap'
 import { Broker } from '../../broker/assembly/broker.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
-import { batchOf, World } from '../broker/harness.ts'
+import { batchOf, World } from '../harness/broker.ts'
+import { WireClient } from '../harness/wire-client.ts'
 import { seed } from '../host/implementations.ts'
-import { WireClient } from '../wire-client.ts'
 
 const MIB = 1024 * 1024
 

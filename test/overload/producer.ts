@@ -12,7 +12,7 @@ import { buildBatch } from '../../protocol/records/builder.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import { setInt64 } from '../../protocol/records/int64.ts'
 import * as at from '../../protocol/records/layout.ts'
-import { decodeResponse, encodeRequest } from '../frames.ts'
+import { decodeResponse, encodeRequest } from '../harness/frames.ts'
 import { LoadClient } from './load-client.ts'
 
 export const MAX_BATCHES = 1_000_000

@@ -7,7 +7,7 @@ import type { ApiName, RequestInputOf, ResponseOf } from '../../protocol/apis.ts
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type BatchOptions, buildBatch } from '../../protocol/records/builder.ts'
 import { sleep } from '../clients/harness.ts'
-import { WireClient } from '../wire-client.ts'
+import { WireClient } from '../harness/wire-client.ts'
 
 /** A coordinator that is being created, loads its log, or still completes a transaction. */
 const TRANSIENT: readonly number[] = [

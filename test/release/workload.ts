@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { RESOURCE } from '../../broker/metadata/image.ts'
 import { CODECS } from '../../protocol/records/layout.ts'
-import { batch, ShareMember } from '../broker/share/harness.ts'
+import { batch, ShareMember } from '../broker/delivery/share/harness.ts'
 import { type Served, served } from '../clients/served.ts'
 import { type Client, eventually, offsetOf, type Producer } from './client.ts'
 

@@ -8,7 +8,7 @@ import type { Host, LogFields } from '../../host/host.ts'
 import { logLine } from '../../host/logging/log-line.ts'
 import type { Address } from '../../host/network.ts'
 import type { LogEvent } from '../../host/simulated/logger.ts'
-import { SimulatedCluster } from '../broker/cluster.ts'
+import { SimulatedCluster } from '../harness/cluster.ts'
 
 export type Outage = 'crash' | 'kill' | 'stop'
 

@@ -6,7 +6,7 @@ import type { Host } from '../../host/host.ts'
 import { type Address, NetworkError } from '../../host/network.ts'
 import type { ApiName, RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { WireClient } from '../wire-client.ts'
+import { WireClient } from '../harness/wire-client.ts'
 
 export type Requester = Pick<WireClient, 'send' | 'close'>
 

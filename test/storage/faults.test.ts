@@ -8,7 +8,7 @@ import { LogDirectory } from '../../storage/directory/log-directory.ts'
 import { createStorageEnvironment } from '../../storage/environment.ts'
 import { Log } from '../../storage/log/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../storage/log/log-config.ts'
-import { batchOf, World } from '../broker/harness.ts'
+import { batchOf, World } from '../harness/broker.ts'
 import { seed } from '../host/implementations.ts'
 import { append, OTHER_TOPIC_ID, openDirectory, TOPIC_ID } from './logs.ts'
 

@@ -1,4 +1,4 @@
-// A disk without space, as logs see it; as clients do: test/broker/full-disk.test.ts.
+// A disk without space, as logs see it; as clients do: test/system/full-disk.test.ts.
 
 import t from 'tap'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
@@ -6,7 +6,7 @@ import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import { defaultLogConfig, type LogConfig } from '../../storage/log/log-config.ts'
-import { batchOf, World } from '../broker/harness.ts'
+import { batchOf, World } from '../harness/broker.ts'
 import { append, OTHER_TOPIC_ID, openDirectory, TOPIC_ID } from './logs.ts'
 
 const config: LogConfig = { ...defaultLogConfig, fileDeleteDelayMs: 1000 }

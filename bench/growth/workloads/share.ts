@@ -1,6 +1,6 @@
 // A workload that grows in the records that a share group has in flight.
 
-import { batch, ShareMember } from '../../../test/broker/share/harness.ts'
+import { batch, ShareMember } from '../../../test/broker/delivery/share/harness.ts'
 import { checked, produce, until, type Workload } from '../workload.ts'
 import { groupsLoaded } from './groups.ts'
 

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
-import { SimulatedCluster } from '../cluster.ts'
+import { SimulatedCluster } from '../../harness/cluster.ts'
 import { createTopicsRequest, topicOf } from './harness.ts'
 
 /** Sessions outlast every test, so that no fencing is due to a timeout. */

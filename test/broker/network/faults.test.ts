@@ -6,9 +6,9 @@ import type { SeededRandom } from '../../../host/simulated/random.ts'
 import type { Simulation } from '../../../host/simulated/simulation.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { readRecords } from '../../../protocol/records/record.ts'
+import { Client, World } from '../../harness/broker.ts'
 import { seed } from '../../host/implementations.ts'
-import { Client, World } from '../harness.ts'
-import { get, HTTP_PORT } from '../http/scraper.ts'
+import { get, HTTP_PORT } from '../metrics/endpoints/scraper.ts'
 
 const TOPICS = ['a', 'b', 'c']
 const PARTITIONS = 3

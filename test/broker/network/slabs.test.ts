@@ -11,8 +11,8 @@ import { SeededRandom } from '../../../host/simulated/random.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { readRecords } from '../../../protocol/records/record.ts'
+import { Client } from '../../harness/broker.ts'
 import { seed } from '../../host/implementations.ts'
-import { Client } from '../harness.ts'
 
 const TOPIC = 'garbage'
 const PARTITIONS = 3

@@ -1,9 +1,9 @@
 // A former leader returns with records that no other replica has.
 
 import t from 'tap'
+import { batchOf } from '../../harness/broker.ts'
 import { FaultyCluster } from '../../sim/faulty-cluster.ts'
 import { creatableTopic } from '../../sim/placement.ts'
-import { batchOf } from '../harness.ts'
 
 const PROPERTIES = { 'broker.heartbeat.interval.ms': '300', 'broker.session.timeout.ms': '1500' }
 const EPOCH_CHECKPOINT = '/data/t-0/leader-epoch-checkpoint'

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { batchOf } from '../harness.ts'
+import { batchOf } from '../../harness/broker.ts'
 import { Replicated } from './replicated.ts'
 
 await t.test('only a leader that has lost both its controller and all followers disconnects clients', async (t) => {

@@ -2,7 +2,7 @@
 
 import t, { type Test } from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { batchOf, type Client, World } from '../harness.ts'
+import { batchOf, type Client, World } from '../../harness/broker.ts'
 
 const RECORDS = 40
 const VALUE = 'v'.repeat(200_000)

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { batchOf } from '../harness.ts'
+import { batchOf } from '../../harness/broker.ts'
 import { Replicated } from './replicated.ts'
 
 const batch = (baseSequence) => batchOf([`${baseSequence}`], { producerId: 7n, producerEpoch: 0, baseSequence })

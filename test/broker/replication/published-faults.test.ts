@@ -9,10 +9,10 @@ import { viewOf } from '../../../protocol/records/batch.ts'
 import { createStorageEnvironment } from '../../../storage/environment.ts'
 import { Log } from '../../../storage/log/log.ts'
 import { defaultLogConfig } from '../../../storage/log/log-config.ts'
+import { batchOf, type Client } from '../../harness/broker.ts'
 import { seed } from '../../host/implementations.ts'
 import { FaultyCluster } from '../../sim/faulty-cluster.ts'
 import { creatableTopic } from '../../sim/placement.ts'
-import { batchOf, type Client } from '../harness.ts'
 
 const SELF = 1
 const OTHER = 2

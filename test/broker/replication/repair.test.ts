@@ -2,8 +2,8 @@
 
 import t from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { batchOf } from '../../harness/broker.ts'
 import { damageOnDisks } from '../../sim/cluster/stored-logs.ts'
-import { batchOf } from '../harness.ts'
 import { Replicated } from './replicated.ts'
 
 const FOLDER = '/data/t-0'

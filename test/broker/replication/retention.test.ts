@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { PrivateCalls } from '../../../broker/network/peers/private-calls.ts'
-import { batchOf } from '../harness.ts'
+import { batchOf } from '../../harness/broker.ts'
 import { Replicated } from './replicated.ts'
 
 const FREQUENT = { 'log.initial.task.delay.ms': '100', 'log.retention.check.interval.ms': '500' }

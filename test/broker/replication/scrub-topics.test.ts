@@ -3,10 +3,10 @@
 import t from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { RECORDS } from '../../../protocol/records/layout.ts'
+import { batchOf, World } from '../../harness/broker.ts'
+import { createReplicated, Nodes, WITH_KEY } from '../../harness/nodes.ts'
 import { storedSegments } from '../../sim/cluster/stored-logs.ts'
-import { createReplicated, Nodes, WITH_KEY } from '../encryption/nodes.ts'
-import { batchOf, World } from '../harness.ts'
-import { get, HTTP_PORT } from '../http/scraper.ts'
+import { get, HTTP_PORT } from '../metrics/endpoints/scraper.ts'
 
 const SCRUB = { 'milena.scrub.period.ms': '2000' }
 const OFFSETS = '__consumer_offsets'

@@ -5,7 +5,7 @@ import { RACK_AWARE_SELECTOR } from '../../../broker/config/tables/replication.t
 import { Sessions } from '../../../broker/controller/sessions.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { batchOf } from '../harness.ts'
+import { batchOf } from '../../harness/broker.ts'
 import { Replicated } from './replicated.ts'
 
 const FLUSH = 'milena.flush.on.acks.all'

@@ -16,9 +16,9 @@ import { pause } from '../../../host/scheduling/sleep.ts'
 import { PERMISSION } from '../../../protocol/acl.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { METADATA_TOPIC_ID } from '../../../protocol/internal-topics.ts'
-import { SimulatedCluster } from '../cluster.ts'
-import { batchOf, type Client, World } from '../harness.ts'
-import { logIn } from '../sasl-client.ts'
+import { batchOf, type Client, World } from '../../harness/broker.ts'
+import { SimulatedCluster } from '../../harness/cluster.ts'
+import { logIn } from '../../harness/sasl-client.ts'
 import { allow, grant, revoke, SECURED, setConfig } from './secured.ts'
 
 const { NONE, TOPIC_AUTHORIZATION_FAILED: DENIED } = ErrorCode

@@ -10,9 +10,9 @@ import { pause } from '../../../host/scheduling/sleep.ts'
 import type { Simulation } from '../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { AUDIT_TOPIC, CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
-import { SimulatedCluster } from '../cluster.ts'
-import { batchOf, type Client, World } from '../harness.ts'
-import { logIn } from '../sasl-client.ts'
+import { batchOf, type Client, World } from '../../harness/broker.ts'
+import { SimulatedCluster } from '../../harness/cluster.ts'
+import { logIn } from '../../harness/sasl-client.ts'
 import { allow, grant, SECURED, setConfig } from './secured.ts'
 
 const AUDITED = { 'milena.audit.enable': 'true' }

@@ -4,8 +4,8 @@
 import '../../../broker/security/audit/audit-log.ts'
 import { STANDARD_AUTHORIZER } from '../../../broker/config/authorizer-settings.ts'
 import { ANY, OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../../protocol/acl.ts'
-import type { Client } from '../harness.ts'
-import { plainListener } from '../sasl-client.ts'
+import type { Client } from '../../harness/broker.ts'
+import { plainListener } from '../../harness/sasl-client.ts'
 
 /** `admin` is a super user, and the brokers' principal. */
 export const SECURED = {

@@ -1,7 +1,7 @@
 // milena doctor against a broker of its own, which has a listener for each way in which a connection can go wrong.
 
 import assert from 'node:assert/strict'
-import { Authority, EXPIRED, pemProperties } from '../../certificates.ts'
+import { Authority, EXPIRED, pemProperties } from '../../harness/certificates.ts'
 import { freePorts, startBroker } from '../brokers.ts'
 import { expect } from '../harness.ts'
 import type { CliSuite } from './cli.ts'

@@ -5,8 +5,8 @@
 
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Authority, type Credentials, EXPIRED } from '../../certificates.ts'
-import type { SigningKey } from '../../identity-provider.ts'
+import { Authority, type Credentials, EXPIRED } from '../../harness/certificates.ts'
+import type { SigningKey } from '../../harness/identity-provider.ts'
 
 export const TOPIC = 'logins'
 export const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER'] as const

@@ -1,5 +1,5 @@
 // Client quotas (KIP-546, KIP-599, KIP-612): set, removed, described by every kind of filter. What they do to those who
-// go beyond them is in test/broker/quotas.
+// go beyond them is in test/broker/network/quotas.
 
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { type Scenario, type Session, versionsOf } from '../session.ts'

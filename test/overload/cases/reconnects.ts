@@ -4,7 +4,7 @@
 import { strict as assert } from 'node:assert'
 import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { encodeRequest } from '../../frames.ts'
+import { encodeRequest } from '../../harness/frames.ts'
 import { withBroker } from '../broker-process.ts'
 import { type Case, judge, PROPERTIES } from '../limits.ts'
 import { createTopic } from '../topic.ts'

@@ -3,7 +3,7 @@
 import { registerHooks } from 'node:module'
 import t from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { batchOf, World } from '../../broker/harness.ts'
+import { batchOf, World } from '../../harness/broker.ts'
 import { linuxOnly, startWithFileLimit } from '../../low-file-limit.ts'
 
 t.test('a load without a free descriptor fails as temporary, and succeeds later', linuxOnly, async (t) => {

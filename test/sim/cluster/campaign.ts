@@ -5,7 +5,7 @@
 
 import { strict as assert } from 'node:assert'
 import { SeededRandom } from '../../../host/simulated/random.ts'
-import { WORKLOAD_PROPERTIES } from '../../broker/share/share-workload.ts'
+import { WORKLOAD_PROPERTIES } from '../../broker/delivery/share/share-workload.ts'
 import { FaultyCluster, withCluster } from '../faulty-cluster.ts'
 import { rotatingPlacement } from '../placement.ts'
 import { absence } from './absence.ts'

@@ -1,6 +1,6 @@
 // Faults of etcd itself. Network faults reach its members as they reach any machine.
 
-import { LOGIN } from '../../etcd/auth-suite.ts'
+import { LOGIN } from '../../broker/controller/backends/etcd/auth-suite.ts'
 import type { Fault } from './faults.ts'
 
 /** The brokers have a login, which they need once `etcdAuthChange` has enabled authentication. */

@@ -69,7 +69,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     broken: 'if (healthy.length > 0) return { set: { isr: healthy, leader: healthy[0]! } }; const successors = healthy',
     workloads: [],
     faults: [],
-    test: 'test/broker/health/hand-over.slow.ts',
+    test: 'test/broker/replication/health/hand-over.slow.ts',
   },
   "a mover's repeated batch is dropped": {
     file: 'broker/delivery/delay/append-moved.ts',

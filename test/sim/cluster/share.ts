@@ -2,7 +2,7 @@
 // share state, the group and the dead letters change leaders independently.
 
 import { strict as assert } from 'node:assert'
-import { DEAD_LETTERS, ShareWorkload } from '../../broker/share/share-workload.ts'
+import { DEAD_LETTERS, ShareWorkload } from '../../broker/delivery/share/share-workload.ts'
 import { fetchedRecords } from '../fetched.ts'
 import { createTopics, type Stage, type Workload } from './workload.ts'
 

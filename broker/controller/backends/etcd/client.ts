@@ -1,6 +1,6 @@
 // The part of etcd's v3 API that Milena uses, and its JSON encoding: keys and values in base64, 64-bit integers as
 // strings, and false, 0 and empty lists omitted. The gateway ignores fields that it does not know, so a misspelt
-// compare would write unfenced; test/etcd/suite.ts checks each one against a real etcd.
+// compare would write unfenced; test/broker/controller/backends/etcd/suite.ts checks each one against a real etcd.
 
 import type { EtcdEndpoint } from '../../../config/etcd.ts'
 import { EtcdError } from './etcd-error.ts'

@@ -4,9 +4,9 @@ import t from 'tap'
 import { scramClient } from '../../../../client/connection/sasl/client.ts'
 import { SCRAM_HASHES } from '../../../../client/connection/sasl/scram-keys.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { SimulatedCluster } from '../../cluster.ts'
-import { type Client, World } from '../../harness.ts'
-import { authenticate, logIn, plainListener } from '../../sasl-client.ts'
+import { type Client, World } from '../../../harness/broker.ts'
+import { SimulatedCluster } from '../../../harness/cluster.ts'
+import { authenticate, logIn, plainListener } from '../../../harness/sasl-client.ts'
 
 const PROPERTIES = {
   ...plainListener('alice', 'bob', 'eve'),

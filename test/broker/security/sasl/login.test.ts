@@ -8,9 +8,9 @@ import { PendingLogins } from '../../../../broker/network/pending-logins.ts'
 import { plainClient, scramClient } from '../../../../client/connection/sasl/client.ts'
 import { SCRAM_HASHES, saltPasswordSync } from '../../../../client/connection/sasl/scram-keys.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { SimulatedCluster } from '../../cluster.ts'
-import { batchOf, type Client, World } from '../../harness.ts'
-import { authenticate, logIn, PLAIN_MODULE, plainListener, SCRAM_MODULE } from '../../sasl-client.ts'
+import { batchOf, type Client, World } from '../../../harness/broker.ts'
+import { SimulatedCluster } from '../../../harness/cluster.ts'
+import { authenticate, logIn, PLAIN_MODULE, plainListener, SCRAM_MODULE } from '../../../harness/sasl-client.ts'
 import { setConfig } from '../secured.ts'
 
 const [SHA_256, SHA_512] = [SCRAM_HASHES[0]!, SCRAM_HASHES[1]!]

@@ -12,8 +12,8 @@ import { oauthBearerClient } from '../../../../client/connection/sasl/client.ts'
 import { realHost } from '../../../../host/real/host.ts'
 import { memoryDisk } from '../../../../host/simulated/memory-disk.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { IdentityProvider, SigningKey } from '../../../identity-provider.ts'
-import { WireClient } from '../../../wire-client.ts'
+import { IdentityProvider, SigningKey } from '../../../harness/identity-provider.ts'
+import { WireClient } from '../../../harness/wire-client.ts'
 
 const OAUTH = 'org.apache.kafka.common.security.oauthbearer'
 const VALIDATOR = `${OAUTH}.OAuthBearerValidatorCallbackHandler`

@@ -16,9 +16,9 @@ import {
 } from '../../../../client/connection/sasl/scram-keys.ts'
 import { base64, xor } from '../../../../client/connection/sasl/scram-messages.ts'
 import { SeededRandom } from '../../../../host/simulated/random.ts'
+import { World } from '../../../harness/broker.ts'
+import { logIn, plainListener } from '../../../harness/sasl-client.ts'
 import { seed } from '../../../host/implementations.ts'
-import { World } from '../../harness.ts'
-import { logIn, plainListener } from '../../sasl-client.ts'
 
 const ROUNDS = Number(process.env['FUZZ_ROUNDS'] ?? 2000)
 const random = new SeededRandom(seed)

@@ -13,8 +13,8 @@ import { JWT_BEARER_RETRIEVER, SaslSettings } from '../../../../broker/security/
 import { AccessTokens } from '../../../../client/connection/sasl/access-tokens.ts'
 import { realHost } from '../../../../host/real/host.ts'
 import { memoryDisk } from '../../../../host/simulated/memory-disk.ts'
-import { Authority, type Credentials, pemProperties } from '../../../certificates.ts'
-import { AUDIENCE, ISSUER, SigningKey } from '../../../identity-provider.ts'
+import { Authority, type Credentials, pemProperties } from '../../../harness/certificates.ts'
+import { AUDIENCE, ISSUER, SigningKey } from '../../../harness/identity-provider.ts'
 
 const time = { aheadMs: 0 }
 const real = realHost({ writeLog() {} })

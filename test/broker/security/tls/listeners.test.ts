@@ -14,11 +14,11 @@ import { memoryDisk } from '../../../../host/simulated/memory-disk.ts'
 import { SeededRandom } from '../../../../host/simulated/random.ts'
 import { HANDSHAKE_FAILED, type TlsClientOptions } from '../../../../host/tls.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { Authority, type Credentials, clientOptions, EXPIRED, pemProperties } from '../../../certificates.ts'
+import { batchOf, Client } from '../../../harness/broker.ts'
+import { Authority, type Credentials, clientOptions, EXPIRED, pemProperties } from '../../../harness/certificates.ts'
+import { SimulatedCluster } from '../../../harness/cluster.ts'
+import { WireClient } from '../../../harness/wire-client.ts'
 import { seed } from '../../../host/implementations.ts'
-import { WireClient } from '../../../wire-client.ts'
-import { SimulatedCluster } from '../../cluster.ts'
-import { batchOf, Client } from '../../harness.ts'
 
 type Properties = Record<string, string>
 

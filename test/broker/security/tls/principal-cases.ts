@@ -1,6 +1,6 @@
 // Subjects and mapping rules with the names that Kafka gives them. test/clients/tls.ts asks Kafka's own classes.
 
-import { attribute, nameOf } from '../../../certificates.ts'
+import { attribute, nameOf } from '../../../harness/certificates.ts'
 
 const PRINTABLE = 19
 const T61 = 20

@@ -7,7 +7,7 @@ import { underPrefix } from '../../../../broker/security/tls/settings.ts'
 import { realHost } from '../../../../host/real/host.ts'
 import { nameOptions } from '../../../../host/real/tls/context.ts'
 import { serverNameOf } from '../../../../host/server-names.ts'
-import { Authority, type Credentials, clientOptions, EXPIRED, pemProperties } from '../../../certificates.ts'
+import { Authority, type Credentials, clientOptions, EXPIRED, pemProperties } from '../../../harness/certificates.ts'
 import { NAME_CASES } from './name-cases.ts'
 
 const root = new Authority()

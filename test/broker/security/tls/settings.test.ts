@@ -9,7 +9,7 @@ import { parsePrincipalRules } from '../../../../broker/security/tls/principal-r
 import { TlsConfigError, underPrefix } from '../../../../broker/security/tls/settings.ts'
 import { SeededRandom } from '../../../../host/simulated/random.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
-import { Authority, EXPIRED, pemProperties } from '../../../certificates.ts'
+import { Authority, EXPIRED, pemProperties } from '../../../harness/certificates.ts'
 import { seed } from '../../../host/implementations.ts'
 import { LEGACY_STRING_CASES, RULE_CASES, SUBJECT_CASES } from './principal-cases.ts'
 import { jksOf, jksWith, pkcs12Of } from './stores.ts'

@@ -2,7 +2,7 @@
 
 import { createHash, createHmac, createPrivateKey, X509Certificate } from 'node:crypto'
 import forge from 'node-forge'
-import { type Credentials, der } from '../../../certificates.ts'
+import { type Credentials, der } from '../../../harness/certificates.ts'
 
 const sha1 = (...parts: Uint8Array[]) => createHash('sha1').update(Buffer.concat(parts)).digest()
 const utf16 = (text: string) => Buffer.from(text, 'utf16le').swap16()

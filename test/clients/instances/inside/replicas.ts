@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { INSTANCE_ERROR } from '../../../../service/instances/errors.ts'
-import { RealEtcd } from '../../../etcd/real-etcd.ts'
+import { RealEtcd } from '../../../broker/controller/backends/etcd/real-etcd.ts'
 import { milenaCommand } from '../../built.ts'
 import type { Report } from '../../harness.ts'
 import { consume, produce } from '../kafka.ts'

@@ -3,7 +3,7 @@
 import t from 'tap'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
 import { ConsumerProtocolAssignment } from '../../../../../protocol/messages/groups/consumer-protocol.ts'
-import { SimulatedCluster } from '../../../cluster.ts'
+import { SimulatedCluster } from '../../../../harness/cluster.ts'
 import { subscription, World } from '../harness.ts'
 
 const { NONE, REBALANCE_IN_PROGRESS } = ErrorCode

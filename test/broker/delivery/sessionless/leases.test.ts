@@ -1,0 +1,265 @@
+import t from 'tap'
+import { subscriberId } from '../../../../broker/coordinator/share/subscribers.ts'
+import { OUTCOME } from '../../../../broker/delivery/sessionless/calls.ts'
+import { ACCEPT } from '../../../../broker/delivery/share/record-state.ts'
+import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { buildBatch } from '../../../../protocol/records/builder.ts'
+import { batchOf } from '../../../harness/broker.ts'
+import { Nodes } from '../../../harness/nodes.ts'
+import { batch, joined, prepareGroup, values } from '../share/harness.ts'
+
+const { CONFIRMED, RELEASED, INVALID } = OUTCOME
+const PROPERTIES = { 'errors.deadletterqueue.auto.create.topics.enable': 'true' }
+const texts = (records) => records.map(({ value }) => Buffer.from(value).toString())
+const labelled = (entries) =>
+  buildBatch({
+    timestamp: 1_767_225_600_000,
+    compression: 'gzip',
+    records: entries.map(([value, headers]) => ({
+      key: null,
+      value: Buffer.from(value),
+      headers: headers.map(([key, text]) => ({ key, value: Buffer.from(text) })),
+    })),
+  })
+
+/** The topic `q`, with its replicas on `brokerIds`, and the group `g`. The coordinators are on node 1. */
+async function start(configs = {}, brokerIds = [1]) {
+  const cluster = await Nodes.start(1, PROPERTIES)
+  const { simulation } = cluster
+  const client = await cluster.connect(1)
+  await prepareGroup(cluster, client, 'g', { 'milena.delivery.limit': '-1', ...configs })
+  await client.request('FindCoordinator', 6, { keyType: 2, coordinatorKeys: [`g:${'A'.repeat(22)}:0`] })
+  await simulation.run(500)
+  for (const id of brokerIds) if (id !== 1) await cluster.start(id, PROPERTIES)
+  const assignments = [{ partitionIndex: 0, brokerIds }]
+  const topics = [{ name: 'q', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }]
+  const { topicId } = (await client.request('CreateTopics', 7, { topics, timeoutMs: 5000 })).topics[0]
+  const reset = (startOffset) => {
+    const partitions = [{ partitionIndex: 0, startOffset: BigInt(startOffset) }]
+    return client.request('AlterShareGroupOffsets', 0, { groupId: 'g', topics: [{ topicName: 'q', partitions }] })
+  }
+  await reset(0)
+  await simulation.run(500)
+  const { leases } = cluster.services(1)
+  const of = (groupId = 'g') => ({ groupId, topicId })
+  const limits = { maxRecords: 10, maxPayloadSize: 1 << 19, lockDurationMs: 30_000, waitMs: 100 }
+  const poll = (options = {}, groupId = 'g') => leases.receive(of(groupId), { ...limits, ...options })
+  const receive = async (options = {}, groupId = 'g') => (await simulation.complete(poll(options, groupId))).records
+  const acknowledge = (records, isSuccess = (_) => true, groupId = 'g') => {
+    const entries = records.map((record) => ({ ...record, isSuccess: isSuccess(texts([record])[0]) }))
+    return simulation.complete(leases.acknowledge(of(groupId), entries))
+  }
+  const producer = await cluster.connect(brokerIds[0])
+  const send = (records) => producer.produce('q', Array.isArray(records) ? batchOf(records) : records)
+  const lag = async () => {
+    const { groups } = await client.request('DescribeShareGroupOffsets', 1, {
+      groups: [{ groupId: 'g', topics: null }],
+    })
+    return Number(groups[0].topics[0].partitions[0].lag)
+  }
+  return { cluster, simulation, client, topicId, leases, of, poll, receive, acknowledge, send, reset, lag }
+}
+
+t.test('a record is invisible for the duration that its call chose, and a lease works once', async (t) => {
+  const { simulation, receive, acknowledge, send, reset } = await start()
+  await send(['a', 'b'])
+  const [a, b] = await receive({ lockDurationMs: 300_000 })
+  t.strictSame(await acknowledge([{ ...a, memberId: 'other' }, b]), [INVALID, INVALID])
+  await simulation.run(299_000)
+  t.strictSame(await receive(), [])
+  t.strictSame(await acknowledge([a, a]), [CONFIRMED, INVALID])
+  t.strictSame(await acknowledge([a]), [INVALID])
+  const again = await receive({ waitMs: 5000 })
+  t.has(again, [{ offset: 1, deliveryCount: 2 }])
+  t.strictSame(await acknowledge([b]), [INVALID], 'the expired lease is refused')
+  await reset(0)
+  t.strictSame(await acknowledge(again), [INVALID], 'a reset voids leases')
+  t.strictSame(texts(await receive({ maxPayloadSize: 1 })), ['a'], 'one record is returned even if it is too large')
+})
+
+t.test('a held record does not stall the others, and the persisted state stays small', async (t) => {
+  const { cluster, receive, acknowledge, send, simulation, lag } = await start({
+    'share.partition.max.record.locks': '100',
+    'milena.labels': 'x',
+  })
+  await send(labelled(values(0, 600).map((value, index) => [value, index % 2 === 0 ? [['dms.tag', 'x']] : []])))
+  await receive({ maxRecords: 1, lockDurationMs: 300_000 })
+  let count = 0
+  for (let round = 0; round < 40; round++) {
+    const records = await receive()
+    count += records.length
+    await acknowledge(records)
+  }
+  t.equal(count, 299)
+  await simulation.run(2000)
+  t.equal(await lag(), 1)
+  cluster.services(1).shareCoordinator.forEachMachine(({ states }) => {
+    t.strictSame(
+      Array.from(states.values(), ({ state }) => state.batches.length),
+      [1],
+    )
+  })
+})
+
+t.test('a record that always fails does not starve the others, without a delivery limit', async (t) => {
+  const { receive, acknowledge, send } = await start()
+  await send(['bad', ...values(0, 25)])
+  const confirmed = []
+  for (let round = 0; round < 12; round++) {
+    const records = await receive()
+    const outcomes = await acknowledge(records, (value) => value !== 'bad')
+    confirmed.push(...texts(records.filter((_, index) => outcomes[index] === CONFIRMED)))
+  }
+  t.strictSame(confirmed, values(0, 25))
+  t.strictSame(texts(await receive()), ['bad'])
+})
+
+t.test('only the failed record becomes a dead letter, with its headers and cause', async (t) => {
+  const { simulation, client, receive, acknowledge, send } = await start({
+    'milena.delivery.limit': '1',
+    'errors.deadletterqueue.topic.name': 'dlq.g',
+  })
+  const headers = [
+    ['dms.tag', 'x'],
+    ['dms.only.group', 'g'],
+  ]
+  await send(
+    labelled([
+      ['a', []],
+      ['bad', headers],
+      ['c', []],
+      ['foreign', [['dms.only.group', 'h']]],
+    ]),
+  )
+  const records = await receive()
+  t.strictSame(await acknowledge(records, (value) => value !== 'bad'), [CONFIRMED, RELEASED, RELEASED])
+  const rest = await receive()
+  t.strictSame([texts(rest), rest[0].deliveryCount], [['c'], 1])
+  await simulation.run(31_000)
+  const { read } = await client.fetch('dlq.g', 0)
+  const ours = ({ headers }) => headers.filter(({ key }) => key.startsWith('dms.'))
+  t.strictSame(texts(read), ['bad', 'c'])
+  t.strictSame(
+    read.map((one) => texts(ours(one))),
+    [['x', 'failed'], ['timeout']],
+  )
+})
+
+t.test('labels select by or and by and, also for a share consumer', async (t) => {
+  const tags = (...labels) => labels.map((label) => ['dms.tag', label])
+  const records = () =>
+    labelled([
+      ['none', []],
+      ['x', tags('x')],
+      ['xy', tags('y', 'x')],
+      ['z', tags('z')],
+    ])
+  const any = await start({ 'milena.labels': 'x,y' })
+  await any.send(records())
+  t.strictSame(texts(await any.receive()), ['x', 'xy'])
+  const all = await start({ 'milena.labels': 'x,y', 'milena.labels.match': 'and' })
+  await all.send(records())
+  const member = await joined(all.cluster, all.client, 'g', 'm', ['q'])
+  const fetched = await all.simulation.complete(member.fetch())
+  t.strictSame(
+    fetched.records.map(({ value }) => value),
+    ['xy'],
+  )
+})
+
+t.test('FIFO delivers nothing while a record is locked, whichever kind of consumer has it', async (t) => {
+  const { cluster, simulation, client, topicId, receive, acknowledge, send } = await start({
+    'milena.fifo.enable': 'true',
+  })
+  await send(values(0, 5))
+  const member = await joined(cluster, client, 'g', 'm', ['q'])
+  const first = await receive({ maxRecords: 3 })
+  t.strictSame((await simulation.complete(member.fetch())).records, [])
+  await acknowledge(first, (value) => value !== 'v1')
+  const fetched = await simulation.complete(member.fetch({ maxRecords: 2, shareAcquireMode: 1 }))
+  t.strictSame(
+    fetched.records.map(({ value }) => value),
+    ['v1', 'v2'],
+  )
+  t.strictSame(await receive(), [])
+  await simulation.complete(member.acknowledge(topicId, 0, [batch(1, 2, ACCEPT)]))
+  const last = await receive()
+  t.strictSame(texts(last), ['v3', 'v4'])
+  await simulation.complete(member.fetch({ shareSessionEpoch: -1 }))
+  t.strictSame(await acknowledge(last), [CONFIRMED, CONFIRMED], 'leases outlive the last session')
+})
+
+t.test('every subscriber of a broadcast group gets every record, and again after a reset', async (t) => {
+  const { cluster, simulation, receive, acknowledge, send, reset } = await start({ 'milena.broadcast.enable': 'true' })
+  await send(['a', 'b'])
+  const one = subscriberId('g', 'one')
+  await acknowledge(await receive({}, one), () => true, one)
+  t.strictSame(await receive({}, one), [])
+  await reset(1)
+  t.strictSame(texts(await receive({}, one)), ['b'])
+  for (const name of ['two', 'three']) {
+    const member = await joined(cluster, await cluster.connect(1, name), 'g', name, ['q'])
+    t.strictSame(
+      (await simulation.complete(member.fetch())).records.map(({ value }) => value),
+      ['b'],
+    )
+  }
+})
+
+t.test('a waiting call pauses between reads that fail', async (t) => {
+  const { cluster, simulation, poll, send } = await start()
+  await send(['a'])
+  const { log } = cluster.services(1).replicas.partition('q', 0)
+  let readCount = 0
+  log.read = (_offset, _size, _end, _needsOne, done) => {
+    readCount++
+    done(ErrorCode.KAFKA_STORAGE_ERROR, [], 0, 0)
+  }
+  t.equal((await simulation.complete(poll({ waitMs: 1000 }))).errorCode, ErrorCode.KAFKA_STORAGE_ERROR)
+  t.ok(readCount <= 12, `${readCount} reads`)
+})
+
+t.test('chosen records are claimed out of order, and locks are described', async (t) => {
+  const { simulation, leases, of, receive, acknowledge, send } = await start()
+  await send(values(0, 4))
+  const { records } = await simulation.complete(leases.claim(of(), 0, [2, 99], 15_000))
+  t.strictSame(texts(records), ['v2'])
+  const { runs } = await simulation.complete(leases.describe(of(), 0))
+  t.has(runs[1], { firstOffset: 2, lastOffset: 2, memberId: records[0].memberId })
+  await acknowledge(records)
+  t.strictSame(texts(await receive()), ['v0', 'v1', 'v3'])
+})
+
+t.test('a waiting call at another node is woken, and a new leader honours its lease', async (t) => {
+  const { cluster, simulation, poll, receive, acknowledge, send } = await start({}, [2, 3])
+  const abort = new AbortController()
+  const [aborted, waiting] = [poll({ waitMs: 60_000, signal: abort.signal }), poll({ waitMs: 60_000 })]
+  await simulation.run(1000)
+  abort.abort()
+  let records = []
+  void waiting.then((acquired) => {
+    records = acquired.records
+  })
+  await send(['a', 'b'])
+  await simulation.run(500)
+  t.strictSame(await aborted, { errorCode: ErrorCode.NONE, records: [] })
+  t.strictSame(texts(records), ['a', 'b'])
+  await cluster.stop(2)
+  t.strictSame(await acknowledge([records[1]]), [CONFIRMED])
+  t.strictSame(texts(await receive()), ['a'])
+})
+
+t.test('a replaced leader does not deliver a record that was confirmed through its successor', async (t) => {
+  const { cluster, simulation, client, of, receive, acknowledge, send } = await start({}, [2, 3])
+  const limits = { maxRecords: 1, maxPayloadSize: 1 << 19, lockDurationMs: 30_000, waitMs: 0 }
+  await send(['a', 'b'])
+  await acknowledge(await receive({ maxRecords: 1, waitMs: 5000 }))
+  // Node 2 stays unfenced, but hears of the election late.
+  simulation.network.delay('node1', 'node2', 3000)
+  const topics = [{ name: 'q', partitions: [{ partitionIndex: 0, replicas: [3] }] }]
+  await client.request('AlterPartitionReassignments', 0, { timeoutMs: 5000, topics })
+  const records = await receive({ waitMs: 1000 })
+  t.strictSame([texts(records), await acknowledge(records)], [['b'], [CONFIRMED]])
+  t.ok(cluster.services(2).replicas.partition('q', 0).isLeader)
+  t.strictSame((await simulation.complete(cluster.services(2).leases.receive(of(), limits))).records, [])
+})

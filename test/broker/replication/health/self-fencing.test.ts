@@ -1,0 +1,22 @@
+import t from 'tap'
+import { nextSelfFencing } from '../../../../broker/replication/health/self-fencing.ts'
+
+/** Broker 1 decides. */
+function next(state, ...partitions) {
+  const brokers = new Map([1, 2, 3].map((id) => [id, { id, fenced: false, inControlledShutdown: false, features: [] }]))
+  const topics = [{ name: 't', partitions: partitions.map((one) => ({ leader: 1, replicas: [1, 2, 3], ...one })) }]
+  return nextSelfFencing(state, { brokers, topics }, 1, () => 2)
+}
+
+await t.test('an unhealthy broker asks to be fenced only if the others can commit without it', async (t) => {
+  t.equal(next('undecided', { isr: [1, 2, 3] }), 'fenced')
+  t.equal(next('undecided', { isr: [1, 2] }), 'undecided')
+  t.equal(next('undecided', { isr: [1, 2, 3] }, { isr: [1] }), 'undecided', 'a partition would go offline')
+  t.equal(next('undecided', { leader: 2, isr: [2, 3] }), 'undecided', 'nothing waits for it')
+})
+
+await t.test('it returns when a partition has no leader, and does not ask again', async (t) => {
+  t.equal(next('fenced', { leader: 2, isr: [2, 3] }), 'fenced')
+  t.equal(next('fenced', { leader: -1, isr: [] }), 'needed')
+  t.equal(next('needed', { isr: [1, 2, 3] }), 'needed')
+})

@@ -1,0 +1,90 @@
+// Several brokers on simulated machines `node1`, `node2`, …. Node 1 is also the controller, which the others join; or,
+// with the option `etcdMembers`, the metadata is in a model of etcd and any node may be the controller.
+
+import { Broker } from '../../broker/assembly/broker.ts'
+import type { PropertyValue } from '../../broker/assembly/options.ts'
+import { loadBalancer } from '../../broker/controller/balance/upkeep.ts'
+import type { SimulatedNode } from '../../host/simulated/node.ts'
+import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
+import { EtcdModel } from '../broker/controller/backends/etcd/model.ts'
+import { seed } from '../host/implementations.ts'
+import { Client } from './broker.ts'
+
+type Properties = Readonly<Record<string, PropertyValue>>
+
+const CONTROLLER_ID = 1
+
+await loadBalancer()
+
+export class SimulatedCluster {
+  readonly simulation: Simulation
+  readonly etcd: EtcdModel | null
+  /** By node id, as last started. */
+  readonly brokers = new Map<number, Broker>()
+  readonly #properties: Properties
+  readonly #started = new Set<number>()
+
+  /** `properties` apply to every node. */
+  constructor(properties: Properties = {}, simulationSeed = seed, { etcdMembers = 0 } = {}) {
+    this.simulation = simulate(simulationSeed)
+    this.etcd = etcdMembers === 0 ? null : new EtcdModel(this.simulation, etcdMembers)
+    this.#properties = properties
+  }
+
+  static async start(nodeCount: number, properties: Properties = {}): Promise<SimulatedCluster> {
+    const cluster = new SimulatedCluster(properties)
+    for (let id = 1; id <= nodeCount; id++) await cluster.start(id)
+    return cluster
+  }
+
+  /** The node that etcd names as the controller; null while there is none. */
+  get controllerId(): number | null {
+    if (this.etcd === null) return CONTROLLER_ID
+    const leader = JSON.parse(this.etcd.store.get('/milena/default/leader') ?? 'null')
+    return leader === null || leader.epoch === 0 ? null : leader.nodeId
+  }
+
+  node(id: number): SimulatedNode {
+    return this.simulation.node(`node${id}`)
+  }
+
+  /** Begins a start without running the simulation. A machine that has run before is restarted with its disk. */
+  launch(id: number, properties: Properties = {}, signal?: AbortSignal): Promise<Broker> {
+    const host = this.#started.has(id) ? this.node(id).restart() : this.node(id).host
+    this.#started.add(id)
+    const listeners = `PLAINTEXT://node${id}:9092`
+    const role =
+      this.etcd !== null
+        ? { listeners, 'milena.etcd.endpoints': this.etcd.endpoints }
+        : id === CONTROLLER_ID
+          ? { listeners: `${listeners},CONTROLLER://node${id}:9093` }
+          : { listeners, 'process.roles': 'broker', 'controller.quorum.bootstrap.servers': `node${CONTROLLER_ID}:9093` }
+    const defaults = {
+      'node.id': String(id),
+      'log.dirs': '/data',
+      'offsets.topic.num.partitions': '2',
+      'group.initial.rebalance.delay.ms': '0',
+    }
+    return Broker.start({ host, signal, properties: { ...defaults, ...role, ...this.#properties, ...properties } })
+  }
+
+  async start(id: number, properties: Properties = {}): Promise<Broker> {
+    const broker = await this.simulation.complete(this.launch(id, properties))
+    this.brokers.set(id, broker)
+    return broker
+  }
+
+  async stop(id: number): Promise<void> {
+    await this.simulation.complete(this.brokers.get(id)!.stop())
+  }
+
+  async connect(id: number, clientId = 'test', port = 9092): Promise<Client> {
+    const { network } = this.simulation.node('client').host
+    const connection = await this.simulation.complete(network.connect({ host: `node${id}`, port }))
+    return new Client(this.simulation, connection, clientId)
+  }
+
+  logLines(id: number): string[] {
+    return this.node(id).logger.lines()
+  }
+}

@@ -1,0 +1,8 @@
+// Loads the modules that a node with a service imports on demand. In a simulation, virtual time would race ahead while
+// the node imports them, so a seed would not replay, and a slow machine would pass a virtual time limit.
+
+import '../../broker/security/audit/audit-log.ts'
+import '../../service/monitoring/sampler.ts'
+import '../../service/instances/runtime/runtime.ts'
+import '../../service/api/route-table.ts'
+import '../../service/service.ts'
