@@ -1,6 +1,6 @@
 // What `npm start` runs and npm publishes: the whole broker in one file. Node and V8 take their time and memory by the
 // module rather than by the byte: 543 modules start with 260 ms of CPU and idle at 76 MB, the one file with 125 ms and
-// 66 MB. See docs/decisions/start-up.md.
+// 66 MB. See docs/internals/decisions/start-up.md.
 //
 // Runs before every start (0.2 s), so what is built is never older than the source, and no stamp has to say so. A
 // broker that starts meanwhile reads whole files: they are replaced, and only where they differ.

@@ -1,6 +1,6 @@
 // The exit codes of the client commands, and the error that ends a command with one of them.
 
-/** Scripts depend on these numbers; docs/CLI.md lists them. */
+/** Scripts depend on these numbers; docs/reference/cli.md lists them. */
 export const ExitCode = {
   OK: 0,
   /** The operation was refused or failed, in whole or in part. */

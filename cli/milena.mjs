@@ -63,7 +63,7 @@ function begin() {
   module.enableCompileCache()
   if (!isBroker) return
   // Before the pool is first used. Threads that wait for the device cost little (0.4 MB), and the more logs are
-  // synced at once, the less each sync costs: docs/decisions/group-commit.md.
+  // synced at once, the less each sync costs: docs/internals/decisions/group-commit.md.
   process.env.UV_THREADPOOL_SIZE ??= '64'
 }
 

@@ -1,4 +1,4 @@
-// The entry of the web console (docs/CONSOLE.md). views/areas.ts says how to add a view.
+// The entry of the web console (docs/guides/console.md). views/areas.ts says how to add a view.
 
 import { render } from 'preact'
 import { renderVisibleText } from './core/visible-text.ts'

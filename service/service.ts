@@ -1,4 +1,4 @@
-// The message service of one node (docs/REST.md). It is loaded only if milena.service.listeners is set, and only once
+// The message service of one node (docs/reference/rest.md). It is loaded only if milena.service.listeners is set, and only once
 // the Kafka listeners serve.
 
 import type { Services } from '../broker/api/services.ts'

@@ -1,4 +1,4 @@
-// The composition root: a broker, put together in the order of docs/ARCHITECTURE.md.
+// The composition root: a broker, put together in the order of docs/internals/architecture.md.
 // `assemble` lists the steps. Each step's comment says why it stands where it does, and it uses only earlier steps.
 //
 // Each part registers its shutdown hook as soon as it exists, so that a failed start leaves nothing behind. Hooks run

@@ -1,5 +1,5 @@
 // The property names of librdkafka, which kcat and the Python and .NET clients use, as those of Kafka's Java client.
-// Source: librdkafka's CONFIGURATION.md.
+// Source: librdkafka's docs/guides/configure.md.
 
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'

@@ -3,7 +3,7 @@
 //   bytes · part · bytes · part … ──► bytes and a piece ──► accepted at once: next piece, within the time budget
 //                                                       └─► not accepted: next piece after the drain
 //
-// This takes a quarter less CPU than reading everything first (docs/decisions/fetch-without-sendfile.md).
+// This takes a quarter less CPU than reading everything first (docs/internals/decisions/fetch-without-sendfile.md).
 
 import { DiskError } from '../disk.ts'
 import { type Chunk, dropChunks, type FilePart, isPart } from '../file-part.ts'

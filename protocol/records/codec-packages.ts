@@ -2,7 +2,7 @@
  * The native packages of lz4 and snappy. Each is loaded at its first use; a load that fails is tried again.
  *
  * Their asynchronous functions are left out on purpose. Each thread of the pool keeps the memory of its results, which
- * adds up to a gigabyte with 64 threads (docs/decisions/native-packages.md).
+ * adds up to a gigabyte with 64 threads (docs/internals/decisions/native-packages.md).
  */
 
 import { loadNativePackage, PackageUnavailable } from '../native-package.ts'

@@ -1,4 +1,4 @@
-// A dedicated Kafka instance as the catalog holds it (docs/INSTANCES.md). Requests change the definition, each node
+// A dedicated Kafka instance as the catalog holds it (docs/reference/instances.md). Requests change the definition, each node
 // reports on the broker that it runs, and the catalog's leader moves the instance to its next state.
 //
 //   creating ──▶ running ◀──▶ restarting, extending, updating

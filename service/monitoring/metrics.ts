@@ -1,4 +1,4 @@
-// The metrics of Cloud Eye's namespace SYS.DMS that Milena measures (docs/MONITORING.md).
+// The metrics of Cloud Eye's namespace SYS.DMS that Milena measures (docs/guides/monitor.md).
 
 export const NAMESPACE = 'SYS.DMS'
 

@@ -1,5 +1,5 @@
 // The counters of queues and groups, derived from offsets and the durable delivery state. They are the same at every
-// node and survive restarts. docs/QUEUES.md says when they are bounds.
+// node and survive restarts. docs/reference/queues.md says when they are bounds.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ApiFailure } from '../http/failure.ts'

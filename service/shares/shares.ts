@@ -1,4 +1,4 @@
-// The pools of one node's REST service (docs/REST.md, "Shares"), and the count of what they have refused.
+// The pools of one node's REST service (docs/reference/rest.md, "Shares"), and the count of what they have refused.
 
 import type { Services } from '../../broker/api/services.ts'
 import { type Family, family } from '../../broker/metrics/exposition.ts'

@@ -17,7 +17,7 @@ import { Child } from './harness.ts'
 
 const TOPIC = 'secret'
 const ROOT_TOKEN = 'root-of-a-test'
-/** As docs/ENCRYPTION.md prints it. */
+/** As docs/guides/encryption.md prints it. */
 const POLICY = `
 path "transit/encrypt/milena" { capabilities = ["update"] }
 path "transit/decrypt/milena" { capabilities = ["update"] }`

@@ -1,13 +1,13 @@
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import t from 'tap'
 import { LOGGERS } from '../../broker/config/loggers.ts'
-import { generatedPages } from '../../docs/generate.ts'
+import { generatedPages } from '../../scripts/generate-docs.ts'
 import { files } from './source-files.ts'
 
 const repository = new URL('../../', import.meta.url)
 const read = (name: string): string => readFileSync(new URL(name, repository), 'utf8')
 
-t.test('the generated sections are up to date: node docs/generate.ts', async (t) => {
+t.test('the generated sections are up to date: node scripts/generate-docs.ts', async (t) => {
   for (const [page, text] of await generatedPages()) t.equal(read(page), text, page)
 })
 
@@ -60,23 +60,23 @@ t.test('every page of the manual is linked from its index', async (t) => {
       (page) => page !== 'README.md' && !read(index).includes(`](${prefix}${page})`),
     )
   t.strictSame(unlinked('README.md', 'docs/', 'docs/'), [])
-  t.strictSame(unlinked('docs/decisions/README.md', 'docs/decisions/', ''), [])
+  t.strictSame(unlinked('docs/internals/decisions/README.md', 'docs/internals/decisions/', ''), [])
 })
 
-t.test('docs/LOGGING.md names every logger', async (t) => {
-  const page = read('docs/LOGGING.md')
+t.test('docs/reference/logging.md names every logger', async (t) => {
+  const page = read('docs/reference/logging.md')
   t.strictSame(
     Object.values(LOGGERS).filter((name) => !page.includes(`\`${name}\``)),
     [],
   )
 })
 
-t.test('every log message in docs/TROUBLESHOOTING.md is in the source', async (t) => {
+t.test('every log message in docs/guides/troubleshoot.md is in the source', async (t) => {
   const source = files(['ts'])
     .filter(({ path }) => !/^(test|bench|docs)\//.test(path))
     .map(({ text }) => text)
     .join('\n')
-  const [, section = ''] = read('docs/TROUBLESHOOTING.md').split('## Log messages to act on')
+  const [, section = ''] = read('docs/guides/troubleshoot.md').split('## Log messages to act on')
   const firstCells = [...section.matchAll(/^\| (`.*?) \|/gm)].map(([, cell = '']) => cell)
   // An ellipsis stands for a variable part, and key=value for a field of the line.
   const phrases = firstCells

@@ -13,7 +13,7 @@ export function parseServiceListener(url: string): { scheme: string; name: strin
 export const serviceConfigs = {
   'milena.service.listeners': list(null, {
     check: (text) => (splitList(text).every(parseServiceListener) ? null : 'Must be http(s)://HOST:PORT'),
-    doc: 'Where the REST API is served, as http://127.0.0.1:9292 or https://:9292; see REST.md.',
+    doc: 'Where the REST API is served, as http://127.0.0.1:9292 or https://:9292; see docs/reference/rest.md.',
   }),
   'milena.service.listeners.optional': boolean(false, {
     internal: true,

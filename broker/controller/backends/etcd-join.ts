@@ -163,7 +163,7 @@ export class EtcdJoin {
     const ids = await this.#survivorIds()
     if (ids.length > 0) {
       const found = `etcd has lost the cluster at ${this.#store.keys.prefix}, whose nodes ${ids.join(', ')} still run`
-      throw new EtcdError('unavailable', `${found}: restore it as "Backup and restore" in docs/ETCD.md says`)
+      throw new EtcdError('unavailable', `${found}: restore it as "Backup and restore" in docs/guides/etcd.md says`)
     }
     if (clock.monotonic() - this.#outageMs >= ANNOUNCED_WITHIN_MS) return true
     await pause(timers, RETRY_MS)

@@ -38,7 +38,7 @@ export function refuseSuperseded(disk: Disk, directory: string): void {
 
 function supersededFault(directory: string, caller: string): StorageFault {
   const found = `lacks the metadata that ${caller} has had from this controller, so it was replaced or set back`
-  const advice = 'restore it as "Losing the controller\'s disk" in docs/CLUSTER.md says'
+  const advice = 'restore it as "Losing the controller\'s disk" in docs/guides/cluster.md says'
   return new StorageFault(directory, `${found}: ${advice}, or delete ${SUPERSEDED_FILE} in it if this log is right`)
 }
 

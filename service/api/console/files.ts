@@ -1,4 +1,4 @@
-// Serves the files of the web console (docs/CONSOLE.md). The first request for one of them loads this module.
+// Serves the files of the web console (docs/guides/console.md). The first request for one of them loads this module.
 
 import { gunzipSync } from 'node:zlib'
 import { bundleConsole } from '../../../console/bundle.mjs'

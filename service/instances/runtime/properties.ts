@@ -99,7 +99,7 @@ export async function brokerProperties(
   }
 }
 
-/** The buffers and files whose default sizes are too large for a small product (docs/LIMITS.md). */
+/** The buffers and files whose default sizes are too large for a small product (docs/reference/limits.md). */
 function budgetProperties(config: BrokerConfig, instance: Instance): Properties {
   const { cpuPercent, memorySize } = resourcesPerBroker(config, instance)
   const partOf = (size: number, divisor: number, mostMb: number) =>

@@ -8,7 +8,7 @@
 //
 // Concurrent fsyncs let a journaling file system commit, and flush the device, once for many logs. The work happens at
 // the end of each event-loop turn, in this order: completed fsyncs are reported (so their responses leave in one write
-// per connection), logs are written, and the next round begins. Measurements: docs/decisions/group-commit.md.
+// per connection), logs are written, and the next round begins. Measurements: docs/internals/decisions/group-commit.md.
 //
 // A round lasts as long as its slowest fsync, so slow ones are kept out of it. Background fsyncs (of a rolled segment,
 // perhaps with a gigabyte of dirty pages) run outside the rounds, and a round that lasts too long does not delay the

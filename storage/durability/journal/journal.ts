@@ -20,7 +20,7 @@
 // - A clean stop invalidates the journal.
 //
 // This file holds the state machine (journal-state.ts). Its parts: journal-files.ts, journal-recovery.ts,
-// journal-preallocation.ts, journal-writer.ts, journal-erasure.ts. Measurements: docs/decisions/journal.md.
+// journal-preallocation.ts, journal-writer.ts, journal-erasure.ts. Measurements: docs/internals/decisions/journal.md.
 
 import { DiskError } from '../../../host/disk.ts'
 import { type Coroutine, runBlocking } from '../../../host/scheduling/coroutines.ts'
@@ -37,7 +37,7 @@ import type { JournaledLog } from './journaled-log.ts'
 
 /**
  * Journaled bytes are written twice, which must cost less than the fsyncs that it saves. A record saves more of them
- * the more logs share it, so the limit of an entry grows with the number of busy logs (docs/decisions/journal.md).
+ * the more logs share it, so the limit of an entry grows with the number of busy logs (docs/internals/decisions/journal.md).
  */
 const ENTRY_SIZE_PER_BUSY_LOG = 32 * 1024
 const MAX_ENTRY_SIZE = 96 * 1024

@@ -1,4 +1,4 @@
-// The overview of the cluster, and that of one project's queues (docs/CONSOLE.md).
+// The overview of the cluster, and that of one project's queues (docs/guides/console.md).
 
 import type { Static } from 'typebox'
 import { owningGroup } from '../../../../broker/coordinator/share/subscribers.ts'

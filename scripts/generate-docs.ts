@@ -1,0 +1,32 @@
+// Writes the parts of the manual that come from the code or from the benchmark results: `node scripts/generate-docs.ts`.
+// test/tidy fails when one of them is out of date.
+
+import { readFileSync, writeFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
+import { comparisonSections } from './doc-generators/comparison.ts'
+import { figureSections } from './doc-generators/figures.ts'
+import { type Sections, withSections } from './doc-generators/markdown.ts'
+import { metricSections } from './doc-generators/metrics.ts'
+import { propertySections } from './doc-generators/properties.ts'
+import { protocolSections } from './doc-generators/protocol.ts'
+
+const fileOf = (page: string): URL => new URL(`../${page}`, import.meta.url)
+
+/** The up-to-date text of every page that has generated sections, by its path in the repository. */
+export async function generatedPages(): Promise<Map<string, string>> {
+  const { headline, comparison } = comparisonSections()
+  const pages: Readonly<Record<string, Sections>> = {
+    'README.md': { headline },
+    'docs/reference/metrics.md': await metricSections(),
+    'docs/reference/performance.md': { ...figureSections(), comparison },
+    'docs/reference/properties.md': propertySections(),
+    'docs/reference/kafka-apis.md': protocolSections(),
+  }
+  return new Map(
+    Object.entries(pages).map(([page, sections]) => [page, withSections(readFileSync(fileOf(page), 'utf8'), sections)]),
+  )
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  for (const [page, text] of await generatedPages()) writeFileSync(fileOf(page), text)
+}
