@@ -1,5 +1,5 @@
-// Writes the parts of the manual that come from the code or from the benchmark results: `node scripts/generate-docs.ts`.
-// test/tidy fails when one of them is out of date.
+// Writes the parts of the manual that come from the code or from the benchmark results: `node
+// scripts/generate-docs.ts`. test/tidy fails when one of them is out of date.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'

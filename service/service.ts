@@ -1,5 +1,5 @@
-// The message service of one node (docs/reference/rest.md). It is loaded only if milena.service.listeners is set, and only once
-// the Kafka listeners serve.
+// The message service of one node (docs/reference/rest.md). It is loaded only if milena.service.listeners is set, and
+// only once the Kafka listeners serve.
 
 import type { Services } from '../broker/api/services.ts'
 import { ListenerError } from '../broker/network/listeners.ts'

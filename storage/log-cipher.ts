@@ -1,4 +1,5 @@
-// What a log needs to keep its batches encrypted (protocol/records/sealed.ts). broker/security/encryption/ implements it.
+// What a log needs to keep its batches encrypted (protocol/records/sealed.ts). broker/security/encryption/ implements
+// it.
 
 import { batchSize, viewOf } from '../protocol/records/batch.ts'
 import { isSealed, SEALED_OVERHEAD } from '../protocol/records/sealed.ts'

@@ -1,6 +1,6 @@
-// Topics that belong to another one (docs/reference/delay-and-views.md): the inlet in which a topic's delayed records wait, and views,
-// which hold a source topic's matching records. Only the controller writes the configs that link them, and each link is
-// a topic id, so a topic that is created later under the same name is not linked.
+// Topics that belong to another one (docs/reference/delay-and-views.md): the inlet in which a topic's delayed records
+// wait, and views, which hold a source topic's matching records. Only the controller writes the configs that link them,
+// and each link is a topic id, so a topic that is created later under the same name is not linked.
 
 import { type ConfigsImage, RESOURCE } from './image.ts'
 

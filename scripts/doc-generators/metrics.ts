@@ -1,5 +1,5 @@
-// The table of docs/reference/metrics.md, from a scrape of an embedded broker. Only samples show a metric's labels, and a metric
-// without samples is not scraped, so the workload here must give every metric one.
+// The table of docs/reference/metrics.md, from a scrape of an embedded broker. Only samples show a metric's labels, and
+// a metric without samples is not scraped, so the workload here must give every metric one.
 
 import { once } from 'node:events'
 import { createServer } from 'node:net'

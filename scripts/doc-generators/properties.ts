@@ -1,4 +1,5 @@
-// The tables of docs/reference/properties.md, from the configuration tables. A row has an effect if and only if it has a `doc`.
+// The tables of docs/reference/properties.md, from the configuration tables. A row has an effect if and only if it has
+// a `doc`.
 
 import { brokerConfigs, shippedProperties } from '../../broker/config/broker-configs.ts'
 import { type ConfigRow, type ConfigTable, formatNumber, UNLIMITED } from '../../broker/config/config-row.ts'

@@ -1,5 +1,5 @@
-// A dedicated Kafka instance as the catalog holds it (docs/reference/instances.md). Requests change the definition, each node
-// reports on the broker that it runs, and the catalog's leader moves the instance to its next state.
+// A dedicated Kafka instance as the catalog holds it (docs/reference/instances.md). Requests change the definition,
+// each node reports on the broker that it runs, and the catalog's leader moves the instance to its next state.
 //
 //   creating ──▶ running ◀──▶ restarting, extending, updating
 //      │            │

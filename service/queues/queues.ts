@@ -1,4 +1,5 @@
-// Starts the queues of the message service (docs/reference/queues.md). Their routes are loaded later, with the route table.
+// Starts the queues of the message service (docs/reference/queues.md). Their routes are loaded later, with the route
+// table.
 
 import type { ServiceParts } from '../parts.ts'
 import { QueueAccess } from './access.ts'

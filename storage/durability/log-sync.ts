@@ -36,7 +36,9 @@ import { SyncRun } from './sync-run.ts'
 
 /** The backoff after an fsync that could not open its file, for lack of file descriptors. */
 const RETRY_AFTER_MS = 100
-/** Write-behind starts at this many dirty bytes, a millisecond of disk time (docs/internals/decisions/write-behind.md). */
+/**
+ * Write-behind starts at this many dirty bytes, a millisecond of disk time (docs/internals/decisions/write-behind.md).
+ */
 const WRITE_BEHIND_SIZE = 512 * 1024
 /** A busy log collects up to this much if its last fsync started less than WRITE_BEHIND_INTERVAL_MS ago. */
 const MAX_WRITE_BEHIND_SIZE = 2 * 1024 * 1024

@@ -1,5 +1,5 @@
-// Runs the commands at the top of docs/guides/security.md as they are printed, but on free ports. Needs openssl, kcat and
-// Java.
+// Runs the commands at the top of docs/guides/security.md as they are printed, but on free ports. Needs openssl, kcat
+// and Java.
 //
 //   node --conditions=milena-source test/clients/secured-cluster.ts
 
@@ -29,7 +29,7 @@ for (const [name, words] of Object.entries(commands)) {
   })
 }
 
-const manual = readFileSync(join(checkout, 'docs', 'docs/guides/security.md'), 'utf8')
+const manual = readFileSync(join(checkout, 'docs/guides/security.md'), 'utf8')
 const [setup = '', usage = ''] = Array.from(manual.matchAll(/^```sh\n(.*?)\n```/gms), ([, block]) => block)
 const shell = (script: string) => ['-eo', 'pipefail', '-c', `PATH='${bin}':$PATH\n${script}`]
 const port = () => cluster.lines.map((line) => /serves 127\.0\.0\.1:(\d+)\S* \(3 nodes\)/.exec(line)?.[1]).find(Boolean)

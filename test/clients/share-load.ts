@@ -1,5 +1,6 @@
 // Members of a share group that only fetch and acknowledge, against any broker of the protocol: what it can do by
-// itself. Kafka's own perf tool spends more on itself than on the brokers it measures (docs/internals/decisions/share-groups.md).
+// itself. Kafka's own perf tool spends more on itself than on the brokers it measures
+// (docs/internals/decisions/share-groups.md).
 //
 //   node --conditions=milena-source test/clients/share-load.ts --port 9092 --topic q [--pid N] [--members 4]
 //

@@ -13,7 +13,7 @@ t.test('the generated sections are up to date: node scripts/generate-docs.ts', a
 
 t.test('every trap in test/known-traps.md has a test of that name, in that file', async (t) => {
   const root = new URL('../', import.meta.url)
-  const tests = globSync('**/*.test.ts', { cwd: root }).map((path) => path.replace(/^broker\//, ''))
+  const tests = globSync('**/*.test.ts', { cwd: root })
   const rows = read('test/known-traps.md')
     .split('\n')
     .filter((line) => line.startsWith('| ') && !line.startsWith('| Trap'))
@@ -24,8 +24,8 @@ t.test('every trap in test/known-traps.md has a test of that name, in that file'
       if (path !== undefined && tests.includes(`${path}.test.ts`)) file = path
       else if (path?.includes('/')) t.ok(existsSync(new URL(`${path}.ts`, root)), `no test ${path}`)
       if (path !== undefined || piece === undefined) continue
-      const url = [`broker/${file}`, file].map((one) => new URL(`${one}.test.ts`, root)).find((one) => existsSync(one))
-      t.ok(url !== undefined && readFileSync(url, 'utf8').includes(piece), `${file} ${piece}`)
+      const url = new URL(`${file}.test.ts`, root)
+      t.ok(existsSync(url) && readFileSync(url, 'utf8').includes(piece), `${file} ${piece}`)
     }
   }
 })
@@ -41,7 +41,7 @@ function anchorsOf(page: string): string[] {
 }
 
 t.test('every link leads to a file, and to a heading in it', async (t) => {
-  const documents = globSync(['README.md', 'docs/**/*.md', 'test/**/*.md', 'bench/**/*.md'], { cwd: repository })
+  const documents = globSync(['*.md', 'docs/*/**/*.md', 'test/**/*.md', 'bench/**/*.md'], { cwd: repository })
   t.ok(documents.length > 10)
   const broken = documents.flatMap((page) =>
     [...read(page).matchAll(/\]\((?!https?:)([^)]+)\)/g)].flatMap(([, target = '']) => {
@@ -59,7 +59,9 @@ t.test('every page of the manual is linked from its index', async (t) => {
     globSync('*.md', { cwd: new URL(folder, repository) }).filter(
       (page) => page !== 'README.md' && !read(index).includes(`](${prefix}${page})`),
     )
-  t.strictSame(unlinked('README.md', 'docs/', 'docs/'), [])
+  for (const part of ['guides', 'reference', 'internals']) {
+    t.strictSame(unlinked('README.md', `docs/${part}/`, `docs/${part}/`), [])
+  }
   t.strictSame(unlinked('docs/internals/decisions/README.md', 'docs/internals/decisions/', ''), [])
 })
 
@@ -73,7 +75,7 @@ t.test('docs/reference/logging.md names every logger', async (t) => {
 
 t.test('every log message in docs/guides/troubleshoot.md is in the source', async (t) => {
   const source = files(['ts'])
-    .filter(({ path }) => !/^(test|bench|docs)\//.test(path))
+    .filter(({ path }) => !/^(test|bench|scripts)\//.test(path))
     .map(({ text }) => text)
     .join('\n')
   const [, section = ''] = read('docs/guides/troubleshoot.md').split('## Log messages to act on')

@@ -6,162 +6,8 @@ import { codeOf, importsOf, linesWith, type SourceFile } from './source-files.ts
 
 export type Rule = (file: SourceFile) => string[]
 
-const base = ['host', 'protocol', 'broker/metadata', 'broker/config']
-/** What the controller, the handlers and SASL share of SCRAM and delegation tokens. */
-const credentials = ['client/connection/sasl/scram-keys.ts', 'broker/security/delegation-tokens.ts']
-const jsonSource = 'client/records/json-source.ts'
-const jsonParse = 'client/records/json-parse.ts'
-const partitions = [...base, 'storage', 'broker/network/peers', 'broker/replication']
-const dataPlane = [...partitions, 'broker/coordinator', 'broker/data/fetch', 'broker/data/produce']
-const served = [
-  ...dataPlane,
-  'broker/replication/log-dirs',
-  'broker/coordinator/catalog',
-  'broker/security/encryption',
-  'broker/delivery/share',
-  'broker/delivery/sessionless',
-  'broker/delivery/delay',
-  'broker/network/quotas',
-  'broker/metrics/telemetry',
-  'broker/controller',
-  ...credentials,
-  'broker/security/logins.ts',
-  'broker/security/sasl',
-  'broker/security/acl',
-  'broker/security/audit',
-  'broker/security/tls',
-]
-const requestPath = ['host', 'protocol', 'broker/api/handlers', 'broker/network', 'broker/api/services.ts']
-
 /**
- * Which way imports point: an area may import itself and what stands in its row. The longest prefix of a path is its
- * area. A request goes down this table from the end; nothing points back up.
- */
-const arrows: Readonly<Record<string, readonly string[]>> = {
-  host: [],
-  protocol: [],
-  console: [],
-  storage: ['host', 'protocol'],
-  'broker/network': ['host'],
-  'broker/network/server-limits.ts': ['host', 'broker/network', 'broker/config'],
-  'broker/network/listener-setup.ts': ['host', 'broker/network', 'broker/config'],
-  'broker/metadata': ['host', 'protocol'],
-  'broker/network/peers': ['host', 'protocol', 'broker/metadata'],
-  'broker/config': ['host', 'protocol', 'storage', 'broker/metadata'],
-  'broker/network/peers/clock': [...base, 'storage', 'broker/network/peers'],
-  'broker/network/quotas': base,
-  'broker/metrics/telemetry': base,
-  'client/connection/sasl/scram-keys.ts': ['host'],
-  'broker/security/delegation-tokens.ts': base,
-  'broker/security/logins.ts': ['host', 'broker/network'],
-  'broker/security/tls': [
-    'host',
-    'broker/security/logins.ts',
-    'broker/config',
-    'broker/network',
-    'broker/network/listener-setup.ts',
-  ],
-  'broker/security/sasl': [
-    ...base,
-    ...credentials,
-    'broker/network',
-    'broker/network/listener-setup.ts',
-    'broker/network/peers',
-    'broker/security/logins.ts',
-    'broker/security/tls',
-  ],
-  'broker/controller': [...base, ...credentials, 'storage', 'broker/network/quotas', 'broker/metrics/telemetry'],
-  'broker/controller/backends/etcd': [...base, 'storage', 'broker/controller', 'broker/network/peers'],
-  'broker/replication/log-dirs': [...base, 'storage'],
-  'broker/replication/log-dirs/open-log-dirs.ts': [...base, 'storage', 'broker/controller'],
-  'broker/replication': [...partitions, 'broker/replication/log-dirs', 'broker/network/quotas'],
-  'broker/replication/health': partitions,
-  'broker/data/fetch': partitions,
-  'broker/coordinator': partitions,
-  'broker/data/produce': [...partitions, 'broker/coordinator'],
-  'broker/coordinator/catalog': [...partitions, 'broker/coordinator'],
-  'broker/security/encryption': [...partitions, 'broker/coordinator/catalog'],
-  'broker/delivery/delay': [
-    ...dataPlane,
-    'broker/metrics',
-    'broker/delivery/share',
-    'broker/coordinator/catalog',
-    'broker/security/encryption',
-  ],
-  'broker/delivery/sessionless': [...dataPlane, 'broker/delivery/share'],
-  'broker/delivery/share': [...dataPlane, 'broker/security/encryption'],
-  'broker/security/audit': dataPlane,
-  'broker/security/acl': [...base, 'broker/security/audit', 'broker/coordinator'],
-  'broker/metrics': [
-    ...partitions,
-    'broker/network',
-    'broker/metrics/telemetry',
-    'broker/coordinator',
-    'broker/security/logins.ts',
-  ],
-  'broker/metrics/endpoints': ['host', 'broker/network', 'broker/metrics'],
-  'broker/api/services.ts': [...served, 'broker/metrics'],
-  [jsonSource]: [],
-  [jsonParse]: [jsonSource],
-  client: [
-    'host',
-    'protocol',
-    'broker/metadata',
-    'broker/network/peers',
-    'broker/security/sasl',
-    ...credentials,
-    jsonSource,
-    jsonParse,
-  ],
-  service: [
-    ...served,
-    'client',
-    jsonSource,
-    jsonParse,
-    'broker/api/services.ts',
-    'broker/metrics',
-    'broker/network',
-    'broker/api/local-client',
-  ],
-  'broker/api/handlers': [...served, 'broker/api/services.ts'],
-  'broker/api/served-call.ts': [...requestPath, 'broker/metrics', 'broker/network/quotas', 'broker/security/sasl'],
-  'broker/api/dispatch.ts': [...requestPath, 'broker/api/served-call.ts'],
-  'broker/api/local-client': [...served, ...requestPath, 'broker/api/dispatch.ts', 'client'],
-  broker: [
-    'broker/network/peers/clock',
-    'broker/api/local-client',
-    ...served,
-    ...requestPath,
-    'broker/replication/log-dirs/open-log-dirs.ts',
-    'broker/network/server-limits.ts',
-    'broker/network/listener-setup.ts',
-    'broker/metrics',
-    'broker/metrics/endpoints',
-    'broker/replication/health',
-    'broker/api/dispatch.ts',
-    'broker/controller/backends/etcd',
-    'service',
-  ],
-  cli: [
-    'client',
-    jsonSource,
-    ...credentials,
-    'broker/network/peers',
-    'broker/security/sasl',
-    'broker/security/tls',
-    'protocol',
-    'broker/metadata',
-    'broker/security/audit',
-    'host',
-    'storage',
-    'broker',
-    'broker/config',
-    'broker/network',
-  ],
-}
-
-/**
- * The same within storage/. The resource limits, the read path and the group commit are common to all logs and know
+ * The layers within storage/. The resource limits, the read path and the group commit are common to all logs and know
  * none. A segment and a producer state know their own files. The journal knows logs by an interface. The fsync of one
  * log uses its segments, its leader epochs and the journal. A log is made of all these.
  */
@@ -257,6 +103,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   'node:zlib': ['protocol/records', 'service/api/console'],
   'node:buffer': ['service', 'client/records'],
   'node:crypto': [
+    'client/connection/sasl',
     'broker/security/audit',
     'broker/controller',
     'broker/security/encryption',
@@ -265,8 +112,8 @@ const modules: Readonly<Record<string, readonly string[]>> = {
     'host',
   ],
   'node:module': ['broker/security/tls', 'broker/metrics/telemetry', 'protocol/native-package.ts', 'protocol/records'],
-  'node:path': ['storage', 'broker'],
-  'node:url': ['broker/security/sasl'],
+  'node:path': ['storage', 'broker', 'service'],
+  'node:url': ['client/connection/sasl', 'broker/security/sasl'],
   kafkajs: ['test', 'bench'],
   '@platformatic/kafka': ['test', 'bench'],
   milena: ['test', 'bench'],
@@ -276,32 +123,19 @@ const modules: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** May use what the machine offers. */
-const isRim = (path: string) => /^(host\/real|cli|console|bench|test|docs)\//.test(path)
+const isRim = (path: string) => /^(host\/real|cli|console|bench|test|scripts)\//.test(path)
 
-const isWithin = (path: string, area: string) => path === area || path.startsWith(`${area}/`)
+export const isWithin = (path: string, area: string) => path === area || path.startsWith(`${area}/`)
 
 function areaIn(table: Readonly<Record<string, readonly string[]>>): (path: string) => string | undefined {
   const areas = Object.keys(table).sort((a, b) => b.length - a.length)
   return (path) => areas.find((area) => isWithin(path, area))
 }
 
-const areaOf = areaIn(arrows)
 const storageAreaOf = areaIn(storageArrows)
 const coordinatorAreaOf = areaIn(coordinatorArrows)
 
-export const importArrows: Rule = (file) => {
-  const from = areaOf(file.path)
-  if (from === undefined) return []
-  const allowed = arrows[from]!
-  return importsOf(file).flatMap(({ target, line }) => {
-    if (!target.includes('.ts') || !/^[a-z]+\//.test(target)) return []
-    const to = areaOf(target)
-    if (to !== undefined && (to === from || allowed.includes(to))) return []
-    return [`${file.path}:${line}: ${from} must not import ${target}`]
-  })
-}
-
-/** Within an area; what lies outside is importArrows' to judge. */
+/** Within an area; what lies outside is for import-order.ts to judge. */
 const layers =
   (areaOf: (path: string) => string | undefined, arrows: Readonly<Record<string, readonly string[]>>): Rule =>
   (file) => {

@@ -18,14 +18,11 @@ export interface Import {
   readonly line: number
 }
 
-const folders = ['host', 'protocol', 'storage', 'broker', 'client', 'cli', 'bench', 'test', 'docs', 'console']
+const folders = 'host protocol storage client broker service console cli scripts bench test docs'.split(' ')
 
 /** Files of the given endings in the source folders and the root, in order. */
-export function files(shutdownHooks: readonly string[]): SourceFile[] {
-  const patterns = shutdownHooks.flatMap((ending) => [
-    `*.${ending}`,
-    ...folders.map((folder) => `${folder}/**/*.${ending}`),
-  ])
+export function files(endings: readonly string[]): SourceFile[] {
+  const patterns = endings.flatMap((ending) => [`*.${ending}`, ...folders.map((folder) => `${folder}/**/*.${ending}`)])
   const paths = globSync(patterns, { cwd: root, exclude: ['**/node_modules/**', 'bench/results/**'] })
   return paths
     .map((path) => path.replaceAll('\\', '/'))

@@ -1,11 +1,11 @@
 // The rules of the house hold; and each rule does complain where it should.
 
 import t from 'tap'
+import { importOrder, unusedExceptions } from './import-order.ts'
 import {
   circles,
   coordinatorLayers,
   headComment,
-  importArrows,
   importedModules,
   lineLengths,
   missingFiles,
@@ -30,7 +30,7 @@ function holds(name: string, rule: Rule, among = source): void {
   })
 }
 
-holds('imports point one way', importArrows)
+holds('imports point one way', importOrder)
 holds('the coordinators lie in layers', coordinatorLayers)
 holds('so does the storage', storageLayers)
 holds('packages and node modules are imported only where they belong', importedModules)
@@ -43,6 +43,10 @@ holds('no barrels', noBarrels)
 holds('no test looks for nothing with a pattern that matches anything', noEmptyPatterns)
 holds('nothing names a place outside the repository', noPlaceNames, texts)
 
+t.test('every exception to the order of imports is needed', async (t) => {
+  t.same(unusedExceptions(source), [])
+})
+
 t.test('no files import each other in a circle', async (t) => {
   t.same(circles(source), [])
 })
@@ -51,7 +55,7 @@ t.test('tests mirror the source: their folders are its folders', async (t) => {
   const folder = (path: string) => path.slice(0, path.lastIndexOf('/'))
   const folders = new Set(source.map(({ path }) => folder(path)))
   const tests = source.filter(({ path }) =>
-    /^test\/(host|protocol|storage|broker|client|cli|bench)\/.*\.test\.ts$/.test(path),
+    /^test\/(host|protocol|storage|broker|service|client|cli|bench)\/.*\.test\.ts$/.test(path),
   )
   t.same(
     tests.filter(({ path }) => !folders.has(folder(path).slice('test/'.length))).map(({ path }) => path),
@@ -65,13 +69,13 @@ t.test('comments and documents name files that are there', async (t) => {
 
 t.test('the rules see what they forbid', async (t) => {
   const complains = (rule: Rule, path: string, text: string) => rule({ path, text }).length > 0
-  t.ok(complains(importArrows, 'protocol/a.ts', "import { x } from '../host/host.ts'"))
-  t.ok(complains(importArrows, 'storage/a.ts', "import type { x } from '../broker/broker.ts'"))
-  t.ok(complains(importArrows, 'broker/network/a.ts', "import { x } from '../handlers/table.ts'"))
-  t.ok(complains(importArrows, 'broker/replication/a.ts', "} from '../coordinator/group/group.ts'"))
-  t.ok(complains(importArrows, 'broker/assembly/broker.ts', "import { x } from '../cli/serve.ts'"))
-  t.notOk(complains(importArrows, 'broker/assembly/broker.ts', "import { x } from './dispatch.ts'"))
-  t.ok(complains(importArrows, 'broker/api/served-call.ts', "import type { x } from './dispatch.ts'"))
+  const importOf = (path: string) => `import { x } from ${JSON.stringify(path).replaceAll('"', "'")}`
+  t.ok(complains(importOrder, 'protocol/a.ts', importOf('../host/a.ts')))
+  t.ok(complains(importOrder, 'storage/a.ts', importOf('../broker/a.ts')))
+  t.ok(complains(importOrder, 'broker/network/a.ts', importOf('../api/a.ts')))
+  t.ok(complains(importOrder, 'broker/api/a.ts', importOf('../../service/a.ts')))
+  t.ok(complains(importOrder, 'service/identity/a.ts', importOf('../instances/a.ts')))
+  t.notOk(complains(importOrder, 'broker/api/a.ts', importOf('../network/a.ts')))
   const group = 'broker/coordinator/group'
   t.ok(complains(coordinatorLayers, `${group}/classic/a.ts`, "import { x } from '../consumer/leave.ts'"))
   t.ok(complains(coordinatorLayers, `${group}/model/a.ts`, "import type { x } from '../group-coordinator.ts'"))
@@ -92,7 +96,6 @@ t.test('the rules see what they forbid', async (t) => {
   t.ok(complains(noMachineGlobals, 'storage/a.ts', 'setTimeout(run, 5)'))
   t.notOk(complains(noMachineGlobals, 'storage/a.ts', "// as Date.now() does\nconst x = 'Date.now'"))
   t.ok(complains(noRawMarkup, 'console/a.tsx', '<p dangerouslySetInnerHTML={html} />'))
-  t.ok(complains(importArrows, 'console/a.tsx', "import { x } from '../broker/broker.ts'"))
   t.ok(complains(lineLengths, 'a.ts', 'x'.repeat(121)))
   t.ok(complains(headComment, 'a.ts', 'import x'))
   t.ok(complains(nothingUnfinished, 'a.ts', `// TO${'DO'}: later`))

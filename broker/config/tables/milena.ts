@@ -70,7 +70,7 @@ export const milenaConfigs = {
   }),
   'milena.encryption.enable': boolean(false, {
     dynamic: 'cluster',
-    doc: 'Whether the records of topics without a setting of their own are encrypted on disk; see docs/guides/encryption.md.',
+    doc: 'Whether topics without a setting of their own are encrypted on disk; see docs/guides/encryption.md.',
   }),
   'milena.encryption.key.file': string(null, {
     nonEmpty: true,

@@ -1,6 +1,6 @@
-// The copy of the metadata (backends/metadata-copy.ts) on the brokers of one Milena controller. By it a broker refuses a
-// controller that has lost committed records, also after its own restart, and tells it so (probation.ts). From it a new
-// controller takes up the cluster.
+// The copy of the metadata (backends/metadata-copy.ts) on the brokers of one Milena controller. By it a broker refuses
+// a controller that has lost committed records, also after its own restart, and tells it so (probation.ts). From it a
+// new controller takes up the cluster.
 
 import { every } from '../../../host/scheduling/every.ts'
 import { claimDirectory } from '../../../storage/directory/claimed-directory.ts'

@@ -1,5 +1,5 @@
-// Delayed records and views (docs/reference/delay-and-views.md), as the rest of the broker sees them. The movers are loaded when the
-// metadata first shows an inlet or a view; until then this object has no timer and does no I/O.
+// Delayed records and views (docs/reference/delay-and-views.md), as the rest of the broker sees them. The movers are
+// loaded when the metadata first shows an inlet or a view; until then this object has no timer and does no I/O.
 
 import { DELAY_TARGET_ID, hasInlet, inletName, VIEW_SOURCE_ID } from '../../metadata/derived-topics.ts'
 import { CountWaiting } from './calls.ts'

@@ -37,7 +37,8 @@ import type { JournaledLog } from './journaled-log.ts'
 
 /**
  * Journaled bytes are written twice, which must cost less than the fsyncs that it saves. A record saves more of them
- * the more logs share it, so the limit of an entry grows with the number of busy logs (docs/internals/decisions/journal.md).
+ * the more logs share it, so the limit of an entry grows with the number of busy logs
+ * (docs/internals/decisions/journal.md).
  */
 const ENTRY_SIZE_PER_BUSY_LOG = 32 * 1024
 const MAX_ENTRY_SIZE = 96 * 1024

@@ -119,8 +119,10 @@ t.test('values are checked as Kafka does, in its words', (t) => {
 })
 
 t.test('whatever the broker asks for says what it does, so that nobody is told that it has no effect', async (t) => {
-  const broker = new URL('../../../broker/', import.meta.url)
-  const texts = globSync('**/*.ts', { cwd: broker }).map((path) => readFileSync(new URL(path, broker), 'utf8'))
+  const root = new URL('../../../', import.meta.url)
+  const texts = globSync('{broker,service}/**/*.ts', { cwd: root }).map((path) =>
+    readFileSync(new URL(path, root), 'utf8'),
+  )
   const asked = texts.flatMap((text) => Array.from(text.matchAll(/config\.get\('([^']+)'\)/g), ([, name]) => name!))
   const rows: ConfigTable = brokerConfigs
   t.ok(asked.length > 100)

@@ -50,7 +50,8 @@ export async function streams(s: Session, seed: number): Promise<void> {
   const join = async () => {
     const { name, instanceId, processId } = random.pick(SEATS)
     const known = [...threads.keys()].find((memberId) => memberId.startsWith(name))
-    // So is another one under an instance that is there, and this one once more is not: rows of docs/reference/differences.md.
+    // So is another one under an instance that is there, and this one once more is not: rows of
+    // docs/reference/differences.md.
     if (known !== undefined && instanceId !== null) return
     const memberId = known ?? `${name}-${walk.taken}`
     const label = `${memberId} joins`

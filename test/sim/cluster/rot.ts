@@ -111,8 +111,8 @@ interface Place {
 }
 
 /**
- * Two flips can turn one valid log into another, and docs/internals/replication.md lists them among its limits: a batch moves
- * within a gap that compaction has left, or to a neighbouring leader epoch.
+ * Two flips can turn one valid log into another, and docs/internals/replication.md lists them among its limits: a batch
+ * moves within a gap that compaction has left, or to a neighbouring leader epoch.
  */
 function mayLeaveNoTrace({ victim, batch, before, after }: Place, byte: number): boolean {
   if (byte === MAGIC - 1) return before?.epoch !== batch.epoch || after?.epoch !== batch.epoch

@@ -45,7 +45,8 @@ t.test('record counts that are wrong, under a checksum that is right', async (t)
     for (const count of [-1, 0, 1, 2, 4, 2 ** 31 - 1]) {
       const lying = counted(keyed(), count, 2)
       t.not((await client.produce(TOPIC, lying)).errorCode, ErrorCode.NONE, `${count} for 3`)
-      // Where records are not looked into, a count and an offset that agree are believed (docs/reference/differences.md).
+      // Where records are not looked into, a count and an offset that agree are believed
+      // (docs/reference/differences.md).
       if (policy === 'delete') continue
       t.not((await client.produce(TOPIC, counted(keyed(), count, count - 1))).errorCode, ErrorCode.NONE, `${count}`)
     }

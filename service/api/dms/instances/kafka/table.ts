@@ -1,4 +1,5 @@
-// The routes for what is inside an instance (docs/reference/instance-api.md). They act through the instance's Kafka protocol.
+// The routes for what is inside an instance (docs/reference/instance-api.md). They act through the instance's Kafka
+// protocol.
 
 import type { Route } from '../../../../http/route.ts'
 import type { InstanceContext } from '../../../../instances/context.ts'
