@@ -1,6 +1,6 @@
 // The HTTP and HTTPS listeners of milena.service.listeners.
 
-import type { Services } from '../broker/api/services.ts'
+import type { ServicePort } from '../broker/api/service-port.ts'
 import { parseServiceListener } from '../broker/config/tables/service.ts'
 import type { NodeTls } from '../broker/security/tls/node-tls.ts'
 import type { HttpLimits, HttpListener, HttpRequest, HttpResponse, HttpService } from '../host/http.ts'
@@ -35,7 +35,7 @@ export class ServiceListeners implements HttpService {
   readonly clientAt = networkOf
   /** With the ports that are bound. */
   readonly urls: string[] = []
-  readonly #services: Services
+  readonly #services: ServicePort
   readonly #log: RateLimitedLog
   readonly #listeners: HttpListener[] = []
   readonly #handler = Promise.withResolvers<() => Promise<Handler>>()
@@ -44,7 +44,7 @@ export class ServiceListeners implements HttpService {
   #console: Promise<ConsoleFiles> | null = null
   #tls: NodeTls | null = null
 
-  constructor(services: Services) {
+  constructor(services: ServicePort) {
     this.#services = services
     this.#log = new RateLimitedLog(services.host.logger, services.host.timers)
     this.limits = { ...LIMITS, maxConnections: maxConnectionsOf(services) }

@@ -1,14 +1,14 @@
 // What the parts of the message service are built from.
 
 import type { LocalClient } from '../broker/api/local-client/local-client.ts'
-import type { Services } from '../broker/api/services.ts'
+import type { ServicePort } from '../broker/api/service-port.ts'
 import type { Family } from '../broker/metrics/exposition.ts'
 import type { SigningKeys } from './identity/signing-keys.ts'
 import type { Directory } from './identity/user-store.ts'
 import type { Shares } from './shares/shares.ts'
 
 export interface ServiceParts {
-  readonly services: Services
+  readonly services: ServicePort
   readonly localClient: LocalClient
   readonly directory: Directory
   readonly shares: Shares

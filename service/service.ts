@@ -1,7 +1,7 @@
 // The message service of one node (docs/reference/rest.md). It is loaded only if milena.service.listeners is set, and
 // only once the Kafka listeners serve.
 
-import type { Services } from '../broker/api/services.ts'
+import type { ServicePort } from '../broker/api/service-port.ts'
 import { ListenerError } from '../broker/network/listeners.ts'
 import { startThrottleCleaner } from './api/milena/cluster/throttle-cleaner.ts'
 import { CallCounts } from './http/call-counts.ts'
@@ -62,7 +62,7 @@ export async function openService(options: ServiceOptions): Promise<readonly str
   return listeners.urls
 }
 
-function warnOfExposure({ host: { logger }, config, authorizer }: Services, urls: readonly string[]): void {
+function warnOfExposure({ host: { logger }, config, authorizer }: ServicePort, urls: readonly string[]): void {
   const exposed = 'Kafka clients can reach the queues of all projects'
   if (!authorizer.isEnabled) logger.warn(`${exposed}, because authorizer.class.name is not set`)
   else if (config.get('allow.everyone.if.no.acl.found')) {

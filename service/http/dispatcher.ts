@@ -5,7 +5,7 @@
 // Credentials can end while a request waits, so they and the role are checked again after each step that waits.
 // A read is checked again when it has ended; a change is checked by its handler, before it is made.
 
-import type { Services } from '../../broker/api/services.ts'
+import type { ServicePort } from '../../broker/api/service-port.ts'
 import { CatalogUnavailable } from '../../broker/coordinator/catalog/entries.ts'
 import type { Outcome } from '../../broker/security/audit/audit.ts'
 import { ClientError } from '../../client/errors.ts'
@@ -55,7 +55,7 @@ export interface Authentication {
 }
 
 export class Dispatcher {
-  readonly #services: Pick<Services, 'host' | 'audit'>
+  readonly #services: Pick<ServicePort, 'host' | 'audit'>
   readonly #router: Router
   readonly #authentication: Authentication
   readonly #counts: CallCounts

@@ -1,6 +1,6 @@
 // The identity state of a node: it completes the setup, and keeps its view of the users current enough to trust.
 
-import type { Services } from '../../broker/api/services.ts'
+import type { ServicePort } from '../../broker/api/service-port.ts'
 import { CatalogUnavailable, type Change } from '../../broker/coordinator/catalog/entries.ts'
 import { DiskError } from '../../host/disk.ts'
 import { pause } from '../../host/scheduling/sleep.ts'
@@ -21,7 +21,7 @@ const SYNC_AFTER_MS = 5_000
 const MAX_VIEW_AGE_MS = 30_000
 
 export class Identity {
-  readonly services: Services
+  readonly services: ServicePort
   readonly directory: Directory
   readonly passwords: Passwords
   readonly keys: SigningKeys
@@ -35,7 +35,7 @@ export class Identity {
   #nextSync: Promise<void> | null = null
   #isClosed = false
 
-  constructor(services: Services, logDir: string) {
+  constructor(services: ServicePort, logDir: string) {
     this.services = services
     this.directory = new Directory(services.catalog)
     this.passwords = new Passwords(services.host, services.config.get('milena.service.password.cost'))

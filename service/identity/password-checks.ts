@@ -1,6 +1,6 @@
 // Checks passwords, within the limits on failed and on pending logins.
 
-import type { Services } from '../../broker/api/services.ts'
+import type { ServicePort } from '../../broker/api/service-port.ts'
 import type { HttpRequest } from '../../host/http.ts'
 import { networkOf } from '../http/client-network.ts'
 import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
@@ -65,7 +65,7 @@ export class PasswordChecks {
 }
 
 export function auditFailedLogin(
-  { audit }: Pick<Services, 'audit'>,
+  { audit }: Pick<ServicePort, 'audit'>,
   { peer }: HttpRequest,
   mechanism: string,
   user: string | null,

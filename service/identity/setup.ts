@@ -7,7 +7,7 @@
 //                                                                       └ no: another node won ─▶ remove
 
 import { join } from 'node:path'
-import type { Services } from '../../broker/api/services.ts'
+import type { ServicePort } from '../../broker/api/service-port.ts'
 import { ABSENT, ANY_REVISION, type Change, put, remove } from '../../broker/coordinator/catalog/entries.ts'
 import { readConfigFile } from '../../host/config-file.ts'
 import type { Passwords } from './passwords.ts'
@@ -32,14 +32,14 @@ const PASSWORD_LINE = /^[0-9a-f]{48}\n$/
 const MAX_FILE_SIZE = 4096
 
 export class Setup {
-  readonly #services: Services
+  readonly #services: ServicePort
   readonly #directory: Directory
   readonly #passwords: Passwords
   readonly #logDir: string
   readonly #path: string
   readonly #pendingPath: string
 
-  constructor(services: Services, directory: Directory, passwords: Passwords, logDir: string) {
+  constructor(services: ServicePort, directory: Directory, passwords: Passwords, logDir: string) {
     this.#services = services
     this.#directory = directory
     this.#passwords = passwords

@@ -2,7 +2,7 @@
 // last token that they can have signed has expired, unless a rotation ends them at once.
 
 import { hkdfSync } from 'node:crypto'
-import type { Services } from '../../broker/api/services.ts'
+import type { ServicePort } from '../../broker/api/service-port.ts'
 import { ABSENT, type Change, catalogKind, put } from '../../broker/coordinator/catalog/entries.ts'
 import { readSecret, storeSecret } from './stored-secrets.ts'
 
@@ -27,19 +27,19 @@ export interface AcceptedKey {
 }
 
 /** As the catalog holds it. Rejects with KeyUnavailable. */
-export const newSigningKey = (services: Services): Promise<string> =>
+export const newSigningKey = (services: ServicePort): Promise<string> =>
   storeSecret(services, Buffer.from(services.host.random.fill(new Uint8Array(32))).toString('hex'), CONTEXT)
 
 type KeyFor = (purpose: string) => Uint8Array
 
 export class SigningKeys {
-  readonly #services: Services
+  readonly #services: ServicePort
   /** By the stored secret. */
   readonly #opened = new Map<string, KeyFor>()
   /** Lags behind the catalog only until the next `open`. */
   #signing: KeyFor | null = null
 
-  constructor(services: Services) {
+  constructor(services: ServicePort) {
     this.#services = services
   }
 

@@ -1,10 +1,10 @@
 // Secrets that the service has to read back from the catalog: sealed where a master key is configured, else clear.
 
-import type { Services } from '../../broker/api/services.ts'
+import type { ServicePort } from '../../broker/api/service-port.ts'
 
 const CLEAR = 'clear:'
 
-type SecretServices = Pick<Services, 'config' | 'encryption'>
+type SecretServices = Pick<ServicePort, 'config' | 'encryption'>
 
 /** `context` names the secret's entry. Rejects with KeyUnavailable. */
 export async function storeSecret({ config, encryption }: SecretServices, secret: string, context: string) {

@@ -6,7 +6,7 @@
 //   issues    A     │    A                   │    B                   │    B
 //   trusted   A     │    A and B             │    B and A             │    B
 
-import type { Services } from '../../broker/api/services.ts'
+import type { ServicePort } from '../../broker/api/service-port.ts'
 import { ABSENT, catalogKind, type Entry, put } from '../../broker/coordinator/catalog/entries.ts'
 import {
   hasMisencodedName,
@@ -39,11 +39,11 @@ export const bundleOf = ({ certificate, next, previous }: Authorities): string =
   certificate + (next?.certificate ?? '') + (previous?.certificate ?? '')
 
 export class Authority {
-  readonly #services: Services
+  readonly #services: ServicePort
   /** By the names that they certify. Their keys never reach a disk. */
   readonly #servers = new Map<string, { readonly issuer: string; readonly issued: Promise<Issued> }>()
 
-  constructor(services: Services) {
+  constructor(services: ServicePort) {
     this.#services = services
   }
 

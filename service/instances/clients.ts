@@ -1,6 +1,6 @@
 // Kafka clients by which the service reaches the brokers of instances.
 
-import type { Services } from '../../broker/api/services.ts'
+import type { ServicePort } from '../../broker/api/service-port.ts'
 import type { Entry } from '../../broker/coordinator/catalog/entries.ts'
 import { fencedClientId } from '../../broker/metadata/sender-fence.ts'
 import { WireClient } from '../../client/connection/wire-client.ts'
@@ -16,13 +16,13 @@ import type { InstanceStore } from './store.ts'
 const CLIENT_ID = 'milena-service'
 
 export class InstanceClients {
-  readonly #services: Services
+  readonly #services: ServicePort
   readonly #store: InstanceStore
   readonly #authority: Authority
   /** By instance id. `addresses` tells when a client has to be replaced. */
   readonly #clients = new Map<string, { readonly addresses: string; readonly client: KafkaClient }>()
 
-  constructor(services: Services, store: InstanceStore, authority: Authority) {
+  constructor(services: ServicePort, store: InstanceStore, authority: Authority) {
     this.#services = services
     this.#store = store
     this.#authority = authority

@@ -1,7 +1,7 @@
 // The master key of an encrypted instance. The catalog holds it wrapped by a key of the project, and its brokers get it
 // through a pipe.
 
-import type { Services } from '../../broker/api/services.ts'
+import type { ServicePort } from '../../broker/api/service-port.ts'
 import { KEY_SIZE } from '../../broker/security/encryption/aes-gcm.ts'
 import { KMS_ERROR } from '../api/kms/errors.ts'
 import { ApiFailure } from '../http/failure.ts'
@@ -14,7 +14,7 @@ type Owner = Pick<Instance, 'id' | 'projectId'>
 const contextOf = ({ id }: Owner): string => `instance/${id}`
 
 /** `orderedKeyId` is empty for the project's default key. */
-export async function newDiskKey(services: Services, owner: Owner, orderedKeyId: string): Promise<DiskKey> {
+export async function newDiskKey(services: ServicePort, owner: Owner, orderedKeyId: string): Promise<DiskKey> {
   const keys = new Keys(services)
   const isDefault = orderedKeyId === ''
   const keyId = isDefault ? (await keys.defaultKey(owner.projectId)).id : orderedKeyId
@@ -24,7 +24,7 @@ export async function newDiskKey(services: Services, owner: Owner, orderedKeyId:
 }
 
 /** Throws ApiFailure unless the project has the key, and it is enabled. */
-export function requireKey(services: Services, projectId: string, keyId: string): void {
+export function requireKey(services: ServicePort, projectId: string, keyId: string): void {
   try {
     new Keys(services).require(projectId, keyId)
   } catch (error) {
@@ -36,6 +36,6 @@ export function requireKey(services: Services, projectId: string, keyId: string)
 }
 
 /** In base64. Rejects with ApiFailure while the project's key is disabled. */
-export async function masterKeyOf(services: Services, owner: Owner, { keyId, wrapped }: DiskKey): Promise<string> {
+export async function masterKeyOf(services: ServicePort, owner: Owner, { keyId, wrapped }: DiskKey): Promise<string> {
   return (await new Keys(services).decrypt(owner.projectId, keyId, wrapped, contextOf(owner))).toString('base64')
 }

@@ -1,6 +1,6 @@
 // Chooses the nodes and the ports of an instance's brokers. A zone is a rack.
 
-import type { Services } from '../../broker/api/services.ts'
+import type { ServicePort } from '../../broker/api/service-port.ts'
 import { parsePortRange } from '../../broker/config/tables/instances.ts'
 import { brokerNotes } from '../../broker/metadata/controller-notes.ts'
 import { isMilena } from '../../broker/metadata/features.ts'
@@ -10,7 +10,7 @@ import { versions } from '../../protocol/schema.ts'
 import { allBrokersOf, type Instance, type InstanceBroker, type LeavingBroker } from './definition.ts'
 import { badRequest, INSTANCE_ERROR } from './errors.ts'
 
-interface PlacementServices extends Pick<Services, 'config' | 'metadata' | 'host'> {
+interface PlacementServices extends Pick<ServicePort, 'config' | 'metadata' | 'host'> {
   /** Nodes that are down, but may not be fenced yet. */
   readonly silentNodeIds?: readonly number[]
 }
@@ -41,11 +41,11 @@ export const isDrained = ({ metadata }: PlacementServices, nodeId: number): bool
 const isUsable = (services: PlacementServices, { id, fenced, inControlledShutdown }: BrokerImage): boolean =>
   !fenced && !inControlledShutdown && !isDrained(services, id) && !services.silentNodeIds?.includes(id)
 
-export const responds = async ({ privateCalls, nodeId }: Services, id: number): Promise<boolean> =>
+export const responds = async ({ privateCalls, nodeId }: ServicePort, id: number): Promise<boolean> =>
   id === nodeId || (await privateCalls.attempt(id, ProbeNode, {}, PROBE_TIMEOUT_MS)) !== null
 
 /** A node that has died stays unfenced until its session ends, and a broker that is placed there would never start. */
-export async function withoutSilentNodes(services: Services, zones: readonly string[]): Promise<PlacementServices> {
+export async function withoutSilentNodes(services: ServicePort, zones: readonly string[]): Promise<PlacementServices> {
   const { config, metadata, host } = services
   const nodes = nodesIn(services, zones).filter((node) => isUsable(services, node))
   const silent = await Promise.all(nodes.map(async ({ id }) => ((await responds(services, id)) ? [] : [id])))

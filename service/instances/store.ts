@@ -1,6 +1,6 @@
 // Reads and changes the definitions of instances at any node.
 
-import type { Services } from '../../broker/api/services.ts'
+import type { ServicePort } from '../../broker/api/service-port.ts'
 import { ABSENT, CatalogUnavailable, type Change, catalogKind, put } from '../../broker/coordinator/catalog/entries.ts'
 import type { Address } from '../../host/network.ts'
 import { ApiFailure, DMS_ERROR, unavailable } from '../http/failure.ts'
@@ -31,9 +31,9 @@ export interface BrokerView extends InstanceBroker {
 }
 
 export class InstanceStore {
-  readonly #services: Services
+  readonly #services: ServicePort
 
-  constructor(services: Services) {
+  constructor(services: ServicePort) {
     this.#services = services
   }
 

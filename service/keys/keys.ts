@@ -1,7 +1,7 @@
 // The keys of projects (docs/guides/encryption.md). Each is 32 random bytes in the catalog, sealed by the cluster's
 // master key if there is one. They wrap the master keys of encrypted instances, and clients' own data keys.
 
-import type { Services } from '../../broker/api/services.ts'
+import type { ServicePort } from '../../broker/api/service-port.ts'
 import { ABSENT, type Change, catalogKind, type Entry, put } from '../../broker/coordinator/catalog/entries.ts'
 import { decrypt, encrypt, KEY_SIZE } from '../../broker/security/encryption/aes-gcm.ts'
 import { KMS_ERROR, keyFailure } from '../api/kms/errors.ts'
@@ -40,9 +40,9 @@ const nameOf = (projectId: string, id: string): string => `${projectId}/${id}`
 export class Keys {
   /** Each returns what depends on a key, such as `instance orders`, or null. A key in use is never deleted. */
   readonly deletionGuards: ((projectId: string, keyId: string) => string | null)[] = []
-  readonly #services: Services
+  readonly #services: ServicePort
 
-  constructor(services: Services) {
+  constructor(services: ServicePort) {
     this.#services = services
   }
 

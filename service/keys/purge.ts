@@ -1,6 +1,6 @@
 // Removes the keys whose deletion is due, and those of deleted projects. The catalog's leader does it once an hour.
 
-import type { Services } from '../../broker/api/services.ts'
+import type { ServicePort } from '../../broker/api/service-port.ts'
 import { CatalogUnavailable, remove } from '../../broker/coordinator/catalog/entries.ts'
 import { earliestTime } from '../../host/earliest-time.ts'
 import { PROJECTS } from '../identity/user-store.ts'
@@ -9,7 +9,7 @@ import { KEYS, type Keys } from './keys.ts'
 const INTERVAL_MS = 3_600_000
 
 /** Returns the function that stops it. */
-export function startKeyPurge(services: Services, keys: Keys): () => void {
+export function startKeyPurge(services: ServicePort, keys: Keys): () => void {
   const { host, catalog } = services
   const run = (): void => {
     timer = host.timers.after(INTERVAL_MS, run)
@@ -23,7 +23,7 @@ export function startKeyPurge(services: Services, keys: Keys): () => void {
   return () => timer.cancel()
 }
 
-async function purge({ catalog, host }: Services, keys: Keys): Promise<void> {
+async function purge({ catalog, host }: ServicePort, keys: Keys): Promise<void> {
   await catalog.sync()
   for (const { key: name, value, revision } of catalog.list(KEYS)) {
     const projectId = name.slice(0, name.indexOf('/'))

@@ -1,6 +1,6 @@
 // Reads a project's series from the node that samples them.
 
-import type { Services } from '../../broker/api/services.ts'
+import type { ServicePort } from '../../broker/api/service-port.ts'
 import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
 import { unavailable } from '../http/failure.ts'
 import { isMetricName, type MetricName } from './metrics.ts'
@@ -15,7 +15,7 @@ const noSampler = () =>
   unavailable(`The metrics are at the leader of ${CATALOG_TOPIC}, which does not respond or has no service listener.`)
 
 /** Rejects with a 503. */
-export async function listSeries({ privateCalls }: Services, projectId: string): Promise<NamedSeries[]> {
+export async function listSeries({ privateCalls }: ServicePort, projectId: string): Promise<NamedSeries[]> {
   const response = await privateCalls.toLeader(CATALOG_TOPIC, 0, ListSeries, { projectId })
   if (!response?.isLeader) throw noSampler()
   // The leader may run a later release, with more metrics.
@@ -23,7 +23,7 @@ export async function listSeries({ privateCalls }: Services, projectId: string):
 }
 
 /** Oldest first. Rejects with a 503. */
-export async function readSeries({ privateCalls }: Services, projectId: string, { metric, labels }: NamedSeries) {
+export async function readSeries({ privateCalls }: ServicePort, projectId: string, { metric, labels }: NamedSeries) {
   const response = await privateCalls.toLeader(CATALOG_TOPIC, 0, ReadSeries, { projectId, metric, labels: [...labels] })
   if (!response?.isLeader) throw noSampler()
   return response.points

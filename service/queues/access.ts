@@ -1,7 +1,7 @@
 // Finds the queue and the group that a request names, and authorizes the caller. The queue's policies decide, with or
 // without an authorizer; an ACL that denies the same to Kafka clients denies it here too. An ACL alone grants nothing.
 
-import type { Services } from '../../broker/api/services.ts'
+import type { ServicePort } from '../../broker/api/service-port.ts'
 import { Access } from '../../broker/security/acl/access.ts'
 import type { Denial } from '../../broker/security/audit/audit.ts'
 import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
@@ -34,10 +34,10 @@ export interface Hidden {
 }
 
 export class QueueAccess {
-  readonly #services: Services
+  readonly #services: ServicePort
   readonly #store: QueueStore
 
-  constructor(services: Services, store: QueueStore) {
+  constructor(services: ServicePort, store: QueueStore) {
     this.#services = services
     this.#store = store
   }

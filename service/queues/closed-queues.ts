@@ -4,7 +4,7 @@
 //
 // Revocations then arrive through the catalog, so a node that is cut off from it leaves the denial in force.
 
-import type { Services } from '../../broker/api/services.ts'
+import type { ServicePort } from '../../broker/api/service-port.ts'
 import { CatalogUnavailable } from '../../broker/coordinator/catalog/entries.ts'
 import { isQueueTopic } from '../../broker/metadata/derived-topics.ts'
 import type { AclSource } from '../../broker/security/acl/authorizer.ts'
@@ -31,7 +31,7 @@ const closes = ({ patternType, permissionType }: Acl): boolean =>
 
 export class ClosedQueues implements AclSource {
   changeCount = 0
-  readonly #services: Pick<Services, 'host' | 'catalog' | 'metadata'>
+  readonly #services: Pick<ServicePort, 'host' | 'catalog' | 'metadata'>
   readonly #directory: Directory
   /** By the keys of their patterns. null after a change of a queue. */
   #queues: Map<string, Queue> | null = null
@@ -42,7 +42,7 @@ export class ClosedQueues implements AclSource {
   #failedCheckCount = 0
   #isStopped = false
 
-  constructor(services: Pick<Services, 'host' | 'catalog' | 'metadata'>) {
+  constructor(services: Pick<ServicePort, 'host' | 'catalog' | 'metadata'>) {
     const { host, catalog, metadata } = services
     this.#services = services
     this.#directory = new Directory(catalog)

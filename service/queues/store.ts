@@ -1,6 +1,6 @@
 // Reads and changes the definitions of queues at any node, and waits until the reconciler has applied a change.
 
-import type { Services } from '../../broker/api/services.ts'
+import type { ServicePort } from '../../broker/api/service-port.ts'
 import { ABSENT, CatalogUnavailable, put } from '../../broker/coordinator/catalog/entries.ts'
 import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
 import type { ActiveCaller } from '../http/route.ts'
@@ -14,11 +14,11 @@ const MAX_ATTEMPTS = 1000
 export const MAX_DELETED_QUEUES = 100
 
 export class QueueStore {
-  readonly #services: Services
+  readonly #services: ServicePort
   /** By queue id, the calls that wait for its status. */
   readonly #waiters = new Map<string, Set<() => void>>()
 
-  constructor(services: Services) {
+  constructor(services: ServicePort) {
     this.#services = services
     const wake = (id: string): void => {
       for (const waiter of [...(this.#waiters.get(id) ?? [])]) waiter()

@@ -1,6 +1,6 @@
 // The pools of one node's REST service (docs/reference/rest.md, "Shares"), and the count of what they have refused.
 
-import type { Services } from '../../broker/api/services.ts'
+import type { ServicePort } from '../../broker/api/service-port.ts'
 import { type Family, family } from '../../broker/metrics/exposition.ts'
 import { type Holder, Pool, ShareExceeded } from './pool.ts'
 import { RequestRate } from './request-rate.ts'
@@ -35,7 +35,7 @@ export type PoolName = keyof typeof POOLS
 
 const RATE = 'rate'
 
-type Environment = Pick<Services, 'host' | 'config'>
+type Environment = Pick<ServicePort, 'host' | 'config'>
 
 /** Of each listener. A quarter of the process's descriptors stays for files and for the Kafka listeners. */
 export function maxConnectionsOf({ host, config }: Environment): number {
@@ -46,7 +46,7 @@ export function maxConnectionsOf({ host, config }: Environment): number {
 
 export class Shares {
   readonly scheduler: Scheduler
-  readonly #host: Services['host']
+  readonly #host: ServicePort['host']
   readonly #maxConnections: number
   readonly #pools = new Map<PoolName, Pool>()
   readonly #rates: (readonly ['user' | 'project', RequestRate])[] = []

@@ -2,7 +2,7 @@
 // because without an authorizer there are no ACLs. They do not apply to administrators, or a project could hide its
 // topics from the operator.
 
-import type { Services } from '../../../broker/api/services.ts'
+import type { ServicePort } from '../../../broker/api/service-port.ts'
 import { Access } from '../../../broker/security/acl/access.ts'
 import type { Operation } from '../../../protocol/acl.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
@@ -16,12 +16,12 @@ type Kind = 'topic' | 'group'
 
 /** For one request. */
 export class Visibility {
-  readonly #services: Services
+  readonly #services: ServicePort
   readonly #caller: Caller
   readonly #access: Access
   readonly #ownership: Ownership
 
-  constructor(services: Services, caller: Caller, ownership = new Ownership(services)) {
+  constructor(services: ServicePort, caller: Caller, ownership = new Ownership(services)) {
     this.#services = services
     this.#caller = caller
     this.#access = new Access(services, caller, 'REST')

@@ -1,6 +1,6 @@
 // What running instances needs to know about this node.
 
-import type { Services } from '../../../broker/api/services.ts'
+import type { ServicePort } from '../../../broker/api/service-port.ts'
 import type { Address } from '../../../host/network.ts'
 import type { Starvation } from '../../../host/scheduling/starvation.ts'
 
@@ -10,7 +10,7 @@ export interface NodeListener {
 }
 
 export interface InstanceNode {
-  readonly services: Services
+  readonly services: ServicePort
   /** The Kafka listeners for clients. Instances listen on the hosts of the first and of the inter-broker one. */
   readonly listeners: readonly NodeListener[]
   readonly interBrokerListener: string

@@ -1,7 +1,7 @@
 // The properties of one broker of an instance. No text of a request becomes the name of a property, and the only values
 // that come from one are validated numbers, choices and the initial user's name.
 
-import type { Services } from '../../../broker/api/services.ts'
+import type { ServicePort } from '../../../broker/api/service-port.ts'
 import { STANDARD_AUTHORIZER } from '../../../broker/config/authorizer-settings.ts'
 import type { BrokerConfig } from '../../../broker/config/broker-config.ts'
 import { segmentSizeWithin } from '../../../broker/config/limited-log-config.ts'
@@ -150,7 +150,7 @@ function listenerProperties({ protocol }: Instance, { port, internalPort }: Inst
   }
 }
 
-async function loginProperties(services: Services, instance: Instance): Promise<Properties> {
+async function loginProperties(services: ServicePort, instance: Instance): Promise<Properties> {
   const { id, accessUser, mechanisms } = instance
   const secret = await readSecret(services, instance.serviceSecret, serviceSecretContext(id))
   const options = `username="${SERVICE_USER}" password="${secret}" "user_${SERVICE_USER}"="${secret}"`
@@ -170,7 +170,7 @@ async function loginProperties(services: Services, instance: Instance): Promise<
 }
 
 /** Salted, because the property's syntax cannot hold every password. */
-async function bootstrapUser(services: Services, { id, users }: Instance, name: string): Promise<string> {
+async function bootstrapUser(services: ServicePort, { id, users }: Instance, name: string): Promise<string> {
   const { secret } = users.find((user) => user.name === name)!
   const password = await readSecret(services, secret, userSecretContext(id, name))
   const hash = SCRAM_HASHES.find((one) => one.name === 'SCRAM-SHA-512')!
@@ -183,7 +183,7 @@ async function bootstrapUser(services: Services, { id, users }: Instance, name: 
 
 /** They change while the broker runs, when the authority is rotated. */
 export async function tlsProperties(
-  services: Services,
+  services: ServicePort,
   authority: Authority,
   { protocol }: Instance,
   hosts: BrokerHosts,
@@ -203,7 +203,7 @@ const pemKeyStore = (prefix: string, { key, certificate }: Issued): Properties =
   [`${prefix}ssl.keystore.certificate.chain`]: certificate,
 })
 
-function operatorKeyStore({ config }: Services): Properties | null {
+function operatorKeyStore({ config }: ServicePort): Properties | null {
   const location = config.get('milena.instances.ssl.keystore.location')
   const password = config.get('milena.instances.ssl.keystore.password')
   if (location === null) return null
@@ -213,7 +213,7 @@ function operatorKeyStore({ config }: Services): Properties | null {
   }
 }
 
-function etcdProperties({ config }: Services, { etcdName }: Instance): Properties {
+function etcdProperties({ config }: ServicePort, { etcdName }: Instance): Properties {
   if (etcdName === null) return {}
   if (!config.staticValues.get('milena.etcd.endpoints')) throw new Error("the instance's etcd is not configured")
   const isShared = (name: string) =>

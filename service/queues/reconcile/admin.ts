@@ -3,7 +3,7 @@
 // arrives late is refused.
 
 import { BROKER, type LocalClient } from '../../../broker/api/local-client/local-client.ts'
-import type { Services } from '../../../broker/api/services.ts'
+import type { ServicePort } from '../../../broker/api/service-port.ts'
 import type { Term } from '../../../broker/coordinator/catalog/term.ts'
 import { START_IF_UNSET } from '../../../broker/coordinator/group/share/state-plans.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
@@ -29,11 +29,11 @@ interface Result {
 }
 
 export class Admin {
-  readonly #services: Services
+  readonly #services: ServicePort
   readonly #client: LocalClient
   readonly #term: Term
 
-  constructor(services: Services, client: LocalClient, term: Term) {
+  constructor(services: ServicePort, client: LocalClient, term: Term) {
     this.#services = services
     this.#client = client
     this.#term = term

@@ -1,7 +1,7 @@
 // Brings the resources of one queue into line with its definition. Every step is idempotent, so after a crash or a
 // failure the whole is simply repeated. ACLs are created first and deleted last: no resource exists without them.
 
-import type { Services } from '../../../broker/api/services.ts'
+import type { ServicePort } from '../../../broker/api/service-port.ts'
 import { ABSENT, check, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
 import { type Group, isKafkaMode, QUEUE_STATUSES, QUEUES, type Queue } from '../definition.ts'
 import { groupPatterns, queuePatterns, wantedAcls } from './acls.ts'
@@ -9,7 +9,7 @@ import { type Admin, AdminFailure } from './admin.ts'
 import { deadLetterTopics, shareGroupsOf, wantedTopics } from './resources.ts'
 
 export interface ApplyContext {
-  readonly services: Services
+  readonly services: ServicePort
   readonly admin: Admin
   /** By queue id, the version and the topics for which this leader has started the share groups. */
   readonly started: Map<string, string>

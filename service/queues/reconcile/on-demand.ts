@@ -2,11 +2,11 @@
 // reconciler when it first sees a queue.
 
 import type { LocalClient } from '../../../broker/api/local-client/local-client.ts'
-import type { Services } from '../../../broker/api/services.ts'
+import type { ServicePort } from '../../../broker/api/service-port.ts'
 import { QUEUES } from '../definition.ts'
 
 /** Returns the function that stops it. */
-export function reconcileOnDemand(services: Services, client: LocalClient): () => void {
+export function reconcileOnDemand(services: ServicePort, client: LocalClient): () => void {
   const { catalog, host } = services
   let reconciler: { stop(): void } | null = null
   let isRequested = false

@@ -2,7 +2,7 @@
 // node becomes the leader or users, roles, topics, configs or ACLs change. A failure is retried until it passes.
 
 import type { LocalClient } from '../../../broker/api/local-client/local-client.ts'
-import type { Services } from '../../../broker/api/services.ts'
+import type { ServicePort } from '../../../broker/api/service-port.ts'
 import { CatalogUnavailable, type Kind } from '../../../broker/coordinator/catalog/entries.ts'
 import type { Timer } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
@@ -35,7 +35,7 @@ export class Reconciler {
   #fencedAttempt = 0
   #isStopped = false
 
-  constructor(services: Services, client: LocalClient) {
+  constructor(services: ServicePort, client: LocalClient) {
     const { catalog, metadata, host, authorizer } = services
     this.#context = { services, started: new Map() }
     this.#client = client

@@ -1,11 +1,11 @@
 // The groups of the cluster, and the brokers whose groups are missing from that list.
 
-import type { Services } from '../../../../broker/api/services.ts'
+import type { ServicePort } from '../../../../broker/api/service-port.ts'
 import { listGroups } from '../../../../client/admin/groups.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { GROUP_TOPIC } from '../../../../protocol/internal-topics.ts'
 
-export async function knownGroups({ metadata }: Services, kafka: KafkaClient) {
+export async function knownGroups({ metadata }: ServicePort, kafka: KafkaClient) {
   const { groups, failures } = await listGroups(kafka)
   // A broker that is down is not asked, and nobody lists the groups of an offline partition.
   const offline = metadata.image.topics.byName(GROUP_TOPIC)?.partitions.filter(({ leader }) => leader < 0) ?? []

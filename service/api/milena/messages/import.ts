@@ -1,7 +1,7 @@
 // Sends JSON lines to a topic. All lines of a request are checked before the first is sent.
 
 import { type Static, Type } from 'typebox'
-import type { Services } from '../../../../broker/api/services.ts'
+import type { ServicePort } from '../../../../broker/api/service-port.ts'
 import { ClientError } from '../../../../client/errors.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { parseRecord } from '../../../../client/records/json-lines.ts'
@@ -29,7 +29,7 @@ export const ImportQuery = Type.Object({
 
 /** Resolves to the number of messages. `adapt` changes each record before it is checked. */
 export async function importLines(
-  services: Services,
+  services: ServicePort,
   kafka: KafkaClient,
   topic: string,
   bytes: Uint8Array,

@@ -1,6 +1,6 @@
 // Foresees why a topic would refuse a record, so that an import can name the line before it sends anything.
 
-import type { Services } from '../../../../broker/api/services.ts'
+import type { ServicePort } from '../../../../broker/api/service-port.ts'
 import { delayTargetOf, inletName, viewSourceOf } from '../../../../broker/metadata/derived-topics.ts'
 import { describeTopic } from '../../../../client/admin/topics.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
@@ -15,7 +15,7 @@ import { isDelayEnabled } from '../topics/describe.ts'
 const NO_TIMESTAMP = -1n
 
 /** The check returns the fault as a clause, or null. Rejects if the topic takes no records at all. */
-export async function recordCheckOf(services: Services, kafka: KafkaClient, topic: string) {
+export async function recordCheckOf(services: ServicePort, kafka: KafkaClient, topic: string) {
   const partitionCount = (await describeTopic(kafka, topic)).partitions.length
   const source = viewSourceOf(services.metadata.image.configs, topic)
   if (source !== null) throw invalid(`The topic ${topic} is a view. Send to its source, ${source}.`)

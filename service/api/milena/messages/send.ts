@@ -1,7 +1,7 @@
 // Sends one message to a topic, or with a delay to its inlet.
 
 import { type Static, Type } from 'typebox'
-import type { Services } from '../../../../broker/api/services.ts'
+import type { ServicePort } from '../../../../broker/api/service-port.ts'
 import { DELAY_ENABLE, inletName } from '../../../../broker/metadata/derived-topics.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { produceRecords } from '../../../../client/records/producer.ts'
@@ -41,7 +41,12 @@ export const SendResponse = Type.Object({
   offset: Type.Union([Decimal, Type.Literal('-1')]),
 })
 
-export async function send(services: Services, kafka: KafkaClient, name: string, request: Static<typeof SendRequest>) {
+export async function send(
+  services: ServicePort,
+  kafka: KafkaClient,
+  name: string,
+  request: Static<typeof SendRequest>,
+) {
   const { delay_ms: delayMs = 0 } = request
   const record = recordOf(request)
   const fault = (await recordCheckOf(services, kafka, name))(record)

@@ -1,7 +1,7 @@
 // Samples the reports of all brokers while somebody looks at the overview, and keeps a short history in memory. All
 // callers of one node share the samples, so their number does not add to the load on the cluster.
 
-import type { Services } from '../../../../broker/api/services.ts'
+import type { ServicePort } from '../../../../broker/api/service-port.ts'
 import { DescribeNode, type NodeReport } from '../../../../broker/metrics/node-report.ts'
 import type { Timer } from '../../../../host/host.ts'
 import { nextSample, type Sample } from './sample.ts'
@@ -22,14 +22,14 @@ export interface Observation {
 }
 
 export class Monitor {
-  readonly #services: Services
+  readonly #services: ServicePort
   #observation: Observation | null = null
   #first: Promise<Observation> | null = null
   #timer: Timer | null = null
   #lastRequestMs = 0
   #isStopped = false
 
-  constructor(services: Services) {
+  constructor(services: ServicePort) {
     this.#services = services
   }
 

@@ -1,6 +1,6 @@
 // What the routes say about topics. Offsets, sizes and lag cost requests, so a list has them for one page only.
 
-import type { Services } from '../../../../broker/api/services.ts'
+import type { ServicePort } from '../../../../broker/api/service-port.ts'
 import { DELAY_ENABLE, delayTargetOf, enablesDelay, viewSourceOf } from '../../../../broker/metadata/derived-topics.ts'
 import { RESOURCE } from '../../../../broker/metadata/image.ts'
 import { Access } from '../../../../broker/security/acl/access.ts'
@@ -103,11 +103,11 @@ export async function topicDetails(context: AdminContext, caller: Caller, name: 
   }
 }
 
-export const isDelayEnabled = ({ metadata }: Services, topic: string): boolean =>
+export const isDelayEnabled = ({ metadata }: ServicePort, topic: string): boolean =>
   enablesDelay(metadata.image.configs.of(RESOURCE.topic, topic).get(DELAY_ENABLE))
 
 function summaryOf(
-  { metadata: { image } }: Services,
+  { metadata: { image } }: ServicePort,
   ownership: Ownership,
   topic: TopicDescription,
   sizes: ReplicaSizes,
@@ -159,7 +159,7 @@ async function rangesOf(kafka: KafkaClient, topics: readonly TopicDescription[])
 
 /** By topic, the lag of each group that has offsets in it. null if not all groups are known. */
 async function lagsOf(
-  services: Services,
+  services: ServicePort,
   kafka: KafkaClient,
   visibility: Visibility,
   topics: readonly TopicDescription[],

@@ -2,7 +2,7 @@
 // whatever the authorizer's settings: internal topics hold secrets, and only a queue's own routes apply its policies.
 
 import { Type } from 'typebox'
-import type { Services } from '../../../../broker/api/services.ts'
+import type { ServicePort } from '../../../../broker/api/service-port.ts'
 import { owningGroup } from '../../../../broker/coordinator/share/subscribers.ts'
 import { DELAY_ENABLE, delayTargetOf, inletName, viewSourceOf } from '../../../../broker/metadata/derived-topics.ts'
 import type { Denial } from '../../../../broker/security/audit/audit.ts'
@@ -32,11 +32,11 @@ const QUEUE_RESOURCE = /(k-[0-9a-f]{32}|g)-[0-9a-f]{8}-/
 
 /** For one request. */
 export class Ownership {
-  readonly #services: Services
+  readonly #services: ServicePort
   readonly #byTopic = new Map<string, Queue>()
   readonly #byGroup = new Map<string, Queue>()
 
-  constructor(services: Services) {
+  constructor(services: ServicePort) {
     this.#services = services
     for (const { value: queue } of services.catalog.list(QUEUES)) {
       this.#byTopic.set(topicOf(queue), queue).set(inletName(topicOf(queue)), queue)
@@ -50,7 +50,7 @@ export class Ownership {
   }
 
   /** For decisions. A queue's resources can reach this node's metadata before the queue reaches its catalog. */
-  static async of(services: Services, name: string): Promise<Ownership> {
+  static async of(services: ServicePort, name: string): Promise<Ownership> {
     if (QUEUE_RESOURCE.test(name)) await services.catalog.sync()
     return new Ownership(services)
   }

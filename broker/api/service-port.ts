@@ -1,0 +1,66 @@
+// What the message service (service/) may use of the node that it runs in. assembly/ passes it in.
+//
+// The service reads local state through `config`, `metadata` and `catalog`. Whatever reaches a log or another node is
+// asynchronous. Kafka requests go through a `LocalClient`, which passes the same checks as a request from a listener.
+
+import type { Host } from '../../host/host.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import type { Catalog } from '../coordinator/catalog/catalog.ts'
+import type { ShareStateClient } from '../coordinator/share/share-state-client.ts'
+import type { BrokerProducer } from '../data/produce/broker-producer.ts'
+import type { Delay } from '../delivery/delay/delay.ts'
+import type { Leases } from '../delivery/sessionless/leases.ts'
+import type { SharePartitions } from '../delivery/share/share-partitions.ts'
+import type { ControllerChannel } from '../metadata/controller-channel.ts'
+import type { MetadataLoader } from '../metadata/loader.ts'
+import type { PrivateCalls } from '../network/peers/private-calls.ts'
+import type { Router } from '../network/peers/router.ts'
+import type { ReplicaManager } from '../replication/replica-manager.ts'
+import type { Authorizer } from '../security/acl/authorizer.ts'
+import type { Audit } from '../security/audit/audit.ts'
+import type { Encryption } from '../security/encryption/encryption.ts'
+import type { Logins } from '../security/logins.ts'
+
+export interface ServicePort {
+  /** All I/O, time and randomness. Its logger is the service's. */
+  readonly host: Host
+  /** The node's settings, including the dynamic ones. */
+  readonly config: BrokerConfig
+  readonly clusterId: string
+  readonly nodeId: number
+
+  /** This node's image of the cluster's brokers, topics and configs, which may lag behind the controller's. */
+  readonly metadata: MetadataLoader
+  /** Names the active controller. */
+  readonly controller: Pick<ControllerChannel, 'controllerId'>
+  /** The replicated store for everything that KRaft has no record for: users, keys, queues and instances. */
+  readonly catalog: Catalog
+  /** Finds the leader of a partition, and sends requests to it. */
+  readonly router: Router
+  /** Requests between nodes that Kafka's protocol lacks, such as the reports of a node. */
+  readonly privateCalls: PrivateCalls
+  /** The logs on this node, for their sizes and leader epochs only. */
+  readonly replicas: Pick<ReplicaManager, 'partition'>
+
+  /** Writes records to any partition, and resolves when they are replicated. */
+  readonly producer: Pick<BrokerProducer, 'send'>
+  /** Receives and acknowledges in share groups without a session, wherever the partitions are led. */
+  readonly leases: Leases
+  /** Gives the settings that are in force for a share group. */
+  readonly shares: Pick<SharePartitions, 'settingsOf'>
+  /** Reads a share group's stored progress in a partition. */
+  readonly shareState: Pick<ShareStateClient, 'summarise'>
+  /** Counts the messages that are not due yet. */
+  readonly delay: Pick<Delay, 'countWaiting'>
+  /** Measures the bytes that a project's queues take on all nodes. */
+  readonly queueStorage: { usedBy(projectId: string): Promise<number> }
+
+  /** Decides on a caller's access by Kafka's ACLs. */
+  readonly authorizer: Authorizer
+  /** The audit log, which discards its records if auditing is off. */
+  readonly audit: Audit
+  /** Encrypts the secrets that the service stores, under the cluster's keys. */
+  readonly encryption: Encryption
+  /** Counts and logs the failed TLS handshakes of the service's listeners. */
+  readonly logins: Logins
+}
