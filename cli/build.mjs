@@ -74,7 +74,7 @@ const keepCoreWhole = {
         : undefined,
     )
     build.onLoad({ filter: /./, namespace: 'lazy' }, ({ path }) => ({
-      contents: `import './broker/assembly.ts'; export * from ${JSON.stringify(`./${path}`)}`,
+      contents: `import './broker/assembly/assembly.ts'; export * from ${JSON.stringify(`./${path}`)}`,
       resolveDir: root,
     }))
   },
