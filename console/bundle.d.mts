@@ -2,7 +2,7 @@
 
 export interface ConsoleFile {
   readonly name: string
-  /** Of the uncompressed contents. */
+  /** The hash of the uncompressed contents. */
   readonly hash: string
   readonly gzipBase64: string
 }

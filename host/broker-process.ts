@@ -19,7 +19,7 @@ export interface BrokerProcessOptions {
 export interface Pulse {
   /** Changes as long as the event loop turns. */
   readonly turnCount: number
-  /** Of all threads, since the start. */
+  /** The CPU time of all threads since the start. */
   readonly cpuMs: number
   readonly residentSize: number
 }

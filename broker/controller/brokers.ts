@@ -41,7 +41,7 @@ export function registerBroker(state: ControllerState, request: RequestOf<'Broke
   if (request.clusterId !== state.clusterId) return refuse(ErrorCode.INCONSISTENT_CLUSTER_ID)
   const existing = image.brokers.get(brokerId)
   if (existing !== undefined && existing.incarnationId !== incarnationId) {
-    // Of two processes with one id, the registered one stays.
+    // If two processes have one id, the registered one stays.
     if (
       state.sessions.isLive(brokerId, existing.epoch) &&
       !existing.inControlledShutdown &&

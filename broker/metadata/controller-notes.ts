@@ -21,15 +21,15 @@ export interface AutomaticMove {
 export type AutomaticMoves = Readonly<Record<string, AutomaticMove>>
 
 export interface Notes {
-  /** Of a topic. */
+  /** On a topic: the moves that the controller has started by itself. */
   readonly moves?: AutomaticMoves | undefined
-  /** Of a topic: the brokers from which a user has taken one of its replicas or preferred leaderships. */
+  /** On a topic: the brokers from which a user has taken one of its replicas or preferred leaderships. */
   readonly vacated?: readonly number[] | undefined
-  /** Of a topic: a user has lowered its replication factor, or has named its replicas at its creation. */
+  /** On a topic: a user has lowered its replication factor, or has named its replicas at its creation. */
   readonly hasChosenReplicas?: true | undefined
-  /** Of a topic or the cluster: a user has asked for a min.insync.replicas of 1, or has deleted the config. */
+  /** On a topic or the cluster: a user has asked for a min.insync.replicas of 1, or has deleted the config. */
   readonly hasChosenMinIsr?: true | undefined
-  /** Of a broker: a user has moved its last replica away. */
+  /** On a broker: a user has moved its last replica away. */
   readonly isDrained?: true | undefined
 }
 

@@ -54,7 +54,7 @@ export interface Gap {
   readonly uncommittedCount: number
 }
 
-/** Of the topics in which a group has a position. Yields null where there is no gap, so that a scrape can pause. */
+/** The gaps in the topics that a group has a position in. Yields null for no gap, so that a scrape can pause. */
 export function* groupGaps(sources: GroupSources, endOffsetOf: EndOffsetOf): Generator<Gap | null> {
   for (const machine of machinesOf(sources.groups)) {
     for (const { groupId, type, members } of machine.groups.values()) {

@@ -18,7 +18,7 @@ export const FirstGroups = privateCall(
   {
     errorCode: int16(),
     totalCount: int32(),
-    /** Of those that could be listed. */
+    /** The number of groups that could be listed. */
     matchCount: int32(),
     groups: array({ id: string(), type: string(), state: string() }),
   },
@@ -35,7 +35,7 @@ export function serveInstanceReports(sources: GroupSources & { readonly privateC
   })
 }
 
-/** Of all groups that this broker coordinates; UNKNOWN_LAG while one is loading or the sum would mislead. */
+/** The lag of all groups that this broker coordinates; UNKNOWN_LAG while one is loading or the sum would mislead. */
 export async function totalLag(sources: GroupSources): Promise<number> {
   const endOffsetOf = await groupEndOffsets(sources)
   const { errorCode } = await sources.groups.listGroups({ statesFilter: [], typesFilter: [] })

@@ -22,7 +22,7 @@ export interface Login {
 /** The counters of Kafka's socket-server-metrics, for one listener. */
 export class LoginCounts {
   successful = 0
-  /** Of the successful ones, those whose client cannot re-authenticate. */
+  /** The successful logins whose client cannot re-authenticate. */
   successfulWithoutReauthentication = 0
   failed = 0
   successfulReauthentications = 0

@@ -45,7 +45,7 @@ interface Goal {
 
 /** About 40 % of a gigabit link. */
 const DEFAULT_THROTTLE = 50 * 1024 * 1024
-/** Of a plan that is going to run. A dry run shows all. */
+/** How many moves are shown of a plan that is going to run. A dry run shows all. */
 const MAX_SHOWN_MOVES = 20
 
 export function registerPlans(cluster: Command, context: Context): void {

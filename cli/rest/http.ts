@@ -11,7 +11,7 @@ import { isLocalPort, provenConnection, type Secret } from './proven-connection.
 const CONNECT_TIMEOUT_MS = 10_000
 /** Longer than a long poll, and than a resend with its last append. */
 const RESPONSE_TIMEOUT_MS = 130_000
-/** Of the waits between the attempts of one call. */
+/** The limit for the sum of the waits between the attempts of one call. */
 const MAX_TOTAL_DELAY_MS = 30_000
 
 const { rawJSON } = JSON as JSON & { rawJSON(text: string): unknown }

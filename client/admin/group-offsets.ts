@@ -13,7 +13,7 @@ export interface GroupRef {
 }
 
 export interface GroupOffset extends PartitionOffset {
-  /** Of a share group, as the broker counts it: without the records after `offset` that are complete. */
+  /** A share group's lag as the broker counts it: without the records after `offset` that are complete. */
   readonly shareLag: bigint | null
 }
 

@@ -17,7 +17,7 @@ export interface LogDir {
   readonly brokerId: number
   readonly path: string
   readonly isOffline: boolean
-  /** Of the volume; null if the broker does not tell. */
+  /** The size of the volume; null if the broker does not tell. */
   readonly totalBytes: number | null
   readonly usableBytes: number | null
   readonly replicas: readonly ReplicaSize[]
@@ -54,7 +54,7 @@ export async function describeLogDirs(
 /** Sizes in bytes. Each is null where no broker reported one, as when the caller may not describe the cluster. */
 export interface ReplicaSizes {
   onBroker(partition: TopicPartition, brokerId: number): number | null
-  /** Of its largest replica. */
+  /** The size of the partition's largest replica. */
   of(partition: TopicPartition): number | null
 }
 

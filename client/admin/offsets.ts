@@ -14,7 +14,7 @@ export type OffsetQuery = keyof typeof SPECIAL_TIMESTAMPS | number
 export interface ListedOffset extends TopicPartition {
   /** null if no record is that recent, or with an error. */
   readonly offset: bigint | null
-  /** Of the record that was found by time. */
+  /** The timestamp of the record that was found by time. */
   readonly timestamp: number | null
   readonly error: ClientError | null
 }

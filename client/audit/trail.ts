@@ -41,7 +41,7 @@ const MAX_SCAN_BYTES = 64 * 1024 * 1024
  * is given up for a smaller one, and a scan ends once its events have as many.
  */
 const MAX_HELD_BYTES = 2 * 1024 * 1024
-/** Of a window and its lookahead. The largest operation has 4 MiB. */
+/** The limit for a window and its lookahead. The largest operation has 4 MiB. */
 const MAX_READ_BYTES = 8 * 1024 * 1024
 /** As LOOKAHEAD, for a reader that follows. It is longer than the timeout of any request. */
 const MAX_OUTCOME_WAIT_MS = 120_000

@@ -16,7 +16,7 @@ export interface Shape {
 
 export interface JsonLimits {
   readonly maxDepth: number
-  /** Of the values that are built. */
+  /** The limit for the number of values that are built. */
   readonly maxValues: number
 }
 

@@ -42,7 +42,7 @@ export class JsonSource {
     return new Map(this.eachMember())
   }
 
-  /** Of members with one name the last counts, as in JSON.parse. */
+  /** If several members have one name, the last counts, as in JSON.parse. */
   member(name: string): JsonSource | undefined {
     let found: JsonSource | undefined
     for (const [one, member] of this.eachMember()) if (one === name) found = member

@@ -21,7 +21,7 @@ import { checkPartition, isRetriable, refreshedLeaders, type TopicLeaders, topic
 export interface ReadOptions extends RangeOptions {
   /** How long a partition may stay unreadable before the read fails. The default is 10 seconds. */
   readonly retryForMs?: number | undefined
-  /** Of one response, which has at least one batch nevertheless. The default is 4 MiB. */
+  /** The size limit of one response, which has at least one batch nevertheless. The default is 4 MiB. */
   readonly maxBytes?: number | undefined
   /** Told when a partition becomes unreadable, and when records are deleted before they were read. */
   readonly onWarning?: ((text: string) => void) | undefined

@@ -25,7 +25,7 @@ export interface ListDefaults {
   readonly sort?: string
   readonly order?: Order
   readonly limit?: number
-  /** Of the URL's parameters, for a second list in one view. */
+  /** A prefix of the URL's parameters, for a second list in one view. */
   readonly prefix?: string
 }
 

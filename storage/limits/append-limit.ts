@@ -11,7 +11,7 @@ export interface AppendLimit {
 
 /** A block of the file system for each of a segment's four files. */
 const FILES_SIZE = 16 * 1024
-/** Of a producer in Kafka's snapshot files. */
+/** The size of a producer's entry in Kafka's snapshot files. */
 const ENTRY_SIZE = 46
 
 /** What a segment takes besides its records: its files, and a snapshot of the log's producers. */

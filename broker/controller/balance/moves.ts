@@ -27,7 +27,7 @@ const MAX_NOTES_SIZE = 24_000
 
 export interface MoveEvent extends PlannedMove {
   readonly outcome: 'started' | 'complete' | 'withdrawn' | 'cancelled by a user'
-  /** Of a withdrawn move: the targets that have failed. */
+  /** The targets that have failed, if the move was withdrawn. */
   readonly failedIds?: readonly number[]
 }
 

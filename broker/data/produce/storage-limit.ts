@@ -179,7 +179,7 @@ export class StorageLimit {
 
 const sum = (items: readonly { readonly size: number }[]): number => items.reduce((all, { size }) => all + size, 0)
 
-/** Of each segment but the active one. The number of partitions has a limit of its own. */
+/** The overhead of each segment but the active one. The number of partitions has a limit of its own. */
 const overheadOf = (log: Log): number => (log.segments.length > 1 ? segmentOverhead(log.producers.state.size) : 0)
 
 /** Without the segments below the log start offset. The times never decrease, so sorting keeps a log's order. */

@@ -87,7 +87,7 @@ export class RunReader {
     return this.#view.getInt32(AT.epoch)
   }
 
-  /** Of the entries that are left; Infinity if there is none. */
+  /** The lowest offset among the entries that are left; Infinity if there is none. */
   get lowestOffset(): number {
     let lowest = this.#view.getFloat64(AT.laterLowest)
     for (let index = this.#entryIndex; index < this.#view.getUint16(AT.count); index++) {

@@ -16,7 +16,7 @@ const MAX_DEBT_MS = 10_000
 export type CpuHost = Pick<Host, 'clock' | 'timers' | 'usage'>
 
 export class CpuLimit {
-  /** Of one core. */
+  /** The limit, in percent of one core. */
   percent: number
   readonly #host: CpuHost
   readonly #bucket = new TokenBucket(BURST_SECONDS)

@@ -26,7 +26,7 @@ import type { Identity, Refusal, ServerExchange, ServerMechanism, Step } from '.
 const MAX_API_VERSIONS_REQUESTS = 4
 /** As in Kafka: a client cannot keep the broker busy with logins on one connection. */
 const MIN_REAUTHENTICATION_INTERVAL_MS = 1000
-/** Of a name that a refused client gave, so much is reported. */
+/** The name that a refused client gave is cut to this length in reports. */
 const MAX_REPORTED_LENGTH = 256
 
 export interface SaslListener {

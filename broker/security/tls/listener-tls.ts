@@ -42,7 +42,7 @@ interface Candidate {
 export class ListenerTls {
   readonly #options: ListenerTlsOptions
   #current: EndpointOptions
-  /** Of the properties and files that were read last, successfully or not. */
+  /** The fingerprint of the properties and files that were read last, successfully or not. */
   #fingerprint: string
   #candidate: Candidate | null = null
   /** Resolves when the renewals that have begun have ended. */

@@ -32,7 +32,7 @@ type TlsListeners = Pick<ListenerSetup, 'protocols' | 'interBroker' | 'toControl
 /** The registered brokers, as the metadata image has them. */
 interface Brokers {
   readonly size: number
-  /** Of the unfenced brokers. */
+  /** The addresses of this listener at the unfenced brokers. */
   endpoints(listener: string): readonly (Address & { readonly nodeId: number })[]
 }
 

@@ -48,7 +48,7 @@ export interface Move {
   readonly to: readonly number[]
 }
 
-/** Of a change to many partitions. */
+/** The result of a change to many partitions. */
 export interface Result {
   readonly succeeded: number
   readonly failed: number

@@ -8,7 +8,7 @@ import { isId } from '../queues/queue.ts'
 const PAGE_SIZE = 50
 const MIB = 1024 ** 2
 const GIB = 1024 ** 3
-/** Of the names of instances and users, as the pattern of an input. */
+/** Valid names of instances and users, as the pattern of an input. */
 export const NAME_PATTERN = '[A-Za-z][A-Za-z0-9_\\-]*'
 export const NAME_HINT = '4 to 64 letters, digits, _ and -, beginning with a letter'
 

@@ -9,7 +9,7 @@ const PAGE_SIZE = 50
 /** More rows make the page slow. Those furthest from where it grows are dropped. */
 export const MAX_ROWS = 500
 const TAIL_INTERVAL_MS = 1000
-/** Of a topic that gets more in one interval, the tail shows the newest. */
+/** If a topic gets more records in one interval, the tail shows the newest. */
 const TAIL_SIZE = 100
 
 export interface ScanState<Row> {

@@ -5,7 +5,7 @@ import { ApiError, path, type Query } from '../../core/http.ts'
 import { href } from '../../core/location.ts'
 
 export const POLL_MS = 3000
-/** Of the names of queues, groups and labels, as the pattern of an input. */
+/** Valid names of queues, groups and labels, as the pattern of an input. */
 export const NAME_PATTERN = '[A-Za-z0-9_\\-]+'
 const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
 

@@ -14,7 +14,7 @@ export class SendQueue {
   #chunks: Uint8Array[] = []
   /** How much of the first chunk has been written. */
   #position = 0
-  /** Of the write in flight; 0 if there is none. */
+  /** The size of the write in flight; 0 if there is none. */
   #pieceSize = 0
 
   constructor(socket: Writable, onEmpty: () => void) {
