@@ -32,7 +32,7 @@ t.test('frames that are announced and never sent keep nobody waiting for long', 
   await world.stop()
 })
 
-t.test('a consumer that does not take its answers is cut off, whatever else it has asked for', async (t) => {
+t.test('a consumer that does not take its responses is cut off, whatever else it has asked for', async (t) => {
   const world = await World.start(t, { 'connections.max.idle.ms': '20000' })
   const honest = await world.connect()
   await honest.createTopic('topic', 1, { 'max.message.bytes': `${8 * MIB}` })
@@ -76,7 +76,7 @@ t.test('a consumer that does not take its answers is cut off, whatever else it h
 })
 
 t.test(
-  'answers that are not taken keep others waiting until they are cut off, and no answer grows beyond',
+  'answers that are not taken keep others waiting until they are cut off, and no response grows beyond',
   async (t) => {
     const world = await World.start(t, { 'milena.queued.max.answer.bytes': `${4 * MIB}` })
     const honest = await world.connect()

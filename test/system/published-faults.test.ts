@@ -108,47 +108,45 @@ const body = (value: string) => ({
   topicData: [{ name: TOPIC, partitionData: [{ index: 0, records: batchOf([value]) }] }],
 })
 
-t.test(
-  'redpanda#3036, trap 15: the last stable offset is that of the first record that is open, not one more',
-  async (t) => {
-    const { world, client } = await ready(t)
-    const [one, two] = [await init(world, client, 'one'), await init(world, client, 'two')]
-    const read = async (offset = 0) => {
-      const response = await client.fetch(TOPIC, offset, { isolationLevel: 1 })
-      const aborted = response.abortedTransactions?.map(({ producerId, firstOffset }) => [producerId, firstOffset])
-      const { errorCode, highWatermark, lastStableOffset } = response
-      return { errorCode, highWatermark, lastStableOffset, aborted, values: texts(texted(response.read)) }
-    }
-    await client.produce(TOPIC, batchOf(['plain']))
-    t.match(await read(), { lastStableOffset: 1n, highWatermark: 1n, values: ['plain'] })
-    await produce(client, 12, one, 0, 'of one')
-    await produce(client, 12, two, 0, 'aborted of two')
-    await client.produce(TOPIC, batchOf(['plain again']))
-    t.match(await read(), { lastStableOffset: 1n, highWatermark: 4n, values: ['plain'] })
-    t.same((await read(1)).values, [], 'at the last stable offset there is nothing yet')
-    await end(client, 5, one, true)
-    await complete(world, client, 'one')
-    t.match(await read(), { lastStableOffset: 2n, values: ['plain', 'of one'] })
-    t.same((await read(2)).values, [])
-    const again = await end(client, 5, two, false)
-    await complete(world, client, 'two')
-    await produce(client, 12, again, 0, 'aborted once more')
-    await end(client, 5, again, false)
-    await complete(world, client, 'two')
-    const whole = await read()
-    t.same(
-      whole.aborted,
-      [
-        [two.producerId, 2n],
-        [two.producerId, 6n],
-      ],
-      'in the order of their first offsets',
-    )
-    t.equal(whole.lastStableOffset, whole.highWatermark)
-    t.same((await read(6)).aborted, [[two.producerId, 6n]], 'those of what is read')
-    t.match(await read(99), { errorCode: ErrorCode.OFFSET_OUT_OF_RANGE, highWatermark: -1n, lastStableOffset: -1n })
-  },
-)
+// Known trap 15.
+t.test('redpanda#3036: the last stable offset is that of the first record that is open, not one more', async (t) => {
+  const { world, client } = await ready(t)
+  const [one, two] = [await init(world, client, 'one'), await init(world, client, 'two')]
+  const read = async (offset = 0) => {
+    const response = await client.fetch(TOPIC, offset, { isolationLevel: 1 })
+    const aborted = response.abortedTransactions?.map(({ producerId, firstOffset }) => [producerId, firstOffset])
+    const { errorCode, highWatermark, lastStableOffset } = response
+    return { errorCode, highWatermark, lastStableOffset, aborted, values: texts(texted(response.read)) }
+  }
+  await client.produce(TOPIC, batchOf(['plain']))
+  t.match(await read(), { lastStableOffset: 1n, highWatermark: 1n, values: ['plain'] })
+  await produce(client, 12, one, 0, 'of one')
+  await produce(client, 12, two, 0, 'aborted of two')
+  await client.produce(TOPIC, batchOf(['plain again']))
+  t.match(await read(), { lastStableOffset: 1n, highWatermark: 4n, values: ['plain'] })
+  t.same((await read(1)).values, [], 'at the last stable offset there is nothing yet')
+  await end(client, 5, one, true)
+  await complete(world, client, 'one')
+  t.match(await read(), { lastStableOffset: 2n, values: ['plain', 'of one'] })
+  t.same((await read(2)).values, [])
+  const again = await end(client, 5, two, false)
+  await complete(world, client, 'two')
+  await produce(client, 12, again, 0, 'aborted once more')
+  await end(client, 5, again, false)
+  await complete(world, client, 'two')
+  const whole = await read()
+  t.same(
+    whole.aborted,
+    [
+      [two.producerId, 2n],
+      [two.producerId, 6n],
+    ],
+    'in the order of their first offsets',
+  )
+  t.equal(whole.lastStableOffset, whole.highWatermark)
+  t.same((await read(6)).aborted, [[two.producerId, 6n]], 'those of what is read')
+  t.match(await read(99), { errorCode: ErrorCode.OFFSET_OUT_OF_RANGE, highWatermark: -1n, lastStableOffset: -1n })
+})
 
 t.test(
   'redpanda#3039: a batch that is sent again is there once: at once, after kill -9, after a loss of power',
@@ -233,26 +231,25 @@ t.test('redpanda#6018: no record of a transaction whose end was answered is lost
   t.same(texts(await committed(current)), sent)
 })
 
-t.test(
-  'trap 15: of transactions that overlap the aborted ones are told in the order in which they began',
-  async (t) => {
-    const { world, client } = await ready(t)
-    const [one, two] = [await init(world, client, 'one'), await init(world, client, 'two')]
-    await produce(client, 12, one, 0, 'aborted of one')
-    await produce(client, 12, two, 0, 'aborted of two')
-    for (const [name, each] of Object.entries({ two, one })) {
-      await end(client, 5, each, false)
-      await complete(world, client, name)
-    }
-    const { abortedTransactions } = await client.fetch(TOPIC, 0, { isolationLevel: 1 })
-    t.same(abortedTransactions, [
-      { producerId: one.producerId, firstOffset: 0n },
-      { producerId: two.producerId, firstOffset: 1n },
-    ])
-  },
-)
+// Known trap 15.
+t.test('of transactions that overlap the aborted ones are told in the order in which they began', async (t) => {
+  const { world, client } = await ready(t)
+  const [one, two] = [await init(world, client, 'one'), await init(world, client, 'two')]
+  await produce(client, 12, one, 0, 'aborted of one')
+  await produce(client, 12, two, 0, 'aborted of two')
+  for (const [name, each] of Object.entries({ two, one })) {
+    await end(client, 5, each, false)
+    await complete(world, client, name)
+  }
+  const { abortedTransactions } = await client.fetch(TOPIC, 0, { isolationLevel: 1 })
+  t.same(abortedTransactions, [
+    { producerId: one.producerId, firstOffset: 0n },
+    { producerId: two.producerId, firstOffset: 1n },
+  ])
+})
 
-t.test('trap 25, ydb#51053: a transaction with partitions and without records can be committed', async (t) => {
+// Known trap 25.
+t.test('ydb#51053: a transaction with partitions and without records can be committed', async (t) => {
   const { world, client } = await ready(t)
   const old = await init(world, client, 'old')
   t.equal(await add(client, 3, old, 0), ErrorCode.NONE)

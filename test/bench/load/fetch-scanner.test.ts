@@ -53,7 +53,7 @@ function scanned(bytes: Buffer, cut: () => number): string[] {
 
 const whole = ['0: 3 to 2', '0: 3 to 5', '1: 3 to 9', 'answer']
 
-t.test(`every batch is seen, however the answer is cut (SEED=${seed})`, async (t) => {
+t.test(`every batch is seen, however the response is cut (SEED=${seed})`, async (t) => {
   let state = seed
   const random = (below: number) => {
     state = (Math.imul(state, 1103515245) + 12345) >>> 0

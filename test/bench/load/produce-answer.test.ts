@@ -14,7 +14,7 @@ function response(errorCodes: readonly number[]): Buffer {
   return Buffer.concat([Buffer.of(0, 0, 1, 2, 0), apis.Produce.response.encodeBytes(body, produceVersion)])
 }
 
-t.test('an answer without errors passes', async (t) => {
+t.test('a response without errors passes', async (t) => {
   t.doesNotThrow(() => checkProduced(response([0])))
   t.doesNotThrow(() => checkProduced(response(Array.from({ length: 12 }, () => 0))))
   t.equal(correlationIdOf(response([0])), 258)

@@ -10,7 +10,8 @@ import { type Client, World } from '../../harness/broker.ts'
 
 const software = { clientSoftwareName: 'test', clientSoftwareVersion: '1.0' }
 
-t.test('trap 2: a client id keeps its two-byte length in flexible headers, and may be null', async (t) => {
+// Known trap 2.
+t.test('a client id keeps its two-byte length in flexible headers, and may be null', async (t) => {
   const world = await World.start(t)
   const client = await world.connect('an id')
   const frame = client.frame('ApiVersions', 3, software, 5)
@@ -30,27 +31,25 @@ t.test('trap 2: a client id keeps its two-byte length in flexible headers, and m
   await world.stop()
 })
 
-t.test(
-  'trap 1: an unknown version of ApiVersions is answered in version 0 with the versions that there are',
-  async (t) => {
-    const world = await World.start(t)
-    const client = await world.connect()
-    const received: Uint8Array[] = []
-    const { host } = world.simulation.node('raw')
-    const connection = await world.simulation.complete(host.network.connect({ host: 'broker', port: 9092 }))
-    connection.start({ onBytes: (bytes) => received.push(bytes.slice()), onDrain() {}, onClose() {} })
-    const frame = client.frame('ApiVersions', 5, software, 77)
-    new DataView(frame.buffer, frame.byteOffset).setInt16(6, 99)
-    connection.write([frame])
-    await world.simulation.run(100)
-    const response = Buffer.concat(received)
-    t.equal(response.readInt32BE(4), 77)
-    const body = ApiVersionsResponse.decode(new Reader(response.subarray(8)), 0)
-    t.equal(body.errorCode, ErrorCode.UNSUPPORTED_VERSION)
-    t.same(body.apiKeys, [{ apiKey: 18, minVersion: 0, maxVersion: 5 }])
-    await world.stop()
-  },
-)
+// Known trap 1.
+t.test('an unknown version of ApiVersions is answered in version 0 with the versions that there are', async (t) => {
+  const world = await World.start(t)
+  const client = await world.connect()
+  const received: Uint8Array[] = []
+  const { host } = world.simulation.node('raw')
+  const connection = await world.simulation.complete(host.network.connect({ host: 'broker', port: 9092 }))
+  connection.start({ onBytes: (bytes) => received.push(bytes.slice()), onDrain() {}, onClose() {} })
+  const frame = client.frame('ApiVersions', 5, software, 77)
+  new DataView(frame.buffer, frame.byteOffset).setInt16(6, 99)
+  connection.write([frame])
+  await world.simulation.run(100)
+  const response = Buffer.concat(received)
+  t.equal(response.readInt32BE(4), 77)
+  const body = ApiVersionsResponse.decode(new Reader(response.subarray(8)), 0)
+  t.equal(body.errorCode, ErrorCode.UNSUPPORTED_VERSION)
+  t.same(body.apiKeys, [{ apiKey: 18, minVersion: 0, maxVersion: 5 }])
+  await world.stop()
+})
 
 async function closedBy(client: Client, world: World, bytes: Uint8Array): Promise<boolean> {
   client.write(bytes)
@@ -58,7 +57,8 @@ async function closedBy(client: Client, world: World, bytes: Uint8Array): Promis
   return client.isClosed
 }
 
-t.test('traps 4, 6: what cannot be answered closes its connection, with one line, and no other one', async (t) => {
+// Known traps 4, 6.
+t.test('what cannot be answered closes its connection, with one line, and no other one', async (t) => {
   const world = await World.start(t)
   const bystander = await world.connect()
   const probe = bystander.frame('Heartbeat', 4, { groupId: 'g', generationId: 1, memberId: 'm' })

@@ -39,7 +39,7 @@ t.test('the request log has a line for each request while its logger is at DEBUG
   await world.stop()
 })
 
-t.test('memory for an answer as large as its request is taken for names, not for records', (t) => {
+t.test('memory for a response as large as its request is taken for names, not for records', (t) => {
   const size = 2 * 1024 * 1024
   t.ok(expectedResponseSize(apis.DeleteTopics, size) > size)
   t.same([expectedResponseSize(apis.Produce, size), expectedResponseSize(apis.DeleteTopics, 1000)], [0, 0])

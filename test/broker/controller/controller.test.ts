@@ -332,7 +332,7 @@ function features({ metadata }: Running) {
   return metadata.image.brokers.get(1)?.features ?? []
 }
 
-t.test('when the log cannot be written the answer is an error and the state what it was', async (t) => {
+t.test('when the log cannot be written the response is an error and the state what it was', async (t) => {
   const { machine, running, complete, seen, send } = await started(13)
   await complete(send('CreateTopics', createTopicsRequest(topicOf('a'))))
   machine.node.disk.fault = (operation, path) => (operation === 'write' && path.endsWith('.log') ? 'full' : null)

@@ -9,7 +9,7 @@ function counted(name: ApiName, version: number, response: object): [number, num
   return [...counts]
 }
 
-t.test('every error code of an answer counts once, wherever it stands', async (t) => {
+t.test('every error code of a response counts once, wherever it stands', async (t) => {
   const partitions = [0, 3, 0, 6, 3].map((errorCode, index) => ({ index, errorCode, baseOffset: 0n }))
   const responses = [
     { name: 'a', partitionResponses: partitions },
@@ -33,7 +33,7 @@ t.test('every error code of an answer counts once, wherever it stands', async (t
   ])
 })
 
-t.test('what a version lacks does not count; what an answer leaves out is NONE', async (t) => {
+t.test('what a version lacks does not count; what a response leaves out is NONE', async (t) => {
   t.same(counted('LeaveGroup', 2, { errorCode: 0, members: [{ memberId: 'a', errorCode: 25 }] }), [[0, 1]])
   t.same(counted('LeaveGroup', 3, { errorCode: 0, members: [{ memberId: 'a', errorCode: 25 }] }), [
     [0, 1],

@@ -244,7 +244,7 @@ t.test('other requests start when their predecessors are answered', async (t) =>
   t.equal(connection.writes.length, 2)
 })
 
-t.test('a request without an answer leaves no trace in the stream', async (t) => {
+t.test('a request without a response leaves no trace in the stream', async (t) => {
   const { connection, dispatcher, receive, settle } = open()
   receive(concat(frame(0, 1), frame(0, 2)))
   dispatcher.held[0]?.reply(null)
@@ -253,7 +253,7 @@ t.test('a request without an answer leaves no trace in the stream', async (t) =>
   t.same(connection.writes, [frame(2)])
 })
 
-t.test('a bad frame closes its connection after the answers before it', async (t) => {
+t.test('a bad frame closes its connection after the responses before it', async (t) => {
   const { connection, dispatcher, receive, settle, closed } = open()
   receive(concat(frame(0, 1), frame(0, 2), frame(0, 3)))
   dispatcher.held[1]?.reply({ close: 'malformed' })
@@ -267,7 +267,7 @@ t.test('a bad frame closes its connection after the answers before it', async (t
   t.equal(connection.ended, true)
 })
 
-t.test('a peer that takes no answers is not read from, and its waiting requests do not start', async (t) => {
+t.test('a peer that takes no responses is not read from, and its waiting requests do not start', async (t) => {
   const { connection, dispatcher, receive, settle } = open()
   connection.takes = false
   receive(concat(frame(9, 1), frame(9, 2)))
@@ -342,7 +342,7 @@ t.test('answers of pipelined requests are charged before the next is handled', a
   t.equal(responses.used, 300_000)
 })
 
-t.test('a slow peer is alive as long as it takes a part of its answers', async (t) => {
+t.test('a slow peer is alive as long as it takes a part of its responses', async (t) => {
   const { connection, dispatcher, receive, client, settle, time } = open()
   receive(frame(9, 1))
   connection.takes = false

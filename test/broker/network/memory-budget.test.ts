@@ -125,7 +125,7 @@ t.test('a write of records meanwhile keeps frames from being given up', (t) => {
   t.end()
 })
 
-t.test('one answer gets a quarter of what is left, and a little when nothing is, as long as that lasts', (t) => {
+t.test('one response gets a quarter of what is left, and a little when nothing is, as long as that lasts', (t) => {
   const budget = new MemoryBudget(40 * MIB)
   t.equal(budget.grant(100 * MIB), 10 * MIB)
   t.equal(budget.grant(4 * MIB), 4 * MIB)

@@ -109,7 +109,7 @@ t.test('who leads again does not show what still waits for its sync', async (t) 
   t.same([seen, partition.highWatermark], [0, 3])
 })
 
-t.test('an append of acks=1 does not make an earlier acks=all answer before it is durable', async (t) => {
+t.test('an append of acks=1 does not make an earlier acks=all response before it is durable', async (t) => {
   const { simulation, log, append, whenCommitted } = world(t)
   const end = append(1, -1)
   append(1, 1)
@@ -422,7 +422,7 @@ function appendPooled(partition: Partition, slabs: SlabPool): void {
 }
 
 t.test(
-  'bytes that are read are held for the answer, and let go of when they are read again or for nobody',
+  'bytes that are read are held for the response, and let go of when they are read again or for nobody',
   async (t) => {
     const { simulation, node, log, partition, deadlines } = world(t)
     const { slabs } = node.host

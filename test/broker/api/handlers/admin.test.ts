@@ -114,7 +114,8 @@ t.test(
   },
 )
 
-t.test('trap 29: a fenced broker is not listed and leads nothing; LISTENER_NOT_FOUND is told who knows it', (t) => {
+// Known trap 29.
+t.test('a fenced broker is not listed and leads nothing; LISTENER_NOT_FOUND is told who knows it', (t) => {
   const broker = (id: number, fenced: boolean, ...names: string[]): BrokerImage => ({
     ...{ id, epoch: 1n, incarnationId: ZERO_UUID, features: [], rack: null, fenced, inControlledShutdown: false },
     ...{ logDirs: [], cordonedLogDirs: null },
@@ -170,7 +171,8 @@ t.test('operations are bit fields when asked for', async (t) => {
   await world.stop()
 })
 
-t.test('trap 30: CreateTopics answers with the topic id from v7 on, and with all configs from v5 on', async (t) => {
+// Known trap 30.
+t.test('CreateTopics answers with the topic id from v7 on, and with all configs from v5 on', async (t) => {
   const { world, client } = await ready(t)
   for (let version = 2; version <= 7; version++) {
     const configs = [{ name: 'retention.ms', value: '5000' }]
@@ -189,7 +191,7 @@ t.test('trap 30: CreateTopics answers with the topic id from v7 on, and with all
   await world.stop()
 })
 
-t.test('a deleted topic is gone when the answer is there, for producers too', async (t) => {
+t.test('a deleted topic is gone when the response is there, for producers too', async (t) => {
   const { world, client } = await ready(t)
   await client.createTopic('a')
   const deleteIt = { topics: named('a'), topicNames: ['a'], timeoutMs: 1000 }
@@ -223,44 +225,42 @@ function describe(client: Client, cursor: { topicName: string; partitionIndex: n
   return client.request('DescribeTopicPartitions', 0, { topics: [], responsePartitionLimit: 2, cursor })
 }
 
-t.test(
-  'trap 31: configs: keys null or none are all; synonyms and documentation only when asked; no secrets',
-  async (t) => {
-    const { world, client } = await ready(t, { 'ssl.keystore.password': 'secret' })
-    await client.createTopic('a', 1, { 'retention.ms': '5' })
-    const ask = async (resourceType: number, resourceName: string, configurationKeys: string[] | null, rest = {}) => {
-      const resources = [{ resourceType, resourceName, configurationKeys }]
-      const { results } = await client.request('DescribeConfigs', 4, { resources, includeSynonyms: false, ...rest })
-      return results[0]!
-    }
-    const all = await ask(RESOURCE.topic, 'a', null)
-    t.ok(all.configs.length > 30)
-    t.equal((await ask(RESOURCE.topic, 'a', [])).configs.length, all.configs.length)
-    t.same(
-      all.configs.flatMap(({ synonyms }) => synonyms),
-      [],
-    )
-    t.ok(all.configs.every(({ documentation }) => documentation === null))
-    const one = await ask(RESOURCE.topic, 'a', ['retention.ms'], { includeSynonyms: true, includeDocumentation: true })
-    t.match(one.configs, [{ name: 'retention.ms', value: '5', documentation: /./, configSource: CONFIG_SOURCE.topic }])
-    t.match(one.configs[0]?.synonyms, [{ name: 'retention.ms', value: '5', source: CONFIG_SOURCE.topic }])
-    t.match((await ask(RESOURCE.broker, '1', ['ssl.keystore.password'])).configs, [{ value: null, isSensitive: true }])
-    t.match((await ask(RESOURCE.broker, '1', ['log.dirs'])).configs, [{ readOnly: true }])
-    const odd = [{ name: 'constructor', configOperation: ALTER.set, value: '1' }]
-    const resources = [{ resourceType: RESOURCE.broker, resourceName: '1', configs: odd }]
-    await client.request('IncrementalAlterConfigs', 1, { resources, validateOnly: false })
-    t.match((await ask(RESOURCE.broker, '1', ['constructor'])).configs, [{ value: null, isSensitive: true }])
-    t.equal((await ask(RESOURCE.topic, 'absent', null)).errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-    t.equal((await ask(RESOURCE.broker, '7', null)).errorCode, ErrorCode.INVALID_REQUEST)
-    t.equal((await ask(RESOURCE.brokerLogger, '1', null)).errorCode, ErrorCode.NONE)
-    t.equal((await ask(RESOURCE.group, 'g', null)).errorCode, ErrorCode.NONE)
-    t.equal((await ask(RESOURCE.clientMetrics, 'm', null)).errorCode, ErrorCode.NONE)
-    t.equal((await ask(3, 'x', null)).errorCode, ErrorCode.INVALID_REQUEST)
-    await world.stop()
-  },
-)
+// Known trap 31.
+t.test('configs: keys null or none are all; synonyms and documentation only when asked; no secrets', async (t) => {
+  const { world, client } = await ready(t, { 'ssl.keystore.password': 'secret' })
+  await client.createTopic('a', 1, { 'retention.ms': '5' })
+  const ask = async (resourceType: number, resourceName: string, configurationKeys: string[] | null, rest = {}) => {
+    const resources = [{ resourceType, resourceName, configurationKeys }]
+    const { results } = await client.request('DescribeConfigs', 4, { resources, includeSynonyms: false, ...rest })
+    return results[0]!
+  }
+  const all = await ask(RESOURCE.topic, 'a', null)
+  t.ok(all.configs.length > 30)
+  t.equal((await ask(RESOURCE.topic, 'a', [])).configs.length, all.configs.length)
+  t.same(
+    all.configs.flatMap(({ synonyms }) => synonyms),
+    [],
+  )
+  t.ok(all.configs.every(({ documentation }) => documentation === null))
+  const one = await ask(RESOURCE.topic, 'a', ['retention.ms'], { includeSynonyms: true, includeDocumentation: true })
+  t.match(one.configs, [{ name: 'retention.ms', value: '5', documentation: /./, configSource: CONFIG_SOURCE.topic }])
+  t.match(one.configs[0]?.synonyms, [{ name: 'retention.ms', value: '5', source: CONFIG_SOURCE.topic }])
+  t.match((await ask(RESOURCE.broker, '1', ['ssl.keystore.password'])).configs, [{ value: null, isSensitive: true }])
+  t.match((await ask(RESOURCE.broker, '1', ['log.dirs'])).configs, [{ readOnly: true }])
+  const odd = [{ name: 'constructor', configOperation: ALTER.set, value: '1' }]
+  const resources = [{ resourceType: RESOURCE.broker, resourceName: '1', configs: odd }]
+  await client.request('IncrementalAlterConfigs', 1, { resources, validateOnly: false })
+  t.match((await ask(RESOURCE.broker, '1', ['constructor'])).configs, [{ value: null, isSensitive: true }])
+  t.equal((await ask(RESOURCE.topic, 'absent', null)).errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+  t.equal((await ask(RESOURCE.broker, '7', null)).errorCode, ErrorCode.INVALID_REQUEST)
+  t.equal((await ask(RESOURCE.brokerLogger, '1', null)).errorCode, ErrorCode.NONE)
+  t.equal((await ask(RESOURCE.group, 'g', null)).errorCode, ErrorCode.NONE)
+  t.equal((await ask(RESOURCE.clientMetrics, 'm', null)).errorCode, ErrorCode.NONE)
+  t.equal((await ask(3, 'x', null)).errorCode, ErrorCode.INVALID_REQUEST)
+  await world.stop()
+})
 
-t.test('an altered config acts when the answer is there, and after a crash', async (t) => {
+t.test('an altered config acts when the response is there, and after a crash', async (t) => {
   const { world, client } = await ready(t)
   await client.createTopic('a')
   const alter = async (resourceType: number, resourceName: string, name: string, value: string) => {
@@ -375,7 +375,7 @@ t.test('ListConfigResources lists client metrics at v0, and every type from v1 o
   await world.stop()
 })
 
-t.test('settings of thousands of brokers, five bytes each: an answer has its bounds', async (t) => {
+t.test('settings of thousands of brokers, five bytes each: a response has its bounds', async (t) => {
   const world = await World.start(t)
   const client = await world.connect()
   const resources = Array.from({ length: 4000 }, () => {

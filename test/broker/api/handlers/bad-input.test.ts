@@ -94,7 +94,7 @@ t.test('a header that claims more records than there is room for takes no offset
   t.match(await client.fetch(TOPIC, 0), NOTHING_STORED)
 })
 
-t.test('a name that would be longer in the answer than a name can be', async (t) => {
+t.test('a name that would be longer in the response than a name can be', async (t) => {
   const { world, client } = await ready(t)
   const stranger = await world.connect()
   const partition = { index: 0, records: batchOf(['x']) }

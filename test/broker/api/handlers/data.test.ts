@@ -59,13 +59,15 @@ t.test('what every version of Produce writes, every version of Fetch reads', asy
   await world.stop()
 })
 
-t.test('trap 7: acks outside -1, 0 and 1 are refused', async (t) => {
+// Known trap 7.
+t.test('acks outside -1, 0 and 1 are refused', async (t) => {
   const { world, client } = await ready(t)
   t.equal((await client.produce(TOPIC, batchOf(['x']), { acks: 2 })).errorCode, ErrorCode.INVALID_REQUIRED_ACKS)
   await world.stop()
 })
 
-t.test('trap 7: acks=0 is not answered, and an error closes the connection', async (t) => {
+// Known trap 7.
+t.test('acks=0 is not answered, and an error closes the connection', async (t) => {
   const { world, client } = await ready(t)
   const produce = (topic: string) =>
     client.frame('Produce', 9, {
@@ -81,7 +83,8 @@ t.test('trap 7: acks=0 is not answered, and an error closes the connection', asy
   await world.stop()
 })
 
-t.test('trap 8: a batch that is wrong is refused whole, with the code of its fault', async (t) => {
+// Known trap 8.
+t.test('a batch that is wrong is refused whole, with the code of its fault', async (t) => {
   const { world, client } = await ready(t)
   const corrupt = batchOf(['a', 'b'])
   corrupt[corrupt.length - 1]! ^= 1
@@ -120,7 +123,8 @@ t.test('trap 8: a batch that is wrong is refused whole, with the code of its fau
   await world.stop()
 })
 
-t.test('trap 8: zstd is refused below Produce v7', async (t) => {
+// Known trap 8.
+t.test('zstd is refused below Produce v7', async (t) => {
   const { world, client } = await ready(t)
   const zstd = (): Uint8Array => batchOf(['a'], { compression: 'zstd' })
   t.equal((await client.produce(TOPIC, zstd(), { version: 6 })).errorCode, ErrorCode.UNSUPPORTED_COMPRESSION_TYPE)
@@ -128,7 +132,8 @@ t.test('trap 8: zstd is refused below Produce v7', async (t) => {
   await world.stop()
 })
 
-t.test('trap 8: a record without key on a compacted topic is refused with its index', async (t) => {
+// Known trap 8.
+t.test('a record without key on a compacted topic is refused with its index', async (t) => {
   const { world, client } = await ready(t, { 'cleanup.policy': 'compact' })
   const response = await client.produce(TOPIC, batchOf(['keyless']))
   t.equal(response.errorCode, ErrorCode.INVALID_RECORD)
@@ -139,7 +144,8 @@ t.test('trap 8: a record without key on a compacted topic is refused with its in
   await world.stop()
 })
 
-t.test('trap 10: LogAppendTime stamps the batch and tells the client', async (t) => {
+// Known trap 10.
+t.test('LogAppendTime stamps the batch and tells the client', async (t) => {
   const { world, client } = await ready(t, { 'message.timestamp.type': 'LogAppendTime' })
   const response = await client.produce(TOPIC, batchOf(['stamped']))
   t.ok(response.logAppendTimeMs > 0n)
@@ -148,7 +154,8 @@ t.test('trap 10: LogAppendTime stamps the batch and tells the client', async (t)
   await world.stop()
 })
 
-t.test('trap 9: an idempotent producer is held to its sequence', async (t) => {
+// Known trap 9.
+t.test('an idempotent producer is held to its sequence', async (t) => {
   const { world, client } = await ready(t)
   const { producerId, errorCode } = await client.request('InitProducerId', 4, {
     transactionalId: null,
@@ -177,7 +184,8 @@ t.test('trap 9: an idempotent producer is held to its sequence', async (t) => {
   await world.stop()
 })
 
-t.test('trap 11: internal topics are written by brokers only, and by __admin_client', async (t) => {
+// Known trap 11.
+t.test('internal topics are written by brokers only, and by __admin_client', async (t) => {
   const { world, client } = await ready(t)
   const { coordinators } = await client.request('FindCoordinator', 4, { keyType: 0, coordinatorKeys: ['g'] })
   t.equal(coordinators.length, 1)
@@ -189,7 +197,8 @@ t.test('trap 11: internal topics are written by brokers only, and by __admin_cli
   await world.stop()
 })
 
-t.test('trap 14: topics that are not there: by name, by id, by partition', async (t) => {
+// Known trap 14.
+t.test('topics that are not there: by name, by id, by partition', async (t) => {
   const { world, client, topicId } = await ready(t)
   t.equal((await client.produce('missing', batchOf(['x']))).errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   t.equal((await client.produce(TOPIC, batchOf(['x']), { index: 7 })).errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
@@ -218,7 +227,8 @@ t.test('trap 14: topics that are not there: by name, by id, by partition', async
   await world.stop()
 })
 
-t.test('trap 12: a fetch from the middle of a batch gets the whole batch; records are never null', async (t) => {
+// Known trap 12.
+t.test('a fetch from the middle of a batch gets the whole batch; records are never null', async (t) => {
   const { world, client } = await ready(t)
   await client.produce(TOPIC, batchOf(['a', 'b', 'c']))
   const middle = await client.fetch(TOPIC, 1)
@@ -235,7 +245,8 @@ t.test('trap 12: a fetch from the middle of a batch gets the whole batch; record
   await world.stop()
 })
 
-t.test('trap 12: the first batch may be larger than the limits, the next ones not', async (t) => {
+// Known trap 12.
+t.test('the first batch may be larger than the limits, the next ones not', async (t) => {
   const { world, client } = await ready(t)
   for (const value of ['a', 'b', 'c']) await client.produce(TOPIC, batchOf([value.repeat(1000)]))
   t.equal((await client.fetch(TOPIC, 0, { maxBytes: 10 })).read.length, 1)
@@ -243,7 +254,8 @@ t.test('trap 12: the first batch may be larger than the limits, the next ones no
   await world.stop()
 })
 
-t.test('trap 12: a fetch that a limit stops does not go on in the next segment', async (t) => {
+// Known trap 12.
+t.test('a fetch that a limit stops does not go on in the next segment', async (t) => {
   const { world, client } = await ready(t, { 'segment.bytes': '1048576' })
   for (const size of [600, 300, 10, 700, 5]) await client.produce(TOPIC, batchOf(['x'.repeat(size * 1024)]))
   const offsets: number[] = []
@@ -256,7 +268,8 @@ t.test('trap 12: a fetch that a limit stops does not go on in the next segment',
   await world.stop()
 })
 
-t.test('trap 16: a long poll wakes on an append', async (t) => {
+// Known trap 16.
+t.test('a long poll wakes on an append', async (t) => {
   const { world, client } = await ready(t)
   const producer = await world.connect()
   const waiting = client.fetch(TOPIC, 0, { maxWaitMs: 60_000 })
@@ -268,7 +281,8 @@ t.test('trap 16: a long poll wakes on an append', async (t) => {
   await world.stop()
 })
 
-t.test('trap 16: a long poll wakes when its topic is deleted', async (t) => {
+// Known trap 16.
+t.test('a long poll wakes when its topic is deleted', async (t) => {
   const { world, client } = await ready(t)
   const admin = await world.connect()
   const waiting = client.fetch(TOPIC, 0, { maxWaitMs: 60_000 })
@@ -280,7 +294,8 @@ t.test('trap 16: a long poll wakes when its topic is deleted', async (t) => {
   await world.stop()
 })
 
-t.test('trap 13: an incremental fetch session tells only what is new', async (t) => {
+// Known trap 13.
+t.test('an incremental fetch session tells only what is new', async (t) => {
   const { world, client } = await ready(t)
   const fetch = (sessionId: number, sessionEpoch: number, partitions: number[]) =>
     client.request('Fetch', 12, {
@@ -337,7 +352,8 @@ t.test('a session by topic ids tells whether a topic is gone, or another one of 
   await world.stop()
 })
 
-t.test('trap 18: who looks for a leader in vain is told who leads, and where that broker is', async (t) => {
+// Known trap 18.
+t.test('who looks for a leader in vain is told who leads, and where that broker is', async (t) => {
   const cluster = await SimulatedCluster.start(2)
   const client = await cluster.connect(1)
   const assignments = [{ partitionIndex: 0, brokerIds: [2, 1] }]
@@ -368,7 +384,8 @@ async function offsetAt(client: Client, timestamp: number, version = 11) {
   return topics[0]!.partitions[0]!
 }
 
-t.test('trap 32: offsets by time, and by the special timestamps', async (t) => {
+// Known trap 32.
+t.test('offsets by time, and by the special timestamps', async (t) => {
   const { world, client } = await ready(t)
   const start = 1_767_225_600_000
   for (const [index, at] of [1000, 5000, 3000].entries()) {
@@ -390,7 +407,8 @@ t.test('trap 32: offsets by time, and by the special timestamps', async (t) => {
   await world.stop()
 })
 
-t.test('trap 33: deleted records stay deleted after a kill', async (t) => {
+// Known trap 33.
+t.test('deleted records stay deleted after a kill', async (t) => {
   const { world, client } = await ready(t)
   for (let index = 0; index < 5; index++) await client.produce(TOPIC, batchOf([`record ${index}`]))
   const remove = async (offset: bigint) => {

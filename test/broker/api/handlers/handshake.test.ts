@@ -68,7 +68,8 @@ function advertisedByKafka(listener: string) {
     .map(([, key, , min, max]) => ({ apiKey: Number(key), minVersion: Number(min), maxVersion: Number(max) }))
 }
 
-t.test('trap 3: a client that names its software badly is told so in the body', async (t) => {
+// Known trap 3.
+t.test('a client that names its software badly is told so in the body', async (t) => {
   const world = await World.start(t)
   const client = await world.connect()
   for (const name of ['', '-x', 'a b', 'x.', 'ü']) {
@@ -81,7 +82,8 @@ t.test('trap 3: a client that names its software badly is told so in the body', 
   await world.stop()
 })
 
-t.test('trap 35: features have their exact names, and finalised ones their epoch', async (t) => {
+// Known trap 35.
+t.test('features have their exact names, and finalised ones their epoch', async (t) => {
   const world = await World.start(t)
   const client = await world.connect()
   const { supportedFeatures, finalizedFeatures, finalizedFeaturesEpoch } = await client.request(

@@ -15,7 +15,8 @@ async function ready(t: Parameters<typeof World.start>[0]) {
   return { world, client, topicId }
 }
 
-t.test('trap 17: leader epochs: future ones are unknown, divergence is told', async (t) => {
+// Known trap 17.
+t.test('leader epochs: future ones are unknown, divergence is told', async (t) => {
   const { world, client } = await ready(t)
   await client.produce(TOPIC, batchOf(['a']))
   const fetch = async (epochs: { currentLeaderEpoch?: number; lastFetchedEpoch?: number }, fetchOffset = 0n) => {
@@ -42,7 +43,8 @@ t.test('trap 17: leader epochs: future ones are unknown, divergence is told', as
   await world.stop()
 })
 
-t.test('trap 17: who knows the leader of before a restart alone is fenced, and told who leads now', async (t) => {
+// Known trap 17.
+t.test('who knows the leader of before a restart alone is fenced, and told who leads now', async (t) => {
   const { world, client, topicId } = await ready(t)
   await client.produce(TOPIC, batchOf(['a']))
   world.node.kill()

@@ -27,7 +27,8 @@ import {
 } from '../../../harness/transactional-client.ts'
 import { get, HTTP_PORT } from '../../metrics/endpoints/scraper.ts'
 
-t.test('trap 24: a timeout of 0, or beyond transaction.max.timeout.ms, is refused', async (t) => {
+// Known trap 24.
+t.test('a timeout of 0, or beyond transaction.max.timeout.ms, is refused', async (t) => {
   const { client } = await ready(t)
   for (const transactionTimeoutMs of [-1, 0, 900_001]) {
     const response = await client.request('InitProducerId', 4, { transactionalId: 'now', transactionTimeoutMs })
@@ -60,7 +61,8 @@ t.test('a zombie producer is fenced, whatever it asks for, by the rules of old c
   t.same(texts(await committed(client)), ['a letter'])
 })
 
-t.test('trap 25: an EndTxn again is answered like the first, another one is refused', async (t) => {
+// Known trap 25.
+t.test('an EndTxn again is answered like the first, another one is refused', async (t) => {
   const { world, client } = await ready(t)
   const old = await init(world, client, 'old')
   t.equal(await add(client, 0, old, 0), ErrorCode.NONE)
@@ -90,13 +92,15 @@ t.test('an old client begins its next transaction at once after the end of the l
   t.equal(errorCode, ErrorCode.NONE)
 })
 
-t.test('trap 25: a transaction of nothing can be aborted, and its epoch rises', async (t) => {
+// Known trap 25.
+t.test('a transaction of nothing can be aborted, and its epoch rises', async (t) => {
   const { world, client } = await ready(t)
   const now = await init(world, client, 'now')
   t.match(await end(client, 5, now, false), { errorCode: 0, producerEpoch: now.producerEpoch + 1 })
 })
 
-t.test('trap 25: from Produce v12 and TxnOffsetCommit v5 on partitions need not be added', async (t) => {
+// Known trap 25.
+t.test('from Produce v12 and TxnOffsetCommit v5 on partitions need not be added', async (t) => {
   const { world, client } = await ready(t)
   const now = await init(world, client, 'now')
   t.equal(await produce(client, 12, now, 0, 'a letter'), ErrorCode.NONE)
@@ -112,7 +116,8 @@ t.test('trap 25: from Produce v12 and TxnOffsetCommit v5 on partitions need not 
   )
 })
 
-t.test('trap 25: below, they must have been added', async (t) => {
+// Known trap 25.
+t.test('below, they must have been added', async (t) => {
   const { world, client } = await ready(t)
   const old = await init(world, client, 'old')
   t.equal(await produce(client, 9, old, 0, 'a letter'), ErrorCode.INVALID_TXN_STATE)
@@ -123,7 +128,8 @@ t.test('trap 25: below, they must have been added', async (t) => {
 })
 
 for (const how of ['commits', 'aborts'] as const) {
-  t.test(`trap 26: KAFKA-17754: a delayed EndTxn never ${how} the next transaction`, async (t) => {
+  // Known trap 26.
+  t.test(`KAFKA-17754: a delayed EndTxn never ${how} the next transaction`, async (t) => {
     const { world, client } = await ready(t)
     const first = await init(world, client, 'now')
     await produce(client, 12, first, 0, 'one')
@@ -138,7 +144,8 @@ for (const how of ['commits', 'aborts'] as const) {
   })
 }
 
-t.test('trap 26: nor does a delayed batch, or a delayed partition, become part of it (KIP-890)', async (t) => {
+// Known trap 26.
+t.test('nor does a delayed batch, or a delayed partition, become part of it (KIP-890)', async (t) => {
   const { world, client } = await ready(t)
   const first = await init(world, client, 'now')
   await produce(client, 12, first, 0, 'one')
@@ -150,7 +157,8 @@ t.test('trap 26: nor does a delayed batch, or a delayed partition, become part o
   t.equal(await commitOffset(client, 5, first, 9n), ErrorCode.INVALID_PRODUCER_EPOCH)
 })
 
-t.test('trap 26: of old clients a batch that is too late is told apart', async (t) => {
+// Known trap 26.
+t.test('of old clients a batch that is too late is told apart', async (t) => {
   const { world, client } = await ready(t)
   const old = await init(world, client, 'old')
   await add(client, 0, old, 0)
@@ -162,7 +170,8 @@ t.test('trap 26: of old clients a batch that is too late is told apart', async (
   t.equal(producers[0]?.currentTxnStartOffset, -1n, 'nothing hangs')
 })
 
-t.test('trap 27: WriteTxnMarkers is answered when its markers are visible, and may come twice', async (t) => {
+// Known trap 27.
+t.test('WriteTxnMarkers is answered when its markers are visible, and may come twice', async (t) => {
   const { world, client } = await ready(t)
   const old = await init(world, client, 'old')
   await add(client, 0, old, 0)
@@ -174,7 +183,8 @@ t.test('trap 27: WriteTxnMarkers is answered when its markers are visible, and m
   t.same(texts(await committed(client)), [])
 })
 
-t.test('trap 27: markers survive a loss of power between the decision and them', async (t) => {
+// Known trap 27.
+t.test('markers survive a loss of power between the decision and them', async (t) => {
   for (const isCommitted of [true, false]) {
     const { world, client } = await ready(t)
     const now = await init(world, client, 'now')
@@ -215,7 +225,8 @@ t.test("KAFKA-19999: under version 2 a marker of the records' own epoch is late,
   t.same(texts(await committed(client)), ['a letter'])
 })
 
-t.test('trap 28: the oldest versions of all requests make a whole transaction', async (t) => {
+// Known trap 28.
+t.test('the oldest versions of all requests make a whole transaction', async (t) => {
   const { world, client } = await ready(t)
   for (const [index, isCommitted] of [true, false, true].entries()) {
     const old = await init(world, client, 'old')
@@ -284,7 +295,8 @@ t.test('what was aborted is told of records that are deleted while they are read
   t.notOk(texts(await read).includes('aborted letter'))
 })
 
-t.test('trap 32: the latest offset for readers of committed records is the last stable one', async (t) => {
+// Known trap 32.
+t.test('the latest offset for readers of committed records is the last stable one', async (t) => {
   const { world, client } = await ready(t)
   const latest = async (isolationLevel: number, timestamp = -1n, partitionIndex = 0) => {
     const partitions = [{ partitionIndex, timestamp }]
@@ -303,8 +315,9 @@ t.test('trap 32: the latest offset for readers of committed records is the last 
   t.same([await latest(0), await latest(1)], [3n, 3n])
 })
 
+// Known trap 16.
 for (const minBytes of [1, 300])
-  t.test(`trap 16: a fetch that waits for ${minBytes} bytes is woken by the marker`, async (t) => {
+  t.test(`a fetch that waits for ${minBytes} bytes is woken by the marker`, async (t) => {
     const { world, client } = await ready(t)
     const reader = await world.connect()
     const one = await init(world, client, 'one')
@@ -320,22 +333,20 @@ for (const minBytes of [1, 300])
     t.ok(world.node.host.clock.monotonic() - startedAt < 1000)
   })
 
-t.test(
-  'trap 20: offsets of an open transaction are unstable: UNSTABLE_OFFSET_COMMIT, or those of before',
-  async (t) => {
-    const { world, client } = await ready(t)
-    const now = await init(world, client, 'now')
-    t.equal(await commitOffset(client, 5, now, 3n), ErrorCode.NONE)
-    t.match(await fetchOffset(client, true), { errorCode: ErrorCode.UNSTABLE_OFFSET_COMMIT, committedOffset: -1n })
-    t.match(await fetchOffset(client, false), { errorCode: 0, committedOffset: -1n })
-    const next = await end(client, 5, now, true)
-    await until(world, async () => (await fetchOffset(client, true)).committedOffset === 3n)
-    t.equal(await commitOffset(client, 5, next, 4n), ErrorCode.NONE)
-    await end(client, 5, next, false)
-    await until(world, async () => (await fetchOffset(client, true)).errorCode === ErrorCode.NONE)
-    t.equal((await fetchOffset(client, true)).committedOffset, 3n)
-  },
-)
+// Known trap 20.
+t.test('offsets of an open transaction are unstable: UNSTABLE_OFFSET_COMMIT, or those of before', async (t) => {
+  const { world, client } = await ready(t)
+  const now = await init(world, client, 'now')
+  t.equal(await commitOffset(client, 5, now, 3n), ErrorCode.NONE)
+  t.match(await fetchOffset(client, true), { errorCode: ErrorCode.UNSTABLE_OFFSET_COMMIT, committedOffset: -1n })
+  t.match(await fetchOffset(client, false), { errorCode: 0, committedOffset: -1n })
+  const next = await end(client, 5, now, true)
+  await until(world, async () => (await fetchOffset(client, true)).committedOffset === 3n)
+  t.equal(await commitOffset(client, 5, next, 4n), ErrorCode.NONE)
+  await end(client, 5, next, false)
+  await until(world, async () => (await fetchOffset(client, true)).errorCode === ErrorCode.NONE)
+  t.equal((await fetchOffset(client, true)).committedOffset, 3n)
+})
 
 t.test('batches that are sent one behind the other stay in order, also while the coordinator is asked', async (t) => {
   const { world, client } = await ready(t)

@@ -136,7 +136,7 @@ t.test('a static member may change protocol, and with it the group, which it lea
   t.equal((await describeConsumers(world, 'g')).members.length, 1)
 })
 
-t.test('who waits for an answer when the group changes kind is told to join again', async (t) => {
+t.test('who waits for a response when the group changes kind is told to join again', async (t) => {
   const world = await start()
   await classicGroup(world)
   const waiting = classic(world)

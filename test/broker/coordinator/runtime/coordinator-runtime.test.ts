@@ -63,31 +63,29 @@ async function isKept(promise: Promise<unknown>): Promise<boolean> {
   return kept
 }
 
-t.test(
-  'trap 22: an answer leaves when its records are below the high watermark, not when they are appended',
-  async (t) => {
-    const { simulation, partition, commit, fetch } = memory()
-    await simulation.run(1)
-    partition.isEager = false
-    const first = commit('g', 5)
-    const read = fetch('g')
-    const other = fetch('other')
-    const second = commit('g', 6)
-    t.equal(partition.logEndOffset, 2)
-    t.equal(await isKept(first), false)
-    t.equal(await isKept(read), false, 'a read that saw it waits too')
-    t.equal(await isKept(other), false)
-    partition.commit(1)
-    t.equal(await first, ErrorCode.NONE)
-    t.equal(await read, 5)
-    t.equal(await isKept(second), false)
-    partition.commit(2)
-    t.equal(await second, ErrorCode.NONE)
-    t.equal(await fetch('g'), 6)
-  },
-)
+// Known trap 22.
+t.test('a response leaves when its records are below the high watermark, not when they are appended', async (t) => {
+  const { simulation, partition, commit, fetch } = memory()
+  await simulation.run(1)
+  partition.isEager = false
+  const first = commit('g', 5)
+  const read = fetch('g')
+  const other = fetch('other')
+  const second = commit('g', 6)
+  t.equal(partition.logEndOffset, 2)
+  t.equal(await isKept(first), false)
+  t.equal(await isKept(read), false, 'a read that saw it waits too')
+  t.equal(await isKept(other), false)
+  partition.commit(1)
+  t.equal(await first, ErrorCode.NONE)
+  t.equal(await read, 5)
+  t.equal(await isKept(second), false)
+  partition.commit(2)
+  t.equal(await second, ErrorCode.NONE)
+  t.equal(await fetch('g'), 6)
+})
 
-t.test('on a real log the answer leaves when the offsets are durable', async (t) => {
+t.test('on a real log the response leaves when the offsets are durable', async (t) => {
   const world = new World({ seed })
   await world.ready()
   for (let offset = 0; offset < 20; offset++) {
@@ -169,7 +167,8 @@ t.test('a disk that takes too long: the client is told to try again after offset
   t.equal(await fetch('g'), 6)
 })
 
-t.test('trap 21: while it loads COORDINATOR_LOAD_IN_PROGRESS, without leadership NOT_COORDINATOR', async (t) => {
+// Known trap 21.
+t.test('while it loads COORDINATOR_LOAD_IN_PROGRESS, without leadership NOT_COORDINATOR', async (t) => {
   const { simulation, coordinator, partition, commit, fetch, join } = memory()
   const heartbeat = async () => {
     const request = { groupId: 'g', generationId: 1, memberId: 'm', groupInstanceId: null }

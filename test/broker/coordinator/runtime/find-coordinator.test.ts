@@ -31,7 +31,8 @@ t.test('a group belongs to the partition of its Java hash code', (t) => {
   t.end()
 })
 
-t.test('trap 21: FindCoordinator takes several keys from v4 on, and answers when the topic is there', async (t) => {
+// Known trap 21.
+t.test('FindCoordinator takes several keys from v4 on, and answers when the topic is there', async (t) => {
   const simulation = simulate(seed)
   let partitions = 0
   let creation = new Promise<void>(() => {})

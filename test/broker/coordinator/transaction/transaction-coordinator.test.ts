@@ -181,7 +181,8 @@ t.test('under transaction.version 0 values are written at version 0, which has n
   t.ok(world.records().every(({ version }) => version === 0))
 })
 
-t.test('trap 24: an InitProducerId while a transaction is open aborts it first, and asks to come again', async (t) => {
+// Known trap 24.
+t.test('an InitProducerId while a transaction is open aborts it first, and asks to come again', async (t) => {
   const world = await start()
   const old = await world.init()
   await world.add(old)
@@ -199,7 +200,8 @@ t.test('trap 24: an InitProducerId while a transaction is open aborts it first, 
   t.match(await world.end(old, true), { errorCode: ErrorCode.PRODUCER_FENCED })
 })
 
-t.test('trap 24: epochs that are spent give way to a new producer id', async (t) => {
+// Known trap 24.
+t.test('epochs that are spent give way to a new producer id', async (t) => {
   const world = await start(logOf({ producerEpoch: LAST_EPOCH }))
   const current = producer(LAST_EPOCH)
   const next = await world.init({ current })
@@ -241,7 +243,8 @@ t.test('a transaction that takes too long is aborted, also in its last epoch', a
   }
 })
 
-t.test('trap 25: an EndTxn while the last one is carried out is to come again', async (t) => {
+// Known trap 25.
+t.test('an EndTxn while the last one is carried out is to come again', async (t) => {
   for (const clientVersion of [0, 2]) {
     const world = await start()
     const first = await world.init()
@@ -260,7 +263,8 @@ t.test('trap 25: an EndTxn while the last one is carried out is to come again', 
   }
 })
 
-t.test('trap 27: a decision that is found in the log is carried out from the beginning', async (t) => {
+// Known trap 27.
+t.test('a decision that is found in the log is carried out from the beginning', async (t) => {
   const transactionPartitions = [{ topic: 'letters', partitionIds: [0, 1] }]
   const world = new World(logOf({ transactionStatus: 2, transactionPartitions, clientTransactionVersion: 2 }))
   world.refusals = 3
@@ -274,27 +278,25 @@ t.test('trap 27: a decision that is found in the log is carried out from the beg
   t.same(world.markers[3]?.partitions, PARTITIONS)
 })
 
-t.test(
-  'trap 27: a decision that is found in the log, and may yet be lost, is carried out once it is committed',
-  async (t) => {
-    const world = await start()
-    const first = await world.init()
-    await world.add(first)
-    world.isHeld = true
-    await world.end(first, true)
-    await world.run(10)
-    const { logEndOffset } = world.partition
-    world.isHeld = false
-    world.markers.length = 0
-    await world.takeOver(logEndOffset - 1)
-    t.same(world.markers, [], 'a crash could still undo the decision')
-    world.partition.commit()
-    await world.run(10)
-    t.equal(world.markers.length, 1)
-    await world.run(10)
-    t.equal(await world.state(), 'CompleteCommit')
-  },
-)
+// Known trap 27.
+t.test('a decision that is found in the log, and may yet be lost, is carried out once it is committed', async (t) => {
+  const world = await start()
+  const first = await world.init()
+  await world.add(first)
+  world.isHeld = true
+  await world.end(first, true)
+  await world.run(10)
+  const { logEndOffset } = world.partition
+  world.isHeld = false
+  world.markers.length = 0
+  await world.takeOver(logEndOffset - 1)
+  t.same(world.markers, [], 'a crash could still undo the decision')
+  world.partition.commit()
+  await world.run(10)
+  t.equal(world.markers.length, 1)
+  await world.run(10)
+  t.equal(await world.state(), 'CompleteCommit')
+})
 
 t.test('a coordinator that is none any more ends nothing', async (t) => {
   const world = await start()
@@ -311,7 +313,7 @@ t.test('a coordinator that is none any more ends nothing', async (t) => {
   t.match(await world.end(first, true), { errorCode: ErrorCode.NOT_COORDINATOR })
 })
 
-t.test('an answer waits until its record is committed, and markers do as well', async (t) => {
+t.test('a response waits until its record is committed, and markers do as well', async (t) => {
   const world = await start()
   const first = await world.init()
   await world.add(first)

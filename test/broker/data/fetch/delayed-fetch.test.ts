@@ -83,7 +83,8 @@ t.test('a read that a failed write overtakes is done again', async (t) => {
   t.equal(partitions[0]!.log.logEndOffset, 1)
 })
 
-t.test('trap 12: a fetch that a limit stops does not go on with what fits in of the next segment', async (t) => {
+// Known trap 12.
+t.test('a fetch that a limit stops does not go on with what fits in of the next segment', async (t) => {
   const { logs, simulation, partitions, fetch } = await world(t, [600, 600])
   logs[0]!.roll()
   partitions[0]!.appendAsLeader(batch('x'), 'client', 1)
@@ -93,7 +94,8 @@ t.test('trap 12: a fetch that a limit stops does not go on with what fits in of 
   t.same(response.sizes, [sizeOf(600)])
 })
 
-t.test('trap 16: a fetch that waits is told that the partition is led elsewhere', async (t) => {
+// Known trap 16.
+t.test('a fetch that waits is told that the partition is led elsewhere', async (t) => {
   const { simulation, partitions, fetch } = await world(t, [])
   const response = fetch(1, 1000)
   await simulation.run(100)

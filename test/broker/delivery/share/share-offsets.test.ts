@@ -47,16 +47,22 @@ t.test('offsets that are set while the first member joins count', async (t) => {
   await world.stop()
 })
 
-t.test('offsets of a topic that comes while they are set: it was not there yet, and that is the answer', async (t) => {
-  const { world, client } = await startQueue(t)
-  const topics = ['q', 'late'].map((topicName) => ({ topicName, partitions: [{ partitionIndex: 0, startOffset: 4n }] }))
-  const altering = client.send('AlterShareGroupOffsets', 0, { groupId: 'g', topics })
-  await (await world.connect()).createTopic('late')
-  const { responses = [] } = (await world.simulation.complete(altering)) ?? {}
-  const errors = responses.map((topic) => topic.partitions[0]?.errorCode)
-  t.same(errors, [ErrorCode.NONE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION])
-  await world.stop()
-})
+t.test(
+  'offsets of a topic that comes while they are set: it was not there yet, and that is the response',
+  async (t) => {
+    const { world, client } = await startQueue(t)
+    const topics = ['q', 'late'].map((topicName) => ({
+      topicName,
+      partitions: [{ partitionIndex: 0, startOffset: 4n }],
+    }))
+    const altering = client.send('AlterShareGroupOffsets', 0, { groupId: 'g', topics })
+    await (await world.connect()).createTopic('late')
+    const { responses = [] } = (await world.simulation.complete(altering)) ?? {}
+    const errors = responses.map((topic) => topic.partitions[0]?.errorCode)
+    t.same(errors, [ErrorCode.NONE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION])
+    await world.stop()
+  },
+)
 
 t.test('offsets set of a partition that there is not leave nothing behind', async (t) => {
   const { world, client } = await startQueue(t)

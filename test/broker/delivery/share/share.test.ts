@@ -133,8 +133,9 @@ t.test('a connection that is lost, and a session that ends, release what the mem
   await world.stop()
 })
 
+// Known trap 36.
 t.test(
-  'trap 36: share sessions: epochs in order, acknowledged partitions are echoed, the first delivery count is 1',
+  'share sessions: epochs in order, acknowledged partitions are echoed, the first delivery count is 1',
   async (t) => {
     const { world, client, topicId } = await startQueue(t)
     await client.produce('q', batchOf(values(0, 2)))
@@ -174,7 +175,8 @@ t.test(
   },
 )
 
-t.test('trap 21: of a share partition the coordinator is asked for as group:topic id:partition', async (t) => {
+// Known trap 21.
+t.test('of a share partition the coordinator is asked for as group:topic id:partition', async (t) => {
   const { world, client, topicId } = await startQueue(t)
   const find = async (...coordinatorKeys: string[]) => {
     const response = await client.request('FindCoordinator', 6, { keyType: 2, coordinatorKeys })

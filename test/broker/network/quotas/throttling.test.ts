@@ -36,7 +36,8 @@ const fetchRequest = (fetchOffset: bigint, sessionId = 0, sessionEpoch = -1) => 
   sessionEpoch,
 })
 
-t.test('trap 34: a producer beyond its quota is answered at once and its connection then muted', async (t) => {
+// Known trap 34.
+t.test('a producer beyond its quota is answered at once and its connection then muted', async (t) => {
   const world = await World.start(t)
   const admin = await world.connect('admin')
   await admin.createTopic('a')
@@ -86,7 +87,7 @@ t.test('who has not said who it is has the quotas of the user ANONYMOUS, and of 
   await world.stop()
 })
 
-t.test('a producer that asks for no answers is muted too', async (t) => {
+t.test('a producer that asks for no responses is muted too', async (t) => {
   const world = await World.start(t)
   const admin = await world.connect('admin')
   await admin.createTopic('a')
@@ -257,7 +258,7 @@ t.test('beyond max.connection.creation.rate connections wait, and all are served
   await world.stop()
 })
 
-t.test('who takes more of the thread than its share is told so by every answer that can, and muted', async (t) => {
+t.test('who takes more of the thread than its share is told so by every response that can, and muted', async (t) => {
   // On a real clock: simulated time stands still while a request is handled.
   const broker = await Broker.start()
   t.teardown(() => broker.stop())

@@ -18,24 +18,22 @@ async function joins(world: World, newcomer: Member, ...others: Member[]): Promi
   await world.complete(joined)
 }
 
-t.test(
-  'trap 19: a member without id is given one from v4 on (MEMBER_ID_REQUIRED), and taken at once before',
-  async (t) => {
-    const world = await start()
-    const member = world.member('g', { clientId: 'app' })
-    const refused = await world.complete(member.sendJoin())
-    t.equal(refused.errorCode, ErrorCode.MEMBER_ID_REQUIRED)
-    t.match(refused.memberId, /^app-[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/)
-    t.equal(await world.stateOf('g'), 'Empty', 'an id is no member')
-    const joined = await world.complete(member.sendJoin({ memberId: refused.memberId }))
-    t.match(joined, { errorCode: 0, memberId: refused.memberId, leader: refused.memberId, generationId: 1 })
+// Known trap 19.
+t.test('a member without id is given one from v4 on (MEMBER_ID_REQUIRED), and taken at once before', async (t) => {
+  const world = await start()
+  const member = world.member('g', { clientId: 'app' })
+  const refused = await world.complete(member.sendJoin())
+  t.equal(refused.errorCode, ErrorCode.MEMBER_ID_REQUIRED)
+  t.match(refused.memberId, /^app-[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/)
+  t.equal(await world.stateOf('g'), 'Empty', 'an id is no member')
+  const joined = await world.complete(member.sendJoin({ memberId: refused.memberId }))
+  t.match(joined, { errorCode: 0, memberId: refused.memberId, leader: refused.memberId, generationId: 1 })
 
-    for (const version of [0, 3]) {
-      const old = world.member(`old-${version}`, { version })
-      t.match(await world.complete(old.sendJoin()), { errorCode: 0, generationId: 1, protocolName: 'range' })
-    }
-  },
-)
+  for (const version of [0, 3]) {
+    const old = world.member(`old-${version}`, { version })
+    t.match(await world.complete(old.sendJoin()), { errorCode: 0, generationId: 1, protocolName: 'range' })
+  }
+})
 
 t.test('an id that is given out and never used is forgotten after the session timeout', async (t) => {
   const world = await start()
@@ -57,7 +55,8 @@ t.test('a rebalance waits for an id that was given out, until it expires', async
   t.match(await world.complete(rejoin), { errorCode: 0, generationId: 2 })
 })
 
-t.test('trap 19, KAFKA-19444: JoinGroup v0 is served, and its rebalance timeout is that of the session', async (t) => {
+// Known trap 19.
+t.test('KAFKA-19444: JoinGroup v0 is served, and its rebalance timeout is that of the session', async (t) => {
   const world = await start()
   const slow = world.member('g', { sessionTimeoutMs: 7_000, rebalanceTimeoutMs: -1, version: 0 })
   await form(world, slow)
@@ -73,7 +72,8 @@ t.test('trap 19, KAFKA-19444: JoinGroup v0 is served, and its rebalance timeout 
   t.equal(await slow.heartbeat(), ErrorCode.UNKNOWN_MEMBER_ID)
 })
 
-t.test('trap 19: only the leader learns who the members are', async (t) => {
+// Known trap 19.
+t.test('only the leader learns who the members are', async (t) => {
   const world = await start()
   const [a, b, c] = [world.member('g'), world.member('g'), world.member('g')]
   const assignments = await form(world, a, b, c)
@@ -288,7 +288,8 @@ t.test('when the leader does not come back, somebody who joined leads', async (t
   t.equal(others[0]!.generationId, 2)
 })
 
-t.test('trap 19: a static member comes back without a rebalance, and its old self is fenced', async (t) => {
+// Known trap 19.
+t.test('a static member comes back without a rebalance, and its old self is fenced', async (t) => {
   const world = await start()
   const [a, b] = [world.member('g', { groupInstanceId: 'a' }), world.member('g', { groupInstanceId: 'b' })]
   await form(world, a, b)
@@ -313,7 +314,8 @@ t.test('trap 19: a static member comes back without a rebalance, and its old sel
   t.equal(await restarted.heartbeat(), ErrorCode.NONE, 'the new member id is in the log')
 })
 
-t.test('trap 19: a SyncGroup that says another type or name of protocol (v5) is refused', async (t) => {
+// Known trap 19.
+t.test('a SyncGroup that says another type or name of protocol (v5) is refused', async (t) => {
   const world = await start()
   const member = world.member('g')
   t.match(await world.complete(member.join()), { protocolType: 'consumer', protocolName: 'range' })
@@ -326,7 +328,8 @@ t.test('trap 19: a SyncGroup that says another type or name of protocol (v5) is 
   t.match(await world.complete(member.sendSync(said)), { errorCode: 0, ...said })
 })
 
-t.test('trap 19: a static leader that comes back is told to skip the assignment from v9 on', async (t) => {
+// Known trap 19.
+t.test('a static leader that comes back is told to skip the assignment from v9 on', async (t) => {
   for (const version of [8, 9]) {
     const world = await start()
     const leader = world.member('g', { groupInstanceId: 'a' })
@@ -368,7 +371,8 @@ t.test('a static member keeps its place through a rebalance that it misses', asy
   t.equal(moving.lastJoin?.members.length, 2)
 })
 
-t.test('trap 19: LeaveGroup takes several members from v3 on, by instance too, and one before', async (t) => {
+// Known trap 19.
+t.test('LeaveGroup takes several members from v3 on, by instance too, and one before', async (t) => {
   const world = await start()
   const members = [world.member('g', { groupInstanceId: 'a' }), world.member('g'), world.member('g')]
   await form(world, ...members)

@@ -43,7 +43,8 @@ t.test('partitions move one owner at a time: given up, then taken', async (t) =>
   t.same(b.owned, orders(0, 1, 2, 3))
 })
 
-t.test('trap 23: epochs are fenced, but for the last one of a member that claims no more than it has', async (t) => {
+// Known trap 23.
+t.test('epochs are fenced, but for the last one of a member that claims no more than it has', async (t) => {
   const world = await start()
   const a = new Consumer(world, 'g', 'a')
   await a.heartbeat()
@@ -59,32 +60,26 @@ t.test('trap 23: epochs are fenced, but for the last one of a member that claims
   t.equal(response.errorCode, 0, 'the answer with its new epoch may have been lost')
 })
 
-t.test(
-  'trap 23: a static member keeps its place while it is away; its instance is released by epoch -2 alone',
-  async (t) => {
-    const world = await start()
-    const first = new Consumer(world, 'g', 'first', { instanceId: 'one' })
-    await first.heartbeat()
-    const second = new Consumer(world, 'g', 'second', { instanceId: 'one' })
-    t.equal(await second.heartbeat(), ErrorCode.UNRELEASED_INSTANCE_ID)
-    t.equal((await second.send({ memberEpoch: 2 })).errorCode, ErrorCode.FENCED_INSTANCE_ID)
-    const repeated = await first.send({ memberEpoch: 0, topicPartitions: [] })
-    t.match(repeated, { errorCode: 0, memberEpoch: 2 }, 'the answer to its first request may have been lost')
-    t.equal(await first.leave(-2), ErrorCode.NONE)
-    t.equal((await describeConsumers(world, 'g')).members[0]?.memberEpoch, -2)
-    t.equal(await second.heartbeat(), 0)
-    t.same(second.owned, orders(0, 1, 2, 3), 'at once')
-    t.equal((await describeConsumers(world, 'g')).groupEpoch, 2, 'nobody else has noticed')
-    t.equal(await first.heartbeat(), ErrorCode.FENCED_INSTANCE_ID)
-    t.equal(await second.leave(-2), 0)
-    await world.run(46_000)
-    t.match(
-      await describeConsumers(world, 'g'),
-      { groupState: 'Empty', members: { length: 0 } },
-      'its session has ended',
-    )
-  },
-)
+// Known trap 23.
+t.test('a static member keeps its place while it is away; its instance is released by epoch -2 alone', async (t) => {
+  const world = await start()
+  const first = new Consumer(world, 'g', 'first', { instanceId: 'one' })
+  await first.heartbeat()
+  const second = new Consumer(world, 'g', 'second', { instanceId: 'one' })
+  t.equal(await second.heartbeat(), ErrorCode.UNRELEASED_INSTANCE_ID)
+  t.equal((await second.send({ memberEpoch: 2 })).errorCode, ErrorCode.FENCED_INSTANCE_ID)
+  const repeated = await first.send({ memberEpoch: 0, topicPartitions: [] })
+  t.match(repeated, { errorCode: 0, memberEpoch: 2 }, 'the answer to its first request may have been lost')
+  t.equal(await first.leave(-2), ErrorCode.NONE)
+  t.equal((await describeConsumers(world, 'g')).members[0]?.memberEpoch, -2)
+  t.equal(await second.heartbeat(), 0)
+  t.same(second.owned, orders(0, 1, 2, 3), 'at once')
+  t.equal((await describeConsumers(world, 'g')).groupEpoch, 2, 'nobody else has noticed')
+  t.equal(await first.heartbeat(), ErrorCode.FENCED_INSTANCE_ID)
+  t.equal(await second.leave(-2), 0)
+  await world.run(46_000)
+  t.match(await describeConsumers(world, 'g'), { groupState: 'Empty', members: { length: 0 } }, 'its session has ended')
+})
 
 t.test('members that do not heartbeat, or do not give up what they must, are shut out', async (t) => {
   const world = await start()
@@ -187,33 +182,31 @@ t.test('a group survives a crash with its members, epochs and targets', async (t
   t.equal((await describeConsumers(world, 'g')).groupState, 'Empty')
 })
 
-t.test(
-  'trap 23: a regular expression matches whole names, away from the heartbeat; new topics are found',
-  async (t) => {
-    const world = await start()
-    world.topics.set('orders-old', { id: 'AAAAAAAAAAAAAAAAAAAABQ', partitionCount: 1 })
-    const a = new Consumer(world, 'g', 'a', { topics: [], regex: 'orders' })
-    await a.heartbeat()
-    t.same(a.owned, [], 'it is not known yet what it matches')
-    await world.run(10)
-    await a.heartbeat()
-    t.same(a.owned, orders(0, 1, 2, 3), 'not a part of orders-old')
-    a.subscribe({ regex: 'orders.*' })
-    await a.heartbeat()
-    t.same(a.owned, [], 'what the former one matched it gives up')
-    await world.run(11_000)
-    await settle(world, [a], 2)
-    t.same(a.owned, [...orders(0, 1, 2, 3), 'orders-old-0'].sort())
-    world.topics.set('orders-new', { id: 'AAAAAAAAAAAAAAAAAAAABg', partitionCount: 1 })
-    await world.run(11_000)
-    await settle(world, [a], 3)
-    t.ok(a.owned.includes('orders-new-0'))
-    world.crash()
-    await world.ready()
-    t.equal(await a.heartbeat(), 0)
-    t.equal((await describeConsumers(world, 'g')).members[0]?.subscribedTopicRegex, 'orders.*')
-  },
-)
+// Known trap 23.
+t.test('a regular expression matches whole names, away from the heartbeat; new topics are found', async (t) => {
+  const world = await start()
+  world.topics.set('orders-old', { id: 'AAAAAAAAAAAAAAAAAAAABQ', partitionCount: 1 })
+  const a = new Consumer(world, 'g', 'a', { topics: [], regex: 'orders' })
+  await a.heartbeat()
+  t.same(a.owned, [], 'it is not known yet what it matches')
+  await world.run(10)
+  await a.heartbeat()
+  t.same(a.owned, orders(0, 1, 2, 3), 'not a part of orders-old')
+  a.subscribe({ regex: 'orders.*' })
+  await a.heartbeat()
+  t.same(a.owned, [], 'what the former one matched it gives up')
+  await world.run(11_000)
+  await settle(world, [a], 2)
+  t.same(a.owned, [...orders(0, 1, 2, 3), 'orders-old-0'].sort())
+  world.topics.set('orders-new', { id: 'AAAAAAAAAAAAAAAAAAAABg', partitionCount: 1 })
+  await world.run(11_000)
+  await settle(world, [a], 3)
+  t.ok(a.owned.includes('orders-new-0'))
+  world.crash()
+  await world.ready()
+  t.equal(await a.heartbeat(), 0)
+  t.equal((await describeConsumers(world, 'g')).members[0]?.subscribedTopicRegex, 'orders.*')
+})
 
 t.test('who changes to an expression that matches nothing leaves its partitions to the others', async (t) => {
   const world = await start()

@@ -17,7 +17,8 @@ async function start(options: ConstructorParameters<typeof World>[0] = {}): Prom
   return world
 }
 
-t.test('trap 20: generation -1 without member id commits to a group without members, and to no other', async (t) => {
+// Known trap 20.
+t.test('generation -1 without member id commits to a group without members, and to no other', async (t) => {
   const world = await start()
   const simple = world.member('g')
   t.equal(await simple.commit(42n), ErrorCode.NONE)
@@ -50,7 +51,8 @@ t.test('a commit with a generation to a group that is not there: GROUP_ID_NOT_FO
   t.equal(await member.commit(1n, { version: 9 }), ErrorCode.GROUP_ID_NOT_FOUND)
 })
 
-t.test('trap 20: metadata may have 4096 characters, and null is empty', async (t) => {
+// Known trap 20.
+t.test('metadata may have 4096 characters, and null is empty', async (t) => {
   const world = await start()
   const simple = world.member('g')
   t.equal(await simple.commit(1n, { metadata: 'x'.repeat(4097) }), ErrorCode.OFFSET_METADATA_TOO_LARGE)
@@ -100,7 +102,8 @@ t.test(
   },
 )
 
-t.test('trap 20: null topics fetch all (v2+), several groups at once (v8+)', async (t) => {
+// Known trap 20.
+t.test('null topics fetch all (v2+), several groups at once (v8+)', async (t) => {
   const world = await start({ partitionCount: 5 })
   for (const [index, group] of ['a', 'b'].entries()) {
     await world.member(group).commit(BigInt(index), { partition: index })
@@ -118,8 +121,9 @@ t.test('trap 20: null topics fetch all (v2+), several groups at once (v8+)', asy
   ])
 })
 
+// Known trap 20.
 t.test(
-  'trap 20, KAFKA-19246: an error of the group stands on every partition at v1, on the answer at v2, then on the group',
+  'KAFKA-19246: an error of the group stands on every partition at v1, on the response at v2, then on the group',
   async (t) => {
     const world = await start()
     world.coordinator.onResigned(0)
@@ -138,7 +142,8 @@ t.test(
   },
 )
 
-t.test('trap 33: offsets of topics that the group is subscribed to cannot be deleted', async (t) => {
+// Known trap 33.
+t.test('offsets of topics that the group is subscribed to cannot be deleted', async (t) => {
   const world = await start()
   const member = world.member('g')
   await world.member('g').commit(1n, { topic: 'payments' })
@@ -306,8 +311,9 @@ t.test(
   },
 )
 
+// Known trap 20.
 t.test(
-  'trap 20: requireStable waits for open transactions; abort forgets, commit counts unless something came later',
+  'requireStable waits for open transactions; abort forgets, commit counts unless something came later',
   async (t) => {
     const log: Uint8Array[] = []
     let offset = 0
