@@ -20,7 +20,7 @@ const PROPERTIES: Properties = {
   'group.initial.rebalance.delay.ms': '0',
 }
 
-export class World {
+export class SimulatedBroker {
   readonly simulation: Simulation
   readonly node: SimulatedNode
   readonly properties: Properties
@@ -33,14 +33,14 @@ export class World {
     this.broker = broker
   }
 
-  static async start(_t: Test, properties: Properties = {}): Promise<World> {
+  static async start(_t: Test, properties: Properties = {}): Promise<SimulatedBroker> {
     const simulation = simulate(seed)
     const node = simulation.node('broker')
     const all = { ...PROPERTIES, ...properties }
     // The broker copies its host, and a test may replace the machine's thread pool after the start.
     const host: Host = { ...node.host, offload: (inPool, runBlocking) => node.host.offload(inPool, runBlocking) }
     const broker = await simulation.complete(Broker.start({ host, properties: all }))
-    return new World(simulation, node, all, broker)
+    return new SimulatedBroker(simulation, node, all, broker)
   }
 
   /** After `node.crash()` or `node.kill()`, or `broker.stop()`. */

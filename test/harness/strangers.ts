@@ -8,7 +8,7 @@ import { SeededRandom } from '../../host/simulated/random.ts'
 import { type Api, type ApiName, apis } from '../../protocol/apis.ts'
 import type { Field, Fields } from '../../protocol/field.ts'
 import { ConsumerProtocolSubscription } from '../../protocol/messages/groups/consumer-protocol.ts'
-import { batchOf, type Client, World } from './broker.ts'
+import { batchOf, type Client, SimulatedBroker } from './broker.ts'
 
 const APIS: readonly ApiName[] = [
   ...(['JoinGroup', 'JoinGroup', 'JoinGroup', 'SyncGroup', 'Heartbeat', 'LeaveGroup', 'OffsetCommit'] as const),
@@ -33,7 +33,7 @@ const INTERNAL = ['__consumer_offsets', '__transaction_state', '__share_group_st
 const FAULTS = /an event failed|a handler failed|assertion/
 
 export class Strangers {
-  readonly world: World
+  readonly world: SimulatedBroker
   readonly #random: SeededRandom
   /** Of this run: with fewer kinds of requests the state goes deeper. */
   readonly #apis: readonly ApiName[]
@@ -45,7 +45,7 @@ export class Strangers {
   readonly #topicIds: string[]
   #hasLostTransactions = false
 
-  private constructor(world: World, client: Client, random: SeededRandom, topicIds: string[]) {
+  private constructor(world: SimulatedBroker, client: Client, random: SeededRandom, topicIds: string[]) {
     this.world = world
     this.#client = client
     this.#random = random
@@ -78,7 +78,7 @@ export class Strangers {
   }
 
   static async start(seed: number): Promise<Strangers> {
-    const world = await World.start(null as never, {
+    const world = await SimulatedBroker.start(null as never, {
       ...{ 'transaction.state.log.num.partitions': '2', 'share.coordinator.state.topic.num.partitions': '1' },
       ...{
         'transaction.abort.timed.out.transaction.cleanup.interval.ms': '1000',

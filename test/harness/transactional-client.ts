@@ -3,7 +3,7 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { readRecords } from '../../protocol/records/record.ts'
-import { batchOf, type Client, World } from './broker.ts'
+import { batchOf, type Client, SimulatedBroker } from './broker.ts'
 
 export const TOPIC = 'letters'
 export const GROUP = 'readers'
@@ -20,25 +20,25 @@ export interface Identity {
 
 /** `keyTypes`: of the coordinators that have been looked for, of groups and of transactions. */
 export async function ready(
-  t: Parameters<typeof World.start>[0],
+  t: Parameters<typeof SimulatedBroker.start>[0],
   properties: Record<string, string> = {},
   keyTypes: readonly number[] = [0, 1],
 ) {
-  const world = await World.start(t, { ...PROPERTIES, ...properties })
+  const world = await SimulatedBroker.start(t, { ...PROPERTIES, ...properties })
   const client = await world.connect()
   await client.createTopic(TOPIC, 2)
   for (const keyType of keyTypes) await coordinatorOf(world, client, keyType, keyType === 0 ? GROUP : 'any')
   return { world, client }
 }
 
-export function coordinatorOf(world: World, client: Client, keyType: number, key: string): Promise<void> {
+export function coordinatorOf(world: SimulatedBroker, client: Client, keyType: number, key: string): Promise<void> {
   return until(world, async () => {
     const { coordinators } = await client.request('FindCoordinator', 4, { keyType, coordinatorKeys: [key] })
     return coordinators[0]?.errorCode === ErrorCode.NONE
   })
 }
 
-export async function until(world: World, holds: () => Promise<boolean>): Promise<void> {
+export async function until(world: SimulatedBroker, holds: () => Promise<boolean>): Promise<void> {
   for (let attempt = 0; attempt < 200; attempt++) {
     if (await holds()) return
     await world.simulation.run(20)
@@ -47,7 +47,7 @@ export async function until(world: World, holds: () => Promise<boolean>): Promis
 }
 
 export async function init(
-  world: World,
+  world: SimulatedBroker,
   client: Client,
   transactionalId: string,
   timeoutMs = 60_000,
@@ -116,7 +116,7 @@ export async function stateOf(client: Client, transactionalId: string): Promise<
   return response.transactionStates[0]!.transactionState
 }
 
-export function complete(world: World, client: Client, transactionalId: string): Promise<void> {
+export function complete(world: SimulatedBroker, client: Client, transactionalId: string): Promise<void> {
   return until(world, async () => (await stateOf(client, transactionalId)).startsWith('Complete'))
 }
 

@@ -3,7 +3,7 @@
 import t from 'tap'
 import { Broker } from '../../broker/assembly/broker.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
-import { batchOf, World } from '../harness/broker.ts'
+import { batchOf, SimulatedBroker } from '../harness/broker.ts'
 import { WireClient } from '../harness/wire-client.ts'
 import { seed } from '../host/implementations.ts'
 
@@ -16,7 +16,7 @@ function int32(value: number): Uint8Array {
 }
 
 t.test('frames that are announced and never sent keep nobody waiting for long', async (t) => {
-  const world = await World.start(t, { 'queued.max.request.bytes': `${MIB}` })
+  const world = await SimulatedBroker.start(t, { 'queued.max.request.bytes': `${MIB}` })
   const honest = await world.connect()
   await honest.createTopic('topic')
   const begin = Buffer.concat([int32(100 * MIB), Buffer.alloc(64 * 1024)])
@@ -33,7 +33,7 @@ t.test('frames that are announced and never sent keep nobody waiting for long', 
 })
 
 t.test('a consumer that does not take its responses is cut off, whatever else it has asked for', async (t) => {
-  const world = await World.start(t, { 'connections.max.idle.ms': '20000' })
+  const world = await SimulatedBroker.start(t, { 'connections.max.idle.ms': '20000' })
   const honest = await world.connect()
   await honest.createTopic('topic', 1, { 'max.message.bytes': `${8 * MIB}` })
   const value = 'x'.repeat(4 * MIB)
@@ -78,7 +78,7 @@ t.test('a consumer that does not take its responses is cut off, whatever else it
 t.test(
   'answers that are not taken keep others waiting until they are cut off, and no response grows beyond',
   async (t) => {
-    const world = await World.start(t, { 'milena.queued.max.answer.bytes': `${4 * MIB}` })
+    const world = await SimulatedBroker.start(t, { 'milena.queued.max.answer.bytes': `${4 * MIB}` })
     const honest = await world.connect()
     await honest.createTopic('topic', 1, { 'max.message.bytes': `${8 * MIB}` })
     await honest.produce('topic', batchOf(['x'.repeat(2 * MIB)]))

@@ -8,7 +8,7 @@ import { LogDirectory } from '../../storage/directory/log-directory.ts'
 import { createStorageEnvironment } from '../../storage/environment.ts'
 import { Log } from '../../storage/log/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../storage/log/log-config.ts'
-import { batchOf, World } from '../harness/broker.ts'
+import { batchOf, SimulatedBroker } from '../harness/broker.ts'
 import { seed } from '../host/implementations.ts'
 import { append, OTHER_TOPIC_ID, openDirectory, TOPIC_ID } from './logs.ts'
 
@@ -64,7 +64,7 @@ t.test('a start that fails', async (t) => {
   })
 
   t.test('of a broker, after a crash: the port is in use, then it is not, and nothing is lost', async (t) => {
-    const w = await World.start(t)
+    const w = await SimulatedBroker.start(t)
     const client = await w.connect()
     await client.createTopic('a')
     await client.produce('a', batchOf(['1']))

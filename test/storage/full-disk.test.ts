@@ -6,7 +6,7 @@ import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import { defaultLogConfig, type LogConfig } from '../../storage/log/log-config.ts'
-import { batchOf, World } from '../harness/broker.ts'
+import { batchOf, SimulatedBroker } from '../harness/broker.ts'
 import { append, OTHER_TOPIC_ID, openDirectory, TOPIC_ID } from './logs.ts'
 
 const config: LogConfig = { ...defaultLogConfig, fileDeleteDelayMs: 1000 }
@@ -175,7 +175,7 @@ t.test('a partition whose directory cannot be renamed is not opened for another 
 })
 
 t.test('DeleteRecords and ListOffsets by time answer KAFKA_STORAGE_ERROR', async (t) => {
-  const w = await World.start(t)
+  const w = await SimulatedBroker.start(t)
   const client = await w.connect()
   await client.createTopic('a')
   for (let index = 0; index < 3; index++) await client.produce('a', batchOf([`${index}`]))

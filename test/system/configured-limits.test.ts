@@ -5,10 +5,10 @@ import { RELEASE, RENEW } from '../../broker/delivery/share/record-state.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { subtopology } from '../broker/coordinator/group/streams/stream-thread.ts'
 import { batch, joined, prepareGroup } from '../broker/delivery/share/harness.ts'
-import { batchOf, World } from '../harness/broker.ts'
+import { batchOf, SimulatedBroker } from '../harness/broker.ts'
 
 t.test('delete.topic.enable=false: TOPIC_DELETION_DISABLED, which clients know from v3 on', async (t) => {
-  const world = await World.start(t, { 'delete.topic.enable': 'false' })
+  const world = await SimulatedBroker.start(t, { 'delete.topic.enable': 'false' })
   const client = await world.connect()
   await client.createTopic('a')
   for (const [version, errorCode] of [
@@ -23,7 +23,7 @@ t.test('delete.topic.enable=false: TOPIC_DELETION_DISABLED, which clients know f
 })
 
 t.test('fetch.max.bytes bounds what a fetch may ask for, but for its first batch', async (t) => {
-  const world = await World.start(t, { 'fetch.max.bytes': '2500' })
+  const world = await SimulatedBroker.start(t, { 'fetch.max.bytes': '2500' })
   const client = await world.connect()
   await client.createTopic('a')
   for (const size of [5000, 1000, 1000, 1000]) await client.produce('a', batchOf(['x'.repeat(size)]))
@@ -35,7 +35,7 @@ t.test('fetch.max.bytes bounds what a fetch may ask for, but for its first batch
 })
 
 t.test('share sessions beyond group.share.max.share.sessions are refused until another one ends', async (t) => {
-  const world = await World.start(t, {
+  const world = await SimulatedBroker.start(t, {
     'share.coordinator.state.topic.num.partitions': '2',
     'group.share.max.share.sessions': '1',
   })
@@ -58,7 +58,7 @@ t.test('share sessions beyond group.share.max.share.sessions are refused until a
 })
 
 t.test('a streams group takes group.streams.max.size members', async (t) => {
-  const world = await World.start(t, { 'group.streams.max.size': '1' })
+  const world = await SimulatedBroker.start(t, { 'group.streams.max.size': '1' })
   const client = await world.connect()
   await client.createTopic('lines')
   await client.request('FindCoordinator', 4, { keyType: 0, coordinatorKeys: ['app'] })
@@ -79,7 +79,7 @@ t.test('a streams group takes group.streams.max.size members', async (t) => {
 })
 
 t.test('queued.max.request.bytes=0 is no limit, as in Kafka', async (t) => {
-  const world = await World.start(t, { 'queued.max.request.bytes': '0' })
+  const world = await SimulatedBroker.start(t, { 'queued.max.request.bytes': '0' })
   const client = await world.connect()
   await client.createTopic('a')
   for (const value of ['x', 'y', 'z']) t.equal((await client.produce('a', batchOf([value]))).errorCode, ErrorCode.NONE)

@@ -3,14 +3,17 @@
 import t from 'tap'
 import { apis } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { World } from '../harness/broker.ts'
+import { SimulatedBroker } from '../harness/broker.ts'
 import { WireClient } from '../harness/wire-client.ts'
 
 const CONTROLLERS = 2
 const BROKERS = 1
 
 async function world(properties: Record<string, string> = {}) {
-  const world = await World.start(t, { listeners: 'PLAINTEXT://broker:9092,CONTROLLER://broker:9093', ...properties })
+  const world = await SimulatedBroker.start(t, {
+    listeners: 'PLAINTEXT://broker:9092,CONTROLLER://broker:9093',
+    ...properties,
+  })
   const { simulation } = world
   const connect = async (port: number) => {
     const { network } = simulation.node('client').host

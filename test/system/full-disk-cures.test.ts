@@ -5,14 +5,14 @@ import t, { type Test } from 'tap'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
 import { HTTP_PORT, request } from '../broker/metrics/endpoints/scraper.ts'
-import { batchOf, type Client, World } from '../harness/broker.ts'
+import { batchOf, type Client, SimulatedBroker } from '../harness/broker.ts'
 
 const MIB = 1024 * 1024
 const FULL = [503, 'the disk is full: /data\n']
 const READY = [200, 'ready\n']
 
-async function start(t: Test, properties: Record<string, string> = {}): Promise<World> {
-  const world = await World.start(t, {
+async function start(t: Test, properties: Record<string, string> = {}): Promise<SimulatedBroker> {
+  const world = await SimulatedBroker.start(t, {
     'milena.http.listeners': `http://broker:${HTTP_PORT}`,
     'log.segment.delete.delay.ms': '100',
     'milena.journal.size': '0',
@@ -27,11 +27,11 @@ async function start(t: Test, properties: Record<string, string> = {}): Promise<
 }
 
 /** As if another program had written until no byte was left. */
-function fill({ node: { disk } }: World): void {
+function fill({ node: { disk } }: SimulatedBroker): void {
   disk.options.capacity = disk.usedSize
 }
 
-async function readiness(world: World): Promise<(number | string)[]> {
+async function readiness(world: SimulatedBroker): Promise<(number | string)[]> {
   const { status, body } = await request(world, 'GET', '/readyz')
   return [status, Buffer.concat(body).toString()]
 }

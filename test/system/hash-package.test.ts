@@ -5,7 +5,7 @@ import { setTimeout } from 'node:timers/promises'
 import t from 'tap'
 import { loadXxhash, xxh3 } from '../../broker/coordinator/group/modern/xxh3.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { World } from '../harness/broker.ts'
+import { SimulatedBroker } from '../harness/broker.ts'
 
 const JOIN = {
   groupId: 'readers',
@@ -21,7 +21,7 @@ const JOIN = {
 }
 
 t.test('groups wait while the process is out of files, and use WebAssembly where no binary is prebuilt', async (t) => {
-  const world = await World.start(t, {})
+  const world = await SimulatedBroker.start(t, {})
   const client = await world.connect()
   await client.createTopic('letters', 2, {})
   await client.request('FindCoordinator', 4, { keyType: 0, coordinatorKeys: [JOIN.groupId] })

@@ -6,7 +6,7 @@ import t from 'tap'
 import type { ApiName, RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
-import { World } from '../harness/broker.ts'
+import { SimulatedBroker } from '../harness/broker.ts'
 
 const CLIENT_METRICS = 16
 const SET = 0
@@ -16,8 +16,8 @@ const LARGE = 'x'.repeat(25_000)
 /** The same, of names alone. */
 const NAMES = Array.from({ length: 40_000 }, (_, index) => `${index}`.padStart(248, 'n'))
 
-async function ready(t: Parameters<typeof World.start>[0]) {
-  const world = await World.start(t)
+async function ready(t: Parameters<typeof SimulatedBroker.start>[0]) {
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   const codesOf = async <N extends ApiName>(
     name: N,

@@ -1,7 +1,7 @@
 import t from 'tap'
 import { ConfigError } from '../../broker/assembly/options.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { batchOf, Client, World } from '../harness/broker.ts'
+import { batchOf, Client, SimulatedBroker } from '../harness/broker.ts'
 
 const PROPERTIES = {
   listeners: 'INSIDE://:9092,OUTSIDE://:9094,UNTOLD://:9096',
@@ -9,13 +9,13 @@ const PROPERTIES = {
   'advertised.listeners': 'INSIDE://broker:9092,OUTSIDE://example.com:443',
 }
 
-async function connect({ simulation }: World, port: number): Promise<Client> {
+async function connect({ simulation }: SimulatedBroker, port: number): Promise<Client> {
   const { host } = simulation.node('client')
   return new Client(simulation, await simulation.complete(host.network.connect({ host: 'broker', port })), 'test')
 }
 
 t.test('whoever connects to a listener is told the addresses of that listener', async (t) => {
-  const world = await World.start(t, PROPERTIES)
+  const world = await SimulatedBroker.start(t, PROPERTIES)
   const inside = await world.connect()
   await inside.createTopic('t')
   for (const [port, address] of [
@@ -48,7 +48,7 @@ t.test('whoever connects to a listener is told the addresses of that listener', 
 })
 
 t.test('a listener may have fewer connections than the broker', async (t) => {
-  const world = await World.start(t, { ...PROPERTIES, 'listener.name.outside.max.connections': '1' })
+  const world = await SimulatedBroker.start(t, { ...PROPERTIES, 'listener.name.outside.max.connections': '1' })
   const metadata = { topics: null, allowAutoTopicCreation: false }
   await (await connect(world, 9094)).request('Metadata', 12, metadata)
   await t.rejects((await connect(world, 9094)).request('Metadata', 12, metadata))
@@ -58,7 +58,7 @@ t.test('a listener may have fewer connections than the broker', async (t) => {
 })
 
 t.test('clients that use up the broker-wide limits do not exclude the inter-broker listener', async (t) => {
-  const world = await World.start(t, { ...PROPERTIES, 'max.connections': '1' })
+  const world = await SimulatedBroker.start(t, { ...PROPERTIES, 'max.connections': '1' })
   const metadata = { topics: null, allowAutoTopicCreation: false }
   const outside = await connect(world, 9094)
   await outside.request('Metadata', 12, metadata)
@@ -71,11 +71,14 @@ t.test('clients that use up the broker-wide limits do not exclude the inter-brok
 })
 
 t.test('a listener without a host is advertised under the name of the machine, as in Kafka', async (t) => {
-  const world = await World.start(t, { listeners: 'PLAINTEXT://:9092' })
+  const world = await SimulatedBroker.start(t, { listeners: 'PLAINTEXT://:9092' })
   t.equal(world.broker.bootstrap, 'broker:9092')
   await world.stop()
 })
 
 t.test('a mistake in the listeners is one in the properties', async (t) => {
-  await t.rejects(World.start(t, { listeners: 'CONTROLLER://:9093' }), { constructor: ConfigError, message: /clients/ })
+  await t.rejects(SimulatedBroker.start(t, { listeners: 'CONTROLLER://:9093' }), {
+    constructor: ConfigError,
+    message: /clients/,
+  })
 })

@@ -6,11 +6,11 @@ import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { readMetaProperties } from '../../storage/directory/meta-properties.ts'
 import { get, HTTP_PORT } from '../broker/metrics/endpoints/scraper.ts'
-import { type Client, World } from '../harness/broker.ts'
+import { type Client, SimulatedBroker } from '../harness/broker.ts'
 import { batch, move, offsets, placesOf, TWO } from '../harness/log-dirs.ts'
 
 t.test('new partitions go where the fewest are, and the controller learns where', async (t) => {
-  const world = await World.start(t, TWO)
+  const world = await SimulatedBroker.start(t, TWO)
   const client = await world.connect()
   await client.createTopic('t', 4)
   const places = await placesOf(client, 't')
@@ -23,7 +23,7 @@ t.test('new partitions go where the fewest are, and the controller learns where'
 })
 
 t.test('a cordoned directory takes no new partitions and keeps those that it has (KIP-1066)', async (t) => {
-  const world = await World.start(t, TWO)
+  const world = await SimulatedBroker.start(t, TWO)
   const client = await world.connect()
   await client.createTopic('t', 2)
   const lying = (await placesOf(client, 't')).indexOf('/b')
@@ -54,7 +54,7 @@ t.test('a cordoned directory takes no new partitions and keeps those that it has
 })
 
 t.test('a directory that fails goes alone: its partitions answer KAFKA_STORAGE_ERROR, the rest serves', async (t) => {
-  const world = await World.start(t, TWO)
+  const world = await SimulatedBroker.start(t, TWO)
   const client = await world.connect()
   await client.createTopic('t', 2)
   const places = await placesOf(client, 't')
@@ -85,7 +85,7 @@ t.test('a directory that fails goes alone: its partitions answer KAFKA_STORAGE_E
 
 t.test('a directory that takes no writes any more fails, though nothing of it is in doubt', async (t) => {
   for (const reason of ['failed', 'denied'] as const) {
-    const world = await World.start(t, TWO)
+    const world = await SimulatedBroker.start(t, TWO)
     const client = await world.connect()
     await client.createTopic('t', 2)
     const lost = (await placesOf(client, 't')).indexOf('/b')
@@ -103,7 +103,7 @@ t.test('a directory that takes no writes any more fails, though nothing of it is
 })
 
 t.test('what lies on a disk that takes no writes any more is read', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   await client.createTopic('t')
   await client.produce('t', batch('v'))
@@ -120,7 +120,7 @@ t.test('what lies on a disk that takes no writes any more is read', async (t) =>
 })
 
 t.test('a directory that cannot be opened is offline, and what lies there does not begin anew elsewhere', async (t) => {
-  const world = await World.start(t, TWO)
+  const world = await SimulatedBroker.start(t, TWO)
   const client = await world.connect()
   await client.createTopic('t', 2)
   const lost = (await placesOf(client, 't')).indexOf('/b')
@@ -143,7 +143,7 @@ t.test('a directory that cannot be opened is offline, and what lies there does n
 })
 
 t.test('who led a partition is remembered while its directory is away: Kafka has it lead again by that', async (t) => {
-  const world = await World.start(t, TWO)
+  const world = await SimulatedBroker.start(t, TWO)
   const client = await world.connect()
   await client.createTopic('t', 2)
   const away = (await placesOf(client, 't')).indexOf('/b')
@@ -168,7 +168,7 @@ t.test('who led a partition is remembered while its directory is away: Kafka has
 })
 
 t.test('a disk that was replaced by an empty one: what lay there begins anew, and is led', async (t) => {
-  const world = await World.start(t, TWO)
+  const world = await SimulatedBroker.start(t, TWO)
   const client = await world.connect()
   await client.createTopic('t', 2)
   const places = await placesOf(client, 't')
@@ -185,7 +185,7 @@ t.test('a disk that was replaced by an empty one: what lay there begins anew, an
 })
 
 t.test('a directory that is taken out of log.dirs: what lay there begins anew in the one that is left', async (t) => {
-  const world = await World.start(t, TWO)
+  const world = await SimulatedBroker.start(t, TWO)
   const client = await world.connect()
   await client.createTopic('t', 2)
   const index = (await placesOf(client, 't')).indexOf('/b')
@@ -208,7 +208,7 @@ t.test('a directory that is taken out of log.dirs: what lay there begins anew in
 
 t.test('a log that the disk does not give at the start is served once it does, with all it holds', async (t) => {
   for (const reason of ['exhausted', 'denied'] as const) {
-    const world = await World.start(t)
+    const world = await SimulatedBroker.start(t)
     const client = await world.connect()
     await client.createTopic('t')
     await client.produce('t', batch('v'))
@@ -225,7 +225,7 @@ t.test('a log that the disk does not give at the start is served once it does, w
 })
 
 t.test('an unclean election does not make a leader of a replica in a failed directory', async (t) => {
-  const world = await World.start(t, TWO)
+  const world = await SimulatedBroker.start(t, TWO)
   const client = await world.connect()
   await client.createTopic('t', 2)
   const lost = (await placesOf(client, 't')).indexOf('/b')
@@ -249,7 +249,11 @@ t.test('the metadata log', async (t) => {
   const METADATA = '__cluster_metadata-0'
 
   /** Why it does not start. */
-  async function refusal(world: World, host: SimulatedNode['host'], properties = world.properties): Promise<string> {
+  async function refusal(
+    world: SimulatedBroker,
+    host: SimulatedNode['host'],
+    properties = world.properties,
+  ): Promise<string> {
     const started = Broker.start({ host, properties }).then(
       () => 'started',
       (error: Error) => `${error.name}: ${error.message}`,
@@ -259,7 +263,7 @@ t.test('the metadata log', async (t) => {
 
   for (const how of ['clean', 'kill'] as const) {
     t.test(`lost after a ${how === 'clean' ? 'clean stop' : 'kill'}: no start, and nothing is set aside`, async (t) => {
-      const world = await World.start(t, TWO)
+      const world = await SimulatedBroker.start(t, TWO)
       const client = await world.connect()
       await client.createTopic('t', 4)
       for (const index of [0, 1, 2, 3]) await client.produce('t', batch('x'), { index })
@@ -293,7 +297,7 @@ t.test('the metadata log', async (t) => {
 
   t.test('not closed in order: the stop does not count as a clean one', async (t) => {
     for (const failing of ['/leader-epoch-checkpoint.tmp', '']) {
-      const world = await World.start(t, TWO)
+      const world = await SimulatedBroker.start(t, TWO)
       const failed = `/a/${METADATA}${failing}`
       world.node.disk.fault = (operation, path) => (operation === 'sync' && path === failed ? 'failed' : null)
       await world.stop()
@@ -305,7 +309,7 @@ t.test('the metadata log', async (t) => {
   })
 
   t.test('in another of the directories: no start, which would begin a second one', async (t) => {
-    const world = await World.start(t, TWO)
+    const world = await SimulatedBroker.start(t, TWO)
     await world.stop()
     const found = await refusal(world, world.node.restart(), { ...world.properties, 'log.dirs': '/b,/a' })
     t.match(
@@ -317,7 +321,7 @@ t.test('the metadata log', async (t) => {
   })
 
   t.test('in a directory of its own: that is of one node and cluster too, and of one process at a time', async (t) => {
-    const world = await World.start(t, { ...TWO, 'metadata.log.dir': '/m' })
+    const world = await SimulatedBroker.start(t, { ...TWO, 'metadata.log.dir': '/m' })
     const own = readMetaProperties(world.node.host.disk, '/m')
     t.equal(own?.clusterId, world.broker.clusterId)
     const client = await world.connect()
@@ -331,7 +335,7 @@ t.test('the metadata log', async (t) => {
   })
 
   t.test('in a directory of its own, after a kill, with a log directory from before: a torn end is cut', async (t) => {
-    const world = await World.start(t, { 'log.dirs': '/a', 'metadata.log.dir': '/m' })
+    const world = await SimulatedBroker.start(t, { 'log.dirs': '/a', 'metadata.log.dir': '/m' })
     await world.stop()
     const properties = { ...world.properties, 'log.dirs': '/b' }
     await world.simulation.complete(Broker.start({ host: world.node.restart(), properties }))
@@ -346,7 +350,7 @@ t.test('the metadata log', async (t) => {
   })
 
   t.test('in one of log.dirs that is written with a slash behind it', async (t) => {
-    const world = await World.start(t, { 'log.dirs': '/a/,/b,', 'metadata.log.dir': '/a' })
+    const world = await SimulatedBroker.start(t, { 'log.dirs': '/a/,/b,', 'metadata.log.dir': '/a' })
     const { results } = await (await world.connect()).request('DescribeLogDirs', 5, { topics: null })
     t.same(results.map(({ logDir }) => logDir).toSorted(), ['/a', '/b'], 'as tools name it')
     await world.stop()
@@ -354,7 +358,7 @@ t.test('the metadata log', async (t) => {
   })
 
   t.test('lost with its whole directory, which is there again and empty: no start', async (t) => {
-    const world = await World.start(t, TWO)
+    const world = await SimulatedBroker.start(t, TWO)
     await world.stop()
     const host = world.node.restart()
     const clusterId = world.broker.clusterId
@@ -365,7 +369,7 @@ t.test('the metadata log', async (t) => {
   })
 
   t.test('not begun yet, by a start that was cut short or by the storage tool: it is begun', async (t) => {
-    const world = await World.start(t, TWO)
+    const world = await SimulatedBroker.start(t, TWO)
     await world.simulation.run(1000)
     world.node.kill()
     const host = world.node.restart()
@@ -378,7 +382,7 @@ t.test('the metadata log', async (t) => {
 })
 
 t.test('totals do not fall when a directory fails', async (t) => {
-  const world = await World.start(t, { ...TWO, 'milena.http.listeners': `http://broker:${HTTP_PORT}` })
+  const world = await SimulatedBroker.start(t, { ...TWO, 'milena.http.listeners': `http://broker:${HTTP_PORT}` })
   const client = await world.connect()
   await client.createTopic('t', 2)
   for (const index of [0, 1]) await client.produce('t', batch('v', 3), { index })
@@ -396,7 +400,7 @@ t.test('totals do not fall when a directory fails', async (t) => {
 
 t.test('a metadata log that has failed leaves no controller, and is told of once', async (t) => {
   const properties = { 'log.dirs': '/data', 'metadata.log.dir': '/meta' }
-  const world = await World.start(t, { ...properties, 'milena.http.listeners': `http://broker:${HTTP_PORT}` })
+  const world = await SimulatedBroker.start(t, { ...properties, 'milena.http.listeners': `http://broker:${HTTP_PORT}` })
   const client = await world.connect()
   const count = async () => /activecontrollercount (\d)$/m.exec(await get(world, '/metrics'))?.[1]
   t.equal(await count(), '1')
@@ -413,7 +417,7 @@ t.test('a metadata log that has failed leaves no controller, and is told of once
 })
 
 t.test('a start whose metadata log cannot be synced fails', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   await world.stop()
   const host = world.node.restart()
   world.node.disk.fault = (operation, path) =>
@@ -426,7 +430,7 @@ t.test('a start whose metadata log cannot be synced fails', async (t) => {
 
 t.test('a start names the full disk, whichever write of the metadata log meets it', async (t) => {
   for (const allowedWrites of [0, 1, 2]) {
-    const world = await World.start(t)
+    const world = await SimulatedBroker.start(t)
     await world.stop()
     const host = world.node.restart()
     let writes = 0
@@ -440,7 +444,7 @@ t.test('a start names the full disk, whichever write of the metadata log meets i
 })
 
 t.test('a broker that is stopped opens no more logs', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   await client.createTopic('t')
   await client.produce('t', batch('v'))

@@ -6,7 +6,7 @@ import { LOGGERS } from '../../broker/config/loggers.ts'
 import { ALTER } from '../../broker/controller/configs.ts'
 import { RESOURCE } from '../../broker/metadata/image.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { batchOf, type Client, World } from '../harness/broker.ts'
+import { batchOf, type Client, SimulatedBroker } from '../harness/broker.ts'
 
 const { requests, groupCoordinator } = LOGGERS
 
@@ -31,7 +31,7 @@ async function levels(client: Client, ...names: string[]) {
 }
 
 t.test('levels are what was set last, and not what was refused or validated only', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   const root = () => levels(client, 'root', groupCoordinator)
   t.match(await alter(client, { root: 'DEBUG' }), { responses: [{ errorCode: ErrorCode.NONE }] })
@@ -52,7 +52,7 @@ t.test('levels are what was set last, and not what was refused or validated only
 })
 
 t.test('a broker named twice, or asked for what no operation is, changes no level', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   const debug = (configOperation: number) => {
     const configs = [{ name: 'root', configOperation, value: 'DEBUG' }]
@@ -68,7 +68,7 @@ t.test('a broker named twice, or asked for what no operation is, changes no leve
 })
 
 t.test('every line of a broker has the name of a logger that can be set', async (t) => {
-  const world = await World.start(t, { 'milena.log.levels': 'root:DEBUG' })
+  const world = await SimulatedBroker.start(t, { 'milena.log.levels': 'root:DEBUG' })
   const client = await world.connect()
   await client.request('FindCoordinator', 6, { keyType: 0, coordinatorKeys: ['group'] })
   await client.createTopic('orders')

@@ -3,7 +3,7 @@
 
 import t from 'tap'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { batchOf, type Client, World } from '../harness/broker.ts'
+import { batchOf, type Client, SimulatedBroker } from '../harness/broker.ts'
 
 const SOFTWARE = { clientSoftwareName: 'test', clientSoftwareVersion: '1' }
 const UPGRADE = 1
@@ -24,7 +24,7 @@ async function finalised(client: Client): Promise<Record<string, number>> {
 t.test(
   'a new cluster finalises what Kafka 4.4 does, and ApiVersions below v4 leaves out what begins at 0',
   async (t) => {
-    const world = await World.start(t)
+    const world = await SimulatedBroker.start(t)
     const client = await world.connect()
     t.same(await finalised(client), {
       'eligible.leader.replicas.version': 1,
@@ -46,7 +46,7 @@ t.test(
 
 // Known trap 35.
 t.test('a feature goes down and stays down over a restart, and its epoch goes up', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   let client = await world.connect()
   const before = await client.request('ApiVersions', 4, SOFTWARE)
   t.match(await update(client, 'streams.version', 0, SAFE_DOWNGRADE, true), { errorCode: ErrorCode.NONE })
@@ -67,7 +67,7 @@ t.test('a feature goes down and stays down over a restart, and its epoch goes up
 })
 
 t.test('the quorum is one voter, which has all that is committed', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
   const described = await client.request('DescribeQuorum', 2, { topics })
@@ -80,7 +80,7 @@ t.test('the quorum is one voter, which has all that is committed', async (t) => 
 })
 
 t.test('a broker that is unregistered registers again, and goes on', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   await client.createTopic('a')
   t.match(await client.request('UnregisterBroker', 0, { brokerId: 1 }), { errorCode: ErrorCode.NONE })
@@ -92,7 +92,7 @@ t.test('a broker that is unregistered registers again, and goes on', async (t) =
 })
 
 t.test('quotas are kept over a restart, each value of an entity alone', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   let client = await world.connect()
   const entity = [
     { entityType: 'user', entityName: 'u' },
@@ -118,7 +118,7 @@ t.test('quotas are kept over a restart, each value of an entity alone', async (t
 })
 
 t.test('producers that are idle for producer.id.expiration.ms are forgotten, which may change meanwhile', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   let client = await world.connect()
   await client.createTopic('a')
   const asked = { transactionalId: null, transactionTimeoutMs: 1000 }
@@ -146,7 +146,7 @@ t.test('producers that are idle for producer.id.expiration.ms are forgotten, whi
 })
 
 t.test('producers that cannot be read after a start are KAFKA_STORAGE_ERROR to all who need them', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   await client.createTopic('a')
   await client.produce('a', batchOf(['x']))

@@ -4,7 +4,7 @@
 import t from 'tap'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
-import { batchOf, type Client, type World } from '../harness/broker.ts'
+import { batchOf, type Client, type SimulatedBroker } from '../harness/broker.ts'
 import {
   add,
   commitOffset,
@@ -23,7 +23,7 @@ import {
   until,
 } from '../harness/transactional-client.ts'
 
-async function crash(world: World): Promise<Client> {
+async function crash(world: SimulatedBroker): Promise<Client> {
   world.node.crash()
   await world.restart()
   return world.connect()

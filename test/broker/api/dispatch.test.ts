@@ -6,13 +6,13 @@ import { apis } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ApiVersionsResponse } from '../../../protocol/messages/cluster/api-versions.ts'
 import { Reader } from '../../../protocol/reader.ts'
-import { type Client, World } from '../../harness/broker.ts'
+import { type Client, SimulatedBroker } from '../../harness/broker.ts'
 
 const software = { clientSoftwareName: 'test', clientSoftwareVersion: '1.0' }
 
 // Known trap 2.
 t.test('a client id keeps its two-byte length in flexible headers, and may be null', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect('an id')
   const frame = client.frame('ApiVersions', 3, software, 5)
   t.same([...frame.subarray(12, 14)], [0, 5], 'not a compact string')
@@ -33,7 +33,7 @@ t.test('a client id keeps its two-byte length in flexible headers, and may be nu
 
 // Known trap 1.
 t.test('an unknown version of ApiVersions is answered in version 0 with the versions that there are', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   const received: Uint8Array[] = []
   const { host } = world.simulation.node('raw')
@@ -51,7 +51,7 @@ t.test('an unknown version of ApiVersions is answered in version 0 with the vers
   await world.stop()
 })
 
-async function closedBy(client: Client, world: World, bytes: Uint8Array): Promise<boolean> {
+async function closedBy(client: Client, world: SimulatedBroker, bytes: Uint8Array): Promise<boolean> {
   client.write(bytes)
   await world.simulation.run(100)
   return client.isClosed
@@ -59,7 +59,7 @@ async function closedBy(client: Client, world: World, bytes: Uint8Array): Promis
 
 // Known traps 4, 6.
 t.test('what cannot be answered closes its connection, with one line, and no other one', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const bystander = await world.connect()
   const probe = bystander.frame('Heartbeat', 4, { groupId: 'g', generationId: 1, memberId: 'm' })
   const withKey = (key: number, version: number): Uint8Array => {
@@ -101,7 +101,7 @@ t.test('what cannot be answered closes its connection, with one line, and no oth
 t.test(
   'a handler that fails, at once or later, closes its connection with the error in the log, and no other',
   async (t) => {
-    const world = await World.start(t)
+    const world = await SimulatedBroker.start(t)
     const bystander = await world.connect()
     const fail = () => {
       throw new Error('a bug in a handler')

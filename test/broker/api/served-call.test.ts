@@ -7,12 +7,12 @@ import { LOGGERS } from '../../../broker/config/loggers.ts'
 import { ALTER } from '../../../broker/controller/configs.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
 import { apis } from '../../../protocol/apis.ts'
-import { World } from '../../harness/broker.ts'
+import { SimulatedBroker } from '../../harness/broker.ts'
 
 const { requests } = LOGGERS
 
 t.test('the request log has a line for each request while its logger is at DEBUG', async (t) => {
-  const world = await World.start(t, { 'milena.log.levels': `${requests}:DEBUG` })
+  const world = await SimulatedBroker.start(t, { 'milena.log.levels': `${requests}:DEBUG` })
   const client = await world.connect('shop')
   const lines = () => {
     const events = world.node.logger.events.filter(({ fields }) => fields['logger'] === requests)

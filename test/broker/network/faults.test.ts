@@ -6,7 +6,7 @@ import type { SeededRandom } from '../../../host/simulated/random.ts'
 import type { Simulation } from '../../../host/simulated/simulation.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { readRecords } from '../../../protocol/records/record.ts'
-import { Client, World } from '../../harness/broker.ts'
+import { Client, SimulatedBroker } from '../../harness/broker.ts'
 import { seed } from '../../host/implementations.ts'
 import { get, HTTP_PORT } from '../metrics/endpoints/scraper.ts'
 
@@ -195,7 +195,7 @@ function created(name: string) {
 }
 
 /** Deletions are no part of this, nor what coordinators and the controller write. */
-function failNowAndThen({ simulation, node }: World): void {
+function failNowAndThen({ simulation, node }: SimulatedBroker): void {
   const random = simulation.random.fork()
   node.disk.fault = (operation, path) => {
     if (!/\/[abc]-\d/.test(path) || !random.chance(FAULT_RATE)) return null
@@ -204,7 +204,7 @@ function failNowAndThen({ simulation, node }: World): void {
 }
 
 t.test(`all memory comes back, whatever goes wrong (seed ${seed})`, async (t) => {
-  const world = await World.start(t, PROPERTIES)
+  const world = await SimulatedBroker.start(t, PROPERTIES)
   const { simulation, node } = world
   for (const when of ['while all is in memory', 'when it is read from the disk']) {
     failNowAndThen(world)

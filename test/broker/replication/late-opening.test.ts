@@ -2,14 +2,14 @@
 
 import t, { type Test } from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { batchOf, type Client, World } from '../../harness/broker.ts'
+import { batchOf, type Client, SimulatedBroker } from '../../harness/broker.ts'
 
 const RECORDS = 40
 const VALUE = 'v'.repeat(200_000)
 
 /** A broker whose recovery of `late` has begun and will take a while: the disk is slow to read. */
-async function recovering(t: Test): Promise<{ world: World; client: Client }> {
-  const world = await World.start(t)
+async function recovering(t: Test): Promise<{ world: SimulatedBroker; client: Client }> {
+  const world = await SimulatedBroker.start(t)
   const before = await world.connect()
   for (const topic of ['late', 'other']) await before.createTopic(topic)
   for (let record = 0; record < RECORDS; record++) await before.produce('late', batchOf([VALUE]))

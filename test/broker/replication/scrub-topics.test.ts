@@ -3,7 +3,7 @@
 import t from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { RECORDS } from '../../../protocol/records/layout.ts'
-import { batchOf, World } from '../../harness/broker.ts'
+import { batchOf, SimulatedBroker } from '../../harness/broker.ts'
 import { createReplicated, Nodes, WITH_KEY } from '../../harness/nodes.ts'
 import { storedSegments } from '../../sim/cluster/stored-logs.ts'
 import { get, HTTP_PORT } from '../metrics/endpoints/scraper.ts'
@@ -84,7 +84,7 @@ await t.test('missing segments come back in segments of the configured size', as
 })
 
 await t.test('a single node reports what it cannot repair, and changes nothing', async (t) => {
-  const world = await World.start(t, { ...SCRUB, 'milena.http.listeners': `http://127.0.0.1:${HTTP_PORT}` })
+  const world = await SimulatedBroker.start(t, { ...SCRUB, 'milena.http.listeners': `http://127.0.0.1:${HTTP_PORT}` })
   const client = await world.connect()
   await client.createTopic('t')
   for (const value of ['a', 'b', 'c']) await client.produce('t', batchOf([value]))

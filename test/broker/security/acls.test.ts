@@ -16,7 +16,7 @@ import { pause } from '../../../host/scheduling/sleep.ts'
 import { PERMISSION } from '../../../protocol/acl.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { METADATA_TOPIC_ID } from '../../../protocol/internal-topics.ts'
-import { batchOf, type Client, World } from '../../harness/broker.ts'
+import { batchOf, type Client, SimulatedBroker } from '../../harness/broker.ts'
 import { SimulatedCluster } from '../../harness/cluster.ts'
 import { logIn } from '../../harness/sasl-client.ts'
 import { allow, grant, revoke, SECURED, setConfig } from './secured.ts'
@@ -24,7 +24,7 @@ import { allow, grant, revoke, SECURED, setConfig } from './secured.ts'
 const { NONE, TOPIC_AUTHORIZATION_FAILED: DENIED } = ErrorCode
 
 async function start(t: Test, properties = {}) {
-  const world = await World.start(t, { ...SECURED, ...properties })
+  const world = await SimulatedBroker.start(t, { ...SECURED, ...properties })
   t.teardown(() => world.stop())
   const admin = await logIn(await world.connect(), 'admin')
   const alice = await logIn(await world.connect(), 'alice')

@@ -10,7 +10,7 @@ import { pause } from '../../../host/scheduling/sleep.ts'
 import type { Simulation } from '../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { AUDIT_TOPIC, CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
-import { batchOf, type Client, World } from '../../harness/broker.ts'
+import { batchOf, type Client, SimulatedBroker } from '../../harness/broker.ts'
 import { SimulatedCluster } from '../../harness/cluster.ts'
 import { logIn } from '../../harness/sasl-client.ts'
 import { allow, grant, SECURED, setConfig } from './secured.ts'
@@ -34,8 +34,8 @@ async function readLines(client: Client): Promise<string[]> {
 const recordsOf = (lines: readonly string[], event: string) =>
   lines.map((line) => JSON.parse(line)).filter((record) => record.event === event)
 
-async function start(t: Test, properties = {}): Promise<World> {
-  const world = await World.start(t, { ...AUDITED, ...properties })
+async function start(t: Test, properties = {}): Promise<SimulatedBroker> {
+  const world = await SimulatedBroker.start(t, { ...AUDITED, ...properties })
   t.teardown(() => world.stop())
   await sleep(world.simulation, 1000)
   return world

@@ -2,7 +2,7 @@ import t from 'tap'
 import { PeerClient } from '../../../client/connection/peer-client.ts'
 import { release } from '../../../host/memory/slab.ts'
 import { readRecords } from '../../../protocol/records/record.ts'
-import { batchOf, World } from '../../harness/broker.ts'
+import { batchOf, SimulatedBroker } from '../../harness/broker.ts'
 
 const METADATA = { topics: [], allowAutoTopicCreation: false }
 
@@ -11,12 +11,12 @@ function fetchOf(topicId: string, maxWaitMs: number) {
   return { maxWaitMs, minBytes: 1, isolationLevel: 0, topics: [{ topicId, partitions }] }
 }
 
-function clientOf(world: World, port = 9092) {
+function clientOf(world: SimulatedBroker, port = 9092) {
   return new PeerClient(world.simulation.node('peer').host, { host: 'broker', port }, 'peer')
 }
 
 t.test('uses the highest common version within the given bounds', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const client = clientOf(world)
   const send = (options = {}) => world.simulation.complete(client.send('Metadata', METADATA, options))
   t.equal((await send()).clusterId, world.broker.clusterId)
@@ -25,7 +25,7 @@ t.test('uses the highest common version within the given bounds', async (t) => {
 })
 
 t.test('receives a large response into pooled memory', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const producer = await world.connect()
   const topicId = await producer.createTopic('t')
   const value = 'x'.repeat(700_000)
@@ -37,7 +37,7 @@ t.test('receives a large response into pooled memory', async (t) => {
 })
 
 t.test('long polls beyond the limit queue, and hold up no other API', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const topicId = await (await world.connect()).createTopic('t')
   const client = clientOf(world)
   let done = 0
@@ -51,7 +51,7 @@ t.test('long polls beyond the limit queue, and hold up no other API', async (t) 
 })
 
 t.test('a request times out, and the next one connects again', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const topicId = await (await world.connect()).createTopic('t')
   const client = clientOf(world)
   const late = world.simulation.complete(client.send('Fetch', fetchOf(topicId, 5000), { timeoutMs: 100 }))
@@ -60,7 +60,7 @@ t.test('a request times out, and the next one connects again', async (t) => {
 })
 
 t.test('backs off after a refused connection, and recovers when the peer is back', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const client = clientOf(world)
   const send = () => world.simulation.complete(client.send('Metadata', METADATA))
   await send()
@@ -74,7 +74,7 @@ t.test('backs off after a refused connection, and recovers when the peer is back
 })
 
 t.test('closing fails what is in flight and what is queued', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const topicId = await (await world.connect()).createTopic('t')
   const client = clientOf(world)
   const polls = Array.from({ length: 20 }, () => client.send('Fetch', fetchOf(topicId, 5000)).catch((e) => e.reason))
@@ -84,7 +84,7 @@ t.test('closing fails what is in flight and what is queued', async (t) => {
 })
 
 t.test('a peer that speaks another protocol is an error, not an allocation', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   await world.node.host.network.listen({ host: 'broker', port: 80 }, (connection) => {
     const onBytes = () => connection.write([Buffer.from('HTTP/1.1 400 Bad Request\r\n\r\n')])
     connection.start({ onBytes, onDrain() {}, onClose() {} })

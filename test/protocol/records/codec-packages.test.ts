@@ -3,7 +3,7 @@
 import { registerHooks } from 'node:module'
 import t from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { batchOf, World } from '../../harness/broker.ts'
+import { batchOf, SimulatedBroker } from '../../harness/broker.ts'
 import { linuxOnly, startWithFileLimit } from '../../low-file-limit.ts'
 
 t.test('a load without a free descriptor fails as temporary, and succeeds later', linuxOnly, async (t) => {
@@ -12,7 +12,7 @@ t.test('a load without a free descriptor fails as temporary, and succeeds later'
 })
 
 t.test('a broker that cannot load a codec rejects the write, and retries the load at the next one', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   await client.createTopic('t', 1, { 'compression.type': 'snappy' })
   const produce = async () => (await client.produce('t', batchOf(['a']))).errorCode

@@ -28,7 +28,7 @@ const HOUR = 3_600_000
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
 
-class World {
+class CleanerFixture {
   readonly simulation: Simulation = simulate(1)
   readonly node: SimulatedNode = this.simulation.node('a')
   readonly directory: LogDirectory
@@ -115,7 +115,7 @@ class World {
 }
 
 t.test('the last record of each key stays, at its offset', async (t) => {
-  const world = new World()
+  const world = new CleanerFixture()
   world.append('a=1 b=1 c=1')
   world.append('a=2')
   world.append('b=2 d=1')
@@ -128,7 +128,7 @@ t.test('the last record of each key stays, at its offset', async (t) => {
 })
 
 t.test('the active segment is not looked at', async (t) => {
-  const world = new World()
+  const world = new CleanerFixture()
   world.append('a=1')
   await world.clean()
   world.append('a=2')
@@ -139,7 +139,7 @@ t.test('the active segment is not looked at', async (t) => {
 })
 
 t.test('a tombstone goes after delete.retention.ms from the round that met it first', async (t) => {
-  const world = new World({ deleteRetentionMs: HOUR })
+  const world = new CleanerFixture({ deleteRetentionMs: HOUR })
   world.append('a=1 b=1')
   world.append('a')
   await world.clean()
@@ -155,7 +155,7 @@ t.test('a tombstone goes after delete.retention.ms from the round that met it fi
 })
 
 t.test('a tombstone that is to stay for ever does, whatever it is added to', async (t) => {
-  const world = new World({ deleteRetentionMs: Number.POSITIVE_INFINITY })
+  const world = new CleanerFixture({ deleteRetentionMs: Number.POSITIVE_INFINITY })
   world.append('a=1 b=1 b=2')
   world.append('a')
   await world.clean()
@@ -167,7 +167,7 @@ t.test('a tombstone that is to stay for ever does, whatever it is added to', asy
 
 t.test('compaction keeps to log.cleaner.io.max.bytes.per.second', async (t) => {
   const durationMs = async (maxBytesPerSecond: number): Promise<number> => {
-    const world = new World({}, { maxBytesPerSecond })
+    const world = new CleanerFixture({}, { maxBytesPerSecond })
     for (let index = 0; index < 20; index++) world.append(`a=${'x'.repeat(1000)}${index} b${index}=1`)
     const before = world.node.host.clock.monotonic()
     await world.clean()
@@ -182,7 +182,7 @@ t.test('compaction keeps to log.cleaner.io.max.bytes.per.second', async (t) => {
 })
 
 t.test('the horizon stands in the batch, and its records keep their times', async (t) => {
-  const world = new World({ deleteRetentionMs: HOUR })
+  const world = new CleanerFixture({ deleteRetentionMs: HOUR })
   world.append('a')
   const time = world.node.host.clock.now()
   await world.clean()
@@ -193,7 +193,7 @@ t.test('the horizon stands in the batch, and its records keep their times', asyn
 })
 
 t.test('min.compaction.lag.ms protects what is young, max.compaction.lag.ms hurries what is old', async (t) => {
-  const young = new World({ minCompactionLagMs: HOUR })
+  const young = new CleanerFixture({ minCompactionLagMs: HOUR })
   young.append('a=1')
   young.append('a=2')
   await young.clean()
@@ -201,7 +201,7 @@ t.test('min.compaction.lag.ms protects what is young, max.compaction.lag.ms hurr
   await young.simulation.run(HOUR)
   await young.clean()
   t.same(await young.records(), ['1:a=2'])
-  const old = new World({ minCleanableDirtyRatio: 1, maxCompactionLagMs: HOUR })
+  const old = new CleanerFixture({ minCleanableDirtyRatio: 1, maxCompactionLagMs: HOUR })
   old.append('a=1')
   old.append('a=2')
   await old.clean()
@@ -212,7 +212,7 @@ t.test('min.compaction.lag.ms protects what is young, max.compaction.lag.ms hurr
 })
 
 t.test('records of an aborted transaction go, its marker after the horizon', async (t) => {
-  const world = new World({ deleteRetentionMs: HOUR })
+  const world = new CleanerFixture({ deleteRetentionMs: HOUR })
   world.append('a=1')
   world.append('a=2 b=2', { producerId: 7n, producerEpoch: 0, baseSequence: 0, transactional: true })
   world.end('abort', 7n)
@@ -233,7 +233,7 @@ t.test('records of an aborted transaction go, its marker after the horizon', asy
 })
 
 t.test('nothing above the last stable offset is cleaned', async (t) => {
-  const world = new World()
+  const world = new CleanerFixture()
   world.append('a=1')
   world.append('a=2')
   world.log.roll()
@@ -244,7 +244,7 @@ t.test('nothing above the last stable offset is cleaned', async (t) => {
 })
 
 t.test('of a producer that is known its last batch stays, empty', async (t) => {
-  const world = new World()
+  const world = new CleanerFixture()
   const producer = { producerId: 7n, producerEpoch: 0 }
   world.append('a=1', { ...producer, baseSequence: 0 })
   world.append('a=2', { ...producer, baseSequence: 1 })
@@ -264,7 +264,7 @@ t.test('of a producer that is known its last batch stays, empty', async (t) => {
 })
 
 t.test('a compressed batch stays compressed, and what it does not lose stays the same', async (t) => {
-  const world = new World()
+  const world = new CleanerFixture()
   const headers = [{ key: 'h', value: encoder.encode('w') }]
   const records = ['a', 'b', 'c'].map((key) => ({ key: encoder.encode(key), value: encoder.encode('1'), headers }))
   world.log.append(buildBatch({ timestamp: 1_767_225_600_000, compression: 'zstd', records }), 0, 'client')
@@ -284,7 +284,7 @@ t.test('a compressed batch stays compressed, and what it does not lose stays the
 
 t.test('so does a large one, which is decompressed and compressed outside of the event loop', async (t) => {
   for (const compression of CODECS) {
-    const world = new World()
+    const world = new CleanerFixture()
     const random = new Uint8Array(40_000)
     world.node.host.random.fill(random)
     const records = ['a', 'b', 'c'].map((key) => ({ key: encoder.encode(key), value: random }))
@@ -304,7 +304,7 @@ t.test('so does a large one, which is decompressed and compressed outside of the
 })
 
 t.test('with delete and compact, what has expired goes as a whole, and the rest is compacted', async (t) => {
-  const world = new World({ cleanupPolicy: ['compact', 'delete'], retentionMs: HOUR })
+  const world = new CleanerFixture({ cleanupPolicy: ['compact', 'delete'], retentionMs: HOUR })
   world.append('a=1 b=1')
   world.append('a=2')
   await world.clean()
@@ -323,7 +323,7 @@ t.test('with delete and compact, what has expired goes as a whole, and the rest 
 })
 
 t.test('records without times are not younger when they have been compacted', async (t) => {
-  const world = new World({ cleanupPolicy: ['compact', 'delete'], retentionMs: HOUR })
+  const world = new CleanerFixture({ cleanupPolicy: ['compact', 'delete'], retentionMs: HOUR })
   world.append('a=1 a=2', { timestamp: -1 })
   await world.simulation.run(HOUR / 2)
   await world.clean()
@@ -334,7 +334,7 @@ t.test('records without times are not younger when they have been compacted', as
 })
 
 t.test('a log for which there is no room does not keep others from being cleaned', async (t) => {
-  const world = new World()
+  const world = new CleanerFixture()
   const other = world.directory.openLog('other', OTHER_TOPIC_ID, 0, world.log.config)
   for (const log of [world.log, other]) {
     for (const key of ['a', 'b']) {
@@ -355,7 +355,7 @@ t.test('a log for which there is no room does not keep others from being cleaned
 })
 
 t.test('a damaged log is left alone, and named', async (t) => {
-  const world = new World()
+  const world = new CleanerFixture()
   world.append('a=1')
   world.append('a=2')
   world.log.roll()
@@ -374,7 +374,7 @@ t.test('a damaged log is left alone, and named', async (t) => {
 })
 
 t.test('a damaged marker is found before anything is dropped', async (t) => {
-  const world = new World()
+  const world = new CleanerFixture()
   world.append('a=1')
   world.log.roll()
   world.append('a=2', { producerId: 7n, producerEpoch: 0, baseSequence: 0, transactional: true })
@@ -394,7 +394,7 @@ t.test('a damaged marker is found before anything is dropped', async (t) => {
 })
 
 t.test('up to where a log is clean outlives a restart', async (t) => {
-  const world = new World()
+  const world = new CleanerFixture()
   world.append('a=1')
   world.append('a=2')
   await world.clean()
@@ -424,7 +424,7 @@ t.test('crashes in the middle of compaction lose nothing that counts', async (t)
 })
 
 t.test('a topic that is not compacted any more keeps what has not been cleaned yet', async (t) => {
-  const world = new World({ segmentBytes: 1000 }, { maxBytesPerSecond: 2000 })
+  const world = new CleanerFixture({ segmentBytes: 1000 }, { maxBytesPerSecond: 2000 })
   for (let index = 0; index < 100; index++) world.append(`k=${'x'.repeat(50)}${index}`)
   world.log.roll()
   world.log.requestSync()
@@ -437,7 +437,7 @@ t.test('a topic that is not compacted any more keeps what has not been cleaned y
 })
 
 t.test('a segment that compaction has emptied does not keep those behind it from expiring', async (t) => {
-  const world = new World({ cleanupPolicy: ['compact', 'delete'], retentionMs: HOUR, segmentBytes: 1000 })
+  const world = new CleanerFixture({ cleanupPolicy: ['compact', 'delete'], retentionMs: HOUR, segmentBytes: 1000 })
   for (const value of ['1', '2']) world.append(`a=${value.repeat(800)}`)
   await world.simulation.run(HOUR - 600_000)
   await world.clean()
@@ -449,7 +449,7 @@ t.test('a segment that compaction has emptied does not keep those behind it from
 })
 
 t.test('a tombstone stays until its time has certainly come, whatever the clock shows', async (t) => {
-  const world = new World({ deleteRetentionMs: HOUR })
+  const world = new CleanerFixture({ deleteRetentionMs: HOUR })
   const { clock } = world.node.host
   let earliestMs = clock.now()
   Object.assign(clock, { earliest: () => earliestMs })

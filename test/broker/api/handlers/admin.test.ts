@@ -14,12 +14,12 @@ import {
 } from '../../../../broker/metadata/image.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
-import { batchOf, type Client, World } from '../../../harness/broker.ts'
+import { batchOf, type Client, SimulatedBroker } from '../../../harness/broker.ts'
 
 const NOT_ASKED = -2147483648
 
-async function ready(t: Parameters<typeof World.start>[0], properties: Record<string, string> = {}) {
-  const world = await World.start(t, properties)
+async function ready(t: Parameters<typeof SimulatedBroker.start>[0], properties: Record<string, string> = {}) {
+  const world = await SimulatedBroker.start(t, properties)
   const client = await world.connect()
   return { world, client }
 }
@@ -376,7 +376,7 @@ t.test('ListConfigResources lists client metrics at v0, and every type from v1 o
 })
 
 t.test('settings of thousands of brokers, five bytes each: a response has its bounds', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   const resources = Array.from({ length: 4000 }, () => {
     return { resourceType: 4, resourceName: '1', configurationKeys: ['node.id'] }

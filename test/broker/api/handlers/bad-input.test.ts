@@ -8,13 +8,13 @@ import { setMaxTimestamp, viewOf } from '../../../../protocol/records/batch.ts'
 import { crc32c } from '../../../../protocol/records/crc32c.ts'
 import { ATTRIBUTES, CRC, LAST_OFFSET_DELTA, RECORD_COUNT, RECORDS } from '../../../../protocol/records/layout.ts'
 import { putVarint } from '../../../../protocol/records/varint.ts'
-import { batchOf, World } from '../../../harness/broker.ts'
+import { batchOf, SimulatedBroker } from '../../../harness/broker.ts'
 
 const TOPIC = 'q'
 const NOTHING_STORED = { highWatermark: 0n, errorCode: 0 }
 
-async function ready(t: Parameters<typeof World.start>[0], configs: Record<string, string> = {}) {
-  const world = await World.start(t)
+async function ready(t: Parameters<typeof SimulatedBroker.start>[0], configs: Record<string, string> = {}) {
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   await client.createTopic(TOPIC, 1, configs)
   return { world, client }

@@ -3,7 +3,7 @@
 import t from 'tap'
 import type { RequestInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { type Client, World } from '../../../harness/broker.ts'
+import { type Client, SimulatedBroker } from '../../../harness/broker.ts'
 
 const GROUP = 'readers'
 const TOPIC = 'letters'
@@ -15,7 +15,7 @@ function join(memberId: string, changes: Partial<RequestInputOf<'ConsumerGroupHe
   return { groupId: GROUP, memberId, ...nobody, ...subscription, ...first, ...changes }
 }
 
-async function coordinator(world: World, client: Client): Promise<void> {
+async function coordinator(world: SimulatedBroker, client: Client): Promise<void> {
   for (;;) {
     const { coordinators } = await client.request('FindCoordinator', 4, { keyType: 0, coordinatorKeys: [GROUP] })
     if (coordinators[0]?.errorCode === 0) break
@@ -24,8 +24,8 @@ async function coordinator(world: World, client: Client): Promise<void> {
   await world.simulation.run(200)
 }
 
-async function ready(t: Parameters<typeof World.start>[0], properties: Record<string, string> = {}) {
-  const world = await World.start(t, properties)
+async function ready(t: Parameters<typeof SimulatedBroker.start>[0], properties: Record<string, string> = {}) {
+  const world = await SimulatedBroker.start(t, properties)
   const client = await world.connect()
   const topicId = await client.createTopic(TOPIC, 2, {})
   await coordinator(world, client)

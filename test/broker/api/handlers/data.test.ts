@@ -6,15 +6,15 @@ import { setMaxTimestamp, viewOf } from '../../../../protocol/records/batch.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'
 import { RECORD_COUNT } from '../../../../protocol/records/layout.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
-import { batchOf, type Client, World } from '../../../harness/broker.ts'
+import { batchOf, type Client, SimulatedBroker } from '../../../harness/broker.ts'
 import { SimulatedCluster } from '../../../harness/cluster.ts'
 
 const TOPIC = 'letters'
 /** Of an offset: what an administrator may write into the topic of the groups. */
 const TOMBSTONE = { key: new Uint8Array([0, 1, 0, 1, 103, 0, 1, 116, 0, 0, 0, 0]), value: null, headers: [] }
 
-async function ready(t: Parameters<typeof World.start>[0], configs: Record<string, string> = {}) {
-  const world = await World.start(t)
+async function ready(t: Parameters<typeof SimulatedBroker.start>[0], configs: Record<string, string> = {}) {
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   const topicId = await client.createTopic(TOPIC, 2, configs)
   return { world, client, topicId }
@@ -455,7 +455,7 @@ t.test('Jepsen, NATS 2.12: what acks=all acknowledged is there after the power f
 })
 
 t.test('the largest time of a batch is that of its records, also where Sarama left it out until 2025', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   await client.createTopic('q')
   const time = 1_767_225_600_000

@@ -5,7 +5,7 @@ import { handlers } from '../../../../broker/api/handlers/table.ts'
 import { Broker } from '../../../../broker/assembly/broker.ts'
 import { apis } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { World } from '../../../harness/broker.ts'
+import { SimulatedBroker } from '../../../harness/broker.ts'
 import { WireClient } from '../../../harness/wire-client.ts'
 import { oracleText } from '../../../protocol/oracle.ts'
 
@@ -14,7 +14,7 @@ const software = { clientSoftwareName: 'test', clientSoftwareVersion: '1.0' }
 const WITH_TELEMETRY = { 'milena.http.listeners': 'http://broker:9644' }
 
 t.test('KAFKA-18659, KAFKA-17011: every version of ApiVersions is answered with the handler table', async (t) => {
-  const world = await World.start(t, WITH_TELEMETRY)
+  const world = await SimulatedBroker.start(t, WITH_TELEMETRY)
   const client = await world.connect()
   for (let version = 0; version <= 5; version++) {
     const response = await client.request('ApiVersions', version, software)
@@ -38,7 +38,7 @@ t.test(
   'what Apache Kafka 4.4.0 advertises on either listener is advertised, but for the requests between voters',
   async (t) => {
     const listeners = 'PLAINTEXT://broker:9092,CONTROLLER://broker:9093'
-    const world = await World.start(t, { ...WITH_TELEMETRY, listeners })
+    const world = await SimulatedBroker.start(t, { ...WITH_TELEMETRY, listeners })
     const { network } = world.simulation.node('client').host
     for (const [listener, port] of [
       ['BROKER', 9092],
@@ -70,7 +70,7 @@ function advertisedByKafka(listener: string) {
 
 // Known trap 3.
 t.test('a client that names its software badly is told so in the body', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   for (const name of ['', '-x', 'a b', 'x.', 'ü']) {
     const response = await client.request('ApiVersions', 3, { clientSoftwareName: name, clientSoftwareVersion: '1' })
@@ -84,7 +84,7 @@ t.test('a client that names its software badly is told so in the body', async (t
 
 // Known trap 35.
 t.test('features have their exact names, and finalised ones their epoch', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   const { supportedFeatures, finalizedFeatures, finalizedFeaturesEpoch } = await client.request(
     'ApiVersions',
@@ -101,7 +101,7 @@ t.test('features have their exact names, and finalised ones their epoch', async 
 })
 
 t.test('a client of another cluster or node is sent back to its bootstrap servers', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   const ask = async (target: { clusterId?: string | null; nodeId?: number }) =>
     (await client.request('ApiVersions', 5, { ...software, ...target })).errorCode
@@ -114,7 +114,7 @@ t.test('a client of another cluster or node is sent back to its bootstrap server
 })
 
 t.test('requests before the broker is ready wait for it', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   await world.stop()
   let isReady = false
   const { simulation } = world

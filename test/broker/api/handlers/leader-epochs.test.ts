@@ -4,12 +4,12 @@
 import t from 'tap'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
-import { batchOf, World } from '../../../harness/broker.ts'
+import { batchOf, SimulatedBroker } from '../../../harness/broker.ts'
 
 const TOPIC = 'letters'
 
-async function ready(t: Parameters<typeof World.start>[0]) {
-  const world = await World.start(t)
+async function ready(t: Parameters<typeof SimulatedBroker.start>[0]) {
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   const topicId = await client.createTopic(TOPIC)
   return { world, client, topicId }

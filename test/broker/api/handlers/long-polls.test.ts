@@ -2,12 +2,12 @@
 
 import t from 'tap'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { batchOf, type Client, World } from '../../../harness/broker.ts'
+import { batchOf, type Client, SimulatedBroker } from '../../../harness/broker.ts'
 
 const TOPIC = 'letters'
 
 t.test('a partition that there is not does not end a fetch that waits for another one', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   await client.createTopic(TOPIC, 2)
   const partitionOf = (partition: number) => ({ partition, fetchOffset: 0n, partitionMaxBytes: 1 << 20 })
@@ -32,8 +32,8 @@ t.test('a partition that there is not does not end a fetch that waits for anothe
   await world.stop()
 })
 
-async function withLetters(t: Parameters<typeof World.start>[0], size: number, count: number) {
-  const world = await World.start(t)
+async function withLetters(t: Parameters<typeof SimulatedBroker.start>[0], size: number, count: number) {
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   await client.createTopic(TOPIC, 1, { 'segment.bytes': '1048576' })
   for (let index = 0; index < count; index++) await client.produce(TOPIC, batchOf(['a'.repeat(size)]))

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { type Client, World } from '../../../harness/broker.ts'
+import { type Client, SimulatedBroker } from '../../../harness/broker.ts'
 import { internalTopic, subtopology, type Topology } from '../../coordinator/group/streams/stream-thread.ts'
 
 const NO_WAIT = { 'group.streams.initial.rebalance.delay.ms': '0' }
@@ -47,7 +47,7 @@ async function createLines(client: Client, numPartitions: number): Promise<void>
 }
 
 /** The first request makes the topic that the coordinator keeps its state in. */
-async function join(world: World, client: Client, topology: Topology) {
+async function join(world: SimulatedBroker, client: Client, topology: Topology) {
   await client.request('FindCoordinator', 4, { keyType: 0, coordinatorKeys: ['app'] })
   await world.simulation.run(1_000)
   return beat(client, 0, topology)
@@ -56,7 +56,7 @@ async function join(world: World, client: Client, topology: Topology) {
 t.test(
   'repartition and changelog topics are made with the partitions they need, then tasks are given out',
   async (t) => {
-    const world = await World.start(t, NO_WAIT)
+    const world = await SimulatedBroker.start(t, NO_WAIT)
     let client = await world.connect()
     await createLines(client, 3)
     const joined = await join(world, client, COUNTING)
@@ -96,7 +96,7 @@ t.test(
 )
 
 t.test('what keeps an internal topic from being made is told', async (t) => {
-  const world = await World.start(t, NO_WAIT)
+  const world = await SimulatedBroker.start(t, NO_WAIT)
   const client = await world.connect()
   await createLines(client, 1)
   const changelog = { ...internalTopic('app-log'), topicConfigs: [{ key: 'cleanup.policy', value: 'never' }] }
@@ -110,7 +110,7 @@ t.test('what keeps an internal topic from being made is told', async (t) => {
 })
 
 t.test('topologies with topics of Kafka, or names that are none, are refused', async (t) => {
-  const world = await World.start(t, NO_WAIT)
+  const world = await SimulatedBroker.start(t, NO_WAIT)
   const client = await world.connect()
   const reading = (topic: string): Topology => {
     return { epoch: 0, subtopologies: [subtopology('0', { sourceTopics: [topic] })] }
@@ -122,7 +122,10 @@ t.test('topologies with topics of Kafka, or names that are none, are refused', a
 })
 
 t.test('streams groups are there when their feature is, and their protocol is allowed', async (t) => {
-  const world = await World.start(t, { ...NO_WAIT, 'group.coordinator.rebalance.protocols': 'classic,consumer' })
+  const world = await SimulatedBroker.start(t, {
+    ...NO_WAIT,
+    'group.coordinator.rebalance.protocols': 'classic,consumer',
+  })
   const client = await world.connect()
   t.equal((await beat(client, 0, COUNTING)).errorCode, ErrorCode.UNSUPPORTED_VERSION)
   const request = { groupIds: ['app'], includeAuthorizedOperations: false }
@@ -130,7 +133,7 @@ t.test('streams groups are there when their feature is, and their protocol is al
   t.match(groups, [{ groupId: 'app', errorCode: ErrorCode.UNSUPPORTED_VERSION }])
   await world.stop()
 
-  const old = await World.start(t, NO_WAIT)
+  const old = await SimulatedBroker.start(t, NO_WAIT)
   const asking = await old.connect()
   const featureUpdates = [{ feature: 'streams.version', maxVersionLevel: 0, upgradeType: 2 }]
   t.match(await asking.request('UpdateFeatures', 2, { featureUpdates, validateOnly: false }), { errorCode: 0 })

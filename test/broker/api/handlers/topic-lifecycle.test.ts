@@ -1,6 +1,6 @@
 import t from 'tap'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { type Client, World } from '../../../harness/broker.ts'
+import { type Client, SimulatedBroker } from '../../../harness/broker.ts'
 
 async function create(client: Client, ...names: string[]): Promise<number[]> {
   const topics = names.map((name) => ({ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }))
@@ -12,7 +12,7 @@ const remove = (client: Client, name: string) =>
   client.request('DeleteTopics', 5, { topicNames: [name], timeoutMs: 1000 })
 
 t.test('the creation and the deletion of a topic are logged once each, and not again at a restart', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   const keptId = await client.createTopic('kept', 2)
   const goneId = await client.createTopic('gone')
@@ -31,7 +31,7 @@ t.test('the creation and the deletion of a topic are logged once each, and not a
 })
 
 t.test('a name collides for as long as any topic differs from it only in dots and underscores', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const { NONE, INVALID_TOPIC_EXCEPTION: COLLIDES } = ErrorCode
   t.strictSame(await create(await world.connect(), 'a.b.c', 'a.b_c', 'x_y'), [NONE, NONE, NONE])
   await world.stop()

@@ -7,22 +7,22 @@ import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { viewOf } from '../../../../protocol/records/batch.ts'
 import { BatchCursor } from '../../../../protocol/records/cursor.ts'
 import { Consumer, describeConsumers, settle } from './consumer/consumer.ts'
-import { context, form, Member, TOPIC_IDS, World, writeLog } from './harness.ts'
+import { context, form, GroupFixture, Member, TOPIC_IDS, writeLog } from './harness.ts'
 
-async function start(): Promise<World> {
-  const world = new World({ config: { groupInitialRebalanceDelayMs: 100 } })
+async function start(): Promise<GroupFixture> {
+  const world = new GroupFixture({ config: { groupInitialRebalanceDelayMs: 100 } })
   await world.ready()
   return world
 }
 
-async function crowd(world: World, size: number): Promise<Member[]> {
+async function crowd(world: GroupFixture, size: number): Promise<Member[]> {
   const members = Array.from({ length: size }, () => new Member(world, 'g', {}))
   const joins = await world.complete(Promise.all(members.map((member) => member.join())))
   if (joins.some(({ errorCode }) => errorCode !== ErrorCode.NONE)) throw new Error('not all have joined')
   return members
 }
 
-function leave(world: World, members: readonly Member[]): Promise<ResponseInputOf<'LeaveGroup'>> {
+function leave(world: GroupFixture, members: readonly Member[]): Promise<ResponseInputOf<'LeaveGroup'>> {
   const leaving: RequestOf<'LeaveGroup'>['members'] = members.map(({ memberId }) => {
     return { memberId, groupInstanceId: null, reason: null }
   })
@@ -47,7 +47,10 @@ interface CrowdOptions {
 }
 
 /** A consumer group; the ids of members of the classic protocol come first. */
-async function consumerCrowd(world: World, { size, classicCount = 0, idSize = 36 }: CrowdOptions): Promise<string[]> {
+async function consumerCrowd(
+  world: GroupFixture,
+  { size, classicCount = 0, idSize = 36 }: CrowdOptions,
+): Promise<string[]> {
   const { get } = world.config
   // A target for all at every join is not what this is about.
   world.config.get = (name) => (name === 'group.consumer.assignment.interval.ms' ? 15_000 : get(name)) as never
@@ -58,7 +61,7 @@ async function consumerCrowd(world: World, { size, classicCount = 0, idSize = 36
   return [...classic, ...consumers].map(({ memberId }) => memberId)
 }
 
-function leaveByIds(world: World, memberIds: readonly string[]): Promise<ResponseInputOf<'LeaveGroup'>> {
+function leaveByIds(world: GroupFixture, memberIds: readonly string[]): Promise<ResponseInputOf<'LeaveGroup'>> {
   return world.complete(world.coordinator.leaveGroup(context(5), leaveRequest(memberIds)))
 }
 
@@ -70,7 +73,8 @@ function leaveRequest(memberIds: readonly string[]): RequestOf<'LeaveGroup'> {
 const allLeft = ({ errorCode, members }: ResponseInputOf<'LeaveGroup'>) =>
   errorCode === ErrorCode.NONE && members?.every((member) => member.errorCode === ErrorCode.NONE)
 
-const idsOf = async (world: World) => (await describeConsumers(world, 'g')).members.map(({ memberId }) => memberId)
+const idsOf = async (world: GroupFixture) =>
+  (await describeConsumers(world, 'g')).members.map(({ memberId }) => memberId)
 
 t.test('10,000 members of a consumer group leave at once, by one request', { timeout: 60_000 }, async (t) => {
   const world = await start()
@@ -101,7 +105,7 @@ t.test('a target that takes more than a batch of the log is given out all the sa
   const log = world.readLog()
   const ends = [...batchEnds(log)]
   // Of the target the first batch reached the disk, and not the second, nor anything later.
-  const after = new World({ prepare: (node) => writeLog(node, log.subarray(0, ends.at(-2))) })
+  const after = new GroupFixture({ prepare: (node) => writeLog(node, log.subarray(0, ends.at(-2))) })
   after.topics.set('orders', { id: TOPIC_IDS.orders!, partitionCount: size })
   await after.ready()
   t.match(await describeConsumers(after, 'g'), { groupState: 'Assigning', groupEpoch: size + 1 })
@@ -111,7 +115,7 @@ t.test('a target that takes more than a batch of the log is given out all the sa
 })
 
 /** Every partition that is in somebody's target; one that is in two is a failure. */
-async function targetsOf(world: World): Promise<Set<string>> {
+async function targetsOf(world: GroupFixture): Promise<Set<string>> {
   const { members } = await describeConsumers(world, 'g')
   const targets = members.flatMap(({ targetAssignment }) =>
     targetAssignment.topicPartitions.flatMap(({ topicId, partitions }) => partitions.map((one) => `${topicId} ${one}`)),
@@ -153,7 +157,7 @@ t.test('a crash in the midst of a crowd that leaves: who is left gets everything
   const ends = [...batchEnds(log)]
   // As the log is when the last batch, of two, did not reach the disk.
   const cut = log.subarray(0, ends.at(-2))
-  const after = new World({ prepare: (node) => writeLog(node, cut) })
+  const after = new GroupFixture({ prepare: (node) => writeLog(node, cut) })
   await after.ready()
   const left = await idsOf(after)
   t.ok(left.length > 1 && left.length < 900, `${left.length}`)

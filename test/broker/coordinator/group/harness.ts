@@ -38,7 +38,7 @@ export interface WorldOptions {
   readonly prepare?: (node: SimulatedNode) => void
 }
 
-export class World {
+export class GroupFixture {
   readonly simulation: Simulation
   readonly node: SimulatedNode
   /** Changes take effect at once. */
@@ -179,7 +179,7 @@ type SyncResponse = ResponseInputOf<'SyncGroup'>
 
 /** A client of the group protocol, as clients behave. */
 export class Member {
-  readonly world: World
+  readonly world: GroupFixture
   readonly groupId: string
   options: Required<MemberOptions>
   memberId = ''
@@ -187,7 +187,7 @@ export class Member {
   leaderId = ''
   lastJoin: JoinResponse | null = null
 
-  constructor(world: World, groupId: string, options: MemberOptions) {
+  constructor(world: GroupFixture, groupId: string, options: MemberOptions) {
     this.world = world
     this.groupId = groupId
     this.options = {
@@ -308,6 +308,6 @@ export interface CommitChanges extends Partial<Omit<RequestOf<'OffsetCommit'>, '
 }
 
 /** Has the members form the next generation of their group; all of them join and fetch their assignments. */
-export async function form(world: World, ...members: Member[]): Promise<SyncResponse[]> {
+export async function form(world: GroupFixture, ...members: Member[]): Promise<SyncResponse[]> {
   return world.complete(Promise.all(members.map((member) => member.joinAndSync())))
 }

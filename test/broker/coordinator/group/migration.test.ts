@@ -7,7 +7,7 @@ import {
   ConsumerProtocolSubscription,
 } from '../../../../protocol/messages/groups/consumer-protocol.ts'
 import { Consumer, describeConsumers, settle } from './consumer/consumer.ts'
-import { type Member, World } from './harness.ts'
+import { GroupFixture, type Member } from './harness.ts'
 
 const VERSION = Uint8Array.of(0, 1)
 
@@ -25,21 +25,21 @@ function partitionsOf(bytes: Uint8Array): readonly number[] {
   return ConsumerProtocolAssignment.decode(bytes.subarray(2), 1).assignedPartitions[0]?.partitions ?? []
 }
 
-async function start(policy = 'bidirectional'): Promise<World> {
-  const world = new World()
+async function start(policy = 'bidirectional'): Promise<GroupFixture> {
+  const world = new GroupFixture()
   const { get } = world.config
   world.config.get = (name) => (name === 'group.consumer.migration.policy' ? policy : get(name)) as never
   await world.ready()
   return world
 }
 
-function classic(world: World, groupInstanceId: string | null = null): Member {
+function classic(world: GroupFixture, groupInstanceId: string | null = null): Member {
   const protocols = [{ name: 'range', metadata: subscription('orders') }]
   return world.member('g', { protocols, groupInstanceId, sessionTimeoutMs: 45_000 })
 }
 
 /** A classic group of one that has all. */
-async function classicGroup(world: World, userData: Uint8Array | null = null): Promise<Member> {
+async function classicGroup(world: GroupFixture, userData: Uint8Array | null = null): Promise<Member> {
   const member = classic(world)
   await world.complete(member.join())
   const assignments = [{ memberId: member.memberId, assignment: assignment([0, 1, 2, 3], userData) }]
@@ -48,7 +48,7 @@ async function classicGroup(world: World, userData: Uint8Array | null = null): P
 }
 
 /** Joins again and fetches its assignment. */
-async function again(world: World, member: Member): Promise<readonly number[]> {
+async function again(world: GroupFixture, member: Member): Promise<readonly number[]> {
   await world.complete(member.join())
   const { errorCode, assignment: bytes } = await world.complete(member.sendSync())
   t.equal(errorCode, ErrorCode.NONE)
@@ -229,7 +229,7 @@ t.test('what a member has left behind is given to others when the group changes 
 })
 
 /** By the leader, whoever that is. */
-async function assign(world: World, members: readonly Member[], partitions: readonly number[][]): Promise<void> {
+async function assign(world: GroupFixture, members: readonly Member[], partitions: readonly number[][]): Promise<void> {
   const assignments = members.map(({ memberId }, index) => ({ memberId, assignment: assignment(partitions[index]!) }))
   const leads = ({ memberId, leaderId }: Member) => memberId === leaderId
   const synced = members.filter((one) => !leads(one)).map((one) => world.complete(one.sendSync()))

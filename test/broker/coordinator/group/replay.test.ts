@@ -22,7 +22,7 @@ import type { ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { seed } from '../../../host/implementations.ts'
 import { MemoryPartition } from '../runtime/memory-partition.ts'
-import { DEFAULT_GROUP_CONFIG, subscription, TOPIC_IDS, World } from './harness.ts'
+import { DEFAULT_GROUP_CONFIG, GroupFixture, subscription, TOPIC_IDS } from './harness.ts'
 import { TestTopics } from './topics.ts'
 
 const GROUPS = ['a', 'b']
@@ -450,7 +450,7 @@ t.test(
   async (t) => {
     let survived = 0
     for (let run = 0; run < 25; run++) {
-      const world = new World({ seed: seed * 1000 + run, partitionCount: 2 })
+      const world = new GroupFixture({ seed: seed * 1000 + run, partitionCount: 2 })
       const { random } = world.simulation
       const acknowledged = new Map<string, bigint>()
       const sent = new Map<string, bigint>()

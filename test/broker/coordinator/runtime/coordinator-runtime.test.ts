@@ -3,7 +3,7 @@ import { GroupCoordinator } from '../../../../broker/coordinator/group/group-coo
 import { simulate } from '../../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { seed } from '../../../host/implementations.ts'
-import { context, DEFAULT_GROUP_CONFIG, form, TOPIC_IDS, World } from '../group/harness.ts'
+import { context, DEFAULT_GROUP_CONFIG, form, GroupFixture, TOPIC_IDS } from '../group/harness.ts'
 import { TestTopics } from '../group/topics.ts'
 import { MemoryPartition } from './memory-partition.ts'
 
@@ -86,7 +86,7 @@ t.test('a response leaves when its records are below the high watermark, not whe
 })
 
 t.test('on a real log the response leaves when the offsets are durable', async (t) => {
-  const world = new World({ seed })
+  const world = new GroupFixture({ seed })
   await world.ready()
   for (let offset = 0; offset < 20; offset++) {
     const end = world.log.logEndOffset + 1
@@ -135,7 +135,7 @@ t.test('an append that is refused changes nothing', async (t) => {
 })
 
 t.test('records that are too large are refused without harm to other groups', async (t) => {
-  const world = new World({ seed, config: { groupInitialRebalanceDelayMs: 20 } })
+  const world = new GroupFixture({ seed, config: { groupInitialRebalanceDelayMs: 20 } })
   await world.ready()
   const other = world.member('other')
   await form(world, other)

@@ -29,7 +29,7 @@ const DEFAULTS = { ...transactionConfigOf(new BrokerConfig(), () => MetadataImag
 
 type Written = { -readonly [Name in keyof TransactionConfig]: TransactionConfig[Name] }
 
-class World {
+class TransactionFixture {
   readonly simulation = simulate(seed)
   readonly host = this.simulation.node('broker').host
   readonly config: Written = { ...DEFAULTS }
@@ -134,8 +134,8 @@ function logOf(value: Partial<Parameters<typeof transactionRecords.encode>[0]['v
   return partition
 }
 
-async function start(partition?: MemoryPartition, config?: Partial<TransactionConfig>): Promise<World> {
-  const world = new World(partition, config)
+async function start(partition?: MemoryPartition, config?: Partial<TransactionConfig>): Promise<TransactionFixture> {
+  const world = new TransactionFixture(partition, config)
   await world.run(10)
   return world
 }
@@ -266,7 +266,9 @@ t.test('an EndTxn while the last one is carried out is to come again', async (t)
 // Known trap 27.
 t.test('a decision that is found in the log is carried out from the beginning', async (t) => {
   const transactionPartitions = [{ topic: 'letters', partitionIds: [0, 1] }]
-  const world = new World(logOf({ transactionStatus: 2, transactionPartitions, clientTransactionVersion: 2 }))
+  const world = new TransactionFixture(
+    logOf({ transactionStatus: 2, transactionPartitions, clientTransactionVersion: 2 }),
+  )
   world.refusals = 3
   await world.run(10)
   t.equal(await world.state(), 'PrepareCommit')

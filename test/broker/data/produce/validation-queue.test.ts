@@ -5,22 +5,22 @@ import type { Host } from '../../../../host/host.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { batchCodec, batchSize, viewOf } from '../../../../protocol/records/batch.ts'
 import { RECORDS } from '../../../../protocol/records/layout.ts'
-import { batchOf, type Client, World } from '../../../harness/broker.ts'
+import { batchOf, type Client, SimulatedBroker } from '../../../harness/broker.ts'
 import * as transactional from '../../../harness/transactional-client.ts'
 import { batchAround, compressedBatch } from '../../../protocol/records/unusual-batches.ts'
 
 const { TOPIC } = transactional
 const LARGE = 100_000
 
-async function ready(t: Parameters<typeof World.start>[0], compression: string) {
-  const world = await World.start(t)
+async function ready(t: Parameters<typeof SimulatedBroker.start>[0], compression: string) {
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   await client.createTopic(TOPIC, 1, { 'compression.type': compression })
   return { world, client }
 }
 
 /** The pool takes a millisecond less for each that is asked of it. */
-function slowPool({ node }: World, delayMs = 20): { callCount: number } {
+function slowPool({ node }: SimulatedBroker, delayMs = 20): { callCount: number } {
   const pool = { callCount: 0 }
   const offload: Host['offload'] = async (_inPool, runBlocking) => {
     pool.callCount++
@@ -166,7 +166,7 @@ t.test('a malformed batch in the pool is refused as a small one is, and the next
 })
 
 t.test('milena.validate.records=false stores batches by their headers, without the pool', async (t) => {
-  const world = await World.start(t, { 'milena.validate.records': 'false' })
+  const world = await SimulatedBroker.start(t, { 'milena.validate.records': 'false' })
   const client = await world.connect()
   await client.createTopic(TOPIC, 1)
   const pool = slowPool(world)

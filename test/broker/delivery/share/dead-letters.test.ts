@@ -5,7 +5,7 @@ import t from 'tap'
 import { ACCEPT, REJECT } from '../../../../broker/delivery/share/record-state.ts'
 import { SourceRecords } from '../../../../broker/delivery/share/source-records.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { batchOf, type Client, World } from '../../../harness/broker.ts'
+import { batchOf, type Client, SimulatedBroker } from '../../../harness/broker.ts'
 import { batch, joined, prepareGroup } from './harness.ts'
 
 const LETTERS = 'dlq.q'
@@ -33,7 +33,7 @@ const SETTINGS: Readonly<Record<string, Setting>> = {
 
 for (const [name, { properties = {}, topic, shareVersion, letters }] of Object.entries(SETTINGS)) {
   t.test(name, async (t) => {
-    const world = await World.start(t, { 'share.coordinator.state.topic.num.partitions': '2', ...properties })
+    const world = await SimulatedBroker.start(t, { 'share.coordinator.state.topic.num.partitions': '2', ...properties })
     const client = await world.connect()
     const topicId = await client.createTopic('q')
     if (topic !== undefined) await client.createTopic(LETTERS, 1, topic)
@@ -59,7 +59,7 @@ for (const [name, { properties = {}, topic, shareVersion, letters }] of Object.e
 }
 
 t.test('a dead letter that cannot be written is kept across a crash, and written once the topic exists', async (t) => {
-  const world = await World.start(t, { 'share.coordinator.state.topic.num.partitions': '2' })
+  const world = await SimulatedBroker.start(t, { 'share.coordinator.state.topic.num.partitions': '2' })
   const before = await world.connect()
   const topicId = await before.createTopic('q')
   await prepareGroup(world, before, 'g', { 'errors.deadletterqueue.topic.name': LETTERS })
@@ -82,7 +82,7 @@ t.test('a dead letter that cannot be written is kept across a crash, and written
 })
 
 t.test('records that are rejected one by one are read together', async (t) => {
-  const world = await World.start(t, { 'share.coordinator.state.topic.num.partitions': '2' })
+  const world = await SimulatedBroker.start(t, { 'share.coordinator.state.topic.num.partitions': '2' })
   const client = await world.connect()
   const topicId = await client.createTopic('q')
   await client.createTopic(LETTERS, 1, ALLOWS)
@@ -125,8 +125,8 @@ async function lower(client: Client, level: number): Promise<void> {
   if (errorCode !== ErrorCode.NONE) throw new Error(`share.version ${level}: ${errorCode}`)
 }
 
-async function withLetters(t: Parameters<typeof World.start>[0], configs: Record<string, string> = {}) {
-  const world = await World.start(t, { 'share.coordinator.state.topic.num.partitions': '2' })
+async function withLetters(t: Parameters<typeof SimulatedBroker.start>[0], configs: Record<string, string> = {}) {
+  const world = await SimulatedBroker.start(t, { 'share.coordinator.state.topic.num.partitions': '2' })
   const client = await world.connect()
   const topicId = await client.createTopic('q', 1, { 'max.message.bytes': '4000000' })
   await client.createTopic(LETTERS, 1, ALLOWS)

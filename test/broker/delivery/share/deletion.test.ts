@@ -4,7 +4,7 @@
 import t from 'tap'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
-import { batchOf, type Client, World } from '../../../harness/broker.ts'
+import { batchOf, type Client, SimulatedBroker } from '../../../harness/broker.ts'
 import { joined, prepareGroup } from './harness.ts'
 
 const TOPICS = ['q', 'r']
@@ -12,7 +12,7 @@ const DELETION = { groupId: 'g', topics: TOPICS.map((topicName) => ({ topicName 
 
 /** A group that has been used, with the four partitions of two topics and nobody in it. */
 async function startDeserted() {
-  const world = await World.start(t, { 'share.coordinator.state.topic.num.partitions': '2' })
+  const world = await SimulatedBroker.start(t, { 'share.coordinator.state.topic.num.partitions': '2' })
   const client = await world.connect()
   for (const [index, topic] of TOPICS.entries()) {
     await client.createTopic(topic, 1 + 2 * index)
@@ -29,7 +29,7 @@ async function startDeserted() {
 }
 
 /** How many partitions a new member is given, and how many records it gets. */
-async function givenTo(world: World, client: Client) {
+async function givenTo(world: SimulatedBroker, client: Client) {
   const member = await joined(world, client, 'g', 'new', TOPICS)
   let records = 0
   // Partitions whose state is not read yet are left for the next one.

@@ -2,7 +2,7 @@
 
 import type { Test } from 'tap'
 import type { RequestInputOf, ResponseOf } from '../../../../protocol/apis.ts'
-import { type Client, World } from '../../../harness/broker.ts'
+import { type Client, SimulatedBroker } from '../../../harness/broker.ts'
 import type { WireClient } from '../../../harness/wire-client.ts'
 import { fetchedRecords } from '../../../sim/fetched.ts'
 
@@ -171,7 +171,7 @@ function read(response: ResponseOf<'ShareFetch'>): Fetched {
 
 /** Coordinators are found before members ask them, as clients do it; the group begins with the oldest record. */
 export async function prepareGroup(
-  world: World,
+  world: SimulatedBroker,
   client: Client,
   groupId: string,
   configs: Record<string, string> = {},
@@ -198,7 +198,7 @@ export async function prepareGroup(
 
 /** A member with its partitions. */
 export async function joined(
-  world: World,
+  world: SimulatedBroker,
   client: Client,
   groupId: string,
   memberId: string,
@@ -218,7 +218,7 @@ export async function startQueue(
   configs: Record<string, string> = {},
   properties: Record<string, string> = {},
 ) {
-  const world = await World.start(t, { ...PROPERTIES, ...properties })
+  const world = await SimulatedBroker.start(t, { ...PROPERTIES, ...properties })
   const client = await world.connect()
   const topicId = await client.createTopic('q')
   await prepareGroup(world, client, 'g', configs)
@@ -227,12 +227,12 @@ export async function startQueue(
 
 export const values = (from: number, count: number) => Array.from({ length: count }, (_, index) => `v${from + index}`)
 
-export function fetch(world: World, member: ShareMember, options: Parameters<ShareMember['fetch']>[0] = {}) {
+export function fetch(world: SimulatedBroker, member: ShareMember, options: Parameters<ShareMember['fetch']>[0] = {}) {
   return world.simulation.complete(member.fetch(options))
 }
 
 export function acknowledge(
-  world: World,
+  world: SimulatedBroker,
   member: ShareMember,
   topicId: string,
   ...batches: ReturnType<typeof batch>[]

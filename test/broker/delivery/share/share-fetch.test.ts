@@ -26,7 +26,7 @@ function batchAt(offset: number): Uint8Array {
 
 /** A partition whose reads end at once, or when `world` says so. */
 class Share implements FetchedShare {
-  readonly #world: World
+  readonly #world: ShareFetchFixture
   readonly #waiters = new Set<ShareWaiter>()
   readonly errorCode = ErrorCode.NONE
   readonly settings = { readCommitted: false }
@@ -56,7 +56,7 @@ class Share implements FetchedShare {
   recordSize = 100
   readableEnd: number
 
-  constructor(world: World) {
+  constructor(world: ShareFetchFixture) {
     this.#world = world
     this.readableEnd = RECORDS * world.random.below(3)
   }
@@ -99,7 +99,7 @@ class Share implements FetchedShare {
   }
 }
 
-class World {
+class ShareFetchFixture {
   readonly random: SeededRandom
   readonly reads: (() => void)[] = []
   readonly shares: readonly Share[]
@@ -168,7 +168,7 @@ t.test('what is held is what is counted, and is given back once', async (t) => {
   let answered = 0
   let cancelledReads = 0
   for (const seed of seeds) {
-    const world = new World(seed)
+    const world = new ShareFetchFixture(seed)
     const { fetch, random } = world
     fetch.start()
     for (let steps = random.below(30); steps > 0 && world.doneCount === 0; steps--) world.step()

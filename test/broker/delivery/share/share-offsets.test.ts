@@ -1,7 +1,7 @@
 import t from 'tap'
 import { ACCEPT } from '../../../../broker/delivery/share/record-state.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { batchOf, World } from '../../../harness/broker.ts'
+import { batchOf, SimulatedBroker } from '../../../harness/broker.ts'
 import { acknowledge, batch, fetch, joined, PROPERTIES, prepareGroup, shown, startQueue, values } from './harness.ts'
 
 t.test('offsets of a group without members can be set and deleted, and the group too', async (t) => {
@@ -74,7 +74,7 @@ t.test('offsets set of a partition that there is not leave nothing behind', asyn
 })
 
 t.test('a group whose members have all gone is kept, with what it has of its partitions', async (t) => {
-  const world = await World.start(t, { ...PROPERTIES, 'offsets.retention.check.interval.ms': '1000' })
+  const world = await SimulatedBroker.start(t, { ...PROPERTIES, 'offsets.retention.check.interval.ms': '1000' })
   const client = await world.connect()
   const topicId = await client.createTopic('q')
   await prepareGroup(world, client, 'g', { 'share.auto.offset.reset': 'latest' })

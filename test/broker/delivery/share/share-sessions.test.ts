@@ -1,10 +1,10 @@
 import t from 'tap'
-import { batchOf, World } from '../../../harness/broker.ts'
+import { batchOf, SimulatedBroker } from '../../../harness/broker.ts'
 import { joined, prepareGroup } from './harness.ts'
 
 t.test('what a member still has is there for others when the end of its session is answered', async (t) => {
   for (const how of ['ShareFetch', 'ShareAcknowledge']) {
-    const world = await World.start(t)
+    const world = await SimulatedBroker.start(t)
     const client = await world.connect()
     const topicId = await client.createTopic('q')
     await prepareGroup(world, client, 'g')

@@ -3,7 +3,7 @@ import { ACCEPT, REJECT, RELEASE, RENEW } from '../../../../broker/delivery/shar
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'
 import { crc32c } from '../../../../protocol/records/crc32c.ts'
-import { batchOf, type Client, type World } from '../../../harness/broker.ts'
+import { batchOf, type Client, type SimulatedBroker } from '../../../harness/broker.ts'
 import { get, HTTP_PORT } from '../../metrics/endpoints/scraper.ts'
 import { acknowledge, batch, fetch, joined, prepareGroup, shown, startQueue, values } from './harness.ts'
 
@@ -259,14 +259,14 @@ t.test('partitions take turns also with acknowledgements between the fetches', a
   await world.stop()
 })
 
-async function connectAgain(world: World) {
+async function connectAgain(world: SimulatedBroker) {
   const client = await world.connect()
   await prepareGroup(world, client, 'g')
   return client
 }
 
 /** A transaction of five records. */
-async function transaction(world: World, client: Client, from: number, end: 'commit' | 'abort' | null) {
+async function transaction(world: SimulatedBroker, client: Client, from: number, end: 'commit' | 'abort' | null) {
   const transactionalId = `t${from}`
   let found = -1
   while (found !== ErrorCode.NONE) {

@@ -1,14 +1,14 @@
 // The HTTP endpoints of a simulated broker. The wire format is tested in test/host/http.test.ts.
 
 import t, { type Test } from 'tap'
-import { batchOf, World } from '../../../harness/broker.ts'
+import { batchOf, SimulatedBroker } from '../../../harness/broker.ts'
 import { get, HTTP_PORT, request } from './scraper.ts'
 
-async function start(t: Test): Promise<World> {
-  return World.start(t, { 'milena.http.listeners': `http://broker:${HTTP_PORT}` })
+async function start(t: Test): Promise<SimulatedBroker> {
+  return SimulatedBroker.start(t, { 'milena.http.listeners': `http://broker:${HTTP_PORT}` })
 }
 
-const pass = (world: World) =>
+const pass = (world: SimulatedBroker) =>
   world.simulation.complete(new Promise<void>((done) => world.node.host.timers.after(100, done)))
 
 t.test('what was produced, fetched and committed is counted under the names of Kafka', async (t) => {
@@ -149,5 +149,5 @@ t.test('families can be excluded from a scrape', async (t) => {
 })
 
 t.test('a listener that is none is the operator’s mistake', async (t) => {
-  await t.rejects(World.start(t, { 'milena.http.listeners': 'broker:9644' }), /is not http:\/\/HOST:PORT/)
+  await t.rejects(SimulatedBroker.start(t, { 'milena.http.listeners': 'broker:9644' }), /is not http:\/\/HOST:PORT/)
 })

@@ -4,7 +4,7 @@ import t, { type Test } from 'tap'
 import { metricName } from '../../../../broker/metrics/telemetry/series-names.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
-import { World } from '../../../harness/broker.ts'
+import { SimulatedBroker } from '../../../harness/broker.ts'
 import { seed } from '../../../host/implementations.ts'
 import { HTTP_PORT, request } from '../endpoints/scraper.ts'
 import { attribute, bytes, double, flag, pushed, text } from './otlp-encoder.ts'
@@ -13,10 +13,11 @@ const NAMES = ['process.cpu.seconds.total', 'kafka_brokers', 'milena-info', 'up'
 const KEYS = ['__name__', '..name..', '__proto__', 'k.1', 'k_1', 'client.id', 'client_instance_id', '1', 'le', '"\n']
 const VALUES = ['', 'v', 'a"b\\', 'x\n# TYPE y']
 
-const start = (t: Test) => World.start(t, { 'milena.http.listeners': `http://broker:${HTTP_PORT}` })
-const scrape = async (world: World) => Buffer.concat((await request(world, 'GET', '/metrics')).body).toString()
+const start = (t: Test) => SimulatedBroker.start(t, { 'milena.http.listeners': `http://broker:${HTTP_PORT}` })
+const scrape = async (world: SimulatedBroker) =>
+  Buffer.concat((await request(world, 'GET', '/metrics')).body).toString()
 
-async function push(t: Test, world: World, metrics: Uint8Array): Promise<void> {
+async function push(t: Test, world: SimulatedBroker, metrics: Uint8Array): Promise<void> {
   const client = await world.connect('pusher')
   const subscription = await client.request('GetTelemetrySubscriptions', 0, { clientInstanceId: ZERO_UUID })
   const { clientInstanceId, subscriptionId } = subscription

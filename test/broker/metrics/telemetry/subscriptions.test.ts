@@ -6,7 +6,7 @@ import { simulate } from '../../../../host/simulated/simulation.ts'
 import { apis } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
-import { type Client, World } from '../../../harness/broker.ts'
+import { type Client, SimulatedBroker } from '../../../harness/broker.ts'
 
 const TELEMETRY: readonly number[] = [apis.GetTelemetrySubscriptions.key, apis.PushTelemetry.key]
 
@@ -23,7 +23,7 @@ async function alter(client: Client, name: string, value: string | null) {
 }
 
 t.test('without metrics, the telemetry APIs are advertised while a subscription exists', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   let client = await world.connect()
   t.strictSame(await advertised(client), [])
   await alter(client, 'metrics', '*')
@@ -40,7 +40,7 @@ t.test('without metrics, the telemetry APIs are advertised while a subscription 
 })
 
 t.test('a pattern that matches in Java matches here or is refused', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect('shop')
   await alter(client, 'metrics', '*')
   for (const pattern of ['\\p{Alpha}+', '[a-z&&[^b]]+', '[a-o[p-z]]+', '\\u0073hop', 'shop\\Z', '(?x)sh op', '\\w++']) {

@@ -10,7 +10,7 @@ import { parsePattern, subscriptionOf } from '../../../../broker/metrics/telemet
 import { simulate } from '../../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
-import { World } from '../../../harness/broker.ts'
+import { SimulatedBroker } from '../../../harness/broker.ts'
 import { seed } from '../../../host/implementations.ts'
 import { get, HTTP_PORT } from '../endpoints/scraper.ts'
 import { attribute, bytes, double, flag, gauge, int, pushed, sum, text } from './otlp-encoder.ts'
@@ -186,7 +186,7 @@ t.test('a pattern must match as a whole, all patterns must, and one that backtra
 
 // Known trap 37.
 t.test('what a client pushes in any codec is taken; a bomb and what is no telemetry are not', async (t) => {
-  const world = await World.start(t, { 'telemetry.max.bytes': '10000' })
+  const world = await SimulatedBroker.start(t, { 'telemetry.max.bytes': '10000' })
   const connection = await world.connect('orders-1')
   const whole = pushed(gauge('g', 1))
   const cases: [label: string, type: number, metrics: Uint8Array, errorCode: number][] = [
@@ -209,7 +209,7 @@ t.test('what a client pushes in any codec is taken; a bomb and what is no teleme
 })
 
 t.test('what clients push stands among the metrics of the broker, until they go', async (t) => {
-  const world = await World.start(t, { 'milena.http.listeners': `http://broker:${HTTP_PORT}` })
+  const world = await SimulatedBroker.start(t, { 'milena.http.listeners': `http://broker:${HTTP_PORT}` })
   const connection = await world.connect('orders-1')
   const configs = [{ name: 'metrics', value: 'org.apache.kafka.producer.', configOperation: 0 }]
   const resources = [{ resourceType: 16, resourceName: 'producers', configs }]

@@ -4,7 +4,7 @@ import { ALTER } from '../../../../broker/controller/configs.ts'
 import { RESOURCE } from '../../../../broker/metadata/image.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { readRecords } from '../../../../protocol/records/record.ts'
-import { batchOf, type Client, World } from '../../../harness/broker.ts'
+import { batchOf, type Client, SimulatedBroker } from '../../../harness/broker.ts'
 
 const RATE = 100_000
 const SECONDS = 5
@@ -30,7 +30,7 @@ const fetchRequest = (offset: number) => ({
 })
 
 t.test('producers together, and consumers together, get the bandwidth within 10 %', async (t) => {
-  const world = await World.start(t, PROPERTIES)
+  const world = await SimulatedBroker.start(t, PROPERTIES)
   const { clock } = world.node.host
   const clients: Client[] = []
   for (let index = 0; index < 4; index++) clients.push(await world.connect(`client-${index}`))
@@ -61,7 +61,7 @@ t.test('producers together, and consumers together, get the bandwidth within 10 
 })
 
 t.test('a new connection for each request does not escape the limit', async (t) => {
-  const world = await World.start(t, PROPERTIES)
+  const world = await SimulatedBroker.start(t, PROPERTIES)
   await (await world.connect('admin')).createTopic('a')
   const produce = async () => {
     const response = await (await world.connect('p')).request('Produce', 9, produceRequest(9 * RATE))
@@ -83,7 +83,7 @@ async function setConfig(client: Client, type: number, resourceName: string, nam
 
 t.test('a topic with large segments keeps its newest records when the oldest are deleted', async (t) => {
   const [limit, size] = [8 << 20, 256 << 10]
-  const world = await World.start(t, {
+  const world = await SimulatedBroker.start(t, {
     'milena.limit.storage.bytes': String(limit),
     'milena.limit.storage.policy': 'delete',
   })
@@ -97,7 +97,7 @@ t.test('a topic with large segments keeps its newest records when the oldest are
 })
 
 t.test('the inlet that a change of configs creates counts towards the partition limit', async (t) => {
-  const world = await World.start(t, { 'milena.limit.partitions': '4' })
+  const world = await SimulatedBroker.start(t, { 'milena.limit.partitions': '4' })
   const client = await world.connect()
   await client.createTopic('a', 2)
   await client.createTopic('b', 1)
@@ -107,7 +107,7 @@ t.test('the inlet that a change of configs creates counts towards the partition 
 })
 
 t.test('configs, ACLs, quotas and users share the metadata limit, and removing one makes room', async (t) => {
-  const world = await World.start(t, {
+  const world = await SimulatedBroker.start(t, {
     'milena.limit.metadata.bytes': '3000',
     'authorizer.class.name': STANDARD_AUTHORIZER,
     'super.users': 'User:ANONYMOUS',

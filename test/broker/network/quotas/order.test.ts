@@ -1,8 +1,8 @@
 import t from 'tap'
-import { World } from '../../../harness/broker.ts'
+import { SimulatedBroker } from '../../../harness/broker.ts'
 
 t.test('responses list client-id before user, and values as consumer, request, producer', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const client = await world.connect()
   const entity = [
     { entityType: 'user', entityName: 'alice' },

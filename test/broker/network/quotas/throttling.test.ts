@@ -6,7 +6,7 @@ import { realHost } from '../../../../host/real/host.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { readRecords } from '../../../../protocol/records/record.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
-import { batchOf, type Client, World } from '../../../harness/broker.ts'
+import { batchOf, type Client, SimulatedBroker } from '../../../harness/broker.ts'
 import { WireClient } from '../../../harness/wire-client.ts'
 
 type Entity = Record<string, string | null>
@@ -38,7 +38,7 @@ const fetchRequest = (fetchOffset: bigint, sessionId = 0, sessionEpoch = -1) => 
 
 // Known trap 34.
 t.test('a producer beyond its quota is answered at once and its connection then muted', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const admin = await world.connect('admin')
   await admin.createTopic('a')
   await setQuota(admin, { 'client-id': 'p' }, 'producer_byte_rate', 1000)
@@ -68,7 +68,7 @@ t.test('a producer beyond its quota is answered at once and its connection then 
 })
 
 t.test('who has not said who it is has the quotas of the user ANONYMOUS, and of no other', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const admin = await world.connect('admin')
   await admin.createTopic('a')
   const key = 'producer_byte_rate'
@@ -88,7 +88,7 @@ t.test('who has not said who it is has the quotas of the user ANONYMOUS, and of 
 })
 
 t.test('a producer that asks for no responses is muted too', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const admin = await world.connect('admin')
   await admin.createTopic('a')
   await setQuota(admin, { 'client-id': null }, 'producer_byte_rate', 1000)
@@ -106,7 +106,7 @@ t.test('a producer that asks for no responses is muted too', async (t) => {
 })
 
 t.test('a consumer beyond its quota gets an empty answer, and all records once it has kept still', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const admin = await world.connect('admin')
   await admin.createTopic('a')
   for (let index = 0; index < 30; index++) await admin.produce('a', batchOf(['x'.repeat(1000)]))
@@ -136,7 +136,7 @@ function nextOffset(records: Uint8Array): bigint {
 }
 
 t.test('a throttled fetch opens no session, and one in a session goes on with it', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const admin = await world.connect('admin')
   await admin.createTopic('a')
   for (let index = 0; index < 12; index++) await admin.produce('a', batchOf(['x'.repeat(1000)]))
@@ -157,7 +157,7 @@ t.test('a throttled fetch opens no session, and one in a session goes on with it
 })
 
 t.test('CreateTopics beyond the quota: refused from v6 on, allowed and paid for before', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const admin = await world.connect('admin')
   await setQuota(admin, { 'client-id': 'm' }, 'controller_mutation_rate', 1)
   const client = await world.connect('m')
@@ -199,7 +199,7 @@ t.test('CreateTopics beyond the quota: refused from v6 on, allowed and paid for 
 })
 
 t.test('a quota of next to nothing: what is done is answered, with the longest time there is', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const admin = await world.connect('admin')
   await admin.createTopic('a')
   const longest = 2 ** 31 - 1
@@ -220,7 +220,7 @@ t.test('a quota of next to nothing: what is done is answered, with the longest t
 })
 
 t.test('topics that are made because they are named count against who names them', async (t) => {
-  const world = await World.start(t, { 'num.partitions': '20' })
+  const world = await SimulatedBroker.start(t, { 'num.partitions': '20' })
   const admin = await world.connect('admin')
   await setQuota(admin, { 'client-id': 'm' }, 'controller_mutation_rate', 0.1)
   const client = await world.connect('m')
@@ -236,7 +236,7 @@ t.test('topics that are made because they are named count against who names them
 })
 
 t.test('an address beyond its rate of connections is let wait and then cut off', async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   const admin = await world.connect('admin')
   await setQuota(admin, { ip: null }, 'connection_creation_rate', 1)
   const clients: Client[] = []
@@ -249,7 +249,7 @@ t.test('an address beyond its rate of connections is let wait and then cut off',
 })
 
 t.test('beyond max.connection.creation.rate connections wait, and all are served', async (t) => {
-  const world = await World.start(t, { 'max.connection.creation.rate': '1' })
+  const world = await SimulatedBroker.start(t, { 'max.connection.creation.rate': '1' })
   const clients: Client[] = []
   for (let index = 0; index < 13; index++) clients.push(await world.connect(`c${index}`))
   const startedAt = world.node.host.clock.monotonic()

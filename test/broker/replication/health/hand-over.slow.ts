@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { batchOf, World } from '../../../harness/broker.ts'
+import { batchOf, SimulatedBroker } from '../../../harness/broker.ts'
 import { seed } from '../../../host/implementations.ts'
 import { FaultyCluster } from '../../../sim/faulty-cluster.ts'
 import { Replicated } from '../replicated.ts'
@@ -249,7 +249,7 @@ await t.test('a node that starts on a full disk is not elected, and leads no new
 })
 
 await t.test('a single node with a full disk keeps its partitions, and reports only that', async (t) => {
-  const world = await World.start(t, HTTP)
+  const world = await SimulatedBroker.start(t, HTTP)
   const client = await world.connect()
   await client.createTopic('t')
   world.node.disk.options.capacity = world.node.disk.usedSize

@@ -6,7 +6,7 @@ import type { SimulatedNode } from '../../../../host/simulated/node.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'
-import { Client, World } from '../../../harness/broker.ts'
+import { Client, SimulatedBroker } from '../../../harness/broker.ts'
 import { batch, move, offsets, placesOf, TWO } from '../../../harness/log-dirs.ts'
 
 const encoder = new TextEncoder()
@@ -21,7 +21,7 @@ async function setRate(client: Client, value: string): Promise<number> {
 
 /** A partition in one of two directories, with so many batches of a record of so many bytes; and the other one. */
 async function withPartition(t: Test, count: number, size: number, acks = -1) {
-  const world = await World.start(t, TWO)
+  const world = await SimulatedBroker.start(t, TWO)
   const client = await world.connect()
   await client.createTopic('t')
   for (let index = 0; index < count; index++) await client.produce('t', batch('x'.repeat(size)), { acks })
@@ -135,7 +135,7 @@ t.test('compaction waits for a move: what was deleted while it was copied does n
   const cleaner = { 'log.cleaner.backoff.ms': '10', 'log.cleaner.min.cleanable.ratio': '0.0' }
   const compacted = { 'log.cleanup.policy': 'compact', 'log.segment.bytes': '1048576' }
   const properties = { ...TWO, ...cleaner, ...compacted, 'log.cleaner.delete.retention.ms': '0' }
-  const world = await World.start(t, properties)
+  const world = await SimulatedBroker.start(t, properties)
   const client = await world.connect()
   await setRate(client, '50000')
   const record = (key: string, value: Uint8Array | null): Uint8Array =>
@@ -301,7 +301,7 @@ t.test('moves, crashes and failing disks at any moment lose nothing that was ack
 })
 
 t.test('moves that are behind a low rate go on at once when it is raised', async (t) => {
-  const world = await World.start(t, TWO)
+  const world = await SimulatedBroker.start(t, TWO)
   const client = await world.connect()
   const names = Array.from({ length: 100 }, (_, index) => `t${index}`)
   for (const name of names) {

@@ -4,7 +4,7 @@ import t from 'tap'
 import { scramClient } from '../../../../client/connection/sasl/client.ts'
 import { SCRAM_HASHES } from '../../../../client/connection/sasl/scram-keys.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { type Client, World } from '../../../harness/broker.ts'
+import { type Client, SimulatedBroker } from '../../../harness/broker.ts'
 import { SimulatedCluster } from '../../../harness/cluster.ts'
 import { authenticate, logIn, plainListener } from '../../../harness/sasl-client.ts'
 
@@ -111,12 +111,12 @@ t.test('under an authorizer, the tokens of others need CreateTokens and Describe
 })
 
 t.test('there are no tokens without a secret, or for an anonymous client', async (t) => {
-  const secured = await World.start(t, plainListener('alice'))
+  const secured = await SimulatedBroker.start(t, plainListener('alice'))
   t.equal(
     (await create(await logIn(await secured.connect(), 'alice'))).errorCode,
     ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED,
   )
-  const open = await World.start(t, { 'delegation.token.secret.key': 'token-secret' })
+  const open = await SimulatedBroker.start(t, { 'delegation.token.secret.key': 'token-secret' })
   t.equal((await create(await open.connect())).errorCode, ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)
 })
 

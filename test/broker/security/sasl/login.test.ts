@@ -8,7 +8,7 @@ import { PendingLogins } from '../../../../broker/network/pending-logins.ts'
 import { plainClient, scramClient } from '../../../../client/connection/sasl/client.ts'
 import { SCRAM_HASHES, saltPasswordSync } from '../../../../client/connection/sasl/scram-keys.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { batchOf, type Client, World } from '../../../harness/broker.ts'
+import { batchOf, type Client, SimulatedBroker } from '../../../harness/broker.ts'
 import { SimulatedCluster } from '../../../harness/cluster.ts'
 import { authenticate, logIn, PLAIN_MODULE, plainListener, SCRAM_MODULE } from '../../../harness/sasl-client.ts'
 import { setConfig } from '../secured.ts'
@@ -25,10 +25,10 @@ const SECURED = {
 const METADATA = { topics: [], allowAutoTopicCreation: false }
 const SOFTWARE = { clientSoftwareName: 'test', clientSoftwareVersion: '1' }
 
-const isServed = async ({ simulation }: World, client: Client): Promise<boolean> =>
+const isServed = async ({ simulation }: SimulatedBroker, client: Client): Promise<boolean> =>
   (await simulation.complete(client.send('Metadata', 12, METADATA))) !== null
 
-async function counters({ simulation, node }: World): Promise<Record<string, number>> {
+async function counters({ simulation, node }: SimulatedBroker): Promise<Record<string, number>> {
   const { body } = await simulation.complete(node.http.request(9644, 'GET', '/metrics'))
   const samples = Buffer.concat(body)
     .toString()
@@ -43,7 +43,7 @@ function sized(text: string): Uint8Array {
 }
 
 t.test('only ApiVersions is served before the login, and everything as the principal after it', async (t) => {
-  const world = await World.start(t, SECURED)
+  const world = await SimulatedBroker.start(t, SECURED)
   t.notOk(await isServed(world, await world.connect()))
   const halfway = await world.connect()
   await halfway.request('SaslHandshake', 1, { mechanism: 'PLAIN' })
@@ -63,7 +63,7 @@ t.test('only ApiVersions is served before the login, and everything as the princ
 })
 
 t.test('requests that are sent behind a wrong password are not served', async (t) => {
-  const world = await World.start(t, SECURED)
+  const world = await SimulatedBroker.start(t, SECURED)
   const client = await world.connect()
   const admin = await logIn(await world.connect(), 'alice')
   await admin.createTopic('t')
@@ -80,7 +80,7 @@ t.test('requests that are sent behind a wrong password are not served', async (t
 })
 
 t.test("refused logins get Kafka's errors after the delay, and no password is logged", async (t) => {
-  const world = await World.start(t, { ...SECURED, 'connection.failed.authentication.delay.ms': '700' })
+  const world = await SimulatedBroker.start(t, { ...SECURED, 'connection.failed.authentication.delay.ms': '700' })
   const { host } = world.node
   const invalid =
     'Authentication failed during authentication due to invalid credentials with SASL mechanism SCRAM-SHA-256'
@@ -114,7 +114,7 @@ t.test("refused logins get Kafka's errors after the delay, and no password is lo
 })
 
 t.test('after SaslHandshake v0 the tokens are bare frames', async (t) => {
-  const { simulation } = await World.start(t, SECURED)
+  const { simulation } = await SimulatedBroker.start(t, SECURED)
   const exchange = async (password: string) => {
     const socket = await simulation.complete(
       simulation.node('client').host.network.connect({ host: 'broker', port: 9092 }),
@@ -137,7 +137,7 @@ t.test('after SaslHandshake v0 the tokens are bare frames', async (t) => {
 })
 
 t.test('a connection that has not logged in is bounded in frame size, memory and time', async (t) => {
-  const world = await World.start(t, SECURED)
+  const world = await SimulatedBroker.start(t, SECURED)
   const [large, silent, loggedIn] = [await world.connect(), await world.connect(), await world.connect()]
   await logIn(loggedIn, 'alice')
   large.write(Uint8Array.of(0, 8, 0, 1))
@@ -166,7 +166,7 @@ t.test('beyond 4096 connections that have not logged in, the oldest is closed', 
 })
 
 t.test("a user's quota applies to that user's sessions", async (t) => {
-  const world = await World.start(t, SECURED)
+  const world = await SimulatedBroker.start(t, SECURED)
   const [alice, bob] = [await logIn(await world.connect(), 'alice'), await logIn(await world.connect(), 'bob')]
   await alice.createTopic('t')
   const ops = [{ key: 'producer_byte_rate', value: 1000, remove: false }]
@@ -180,7 +180,7 @@ t.test("a user's quota applies to that user's sessions", async (t) => {
 })
 
 t.test('SCRAM users are those of the first start, as changed since', async (t) => {
-  const world = await World.start(t, SECURED)
+  const world = await SimulatedBroker.start(t, SECURED)
   const outcome = async (hash: typeof SHA_256, user: string, password: string) =>
     (await authenticate(await world.connect(), scramClient(world.node.host, hash, { user, password }))).errorCode
   t.strictSame([await outcome(SHA_256, 'carol', 'carol-secret'), await outcome(SHA_512, 'a=b', 'x')], [0, 0])
@@ -199,7 +199,7 @@ t.test('SCRAM users are those of the first start, as changed since', async (t) =
 })
 
 t.test('dynamic SASL settings replace the properties at the next start, or refuse every login', async (t) => {
-  const world = await World.start(t, SECURED)
+  const world = await SimulatedBroker.start(t, SECURED)
   const name = 'listener.name.plaintext.plain.sasl.jaas.config'
   const admin = await logIn(await world.connect(), 'alice')
   for (const [key, value] of [
@@ -227,7 +227,10 @@ t.test('dynamic SASL settings replace the properties at the next start, or refus
 })
 
 t.test('a session ends after connections.max.reauth.ms unless the same principal logs in again', async (t) => {
-  const world = await World.start(t, { ...SECURED, 'listener.name.plaintext.plain.connections.max.reauth.ms': '10000' })
+  const world = await SimulatedBroker.start(t, {
+    ...SECURED,
+    'listener.name.plaintext.plain.connections.max.reauth.ms': '10000',
+  })
   const [renewing, lazy, changing, switching] = [
     await world.connect(),
     await world.connect(),
@@ -262,7 +265,7 @@ t.test('a session ends after connections.max.reauth.ms unless the same principal
 })
 
 t.test("a JAAS file's section for the listener goes before KafkaServer", async (t) => {
-  const world = await World.start(t)
+  const world = await SimulatedBroker.start(t)
   await world.stop()
   const file = world.node.host.disk.open('/data/jaas.conf', 'write')
   const text = `KafkaServer { ${PLAIN_MODULE} user_alice=a; }; Client { zookeeper.Digest required; };
@@ -295,7 +298,9 @@ t.test('what is not supported stops the start by name, and no error quotes a sec
     [{ 'milena.scram.bootstrap.users': 'SCRAM-SHA-256=[name=a,pass=a-secret]' }, 'entry 1: its fields are'],
     [{ 'listener.name.plaintext.connections.max.reauth.ms': 'soon' }, 'Not a number'],
   ] as const) {
-    const error: Error = await World.start(t, { ...plainListener('alice'), ...properties }).catch((error) => error)
+    const error: Error = await SimulatedBroker.start(t, { ...plainListener('alice'), ...properties }).catch(
+      (error) => error,
+    )
     t.match(error, { name: 'ConfigError', message })
     t.notMatch(error.message, /-secret/)
   }

@@ -16,7 +16,7 @@ import {
 } from '../../../../client/connection/sasl/scram-keys.ts'
 import { base64, xor } from '../../../../client/connection/sasl/scram-messages.ts'
 import { SeededRandom } from '../../../../host/simulated/random.ts'
-import { World } from '../../../harness/broker.ts'
+import { SimulatedBroker } from '../../../harness/broker.ts'
 import { logIn, plainListener } from '../../../harness/sasl-client.ts'
 import { seed } from '../../../host/implementations.ts'
 
@@ -99,7 +99,7 @@ t.test('no mutated token throws, or logs in without the secret', async (t) => {
 t.test('no mutated conversation gets a request served, or harms the broker', async (t) => {
   const mechanisms = { 'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256' }
   const users = { 'milena.scram.bootstrap.users': 'SCRAM-SHA-256=[name=user,password=other]' }
-  const world = await World.start(t, { ...plainListener('alice'), ...mechanisms, ...users })
+  const world = await SimulatedBroker.start(t, { ...plainListener('alice'), ...mechanisms, ...users })
   const admin = await logIn(await world.connect(), 'alice')
   const token = (text: string) => admin.frame('SaslAuthenticate', random.below(3), { authBytes: Buffer.from(text) })
   const topics = [{ name: 'made', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }]

@@ -1,17 +1,17 @@
 import t from 'tap'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
-import { context, form, type Member, subscription, World } from '../harness.ts'
+import { context, form, GroupFixture, type Member, subscription } from '../harness.ts'
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString()
 
-async function start(options: ConstructorParameters<typeof World>[0] = {}): Promise<World> {
-  const world = new World({ config: { groupInitialRebalanceDelayMs: 20 }, ...options })
+async function start(options: ConstructorParameters<typeof GroupFixture>[0] = {}): Promise<GroupFixture> {
+  const world = new GroupFixture({ config: { groupInitialRebalanceDelayMs: 20 }, ...options })
   await world.ready()
   return world
 }
 
 /** Joins while the others, told by their heartbeats, join again. */
-async function joins(world: World, newcomer: Member, ...others: Member[]): Promise<void> {
+async function joins(world: GroupFixture, newcomer: Member, ...others: Member[]): Promise<void> {
   const joined = newcomer.joinAndSync()
   await world.run(10)
   await form(world, ...others)

@@ -2,10 +2,10 @@
 
 import t from 'tap'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
-import { form, subscription, World } from '../harness.ts'
+import { form, GroupFixture, subscription } from '../harness.ts'
 
-async function start(groupInitialRebalanceDelayMs: number): Promise<World> {
-  const world = new World({ config: { groupInitialRebalanceDelayMs } })
+async function start(groupInitialRebalanceDelayMs: number): Promise<GroupFixture> {
+  const world = new GroupFixture({ config: { groupInitialRebalanceDelayMs } })
   await world.ready()
   return world
 }

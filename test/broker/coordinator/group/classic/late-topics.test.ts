@@ -4,7 +4,7 @@ import t from 'tap'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
 import { ConsumerProtocolAssignment } from '../../../../../protocol/messages/groups/consumer-protocol.ts'
 import { SimulatedCluster } from '../../../../harness/cluster.ts'
-import { subscription, World } from '../harness.ts'
+import { GroupFixture, subscription } from '../harness.ts'
 
 const { NONE, REBALANCE_IN_PROGRESS } = ErrorCode
 
@@ -16,7 +16,7 @@ function assignmentOf(byTopic: Record<string, number[]>): Uint8Array {
 
 /** One member that subscribes to `orders`, which exists, and to `late`, which does not. */
 async function start() {
-  const world = new World()
+  const world = new GroupFixture()
   await world.ready()
   const member = world.member('g', { protocols: [{ name: 'range', metadata: subscription('orders', 'late') }] })
   const create = () => {

@@ -1,10 +1,10 @@
 import t from 'tap'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
-import { World, type WorldOptions } from '../harness.ts'
+import { GroupFixture, type WorldOptions } from '../harness.ts'
 import { Consumer, describeConsumers, settle } from './consumer.ts'
 
-async function start(options: WorldOptions = {}): Promise<World> {
-  const world = new World(options)
+async function start(options: WorldOptions = {}): Promise<GroupFixture> {
+  const world = new GroupFixture(options)
   await world.ready()
   return world
 }

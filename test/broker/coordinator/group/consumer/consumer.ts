@@ -6,7 +6,7 @@ import {
   describeConsumerGroups,
 } from '../../../../../broker/coordinator/group/consumer/requests.ts'
 import type { RequestOf, ResponseInputOf } from '../../../../../protocol/apis.ts'
-import { context, TOPIC_IDS, type World } from '../harness.ts'
+import { context, type GroupFixture, TOPIC_IDS } from '../harness.ts'
 
 type Request = RequestOf<'ConsumerGroupHeartbeat'>
 type Answer = Omit<ResponseInputOf<'ConsumerGroupHeartbeat'>, 'throttleTimeMs'>
@@ -22,7 +22,7 @@ export interface ConsumerOptions {
 }
 
 export class Consumer {
-  readonly world: World
+  readonly world: GroupFixture
   readonly groupId: string
   readonly memberId: string
   options: ConsumerOptions
@@ -32,7 +32,7 @@ export class Consumer {
   #assigned: readonly { topicId: string; partitions: readonly number[] }[] = []
   #isFull = true
 
-  constructor(world: World, groupId: string, memberId: string, options: ConsumerOptions = {}) {
+  constructor(world: GroupFixture, groupId: string, memberId: string, options: ConsumerOptions = {}) {
     this.world = world
     this.groupId = groupId
     this.memberId = memberId
@@ -112,7 +112,7 @@ export class Consumer {
 }
 
 /** Heartbeats of all, until none changes anything any more. */
-export async function settle(world: World, consumers: readonly Consumer[], rounds = 8): Promise<void> {
+export async function settle(world: GroupFixture, consumers: readonly Consumer[], rounds = 8): Promise<void> {
   for (let round = 0; round < rounds; round++) {
     for (const consumer of consumers) {
       const errorCode = await consumer.heartbeat()
@@ -122,7 +122,7 @@ export async function settle(world: World, consumers: readonly Consumer[], round
   }
 }
 
-export async function describeConsumers(world: World, groupId: string) {
+export async function describeConsumers(world: GroupFixture, groupId: string) {
   const [described] = await world.complete(describeConsumerGroups(world.coordinator, [groupId]))
   if (described === undefined) throw new Error(`${groupId} is not described`)
   return described

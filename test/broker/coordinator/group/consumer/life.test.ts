@@ -11,7 +11,7 @@ import {
   ConsumerProtocolSubscription,
 } from '../../../../../protocol/messages/groups/consumer-protocol.ts'
 import { seed } from '../../../../host/implementations.ts'
-import { type Member, World } from '../harness.ts'
+import { GroupFixture, type Member } from '../harness.ts'
 import { Consumer, describeConsumers } from './consumer.ts'
 
 const GROUP = 'g'
@@ -19,14 +19,14 @@ const TOPICS = ['orders', 'payments']
 const REGEXES = ['orders|payments', '.*s', 'pay.+']
 
 class Life {
-  readonly world: World
+  readonly world: GroupFixture
   readonly random: (below: number) => number
   readonly consumers: Consumer[] = []
   readonly classics: Classic[] = []
   #names = 0
 
   constructor(lifeSeed: number) {
-    this.world = new World({ seed: lifeSeed, config: { groupInitialRebalanceDelayMs: 100 } })
+    this.world = new GroupFixture({ seed: lifeSeed, config: { groupInitialRebalanceDelayMs: 100 } })
     let state = lifeSeed
     this.random = (below) => {
       state = (Math.imul(state, 1664525) + 1013904223) >>> 0
@@ -189,14 +189,14 @@ class Life {
 
 /** A classic consumer, which assigns for real when it leads. */
 class Classic {
-  readonly world: World
+  readonly world: GroupFixture
   readonly #name: string
   readonly #instanceId: string | null
   #member: Member
   #state: 'out' | 'joined' | 'stable' = 'out'
   #join: Promise<unknown> | null = null
 
-  constructor(world: World, name: string, instanceId: string | null = null) {
+  constructor(world: GroupFixture, name: string, instanceId: string | null = null) {
     this.world = world
     this.#name = name
     this.#instanceId = instanceId

@@ -4,10 +4,10 @@ import t from 'tap'
 import { commitTransactionalOffsets } from '../../../../../broker/coordinator/group/offsets/transactional-commit.ts'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../../protocol/wire.ts'
-import { context, World } from '../harness.ts'
+import { context, GroupFixture } from '../harness.ts'
 
-async function start(options: ConstructorParameters<typeof World>[0] = {}): Promise<World> {
-  const world = new World(options)
+async function start(options: ConstructorParameters<typeof GroupFixture>[0] = {}): Promise<GroupFixture> {
+  const world = new GroupFixture(options)
   await world.ready()
   return world
 }
@@ -45,7 +45,7 @@ t.test('a topic that is deleted while a coordinator loads takes its offsets alon
   t.equal(await world.fetch('old'), -1n, 'for good')
 })
 
-async function commitInTransaction(world: World, committedOffset: bigint): Promise<void> {
+async function commitInTransaction(world: GroupFixture, committedOffset: bigint): Promise<void> {
   const partitions = [{ partitionIndex: 0, committedOffset, committedLeaderEpoch: -1, committedMetadata: null }]
   const { topics } = await world.complete(
     commitTransactionalOffsets(

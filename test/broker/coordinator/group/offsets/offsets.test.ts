@@ -6,13 +6,13 @@ import { buildBatch, type RecordInput } from '../../../../../protocol/records/bu
 import { buildEndTransactionBatch } from '../../../../../protocol/records/control.ts'
 import { readRecords } from '../../../../../protocol/records/record.ts'
 import { ZERO_UUID } from '../../../../../protocol/wire.ts'
-import { context, form, TOPIC_IDS, World, writeLog } from '../harness.ts'
+import { context, form, GroupFixture, TOPIC_IDS, writeLog } from '../harness.ts'
 
 const DAY_MS = 86_400_000
 const RETENTION_MS = 7 * DAY_MS
 
-async function start(options: ConstructorParameters<typeof World>[0] = {}): Promise<World> {
-  const world = new World({ config: { groupInitialRebalanceDelayMs: 20 }, ...options })
+async function start(options: ConstructorParameters<typeof GroupFixture>[0] = {}): Promise<GroupFixture> {
+  const world = new GroupFixture({ config: { groupInitialRebalanceDelayMs: 20 }, ...options })
   await world.ready()
   return world
 }
@@ -265,7 +265,7 @@ t.test(
       const bytes = readFileSync(
         new URL(`../../../../oracle/group-logs/__consumer_offsets-${index}.log`, import.meta.url),
       )
-      const loaded = new World({ prepare: (node) => writeLog(node, bytes) })
+      const loaded = new GroupFixture({ prepare: (node) => writeLog(node, bytes) })
       // Offsets of topics that are not there would go.
       for (const { name, id } of topicsIn(bytes)) loaded.topics.set(name, { id, partitionCount: 4 })
       await loaded.ready()
@@ -282,7 +282,7 @@ t.test(
       members: { length: 0 },
     })
     t.match(await world.describe('group-consumer'), { groupState: 'Dead', errorCode: ErrorCode.GROUP_ID_NOT_FOUND })
-    const list = async (world: World) => {
+    const list = async (world: GroupFixture) => {
       const { groups } = await world.complete(world.coordinator.listGroups({ statesFilter: [], typesFilter: [] }))
       return groups.map(({ groupId, groupType }) => `${groupType} ${groupId}`).sort()
     }

@@ -9,16 +9,16 @@ import {
 import { describeShareGroups } from '../../../../../broker/coordinator/group/share/requests.ts'
 import { stateInitialized } from '../../../../../broker/coordinator/group/share/state-plans.ts'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
-import { TOPIC_IDS, World } from '../harness.ts'
+import { GroupFixture, TOPIC_IDS } from '../harness.ts'
 
 const SIZE = 100
 const GROUP = 'shared'.padStart(16_000, '-')
 
 class Crowd {
-  readonly #world: World
+  readonly #world: GroupFixture
   readonly #epochs = new Map<string, number>()
 
-  constructor(world: World) {
+  constructor(world: GroupFixture) {
     this.#world = world
   }
 
@@ -60,7 +60,7 @@ class Crowd {
 }
 
 t.test('a target that takes more than a batch of the log is given out all the same', async (t) => {
-  const world = new World()
+  const world = new GroupFixture()
   await world.ready()
   world.topics.set('orders', { id: TOPIC_IDS['orders'] ?? '', partitionCount: SIZE })
   const crowd = new Crowd(world)

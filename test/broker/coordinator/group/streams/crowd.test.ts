@@ -3,17 +3,17 @@
 import t from 'tap'
 import { viewOf } from '../../../../../protocol/records/batch.ts'
 import { BatchCursor } from '../../../../../protocol/records/cursor.ts'
-import { TOPIC_IDS, World, writeLog } from '../harness.ts'
+import { GroupFixture, TOPIC_IDS, writeLog } from '../harness.ts'
 import { describeStreams, named, StreamThread, subtopology } from './stream-thread.ts'
 
 const SIZE = 1200
 const IDS = Array.from({ length: SIZE }, (_, index) => `${index}`.padStart(1000, '-'))
 
-const setPartitions = (world: World, partitionCount: number) =>
+const setPartitions = (world: GroupFixture, partitionCount: number) =>
   world.topics.set('orders', { id: TOPIC_IDS.orders!, partitionCount })
 
 /** Every task that is in somebody's target; of one that is in two there is one too many. */
-async function targets(world: World): Promise<string[]> {
+async function targets(world: GroupFixture): Promise<string[]> {
   const { members } = await describeStreams(world, 'app')
   return members.flatMap(({ targetAssignment }) => named(targetAssignment.activeTasks))
 }
@@ -27,7 +27,7 @@ function batchEnds(log: Uint8Array): number[] {
 }
 
 t.test('a target that takes more than a batch of the log is given out all the same', async (t) => {
-  const world = new World()
+  const world = new GroupFixture()
   await world.ready()
   setPartitions(world, SIZE)
   const threads = IDS.map((id) => new StreamThread(world, 'app', id))
@@ -45,7 +45,7 @@ t.test('a target that takes more than a batch of the log is given out all the sa
   const { groupEpoch } = await describeStreams(world, 'app')
 
   // Of the target the first batch reached the disk, and not the second, nor anything later.
-  const after = new World({ prepare: (node) => writeLog(node, log.subarray(0, ends.at(-2))) })
+  const after = new GroupFixture({ prepare: (node) => writeLog(node, log.subarray(0, ends.at(-2))) })
   setPartitions(after, 2 * SIZE)
   await after.ready()
   t.match(await describeStreams(after, 'app'), { groupState: 'Assigning', groupEpoch, assignmentEpoch: groupEpoch - 1 })
@@ -60,7 +60,7 @@ t.test('a target that takes more than a batch of the log is given out all the sa
 t.test(
   'a topology of more topics than a call has arguments, and with fields of a later version, is taken',
   async (t) => {
-    const world = new World()
+    const world = new GroupFixture()
     await world.ready()
     const sourceTopics = Array.from({ length: 130_000 }, (_, index) => `${index}`)
     const unknownTaggedFields = [{ tag: 9, bytes: new Uint8Array(3) }]

@@ -5,7 +5,7 @@
 import t from 'tap'
 import { SeededRandom } from '../../../../../host/simulated/random.ts'
 import { seed } from '../../../../host/implementations.ts'
-import { World } from '../harness.ts'
+import { GroupFixture } from '../harness.ts'
 import { describeStreams, internalTopic, StreamThread, settle, subtopology } from './stream-thread.ts'
 
 const GROUP = 'app'
@@ -26,7 +26,7 @@ const PROCESSES = ['p', 'q', 'r']
 const SILENCE_MS = 15_000
 
 class Life {
-  readonly world: World
+  readonly world: GroupFixture
   readonly #random: () => number
   readonly #configs = new Map([['streams.initial.rebalance.delay.ms', '500']])
   threads: StreamThread[] = []
@@ -36,7 +36,7 @@ class Life {
   constructor(lifeSeed: number) {
     const random = new SeededRandom(lifeSeed)
     this.#random = () => random.next32() / 2 ** 32
-    this.world = new World({ seed: lifeSeed, config: { ownValues: () => this.#configs } })
+    this.world = new GroupFixture({ seed: lifeSeed, config: { ownValues: () => this.#configs } })
     for (const [index, name] of ['app-repartition', 'app-changelog'].entries()) {
       this.world.topics.set(name, { id: `AAAAAAAAAAAAAAAAAAAAC${'Qg'[index]}`, partitionCount: PARTITIONS })
     }

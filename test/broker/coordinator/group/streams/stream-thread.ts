@@ -6,7 +6,7 @@ import {
   streamsGroupHeartbeat,
 } from '../../../../../broker/coordinator/group/streams/requests.ts'
 import type { RequestOf, ResponseInputOf } from '../../../../../protocol/apis.ts'
-import { context, type World } from '../harness.ts'
+import { context, type GroupFixture } from '../harness.ts'
 
 type Request = RequestOf<'StreamsGroupHeartbeat'>
 type Answer = Omit<ResponseInputOf<'StreamsGroupHeartbeat'>, 'throttleTimeMs'>
@@ -44,7 +44,7 @@ export interface ThreadOptions {
 }
 
 export class StreamThread {
-  readonly world: World
+  readonly world: GroupFixture
   readonly groupId: string
   readonly memberId: string
   readonly options: ThreadOptions
@@ -54,7 +54,7 @@ export class StreamThread {
   standby: TaskIds = []
   last: Answer | undefined
 
-  constructor(world: World, groupId: string, memberId: string, options: ThreadOptions = {}) {
+  constructor(world: GroupFixture, groupId: string, memberId: string, options: ThreadOptions = {}) {
     this.world = world
     this.groupId = groupId
     this.memberId = memberId
@@ -141,7 +141,7 @@ export function named(ids: AnsweredTasks): string[] {
 }
 
 /** Heartbeats of all, until none changes anything any more. */
-export async function settle(world: World, threads: readonly StreamThread[], rounds = 6): Promise<void> {
+export async function settle(world: GroupFixture, threads: readonly StreamThread[], rounds = 6): Promise<void> {
   for (let round = 0; round < rounds; round++) {
     for (const thread of threads) {
       const errorCode = await thread.heartbeat()
@@ -151,7 +151,7 @@ export async function settle(world: World, threads: readonly StreamThread[], rou
   }
 }
 
-export async function describeStreams(world: World, groupId: string) {
+export async function describeStreams(world: GroupFixture, groupId: string) {
   const [described] = await world.complete(describeStreamsGroups(world.coordinator, [groupId], true))
   if (described === undefined) throw new Error(`${groupId} is not described`)
   return described

@@ -1,7 +1,7 @@
 import t from 'tap'
 import type { GroupConfig } from '../../../../../broker/coordinator/group/model/group-config.ts'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
-import { World, type WorldOptions } from '../harness.ts'
+import { GroupFixture, type WorldOptions } from '../harness.ts'
 import {
   describeStreams,
   internalTopic,
@@ -13,8 +13,8 @@ import {
   type ThreadOptions,
 } from './stream-thread.ts'
 
-async function start(options: WorldOptions = {}): Promise<World> {
-  const world = new World(options)
+async function start(options: WorldOptions = {}): Promise<GroupFixture> {
+  const world = new GroupFixture(options)
   await world.ready()
   return world
 }
@@ -36,7 +36,7 @@ const STATEFUL = {
   ],
 }
 
-function createInternal(world: World): void {
+function createInternal(world: GroupFixture): void {
   world.topics.set('app-by-user-repartition', { id: 'AAAAAAAAAAAAAAAAAAAACQ', partitionCount: 4 })
   world.topics.set('app-store-changelog', { id: 'AAAAAAAAAAAAAAAAAAAACg', partitionCount: 4 })
 }

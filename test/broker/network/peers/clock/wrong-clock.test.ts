@@ -4,7 +4,7 @@ import t from 'tap'
 import { loadMovers } from '../../../../../broker/delivery/delay/delay.ts'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
 import { DELIVER_AT_HEADER } from '../../../../../protocol/records/queue-headers.ts'
-import { batchOf, World } from '../../../../harness/broker.ts'
+import { batchOf, SimulatedBroker } from '../../../../harness/broker.ts'
 import { EXPIRY_PROPERTIES } from '../../../../sim/cluster/clock-faults.ts'
 import { creatableTopic } from '../../../../sim/placement.ts'
 import { Replicated } from '../../../replication/replicated.ts'
@@ -149,7 +149,7 @@ await t.test('clocks that move together, and a slow network, raise no alarm', as
 })
 
 await t.test('a transaction times out although its start lies in the future', async (t) => {
-  const world = await World.start(t, { 'transaction.state.log.num.partitions': '1' })
+  const world = await SimulatedBroker.start(t, { 'transaction.state.log.num.partitions': '1' })
   const client = await world.connect()
   await client.createTopic('t')
   await client.request('FindCoordinator', 3, { key: 'id', keyType: 1 })
