@@ -60,7 +60,7 @@ await t.test('a repeated initialization of the delivery state keeps what was ack
   await cluster.send(queue, [1])
   await cluster.ack(group, await cluster.receive(group))
   await initialize()
-  t.strictSame(await cluster.counters(queue), [[1, 1, 0, 0, 0]])
+  t.strictSame(await cluster.counters(queue), [{ produced: 1, consumed: 1, available: 0, dead: 0, availableDead: 0 }])
 })
 
 await t.test("a deposed group coordinator neither deletes nor resets a group's delivery state", async (t) => {
@@ -79,7 +79,7 @@ await t.test("a deposed group coordinator neither deletes nor resets a group's d
     for (const send of [deletion, reset]) t.equal((await send()).errorCode, ErrorCode.NOT_COORDINATOR)
     Reflect.deleteProperty(shareState, 'senderEpoch')
   }
-  t.strictSame(await cluster.counters(queue), [[1, 1, 0, 0, 0]])
+  t.strictSame(await cluster.counters(queue), [{ produced: 1, consumed: 1, available: 0, dead: 0, availableDead: 0 }])
 })
 
 await t.test('a request that was given up on does not bring back the topic of a deleted queue', async (t) => {

@@ -54,10 +54,10 @@ await t.test('one node', async (t) => {
     await nodes.simulation.run(100)
     const positions = [...groupPositions(services, await cluster.complete(groupEndOffsets(services)))]
     t.strictSame(positions.filter(({ labels }) => labels.consumergroup === groupId).map(lag), [4])
-    t.strictSame(await cluster.counters(queue), [[5, 1, 4, 0, 0]])
+    t.strictSame(await cluster.counters(queue), [{ produced: 5, consumed: 1, available: 4, dead: 0, availableDead: 0 }])
     t.strictSame(await consume(cluster, group), [1, 2, 3, 4])
     await cluster.startNode(1)
-    t.strictSame(await cluster.counters(queue), [[5, 5, 0, 0, 0]])
+    t.strictSame(await cluster.counters(queue), [{ produced: 5, consumed: 5, available: 0, dead: 0, availableDead: 0 }])
     t.strictSame(await consume(cluster, group), [])
   })
 
@@ -70,7 +70,7 @@ await t.test('one node', async (t) => {
     await cluster.ack(group, received.slice(1, 4))
     await losePower()
     await cluster.send(queue, [1, 2, 3])
-    t.strictSame(await cluster.counters(queue), [[5, 1, 4, 0, 0]])
+    t.strictSame(await cluster.counters(queue), [{ produced: 5, consumed: 1, available: 4, dead: 0, availableDead: 0 }])
     t.strictSame(failure(await cluster.ack(group, received.slice(4))), [400, 10542209])
     t.strictSame(await consume(cluster, group), ['open', 1, 2, 3])
   })
@@ -109,7 +109,7 @@ await t.test('one node', async (t) => {
     await (await nodes.connect(1)).request('OffsetCommit', 8, commit)
     await losePower()
     await cluster.send(queue, [1, 2, 3])
-    t.strictSame(await cluster.counters(queue), [[4, 1, 3, 0, 0]])
+    t.strictSame(await cluster.counters(queue), [{ produced: 4, consumed: 1, available: 3, dead: 0, availableDead: 0 }])
     const { groups } = await (await nodes.connect(1)).request('OffsetFetch', 8, { groups: [{ groupId, topics: null }] })
     t.equal(groups[0]!.topics[0]!.partitions[0]!.committedOffset, 3n)
   })
@@ -152,6 +152,6 @@ await t.test('all nodes of a cluster lose the end of a log', async (t) => {
     await losePower()
     await cluster.send(queue, [1, 2, 3])
     t.strictSame(await consume(cluster, group), [1, 2, 3])
-    t.strictSame(await cluster.counters(queue), [[4, 4, 0, 0, 0]])
+    t.strictSame(await cluster.counters(queue), [{ produced: 4, consumed: 4, available: 0, dead: 0, availableDead: 0 }])
   }
 })

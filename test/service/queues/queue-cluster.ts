@@ -98,15 +98,15 @@ export class QueueCluster {
   }
 
   /** Produced, consumed, available, dead and available dead, for each group. */
-  async counters(queue: string, options?: CallOptions): Promise<number[][]> {
+  async counters(queue: string, options?: CallOptions): Promise<Record<string, number>[]> {
     const { groups } = await this.ok('GET', `${queue}/groups?include_deadletter=True`, undefined, options)
-    return groups.map((group: Record<string, number>) => [
-      group.produced_messages,
-      group.consumed_messages,
-      group.available_messages,
-      group.produced_deadletters,
-      group.available_deadletters,
-    ])
+    return groups.map((group: Record<string, number>) => ({
+      produced: group.produced_messages,
+      consumed: group.consumed_messages,
+      available: group.available_messages,
+      dead: group.produced_deadletters,
+      availableDead: group.available_deadletters,
+    }))
   }
 
   async metrics(node = 1): Promise<string[]> {

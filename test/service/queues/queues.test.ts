@@ -32,8 +32,8 @@ await t.test('one node', async (t) => {
     t.strictSame(bodies(second), [2, 3])
     await cluster.ack(group, second)
     t.strictSame(await cluster.counters(queue), [
-      [4, 3, 1, 0, 0],
-      [4, 0, 4, 0, 0],
+      { produced: 4, consumed: 3, available: 1, dead: 0, availableDead: 0 },
+      { produced: 4, consumed: 0, available: 4, dead: 0, availableDead: 0 },
     ])
     t.strictSame(bodies(await cluster.receive(group, 'time_wait=20')), [4])
     t.strictSame(bodies(await cluster.receive(groups[1]!)), [1, 2, 3, 4])
@@ -156,7 +156,7 @@ await t.test('one node', async (t) => {
       const reply = await cluster.call(method, path, body)
       t.strictSame(failure(reply), [String(code).startsWith('102404') ? 404 : 400, code], reply.text)
     }
-    t.strictSame(await cluster.counters(queue), [[0, 0, 0, 0, 0]])
+    t.strictSame(await cluster.counters(queue), [{ produced: 0, consumed: 0, available: 0, dead: 0, availableDead: 0 }])
     await cluster.ok(...tagging('create', { key: 'k', value: 'v' }, { key: 'l', value: 'w' }))
     await cluster.ok(...tagging('delete', { key: 'l' }))
     t.strictSame(await cluster.ok('GET', `/queue/${id}/tags`), { tags: [{ key: 'k', value: 'v' }] })
@@ -227,7 +227,13 @@ await t.test('one node', async (t) => {
     t.strictSame(letters[1].origin, { cause: 'failed', delivery_count: 1, partition: 0, message_offset: 1 })
     t.strictSame(failure(await cluster.ack(group, letters)), [400, 10540004])
     await cluster.ack(`${group}/deadletters`, letters, ['success', 'fail'])
-    t.strictSame((await cluster.counters(queue))[0], [4, 0, 0, 4, 3])
+    t.strictSame((await cluster.counters(queue))[0], {
+      produced: 4,
+      consumed: 0,
+      available: 0,
+      dead: 4,
+      availableDead: 3,
+    })
     const chosen = { messages: [0, 2, 99].map((offset) => ({ partition: 0, message_offset: offset })) }
     t.strictSame(await cluster.ok('POST', `${group}/deadletters/resend`, chosen), { resent: 1, complete: true })
     const startMs = services().host.clock.now()
@@ -239,7 +245,13 @@ await t.test('one node', async (t) => {
       await cluster.ack(group, received)
     }
     t.strictSame(await cluster.receive(groups[1]!), [])
-    t.strictSame((await cluster.counters(queue))[0], [7, 3, 0, 4, 0])
+    t.strictSame((await cluster.counters(queue))[0], {
+      produced: 7,
+      consumed: 3,
+      available: 0,
+      dead: 4,
+      availableDead: 0,
+    })
     const series = (await cluster.metrics()).filter((line) => /queue="redriven"(,group="a")?}/.test(line))
     t.strictSame(
       series.map((line) => line.replace(/{.*}/, '')),
@@ -265,10 +277,10 @@ await t.test('one node', async (t) => {
     }))
     const commit = { groupId, generationIdOrMemberEpoch: -1, memberId: '', topics: [{ name: topic, partitions }] }
     await client.request('OffsetCommit', 8, commit)
-    t.strictSame(await cluster.counters(queue), [[2, 2, 0, 0, 0]])
+    t.strictSame(await cluster.counters(queue), [{ produced: 2, consumed: 2, available: 0, dead: 0, availableDead: 0 }])
     t.strictSame(failure(await cluster.call('GET', `${group}/messages`)), [400, 10542204])
     await cluster.ok('POST', `${group}/reset-message-offset`, { position: 'begin' })
-    t.strictSame(await cluster.counters(queue), [[2, 0, 2, 0, 0]])
+    t.strictSame(await cluster.counters(queue), [{ produced: 2, consumed: 0, available: 2, dead: 0, availableDead: 0 }])
     t.equal(services().config.logConfigFor(topic).retentionMs, 7_200_000)
   })
 
@@ -509,7 +521,9 @@ await t.test('three nodes with an authorizer', async (t) => {
       await cluster.send(queue, [3], { node })
       t.strictSame((await cluster.ack(group, held)).body, { success: 1, fail: 0 })
       t.strictSame(bodies(await cluster.receive(group, '', { node })), [2, 3])
-      t.strictSame(await cluster.counters(queue, { node }), [[4, 2, 2, 0, 0]])
+      t.strictSame(await cluster.counters(queue, { node }), [
+        { produced: 4, consumed: 2, available: 2, dead: 0, availableDead: 0 },
+      ])
       t.equal((await cluster.complete(creating)).status, 201)
       const later = await cluster.createQueue(REDRIVE, undefined, { node })
       await cluster.send(later.queue, ['with one node down'])

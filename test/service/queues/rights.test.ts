@@ -158,7 +158,11 @@ for (const [loss, { status, cause }] of Object.entries(LOSSES)) {
       responses.map((response) => response.status),
       calls.map(() => status),
     )
-    t.strictSame(await cluster.counters(queue), [[4, 0, 1, 3, 2]], 'one letter was resent, and nothing was added')
+    t.strictSame(
+      await cluster.counters(queue),
+      [{ produced: 4, consumed: 0, available: 1, dead: 3, availableDead: 2 }],
+      'one letter was resent, and nothing was added',
+    )
     t.strictSame(bodies(await cluster.receive(other.group)), ['after'])
     t.strictSame(bodies(await cluster.ok('GET', `${other.group}/deadletters`)), [0])
   })

@@ -77,7 +77,7 @@ await t.test('one node', async (t) => {
     for (let count = 0; count < 4; count++) await cluster.ack(group, await cluster.receive(group), ['fail'])
     await nodes.simulation.run(1500)
   }
-  const deadLetterCount = async () => (await cluster.counters(queue))[0]![4]
+  const deadLetterCount = async () => (await cluster.counters(queue))[0]!.availableDead
 
   await t.test('dead letters count, and are still written in a full project', async (t) => {
     for (let count = 0; count < 4; count++) await cluster.send(queue, [BODY])
