@@ -61,7 +61,7 @@ await t.test('records are released in the order of their due times, without the 
   await run(900)
   t.strictSame(await valuesOf(client, 'jobs'), [])
   const { buckets, ...total } = await count(1)
-  t.strictSame([total, buckets.map((one) => one.count)], [{ count: 3, isExact: true }, [2, 1]])
+  t.strictSame([total, buckets.map((one) => one.count)], [{ count: 3, isExact: true, isAnswered: true }, [2, 1]])
   await run(1200)
   const { read } = await client.fetch('jobs', 0)
   t.strictSame(await valuesOf(client, 'jobs'), ['a', 'b'])
