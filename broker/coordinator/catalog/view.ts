@@ -39,6 +39,8 @@ export class CatalogView {
   }
 
   apply({ kind, key, value, offset, writeId }: CatalogRecord): void {
+    // A record that was applied again would bring an old value back.
+    if (offset < this.endOffset) throw new Error(`assertion: the catalog's record ${offset} is applied twice`)
     const entries = this.#kinds.get(kind) ?? new Map<string, Entry<unknown>>()
     this.#kinds.set(kind, entries)
     if (value === undefined) entries.delete(key)

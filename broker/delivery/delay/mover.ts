@@ -55,6 +55,8 @@ export class Mover implements PartitionWatcher {
   readonly #key: string
   readonly #warnings: LogRateLimiter
   #progress = NO_PROGRESS
+  /** The latest progress that is known to be committed. */
+  #committed = NO_PROGRESS
   #isStopped = false
   /** The source has changed since the last selection began. */
   #hasNews = false
@@ -108,6 +110,7 @@ export class Mover implements PartitionWatcher {
       return calls.toLeader(MOVES_TOPIC, 0, ClaimMove, request, CALL_TIMEOUT_MS)
     })
     this.#progress = withinLog(decodeProgress(progress!), this.move.source)
+    this.#committed = this.#progress
     const { cursor, intent } = this.#progress
     if (intent !== null) await this.#append(await this.#batchOf(intent))
     this.#checkRunning()
@@ -156,12 +159,15 @@ export class Mover implements PartitionWatcher {
 
   async #store(intent: Intent | null): Promise<void> {
     const { cursor } = this.selector
-    const step = this.#progress.step + 1
-    this.#progress = { ...this.#progress, step, cursorEpoch: this.leaderEpoch, cursor, intent }
-    const request = { key: this.#key, progress: encodeProgress(this.#progress) }
+    // A cursor that moved back would release records twice.
+    if (cursor.seen < this.#progress.cursor.seen) throw new Error(`assertion: the cursor of ${this.#key} moves back`)
+    const progress = { ...this.#progress, step: this.#progress.step + 1, cursorEpoch: this.leaderEpoch, cursor, intent }
+    this.#progress = progress
+    const request = { key: this.#key, progress: encodeProgress(progress) }
     await this.#untilDone(`writing to ${MOVES_TOPIC}`, () =>
       this.#parts.calls.toLeader(MOVES_TOPIC, 0, WriteMove, request, CALL_TIMEOUT_MS),
     )
+    this.#committed = progress
   }
 
   /** null if retention or compaction has removed all the records of a view's source. */
@@ -180,6 +186,9 @@ export class Mover implements PartitionWatcher {
 
   async #append(batch: Uint8Array | null): Promise<void> {
     if (batch === null) return
+    if (this.#committed.intent === null || this.#committed.step < this.#progress.step) {
+      throw new Error(`assertion: ${this.#key} appends a batch whose intent is not committed`)
+    }
     const { calls, encryption } = this.#parts
     const { source, target } = this.move
     const request = { topicId: target.id, index: target.index, batch }

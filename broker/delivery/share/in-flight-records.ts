@@ -309,7 +309,11 @@ export class InFlightRecords {
     this.#add(run)
   }
 
+  /** Runs are ordered and disjoint, so that no record has two states. */
   #add(run: InFlightRun): void {
+    if (run.first <= (this.#runs.runs.at(-1)?.last ?? -1)) {
+      throw new Error(`assertion: the run ${run.first}-${run.last} is added at offset ${this.#nextOffset}`)
+    }
     this.#runs.runs.push(run)
     this.#nextOffset = run.last + 1
   }
