@@ -1,7 +1,7 @@
-// The table of APIs and versions in docs/reference/kafka-apis.md, from the message declarations and the handler table.
+// The table of APIs and versions in docs/reference/kafka-apis.md, from the message declarations and the handler tables.
 
 import { servedApis } from '../../broker/api/handlers/handler.ts'
-import { handlers } from '../../broker/api/handlers/table.ts'
+import { controllerHandlers, handlers } from '../../broker/api/handlers/table.ts'
 import { type Api, apis } from '../../protocol/apis.ts'
 import { type Sections, table } from './markdown.ts'
 
@@ -12,10 +12,10 @@ function range({ minVersion, maxVersion }: Versions): string {
 }
 
 export function protocolSections(): Sections {
-  const served = new Map(servedApis(handlers).map((api) => [api.apiKey, api]))
+  const listeners = [servedApis(handlers), servedApis(controllerHandlers)]
   const rows = Object.values<Api>(apis).map((api) => {
-    const versions = served.get(api.key)
-    return [String(api.key), api.name, range(api), versions === undefined ? 'none' : range(versions)]
+    const served = listeners.map((all) => all.find(({ apiKey }) => apiKey === api.key))
+    return [String(api.key), api.name, range(api), ...served.map((one) => (one === undefined ? 'none' : range(one)))]
   })
-  return { apis: table(['Key', 'API', 'Versions in Kafka 4.4', 'Versions served'], rows) }
+  return { apis: table(['Key', 'API', 'Versions in Kafka 4.4', 'Served by brokers', 'Served by the controller'], rows) }
 }
