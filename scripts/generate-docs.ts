@@ -3,12 +3,14 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
+import { commandSections } from './doc-generators/commands.ts'
 import { comparisonSections } from './doc-generators/comparison.ts'
 import { figureSections } from './doc-generators/figures.ts'
 import { type Sections, withSections } from './doc-generators/markdown.ts'
 import { metricSections } from './doc-generators/metrics.ts'
 import { propertySections } from './doc-generators/properties.ts'
 import { protocolSections } from './doc-generators/protocol.ts'
+import { restRouteSections } from './doc-generators/rest-routes.ts'
 
 const fileOf = (page: string): URL => new URL(`../${page}`, import.meta.url)
 
@@ -21,6 +23,8 @@ export async function generatedPages(): Promise<Map<string, string>> {
     'docs/reference/performance.md': { ...figureSections(), comparison },
     'docs/reference/properties.md': propertySections(),
     'docs/reference/kafka-apis.md': protocolSections(),
+    'docs/reference/rest-routes.md': await restRouteSections(),
+    'docs/reference/commands.md': await commandSections(),
   }
   return new Map(
     Object.entries(pages).map(([page, sections]) => [page, withSections(readFileSync(fileOf(page), 'utf8'), sections)]),

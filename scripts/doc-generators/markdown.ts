@@ -7,6 +7,9 @@ const END = '<!-- /generated -->'
 
 export const code = (text: string): string => `\`${text}\``
 
+/** Keeps Markdown from reading characters of a description as markup. */
+export const plain = (text: string): string => text.replaceAll(/[*<[]/g, '\\$&')
+
 export function table(columns: readonly string[], rows: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]) => `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`
   return [line(columns), `|${'---|'.repeat(columns.length)}`, ...rows.map(line)].join('\n')

@@ -89,7 +89,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   uplot: ['console/ui'],
   'playwright-core': ['test/console'],
   'axe-core': ['test/console'],
-  commander: ['cli', 'test/release'],
+  commander: ['cli', 'scripts/doc-generators', 'test/release'],
   'find-my-way': ['service'],
   typebox: ['service', 'test'],
   'typebox/schema': ['service', 'test'],
