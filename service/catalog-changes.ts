@@ -2,7 +2,7 @@
 
 import type { Catalog } from '../broker/coordinator/catalog/catalog.ts'
 import type { Change } from '../broker/coordinator/catalog/entries.ts'
-import { unavailable } from './http/failure.ts'
+import { unavailable } from './errors.ts'
 
 const MAX_ATTEMPTS = 20
 

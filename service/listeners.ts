@@ -10,7 +10,7 @@ import type { TlsServerOptions } from '../host/tls.ts'
 import { consoleFileOf, isCrossSiteChange } from './api/console/browsers.ts'
 import type { ConsoleFiles } from './api/console/files.ts'
 import { networkOf } from './http/client-network.ts'
-import { ApiFailure, DMS_ERROR, failureResponse, unavailable } from './http/failure.ts'
+import { ApiFailure, DMS_ERROR, failureResponse, unavailableFailure } from './http/failure.ts'
 import { maxConnectionsOf } from './shares/shares.ts'
 
 /** In audit records, and in `listener.name.service.ssl.…`. */
@@ -101,7 +101,7 @@ export class ServiceListeners implements HttpService {
     } catch (error) {
       this.#console = null
       this.#log.write('warn', 'the console cannot be loaded', '', { error })
-      return failureResponse(unavailable("The console cannot be loaded; see the broker's log."), request.path)
+      return failureResponse(unavailableFailure("The console cannot be loaded; see the broker's log."), request.path)
     }
   }
 
@@ -112,7 +112,7 @@ export class ServiceListeners implements HttpService {
     } catch (error) {
       this.#loading = null
       this.#log.write('warn', 'the REST API cannot be loaded', '', { error })
-      return failureResponse(unavailable("The API cannot be loaded; see the broker's log."), request.path)
+      return failureResponse(unavailableFailure("The API cannot be loaded; see the broker's log."), request.path)
     }
     return this.#loaded.handle(request)
   }

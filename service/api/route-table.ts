@@ -79,5 +79,5 @@ export function createDispatcher({ identity, counts, keys, queues }: RunningPart
     ...keyRoutes(identity, keys),
     ...dataKeyRoutes(identity, keys),
   ]
-  return new Dispatcher(queues, withOpenApi(routes), authenticator, counts)
+  return new Dispatcher(queues, withOpenApi(routes), authenticator, counts, [])
 }

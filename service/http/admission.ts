@@ -1,10 +1,11 @@
 // What one request holds of the node's pools, from its headers until its client has read the response.
 
 import { bodySize, type HttpRequest, type HttpResponse } from '../../host/http.ts'
+import type { Caller } from '../caller.ts'
 import type { Holder, Release } from '../shares/pool.ts'
 import type { PoolName, Shares } from '../shares/shares.ts'
 import { networkOf } from './client-network.ts'
-import type { Caller, Claimant, Guest } from './route.ts'
+import type { Claimant, Guest } from './route.ts'
 
 /**
  * A body or a response of this size costs less than the headers that any connection may send, so the limit of

@@ -1,7 +1,7 @@
 // The response for a Kafka error that a route's client has met.
 
 import type { ClientError } from '../../client/errors.ts'
-import { ApiFailure, DMS_ERROR, unavailable } from './failure.ts'
+import { ApiFailure, DMS_ERROR, unavailableFailure } from './failure.ts'
 
 /** By the name of Kafka's error; the first match decides. */
 const STATUSES: readonly (readonly [names: RegExp, status: number, code: number])[] = [
@@ -23,5 +23,5 @@ const STATUSES: readonly (readonly [names: RegExp, status: number, code: number]
 export function clientFailure({ errorName, message }: ClientError): ApiFailure {
   const sentence = `${message.charAt(0).toUpperCase()}${message.slice(1).replace(/\.$/, '')}.`
   const row = STATUSES.find(([names]) => names.test(errorName))
-  return row === undefined ? unavailable(sentence) : new ApiFailure(row[1], row[2], sentence)
+  return row === undefined ? unavailableFailure(sentence) : new ApiFailure(row[1], row[2], sentence)
 }

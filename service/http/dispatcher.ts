@@ -13,25 +13,30 @@ import { JsonSource } from '../../client/records/json-source.ts'
 import { DiskError } from '../../host/disk.ts'
 import type { HttpRequest, HttpResponse } from '../../host/http.ts'
 import { KeyUnavailable } from '../../storage/log-cipher.ts'
+import { type ActiveCaller, type Caller, includesRole, type Role } from '../caller.ts'
 import type { ServiceParts } from '../parts.ts'
 import { ShareExceeded } from '../shares/pool.ts'
 import type { Shares } from '../shares/shares.ts'
 import { Admission, guestHolder, holderOf } from './admission.ts'
 import type { CallCounts } from './call-counts.ts'
 import { clientFailure } from './client-failure.ts'
-import { ApiFailure, DMS_ERROR, failureResponse, shareFailure, unavailable } from './failure.ts'
 import {
-  type ActiveCaller,
+  ApiFailure,
+  commonErrors,
+  DMS_ERROR,
+  type ErrorTable,
+  failureResponse,
+  shareFailure,
+  unavailableFailure,
+} from './failure.ts'
+import {
   type Call,
-  type Caller,
   type Claimant,
   DEFAULT_MAX_BODY_SIZE,
   DOMAIN_ACCESS,
   type Guest,
-  includesRole,
   isDomainAccess,
   type ReadBody,
-  type Role,
   type Route,
 } from './route.ts'
 import { type Match, Router } from './router.ts'
@@ -43,8 +48,8 @@ const ROLE_DENIALS: readonly number[] = [DMS_ERROR.otherProject, DMS_ERROR.readO
 export interface Authentication {
   /**
    * `projectId` is that of the path. If the caller that this node knows is not `isSufficient`, the node catches up
-   * with the others first. Rejects with ApiFailure. The result returns the caller as it is at the time of its call,
-   * and throws ApiFailure once the credentials have ended.
+   * with the others first. Rejects with ServiceError. The result returns the caller as it is at the time of its call,
+   * and throws ServiceError once the credentials have ended.
    */
   authenticate(
     request: HttpRequest,
@@ -60,18 +65,21 @@ export class Dispatcher {
   readonly #authentication: Authentication
   readonly #counts: CallCounts
   readonly #shares: Shares
+  readonly #errorTables: readonly ErrorTable[]
 
   constructor(
     { services, shares }: Pick<ServiceParts, 'services' | 'shares'>,
     routes: readonly Route[],
     authentication: Authentication,
     counts: CallCounts,
+    errorTables: readonly ErrorTable[],
   ) {
     this.#services = services
     this.#router = new Router(routes)
     this.#authentication = authentication
     this.#counts = counts
     this.#shares = shares
+    this.#errorTables = [commonErrors, ...errorTables]
   }
 
   /** Never rejects. */
@@ -141,15 +149,21 @@ export class Dispatcher {
 
   #failureOf(error: unknown, { method, path, signal }: HttpRequest): ApiFailure {
     if (error instanceof ApiFailure) return error
+    for (const table of this.#errorTables) {
+      const failure = table(error)
+      if (failure !== null) return failure
+    }
     if (error instanceof ShareExceeded) return shareFailure(error)
     if (error instanceof ClientError) return clientFailure(error)
-    if (error instanceof CatalogUnavailable) return unavailable(`Try again: ${error.message}.`)
+    if (error instanceof CatalogUnavailable) return unavailableFailure(`Try again: ${error.message}.`)
     if (signal.aborted && error === signal.reason) return clientGone()
     const { logger } = this.#services.host
     if (error instanceof KeyUnavailable || error instanceof DiskError) {
       // These messages name files and key services, which are the operator's business.
       logger.warn('a REST request cannot be served', { method, path, reason: error.message })
-      return unavailable(`A ${error instanceof DiskError ? 'disk' : 'key'} is unavailable; see the broker's log.`)
+      return unavailableFailure(
+        `A ${error instanceof DiskError ? 'disk' : 'key'} is unavailable; see the broker's log.`,
+      )
     }
     logger.error('a REST request failed', { method, path, error })
     return new ApiFailure(500, DMS_ERROR.internal, "Internal error; see the broker's log.")

@@ -1,5 +1,6 @@
 // The errors of the REST API, and their response bodies.
 
+import { CommonError, type ResourceError, ServiceError, unavailable } from '../errors.ts'
 import type { ShareExceeded } from '../shares/pool.ts'
 import { jsonResponse } from './json-response.ts'
 
@@ -25,8 +26,8 @@ export const DMS_ERROR = {
   unavailable: 10250003,
 } as const
 
-/** Thrown by a handler to respond with an error. The client sees the message, so it must hold no secret. */
-export class ApiFailure extends Error {
+/** An error with its response. Only routes throw it; the logic below them throws a ResourceError. */
+export class ApiFailure extends ServiceError {
   override readonly name = 'ApiFailure'
   readonly status: number
   /** Printed with eight digits or more: 404022 is `DMS.00404022`. */
@@ -41,9 +42,38 @@ export class ApiFailure extends Error {
   }
 }
 
-/** For a condition that passes, such as a leader election. */
-export const unavailable = (message: string): ApiFailure =>
-  new ApiFailure(503, DMS_ERROR.unavailable, message, { 'Retry-After': '1' })
+export const badRequest = (code: number, message: string): ApiFailure => new ApiFailure(400, code, message)
+
+/** Gives the response for the errors of one class, and null for any other error. */
+export type ErrorTable = (error: unknown) => ApiFailure | null
+
+/** `text` is for an API that words a reason in its own terms; without it the client sees the error's message. */
+type ErrorRow = readonly [status: number, code: number, text?: string]
+
+/** The route table hands each resource's table to the dispatcher. */
+export function errorTable<Reason extends string>(
+  errorClass: abstract new (...parameters: never[]) => ResourceError<Reason>,
+  rows: Readonly<Record<NoInfer<Reason>, ErrorRow>>,
+): ErrorTable {
+  return (error) => {
+    if (!(error instanceof errorClass)) return null
+    const [status, code, text = error.message] = rows[error.reason]
+    if (error.retryAfterMs === null) return new ApiFailure(status, code, text)
+    return new ApiFailure(status, code, text, { 'Retry-After': String(Math.ceil(error.retryAfterMs / 1000)) })
+  }
+}
+
+export const commonErrors = errorTable(CommonError, {
+  invalid: [400, DMS_ERROR.invalidField],
+  'too-large': [400, DMS_ERROR.tooLarge],
+  'quota-exceeded': [400, DMS_ERROR.quotaExceeded],
+  denied: [403, DMS_ERROR.denied],
+  throttled: [429, DMS_ERROR.flowControl],
+  unavailable: [503, DMS_ERROR.unavailable],
+})
+
+/** The 503 of `unavailable`, for code that builds the response itself. */
+export const unavailableFailure = (message: string): ApiFailure => commonErrors(unavailable(message))!
 
 /** X-Milena-Share tells a client that the request has had no effect, which is not true of every 429. */
 export function shareFailure({ pool, message, retryAfterMs }: ShareExceeded): ApiFailure {

@@ -12,49 +12,11 @@
 //   })
 
 import type { Static, TObject, TSchema } from 'typebox'
-import type { Caller as AuditCaller, AuditedResource } from '../../broker/security/audit/audit.ts'
+import type { AuditedResource } from '../../broker/security/audit/audit.ts'
 import type { JsonSource } from '../../client/records/json-source.ts'
 import type { HttpRequest, HttpResponse } from '../../host/http.ts'
+import type { ActiveCaller, ProjectCaller, Role } from '../caller.ts'
 import type { PoolName } from '../shares/shares.ts'
-
-/** Each role includes those before it. `admin` exists only for the whole service, not for one project. */
-export const ROLES = ['read-only', 'user', 'full', 'admin'] as const
-export type Role = (typeof ROLES)[number]
-
-export const includesRole = (held: Role | null, needed: Role): boolean =>
-  held !== null && ROLES.indexOf(held) >= ROLES.indexOf(needed)
-
-export interface Named {
-  readonly id: string
-  readonly name: string
-}
-
-/** An authenticated user. The inherited members are what the authorizer and the audit log need. */
-export interface Caller extends AuditCaller {
-  readonly user: Named
-  /** null: the credentials are not scoped to a project. */
-  readonly project: Named | null
-  /** The highest role that the user has in that scope. */
-  readonly role: Role | null
-  /** The highest role that the user has on the domain; null also for credentials without a scope. */
-  readonly domainRole: Role | null
-}
-
-/** A caller as a handler gets it. Its rights can end whenever the handler waits. */
-export interface ActiveCaller extends Caller {
-  /**
-   * Throws ApiFailure unless the credentials, the role and all conditions still hold. A handler calls it after a wait
-   * and before a change; the dispatcher calls it before it sends what was read.
-   */
-  confirm(): void
-  /** Adds a right of the call to what `confirm` checks. `condition` throws ApiFailure, and does not wait. */
-  addCondition(condition: (current: Caller) => void): void
-}
-
-export interface ProjectCaller extends ActiveCaller {
-  readonly project: Named
-  readonly role: Role
-}
 
 /**
  * For what belongs to the whole cluster: the role that the user needs on the domain. A role in a project does not
@@ -88,7 +50,7 @@ export interface Guest {
   readonly projectId: string
   /** Unique among all guests. */
   readonly id: string
-  /** Throws ApiFailure if the credentials have ended. */
+  /** Throws ServiceError if the credentials have ended. */
   confirm(): void
 }
 
@@ -98,7 +60,7 @@ export interface Claimant {
   readonly isAdmin: boolean
 }
 
-/** For a signature, which covers the body. Rejects with ApiFailure or ShareExceeded. */
+/** For a signature, which covers the body. Rejects with ServiceError or ShareExceeded. */
 export type ReadBody = (claimant: Claimant) => Promise<Uint8Array>
 
 export interface Call<Who = ActiveCaller | null, Params = unknown, Query = unknown, Body = unknown, Visitor = unknown> {
@@ -116,7 +78,7 @@ export interface Call<Who = ActiveCaller | null, Params = unknown, Query = unkno
   readonly request: HttpRequest
   /**
    * Checks the credentials and the role again, for a handler that has waited, and returns the caller with its present
-   * roles. It only looks at this node's memory, so it can be called at each step. Throws ApiFailure.
+   * roles. It only looks at this node's memory, so it can be called at each step. Throws ServiceError.
    */
   confirm(): Who
 }
@@ -127,7 +89,7 @@ interface RouteOf<Access, Params, Query, Body, Visitor, TypedCall> {
   readonly paths: readonly string[]
   readonly summary: string
   readonly access: Access
-  /** For a public route with credentials of its own. Nothing has been validated yet. Rejects with ApiFailure. */
+  /** For a public route with credentials of its own. Nothing has been validated yet. Rejects with ServiceError. */
   authenticate?(request: HttpRequest, params: RawParams, readBody: ReadBody): Promise<Visitor>
   /** All strings. Without a schema the parameters are not validated, and have no type. */
   readonly params?: Params
@@ -149,7 +111,7 @@ interface RouteOf<Access, Params, Query, Body, Visitor, TypedCall> {
   /** For OpenAPI: `audit` is null because the handler, or the Kafka API that it calls, writes the record. */
   readonly isAuditedByHandler?: true
   /**
-   * Throws ApiFailure or ClientError. ShareExceeded becomes a 429, CatalogUnavailable and KeyUnavailable a 503, and
+   * Throws ServiceError or ClientError. ShareExceeded becomes a 429, CatalogUnavailable and KeyUnavailable a 503, and
    * anything else a 500.
    */
   handle(call: TypedCall): HttpResponse | Promise<HttpResponse>

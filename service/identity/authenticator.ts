@@ -3,9 +3,10 @@
 
 import type { Entry } from '../../broker/coordinator/catalog/entries.ts'
 import type { HttpRequest } from '../../host/http.ts'
+import type { Caller, Named, Role } from '../caller.ts'
 import type { Authentication } from '../http/dispatcher.ts'
 import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
-import type { Caller, Named, ReadBody, Role } from '../http/route.ts'
+import type { ReadBody } from '../http/route.ts'
 import { LISTENER_NAME } from '../listeners.ts'
 import type { Identity } from './identity.ts'
 import { auditFailedLogin } from './password-checks.ts'

@@ -2,6 +2,7 @@
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import type { HttpRequest } from '../../host/http.ts'
+import { ServiceError } from '../errors.ts'
 import { networkOf } from '../http/client-network.ts'
 import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
 import { LISTENER_NAME } from '../listeners.ts'
@@ -29,7 +30,7 @@ export class PasswordChecks {
     try {
       await this.#check(networkOf(request.peer.host), userName, password, hash)
     } catch (error) {
-      if (error instanceof ApiFailure || error instanceof ShareExceeded) {
+      if (error instanceof ServiceError || error instanceof ShareExceeded) {
         auditFailedLogin(this.#identity.services, request, 'password', userName, error)
       }
       throw error

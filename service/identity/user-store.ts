@@ -3,7 +3,7 @@
 import type { Catalog } from '../../broker/coordinator/catalog/catalog.ts'
 import { catalogKind, type Entry } from '../../broker/coordinator/catalog/entries.ts'
 import type { Random } from '../../host/host.ts'
-import { ROLES, type Role } from '../http/route.ts'
+import { ROLES, type Role } from '../caller.ts'
 
 /** The only domain. */
 export const DOMAIN = { id: 'default', name: 'default' } as const

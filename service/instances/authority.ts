@@ -16,7 +16,7 @@ import {
   reencodedAuthority,
 } from '../../broker/security/tls/issue.ts'
 import { readConfigFile } from '../../host/config-file.ts'
-import type { ActiveCaller } from '../http/route.ts'
+import type { ActiveCaller } from '../caller.ts'
 import { readSecret, storeSecret } from '../identity/stored-secrets.ts'
 
 /** Each `key` is as stored-secrets.ts encodes it. The first release reads only `certificate` and `key`. */

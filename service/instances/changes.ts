@@ -1,7 +1,7 @@
 // Changes of an instance that its brokers have to carry out. An instance has one at a time.
 
-import { unavailable } from '../http/failure.ts'
-import type { ProjectCaller } from '../http/route.ts'
+import type { ProjectCaller } from '../caller.ts'
+import { unavailable } from '../errors.ts'
 import type { InstanceContext } from './context.ts'
 import type { Instance, InstanceState } from './definition.ts'
 import { badRequest, INSTANCE_ERROR } from './errors.ts'

@@ -1,7 +1,7 @@
 // What the routes of instances work with.
 
 import type { KafkaClient } from '../../client/kafka-client.ts'
-import type { ProjectCaller } from '../http/route.ts'
+import type { ProjectCaller } from '../caller.ts'
 import type { ServiceParts } from '../parts.ts'
 import { Authority } from './authority.ts'
 import { InstanceClients } from './clients.ts'

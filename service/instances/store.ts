@@ -3,7 +3,8 @@
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { ABSENT, CatalogUnavailable, type Change, catalogKind, put } from '../../broker/coordinator/catalog/entries.ts'
 import type { Address } from '../../host/network.ts'
-import { ApiFailure, DMS_ERROR, unavailable } from '../http/failure.ts'
+import { unavailable } from '../errors.ts'
+import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
 import { PROJECTS } from '../identity/user-store.ts'
 import {
   BROKER_REPORTS,

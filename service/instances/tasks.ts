@@ -1,7 +1,7 @@
 // The background tasks of an instance, which are part of its definition.
 
 import type { Host } from '../../host/host.ts'
-import type { Named } from '../http/route.ts'
+import type { Named } from '../caller.ts'
 import { newId } from '../queues/definition.ts'
 import type { Instance, Task } from './definition.ts'
 

@@ -9,7 +9,7 @@ import { listTopics, type TopicDescription } from '../../client/admin/topics.ts'
 import { ClientError } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { isInternalTopic } from '../../protocol/internal-topics.ts'
-import { ApiFailure } from '../http/failure.ts'
+import { ServiceError } from '../errors.ts'
 import { createInstanceContext, type InstanceContext } from '../instances/context.ts'
 import type { Instance } from '../instances/definition.ts'
 import { storagePerBroker } from '../instances/limits.ts'
@@ -40,7 +40,7 @@ async function ifServed<Result>(attempt: Promise<Result>): Promise<Result | null
   try {
     return await attempt
   } catch (error) {
-    if (error instanceof ClientError || error instanceof ApiFailure) return null
+    if (error instanceof ClientError || error instanceof ServiceError) return null
     throw error
   }
 }

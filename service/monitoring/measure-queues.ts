@@ -1,7 +1,7 @@
 // Measures queues and their groups.
 
 import { DescribeNode } from '../../broker/metrics/node-report.ts'
-import { ApiFailure } from '../http/failure.ts'
+import { ServiceError } from '../errors.ts'
 import { type QueueContext, topicImage } from '../queues/context.ts'
 import { groupCounters } from '../queues/counters.ts'
 import { type Group, type Queue, topicOf } from '../queues/definition.ts'
@@ -41,7 +41,7 @@ async function countRetained(context: QueueContext, queue: Queue): Promise<Measu
     const value = ends.reduce((sum, end, index) => sum + Math.max(0, end - starts[index]!), 0)
     return [{ metric: 'queued_messages', labels: [queue.id], value }]
   } catch (error) {
-    if (error instanceof ApiFailure) return []
+    if (error instanceof ServiceError) return []
     throw error
   }
 }

@@ -2,7 +2,7 @@
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
-import { unavailable } from '../http/failure.ts'
+import { unavailable } from '../errors.ts'
 import { isMetricName, type MetricName } from './metrics.ts'
 import { ListSeries, ReadSeries } from './on-demand.ts'
 

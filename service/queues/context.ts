@@ -1,7 +1,7 @@
 // What the operations on queues work with.
 
 import type { TopicImage } from '../../broker/metadata/image.ts'
-import { unavailable } from '../http/failure.ts'
+import { unavailable } from '../errors.ts'
 import type { ServiceParts } from '../parts.ts'
 import type { QueueAccess } from './access.ts'
 import type { Queue } from './definition.ts'

@@ -2,7 +2,7 @@
 // node and survive restarts. docs/reference/queues.md says when they are bounds.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { ApiFailure } from '../http/failure.ts'
+import { ServiceError } from '../errors.ts'
 import type { QueueGroup } from './access.ts'
 import { committedOffsets } from './consumer-groups.ts'
 import { type QueueContext, topicImage } from './context.ts'
@@ -81,7 +81,7 @@ async function ifAvailable<Counters>({ services }: QueueContext, count: () => Pr
   try {
     return await Promise.race([count(), late])
   } catch (error) {
-    if (error instanceof ApiFailure) return null
+    if (error instanceof ServiceError) return null
     throw error
   } finally {
     timer.cancel()

@@ -1,7 +1,7 @@
 // The DMS error codes of queues, groups and messages.
 
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
-import { ApiFailure, DMS_ERROR, unavailable } from '../http/failure.ts'
+import { ApiFailure, DMS_ERROR, unavailableFailure } from '../http/failure.ts'
 
 export const QUEUE_ERROR = {
   label: 10240004,
@@ -63,5 +63,5 @@ export function kafkaFailure(what: string, errorCode: number, reason: string | n
   if (errorCode === ErrorCode.THROTTLING_QUOTA_EXCEEDED) {
     return new ApiFailure(429, DMS_ERROR.flowControl, `${what}: too many are waiting.`, { 'Retry-After': '1' })
   }
-  return unavailable(`${what} at present: ${errorName(errorCode)}.`)
+  return unavailableFailure(`${what} at present: ${errorName(errorCode)}.`)
 }

@@ -2,7 +2,7 @@
 // policy that allows it; and a policy that denies wins. REST requests and the queue's ACLs both follow `effectOf`.
 
 import type { Operation } from '../../protocol/acl.ts'
-import type { Role } from '../http/route.ts'
+import type { Role } from '../caller.ts'
 import { type Group, type Policy, type Queue, topicOf } from './definition.ts'
 
 export type Resource = 'topic' | 'group' | 'deadLetterTopic' | 'deadLetterGroup'

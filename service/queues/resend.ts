@@ -6,7 +6,8 @@ import { pause } from '../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { contentSizeOf, editHeaders, encodeHeaders } from '../../protocol/records/headers.ts'
 import { DEAD_LETTER_HEADERS, ONLY_GROUP_HEADER } from '../../protocol/records/queue-headers.ts'
-import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
+import { ServiceError } from '../errors.ts'
+import { type ApiFailure, DMS_ERROR } from '../http/failure.ts'
 import type { GrantedGroup, QueueGroup } from './access.ts'
 import { type QueueContext, topicImage } from './context.ts'
 import { topicOf } from './definition.ts'
@@ -98,16 +99,16 @@ export async function discard(context: QueueContext, target: GrantedGroup, choic
 }
 
 function withProgress(error: unknown, progress: string): unknown {
-  if (!(error instanceof ApiFailure)) return error
-  return new ApiFailure(error.status, error.code, `${error.message} ${progress}`, error.headers)
+  if (error instanceof ServiceError) error.message += ` ${progress}`
+  return error
 }
 
-function lossOfRights({ caller }: GrantedGroup): ApiFailure | null {
+function lossOfRights({ caller }: GrantedGroup): ServiceError | null {
   try {
     caller.confirm()
     return null
   } catch (error) {
-    if (error instanceof ApiFailure) return error
+    if (error instanceof ServiceError) return error
     throw error
   }
 }
@@ -117,7 +118,7 @@ async function giveUp(
   { services }: QueueContext,
   letters: Subscription,
   records: readonly LeasedRecord[],
-  failure: ApiFailure,
+  failure: ServiceError,
 ) {
   await services.leases.giveBack(letters, records)
   throw failure

@@ -2,8 +2,8 @@
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { ABSENT, CatalogUnavailable, put } from '../../broker/coordinator/catalog/entries.ts'
+import type { ActiveCaller } from '../caller.ts'
 import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
-import type { ActiveCaller } from '../http/route.ts'
 import { PROJECTS } from '../identity/user-store.ts'
 import { QUEUE_STATUSES, QUEUES, type Queue, type QueueStatus } from './definition.ts'
 import { badRequest, QUEUE_ERROR, unknownQueue } from './errors.ts'

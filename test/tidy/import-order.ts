@@ -42,7 +42,6 @@ const EXCEPTIONS: readonly (readonly [string, string])[] = [
   ['service/keys', 'service/api'],
   ['service/keys', 'service/http'],
   ['service/keys', 'service/queues'],
-  ['service/monitoring', 'service/http'],
   ['service/queues', 'service/api'],
   ['service/queues', 'service/http'],
 ]

@@ -1,13 +1,14 @@
 // The read API of Cloud Eye: the series of the caller's project, and their data points.
 
 import { type Static, Type } from 'typebox'
+import type { ProjectCaller } from '../../caller.ts'
+import { invalid } from '../../errors.ts'
 import { jsonResponse } from '../../http/json-response.ts'
-import { type ProjectCaller, type Route, route } from '../../http/route.ts'
+import { type Route, route } from '../../http/route.ts'
 import { isMetricName, METRICS, NAMESPACE } from '../../monitoring/metrics.ts'
 import { listSeries, type NamedSeries, readSeries } from '../../monitoring/series.ts'
 import type { QueueContext } from '../../queues/context.ts'
 import { oneOf } from '../dms/queues/schemas.ts'
-import { invalid } from '../milena/invalid.ts'
 
 const MAX_PAGE_SIZE = 1000
 /** Seconds; 1 stands for the samples as they are. */

@@ -2,8 +2,9 @@
 
 import * as Type from 'typebox'
 import { put } from '../../../broker/coordinator/catalog/entries.ts'
+import { ROLES } from '../../caller.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
-import { ROLES, type Route, route } from '../../http/route.ts'
+import { type Route, route } from '../../http/route.ts'
 import type { Identity } from '../../identity/identity.ts'
 import { DOMAIN, USERS, type User } from '../../identity/user-store.ts'
 import {

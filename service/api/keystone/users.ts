@@ -2,9 +2,10 @@
 
 import * as Type from 'typebox'
 import { ABSENT, ANY_REVISION, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
+import type { Caller } from '../../caller.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
-import { type Caller, type Route, route } from '../../http/route.ts'
+import { type Route, route } from '../../http/route.ts'
 import type { Identity } from '../../identity/identity.ts'
 import {
   ACCESS_KEYS,

@@ -2,8 +2,9 @@
 
 import { createHash } from 'node:crypto'
 import * as Type from 'typebox'
+import type { ProjectCaller } from '../../caller.ts'
 import { jsonResponse } from '../../http/json-response.ts'
-import { failsWith, type ProjectCaller, type Route, route } from '../../http/route.ts'
+import { failsWith, type Route, route } from '../../http/route.ts'
 import type { Identity } from '../../identity/identity.ts'
 import type { Keys } from '../../keys/keys.ts'
 import { KMS_ERROR, keyFailure } from './errors.ts'

@@ -1,8 +1,9 @@
 // The life cycle of keys, at the paths of the vendor's KMS API.
 
 import * as Type from 'typebox'
+import type { ProjectCaller } from '../../caller.ts'
 import { jsonResponse } from '../../http/json-response.ts'
-import { failsWith, type ProjectCaller, type Route, route } from '../../http/route.ts'
+import { failsWith, type Route, route } from '../../http/route.ts'
 import type { Identity } from '../../identity/identity.ts'
 import { DOMAIN } from '../../identity/user-store.ts'
 import { checkNotPendingDeletion, DEFAULT_ALIAS, type Key, type Keys, MAX_KEYS_PER_PROJECT } from '../../keys/keys.ts'

@@ -5,8 +5,8 @@ import { type TSchema, Type } from 'typebox'
 import { Access } from '../../../broker/security/acl/access.ts'
 import type { AccessDecision } from '../../../broker/security/acl/authorizer.ts'
 import { type Acl, CLUSTER_NAME, describeAcl, type Operation, type ResourceType } from '../../../protocol/acl.ts'
+import type { Caller } from '../../caller.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
-import type { Caller } from '../../http/route.ts'
 import type { ServiceParts } from '../../parts.ts'
 
 export type AdminContext = ServiceParts

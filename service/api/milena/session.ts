@@ -1,8 +1,9 @@
 // Tells callers who they are and what they may do, so that the console offers only that.
 
 import { Type } from 'typebox'
+import { ROLES } from '../../caller.ts'
 import { jsonResponse } from '../../http/json-response.ts'
-import { ROLES, type Route, route } from '../../http/route.ts'
+import { type Route, route } from '../../http/route.ts'
 import { PROJECTS, roleOf } from '../../identity/user-store.ts'
 import { NamedView } from '../keystone/common.ts'
 import { type AdminContext, nullable } from './context.ts'

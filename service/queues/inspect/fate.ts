@@ -5,7 +5,7 @@ import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { ClientError } from '../../../client/errors.ts'
 import type { ConsumedRecord } from '../../../client/records/record.ts'
 import { scan } from '../../api/milena/messages/scan.ts'
-import { ApiFailure } from '../../http/failure.ts'
+import { ServiceError } from '../../errors.ts'
 import type { QueueGroup } from '../access.ts'
 import type { QueueContext } from '../context.ts'
 import { deadLettersOf } from '../delivery.ts'
@@ -39,7 +39,7 @@ export async function fateOf(
   try {
     return await findFate(context, target, record, maySeeLetters)
   } catch (error) {
-    if (!(error instanceof ApiFailure || error instanceof ClientError)) throw error
+    if (!(error instanceof ServiceError || error instanceof ClientError)) throw error
     return { state: 'unknown', detail: error.message }
   }
 }

@@ -17,7 +17,7 @@ import {
   RESOURCE_TYPE,
   WILDCARD,
 } from '../../../protocol/acl.ts'
-import { includesRole } from '../../http/route.ts'
+import { includesRole } from '../../caller.ts'
 import { DOMAIN, PROJECTS, principalOf, roleOf, USERS, type User } from '../../identity/user-store.ts'
 import type { Group, Queue } from '../definition.ts'
 import { ACTIONS, type Action, actionsOfScope, effectOf, kafkaResource, type Resource } from '../policies.ts'

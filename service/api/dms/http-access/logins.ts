@@ -2,6 +2,7 @@
 // signatures are limited like failed logins.
 
 import type { HttpRequest } from '../../../../host/http.ts'
+import { ServiceError } from '../../../errors.ts'
 import { networkOf } from '../../../http/client-network.ts'
 import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
 import type { Guest, ReadBody } from '../../../http/route.ts'
@@ -56,7 +57,7 @@ export class Logins {
     try {
       return await this.#verify(instanceId, signature, request, body)
     } catch (error) {
-      if (error instanceof ApiFailure) {
+      if (error instanceof ServiceError) {
         auditFailedLogin(services, request, 'instance signature', signature.accessKey, error)
       }
       throw error

@@ -2,9 +2,10 @@
 
 import { type Static, Type } from 'typebox'
 import { setScramPassword } from '../../../../client/admin/scram.ts'
-import { ApiFailure } from '../../../http/failure.ts'
+import type { ProjectCaller } from '../../../caller.ts'
+import { ServiceError } from '../../../errors.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
-import { failsWith, type ProjectCaller, type Route, route } from '../../../http/route.ts'
+import { failsWith, type Route, route } from '../../../http/route.ts'
 import { storeSecret } from '../../../identity/stored-secrets.ts'
 import { awaitChange, beginChange, deleteInstance } from '../../../instances/changes.ts'
 import { type InstanceContext, openInstance } from '../../../instances/context.ts'
@@ -118,7 +119,7 @@ async function act(
     else await beginChange(context, caller, id, { state: 'restarting', taskName: 'restartInstance', params: {} })
     return { instance: id, result: 'success' }
   } catch (error) {
-    if (!(error instanceof ApiFailure)) throw error
+    if (!(error instanceof ServiceError)) throw error
     return { instance: id, result: 'failed', reason: error.message }
   }
 }

@@ -1,8 +1,9 @@
 // Creates an instance. The v1.0 body and the v2 body differ only in their optional members, so one schema takes both.
 
 import { type Static, Type } from 'typebox'
+import type { ProjectCaller } from '../../../caller.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
-import { failsWith, type ProjectCaller, type Route, route } from '../../../http/route.ts'
+import { failsWith, type Route, route } from '../../../http/route.ts'
 import { storeSecret } from '../../../identity/stored-secrets.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
 import {

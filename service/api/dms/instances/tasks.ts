@@ -1,9 +1,10 @@
 // Lists, shows and deletes the background tasks of an instance.
 
 import { type Static, Type } from 'typebox'
+import type { ProjectCaller } from '../../../caller.ts'
 import { ApiFailure } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
-import { type ProjectCaller, type Route, route } from '../../../http/route.ts'
+import { type Route, route } from '../../../http/route.ts'
 import { updateAs } from '../../../instances/changes.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
 import type { Task } from '../../../instances/definition.ts'

@@ -5,7 +5,7 @@ import { describeLogDirs } from '../../../../client/admin/log-dirs.ts'
 import { formatAddress } from '../../../../client/connection/wire-client.ts'
 import { ClientError } from '../../../../client/errors.ts'
 import type { Address } from '../../../../host/network.ts'
-import { ApiFailure } from '../../../http/failure.ts'
+import { ServiceError } from '../../../errors.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
 import type { Instance } from '../../../instances/definition.ts'
 import { gigabyteSize } from '../../../instances/limits.ts'
@@ -179,7 +179,7 @@ async function usedStorageSize({ services, clients }: InstanceContext, instance:
       const replicas = logDirs.flatMap((logDir) => logDir.replicas)
       return failures.length > 0 ? null : replicas.reduce((size, { sizeBytes }) => size + sizeBytes, 0)
     } catch (error) {
-      if (error instanceof ClientError || error instanceof ApiFailure) return null
+      if (error instanceof ClientError || error instanceof ServiceError) return null
       throw error
     }
   }

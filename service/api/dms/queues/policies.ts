@@ -1,9 +1,10 @@
 // Shows and replaces the policies by which a queue is shared. Only the queue's own project may do either.
 
 import { Type } from 'typebox'
+import { includesRole } from '../../../caller.ts'
 import { DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
-import { includesRole, type Route, route } from '../../../http/route.ts'
+import { type Route, route } from '../../../http/route.ts'
 import type { Directory } from '../../../identity/user-store.ts'
 import { applied, type QueueContext } from '../../../queues/context.ts'
 import { badRequest } from '../../../queues/errors.ts'

@@ -1,9 +1,10 @@
 // Creates, lists, shows, changes and deletes queues, and reports the quota.
 
 import { type Static, Type } from 'typebox'
+import type { ProjectCaller } from '../../../caller.ts'
 import { DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
-import { failsWith, type ProjectCaller, type Route, route } from '../../../http/route.ts'
+import { failsWith, type Route, route } from '../../../http/route.ts'
 import { InstanceStore } from '../../../instances/store.ts'
 import { applied, type QueueContext } from '../../../queues/context.ts'
 import { groupCounters, queueCounters } from '../../../queues/counters.ts'

@@ -14,7 +14,7 @@ import { type GroupLag, groupLag, groupLags } from '../../../../client/admin/lag
 import { ClientError } from '../../../../client/errors.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { byTopic } from '../../../../client/partitions.ts'
-import type { Caller } from '../../../http/route.ts'
+import type { Caller } from '../../../caller.ts'
 import { type AdminContext, Decimal, nullable } from '../context.ts'
 import { contains, type Paging, pageOf } from '../paging.ts'
 import { Ownership, OwningQueue } from '../topics/ownership.ts'

@@ -5,7 +5,7 @@ import { JsonSource } from '../../../../client/records/json-source.ts'
 import { bufferOf } from '../../../../client/records/text-writer.ts'
 import type { LogRecord } from '../../../../protocol/records/log-record.ts'
 import { LABEL_HEADER } from '../../../../protocol/records/queue-headers.ts'
-import { invalid } from '../invalid.ts'
+import { invalid } from '../../../errors.ts'
 import type { Filter } from './schemas.ts'
 
 type Content = Pick<LogRecord, 'key' | 'value' | 'headers'>

@@ -8,8 +8,8 @@ import { parseRecord } from '../../../../client/records/json-lines.ts'
 import { ProduceError, produceRecords } from '../../../../client/records/producer.ts'
 import { type OutgoingRecord, textOf } from '../../../../client/records/record.ts'
 import { encodeHeaders } from '../../../../protocol/records/headers.ts'
+import { invalid } from '../../../errors.ts'
 import { BODY_LIMITS } from '../../../http/validation.ts'
-import { invalid } from '../invalid.ts'
 import { recordCheckOf } from './record-check.ts'
 
 const MAX_LINES = 10_000

@@ -9,7 +9,7 @@ import { BatchBuilder } from '../../../../protocol/records/builder.ts'
 import { encodeHeaders } from '../../../../protocol/records/headers.ts'
 import { RECORDS } from '../../../../protocol/records/layout.ts'
 import { DELAY_HEADER, DELIVER_AT_HEADER } from '../../../../protocol/records/queue-headers.ts'
-import { invalid } from '../invalid.ts'
+import { invalid } from '../../../errors.ts'
 import { isDelayEnabled } from '../topics/describe.ts'
 
 const NO_TIMESTAMP = -1n

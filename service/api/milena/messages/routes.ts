@@ -1,8 +1,9 @@
 // Reads and sends the messages of a topic. Scans are POST requests, because a cursor can be too long for a URL.
 
 import { Type } from 'typebox'
+import type { Caller } from '../../../caller.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
-import { type Caller, type Route, route } from '../../../http/route.ts'
+import { type Route, route } from '../../../http/route.ts'
 import type { AdminContext } from '../context.ts'
 import { authorizeUnmanaged } from '../topics/ownership.ts'
 import { TOPIC, TopicName, TopicParams } from '../topics/schemas.ts'

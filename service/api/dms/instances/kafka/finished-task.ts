@@ -1,6 +1,6 @@
 // Some changes are complete when their call returns, but clients expect the id of a task that they can poll.
 
-import type { ProjectCaller } from '../../../../http/route.ts'
+import type { ProjectCaller } from '../../../../caller.ts'
 import type { InstanceContext } from '../../../../instances/context.ts'
 import { newTask, withTask } from '../../../../instances/tasks.ts'
 

@@ -6,7 +6,7 @@ import { applyReset, planReset, type ResetTarget } from '../../../../../client/a
 import { hasCode } from '../../../../../client/errors.ts'
 import type { KafkaClient } from '../../../../../client/kafka-client.ts'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
-import { ApiFailure } from '../../../../http/failure.ts'
+import { ServiceError } from '../../../../errors.ts'
 import { jsonResponse, NO_CONTENT } from '../../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../../http/route.ts'
 import { type InstanceContext, openInstance } from '../../../../instances/context.ts'
@@ -129,7 +129,7 @@ export const groupRoutes = (context: InstanceContext, turns: Turns): Route[] => 
         try {
           await remove(client, id)
         } catch (error) {
-          if (!(error instanceof ApiFailure)) throw error
+          if (!(error instanceof ServiceError)) throw error
           failed.push({ group_id: id, error_message: error.message })
         }
       }

@@ -15,8 +15,9 @@ import type { KafkaClient } from '../../../../../client/kafka-client.ts'
 import { partitionKey } from '../../../../../client/partitions.ts'
 import type { Move } from '../../../../../client/planner/layout.ts'
 import { sleep } from '../../../../../client/retries.ts'
-import { ApiFailure } from '../../../../http/failure.ts'
-import type { Named } from '../../../../http/route.ts'
+import type { Named } from '../../../../caller.ts'
+import { ServiceError } from '../../../../errors.ts'
+import type { ApiFailure } from '../../../../http/failure.ts'
 import type { InstanceContext } from '../../../../instances/context.ts'
 import { type Instance, isEnding, type Task } from '../../../../instances/definition.ts'
 import { badRequest, INSTANCE_ERROR } from '../../../../instances/errors.ts'
@@ -94,7 +95,7 @@ export async function settleReassignments(context: InstanceContext, instance: In
       runningTask(current)?.id === task.id ? withTaskEnded(current, task.id, status, host.clock.now()) : null,
     )
   } catch (error) {
-    if (!(error instanceof ClientError || error instanceof ApiFailure || error instanceof CatalogUnavailable))
+    if (!(error instanceof ClientError || error instanceof ServiceError || error instanceof CatalogUnavailable))
       throw error
     host.logger.debug('the state of a reassignment is unknown', { instance: instance.id, reason: error.message })
     return instance

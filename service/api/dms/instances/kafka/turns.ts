@@ -1,8 +1,8 @@
 // Runs the changes of one instance one after the other on this node. Most consist of several requests to the instance,
 // which must not interleave with those of another change.
 
+import type { Caller } from '../../../../caller.ts'
 import { holderOf } from '../../../../http/admission.ts'
-import type { Caller } from '../../../../http/route.ts'
 import type { Pool } from '../../../../shares/pool.ts'
 import type { Shares } from '../../../../shares/shares.ts'
 

@@ -1,0 +1,42 @@
+// The user on whose behalf the service acts, whichever API the request came through.
+
+import type { Caller as AuditCaller } from '../broker/security/audit/audit.ts'
+
+/** Each role includes those before it. `admin` exists only for the whole service, not for one project. */
+export const ROLES = ['read-only', 'user', 'full', 'admin'] as const
+export type Role = (typeof ROLES)[number]
+
+export const includesRole = (held: Role | null, needed: Role): boolean =>
+  held !== null && ROLES.indexOf(held) >= ROLES.indexOf(needed)
+
+export interface Named {
+  readonly id: string
+  readonly name: string
+}
+
+/** An authenticated user. The inherited members are what the authorizer and the audit log need. */
+export interface Caller extends AuditCaller {
+  readonly user: Named
+  /** null: the credentials are not scoped to a project. */
+  readonly project: Named | null
+  /** The highest role that the user has in that scope. */
+  readonly role: Role | null
+  /** The highest role that the user has on the domain; null also for credentials without a scope. */
+  readonly domainRole: Role | null
+}
+
+/** A caller as a handler gets it. Its rights can end whenever the handler waits. */
+export interface ActiveCaller extends Caller {
+  /**
+   * Throws ServiceError unless the credentials, the role and all conditions still hold. A handler calls it after a wait
+   * and before a change; the dispatcher calls it before it sends what was read.
+   */
+  confirm(): void
+  /** Adds a right of the call to what `confirm` checks. `condition` throws ServiceError, and does not wait. */
+  addCondition(condition: (current: Caller) => void): void
+}
+
+export interface ProjectCaller extends ActiveCaller {
+  readonly project: Named
+  readonly role: Role
+}
