@@ -1,8 +1,9 @@
 // The table of `npm run bench -- compare` for docs/reference/performance.md, and its headline figures for README.md.
 
 import { readFileSync } from 'node:fs'
-import { caption, comparisonTable, type Results } from '../../bench/compare/table.ts'
+import { comparisonTable, type Results } from '../../bench/compare/table.ts'
 import { valuesOf } from '../../bench/goals.ts'
+import { describe } from '../../bench/machine.ts'
 import { median } from '../../bench/statistics.ts'
 import { format } from '../../bench/table.ts'
 import { table } from './markdown.ts'
@@ -19,12 +20,15 @@ const HEADLINE = [
   ['Java consumer', 'one/consume/java', 'MB/s', 'MB/s'],
 ] as const
 
+/** The other columns, such as the project's goals, are only in bench/results/compare.md. */
+const COLUMNS = ['Case', 'Unit', 'Kafka', 'Milena', 'Ratio', 'Spread']
+
 export function comparisonSections(): { readonly headline: string; readonly comparison: string } {
   const results: Results = JSON.parse(
     readFileSync(new URL('../../bench/results/compare.json', import.meta.url), 'utf8'),
   )
   const { columns, rows } = comparisonTable(results)
-  const cells = rows.map((row) => row.map(String))
+  const cells = rows.map((row) => COLUMNS.map((column) => String(row[columns.indexOf(column)])))
   const headline = HEADLINE.map(([label, name, figure, unit]) => [
     label,
     ...(['kafka', 'milena'] as const).map(
@@ -33,6 +37,15 @@ export function comparisonSections(): { readonly headline: string; readonly comp
   ])
   return {
     headline: table(['Measurement', `Kafka ${results.machine.kafka}`, 'Milena'], headline),
-    comparison: `${table(columns, cells)}\n\n${caption(results)}`,
+    comparison: `${table(COLUMNS, cells)}\n\n${caption(results)}`,
   }
+}
+
+function caption({ machine, seconds, scale, runs }: Results): string {
+  const rounds = Math.max(...runs.map(({ round }) => round))
+  const method = rounds === 1 ? 'one measurement' : `the median of ${rounds} alternating rounds`
+  return [
+    `Measured on ${describe(machine)}; Apache Kafka ${machine.kafka}.`,
+    `Each figure is ${method}, and a client is measured for at most ${format(seconds * scale)} s.`,
+  ].join('\n')
 }

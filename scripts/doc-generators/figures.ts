@@ -1,63 +1,52 @@
-// The benchmark tables of the detailed cases in docs/reference/performance.md, from bench/results/detail.json.
+// The tables of docs/reference/performance.md that come from bench/results/detail.json. They show only cases that the
+// comparison lacks, so that the page has one value for each figure.
 
 import { readFileSync } from 'node:fs'
-import { type Run, valuesOf } from '../../bench/goals.ts'
+import { valuesOf } from '../../bench/goals.ts'
 import type { Kind } from '../../bench/load/broker.ts'
-import { describe } from '../../bench/machine.ts'
 import type { Comparison } from '../../bench/report.ts'
 import { median } from '../../bench/statistics.ts'
 import { format } from '../../bench/table.ts'
-import { code, type Sections, table } from './markdown.ts'
+import { type Sections, table } from './markdown.ts'
 
-type Figure = readonly [label: string, benchCase: string, figure: string, unit: string]
+const PARTITION_COUNTS = [1000, 5000, 10_000, 20_000]
 
-const footprint: readonly Figure[] = [
-  ['Start to first Metadata response', 'startup/cold', 'start to Metadata ms', 'ms'],
-  ['Start to first message produced and consumed', 'startup/first-message', 'start to first message ms', 'ms'],
-  ['Idle memory', 'startup/cold', 'idle MB', 'MB'],
-  ['Memory with 10,000 connections', 'conns/10000', 'resident MB', 'MB'],
-  ['Restart with 1,000 groups', 'many-groups/1000', 'clean restart s', 's'],
-]
-
-/** One table each, with a row for every case that matches and a column for every figure. */
-const families: Readonly<Record<string, readonly [cases: RegExp, figures: readonly string[]]>> = {
-  produce: [/^raw-produce\//, ['MB/s', 'CPU s/GB', 'peak MB']],
-  'produce with fsync': [/^sync-produce\//, ['MB/s', 'CPU s/GB', 'request p99 ms']],
-  latency: [/^(lat|sync-lat|lat-beside)\//, ['ack p50 ms', 'ack p99 ms', 'ack p99.9 ms', 'CPU µs/record']],
-  consume: [/^((raw|tail)-consume\/1024|groups)\//, ['MB/s', 'CPU s/GB']],
-  clients: [/^(java|kafkajs|librdkafka)\//, ['produce MB/s', 'consume MB/s']],
-  partitions: [
-    /^parts\//,
-    ['create to first produce to each s', 'clean restart s', 'restart after kill -9 s', 'KB/partition'],
-  ],
-  stalls: [/^stalls/, ['stall p99 ms', 'stall p99.9 ms', 'stall max ms']],
+const PARTITION_FIGURES = {
+  'Create them and produce to each, s': 'create to first produce to each s',
+  'Clean restart, s': 'clean restart s',
+  'Restart after kill -9, s': 'restart after kill -9 s',
+  'Memory per partition, KB': 'KB/partition',
 }
+
+const STALL_CASES = {
+  'Producers at full speed, 16 KiB batches': 'stalls/1024/acksall/p12/none/b16k',
+  'Producers at full speed, 1 MB batches': 'stalls/1024/acksall/p12/none/b1m',
+  'Retention deletes from 2,000 partitions': 'stalls-retention/2000',
+  'Consumers read data that is not in the page cache': 'stalls-cold/p12',
+}
+
+const STALL_FIGURES = { 'p99, ms': 'stall p99 ms', 'p99.9, ms': 'stall p99.9 ms', 'Longest, ms': 'stall max ms' }
 
 export function figureSections(): Sections {
   const file = new URL('../../bench/results/detail.json', import.meta.url)
-  const { machine, runs }: Comparison = JSON.parse(readFileSync(file, 'utf8'))
-  const tables = Object.entries(families).map(([name, [cases, figures]]) => [name, familyTable(runs, cases, figures)])
-  const both = ([, benchCase, figure, unit]: Figure) =>
-    (['kafka', 'milena'] as const).map((kind) => `${shown(runs, benchCase, kind, figure)} ${unit}`)
+  const { runs }: Comparison = JSON.parse(readFileSync(file, 'utf8'))
+  const shown = (name: string, kind: Kind, figure: string) => format(median(valuesOf(runs, name, kind, figure)))
+  const both = (name: string, figure: string) =>
+    `${shown(name, 'kafka', figure)} / **${shown(name, 'milena', figure)}**`
   return {
-    ...Object.fromEntries(tables),
-    machine: `${describe(machine)}; Apache Kafka ${machine.kafka}.`,
-    footprint: table(
-      ['Measurement', 'Case', 'Kafka', 'Milena'],
-      footprint.map((row) => [row[0], code(row[1]), ...both(row)]),
+    partitions: table(
+      ['Partitions', ...Object.keys(PARTITION_FIGURES)],
+      PARTITION_COUNTS.map((count) => [
+        format(count),
+        ...Object.values(PARTITION_FIGURES).map((figure) => both(`parts/${count}`, figure)),
+      ]),
+    ),
+    stalls: table(
+      ['Load', ...Object.keys(STALL_FIGURES)],
+      Object.entries(STALL_CASES).map(([label, name]) => [
+        label,
+        ...Object.values(STALL_FIGURES).map((figure) => shown(name, 'milena', figure)),
+      ]),
     ),
   }
-}
-
-function shown(runs: readonly Run[], benchCase: string, kind: Kind, figure: string): string {
-  return format(median(valuesOf(runs, benchCase, kind, figure)))
-}
-
-function familyTable(runs: readonly Run[], cases: RegExp, figures: readonly string[]): string {
-  const names = new Set(runs.map(({ name }) => name).filter((name) => cases.test(name)))
-  const rows = [...names].map((name) => [
-    code(name),
-    ...figures.map((figure) => `${shown(runs, name, 'kafka', figure)} / **${shown(runs, name, 'milena', figure)}**`),
-  ])
-  return table(['Case', ...figures], rows)
 }
