@@ -1,0 +1,145 @@
+// Runs the `sh` blocks of the manual as they are printed. Needs root, iproute2 and the tools that the pages use.
+//
+//   node test/clients/manual.ts [PAGE…]
+//
+// The blocks of a page run in one shell, in order, and the first command that fails ends the page. The shell starts in
+// an empty directory in which `npm start`, `npm run cluster`, `./milena` and `milena` work. It has a network of its own
+// with loopback alone, so the default ports are free, and every process that it starts ends with it.
+//
+// A comment on the line before a block changes how the block is run:
+//
+//   <!-- test: server -->       It serves until Ctrl-C. The page goes on once the block has printed its ready line.
+//   <!-- test: restart -->      The same, after stopping the servers of the earlier blocks.
+//   <!-- test: stop -->         It runs after stopping the servers of the earlier blocks.
+//   <!-- test: fails -->        It must end with an error.
+//   <!-- test: output -->       The previous block must have printed each of its lines; … stands for any text.
+//   <!-- test: file NAME -->    It is saved under that name, whatever its language.
+//   <!-- test: skip REASON -->  It cannot run here.
+
+import assert from 'node:assert/strict'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { milenaCommand } from './built.ts'
+import { Child, expect, Report } from './harness.ts'
+
+const PAGES = ['docs/start/first-topic.md', 'docs/start/first-queue.md', 'docs/start/first-instance.md']
+
+const checkout = join(import.meta.dirname, '..', '..')
+const ISOLATED = ['--net', '--pid', '--fork', '--kill-child', '--mount-proc']
+
+const PRELUDE = `set -eo pipefail
+ip link set lo up
+servers=()
+await_ready() {
+  until grep -qs ', ready in ' "$1"; do kill -0 "\${servers[-1]}"; sleep 0.1; done
+}
+stop_servers() {
+  for group in "\${servers[@]}"; do kill -TERM -- "-$group"; done
+  for group in "\${servers[@]}"; do while kill -0 -- "-$group" 2>/dev/null; do sleep 0.1; done; done
+  servers=()
+}`
+
+interface Block {
+  readonly line: number
+  readonly mark: string
+  readonly argument: string
+  readonly text: string
+}
+
+function blocksOf(page: string): Block[] {
+  const source = readFileSync(join(checkout, page), 'utf8')
+  const matches = [...source.matchAll(/^(?: *<!-- test: (\w+) ?([^\n]*?) -->\n)?( *)```(\w*)\n(.*?)^\3```$/gms)]
+  const marked = matches.filter(([, mark]) => mark !== undefined)
+  assert.equal(marked.length, source.split('<!-- test:').length - 1, 'a mark is not on the line before a block')
+  return matches
+    .filter(([, mark, , , language]) => mark !== undefined || language === 'sh')
+    .map(({ 1: mark = 'run', 2: argument = '', 3: indent = '', 5: text = '', index }) => ({
+      line: source.slice(0, index).split('\n').length,
+      mark,
+      argument,
+      text: text.replaceAll(new RegExp(`^${indent}`, 'gm'), ''),
+    }))
+}
+
+function scriptOf({ line, mark, argument, text }: Block, log: string): string {
+  // Job control gives the server a process group, which a signal reaches as a whole, as one from a terminal does.
+  const server = `set -m\n(\n${text}) >${log} 2>&1 &\nservers+=($!)\nset +m\nawait_ready ${log}`
+  const commands = `{\n${text}} >${log} 2>&1`
+  switch (mark) {
+    case 'run':
+      return commands
+    case 'server':
+      return server
+    case 'restart':
+      return `stop_servers\n${server}`
+    case 'stop':
+      return `stop_servers\n${commands}`
+    case 'fails':
+      return `set +e\n(\nset -e\n${text}) >${log} 2>&1\n[ $? != 0 ] || exit 1\nset -e`
+    case 'file':
+      return `cat >'${argument}' 2>${log} <<'END_OF_BLOCK'\n${text}END_OF_BLOCK`
+    case 'output':
+      return ''
+    case 'skip':
+      assert.notEqual(argument, '', `line ${line}: a skipped block needs a reason`)
+      return ''
+    default:
+      throw new Error(`line ${line}: ${mark} is no mark`)
+  }
+}
+
+/** A directory that behaves like a clone, without the steps that install and build. */
+function prepare(scratch: string): string {
+  const clone = join(scratch, 'clone')
+  const bin = join(scratch, 'bin')
+  for (const directory of [clone, bin]) mkdirSync(directory)
+  const command = [process.execPath, ...milenaCommand(checkout)].map((word) => `'${word}'`).join(' ')
+  writeFileSync(join(bin, 'milena'), `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o755 })
+  symlinkSync(process.execPath, join(bin, 'node'))
+  symlinkSync(join(bin, 'milena'), join(clone, 'milena'))
+  symlinkSync(join(checkout, 'dist'), join(clone, 'dist'))
+  const { start, cluster } = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')).scripts
+  writeFileSync(join(clone, 'package.json'), JSON.stringify({ scripts: { start, cluster } }))
+  return `export PATH='${bin}':$PATH XDG_CONFIG_HOME='${scratch}' npm_config_update_notifier=false\ncd '${clone}'`
+}
+
+const patternOf = (line: string): RegExp =>
+  new RegExp(
+    line
+      .trim()
+      .replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')
+      .replaceAll(/ +/g, ' +')
+      .replaceAll('…', '.*'),
+  )
+
+async function runPage(page: string, scratch: string): Promise<void> {
+  const blocks = blocksOf(page)
+  assert.ok(blocks.length > 0, 'the page has no commands')
+  const logOf = (block: Block) => join(scratch, `${block.line}.log`)
+  for (const block of blocks) writeFileSync(logOf(block), '')
+  const steps = blocks.map((block) => `echo 'block ${block.line}'\n${scriptOf(block, `'${logOf(block)}'`)}`)
+  const script = join(scratch, 'page.sh')
+  writeFileSync(script, [PRELUDE, prepare(scratch), ...steps, 'stop_servers'].join('\n'))
+
+  const shell = new Child('unshare', [...ISOLATED, 'bash', script])
+  const outcome = await shell.exited().catch(() => 'the time limit')
+  if (outcome !== 0) {
+    const last = blocks.findLast((block) => shell.lines.includes(`block ${block.line}`))
+    const printed = last === undefined ? '' : readFileSync(logOf(last), 'utf8').slice(-3000)
+    throw new Error(`the block at line ${last?.line} ended with ${outcome}:\n${printed}\n${shell.lines.at(-1)}`)
+  }
+  for (const [index, block] of blocks.entries()) {
+    if (block.mark !== 'output') continue
+    expect(readFileSync(logOf(blocks[index - 1]!), 'utf8'), ...block.text.trim().split('\n').map(patternOf))
+  }
+}
+
+const report = new Report('manual')
+for (const page of process.argv.length > 2 ? process.argv.slice(2) : PAGES) {
+  const scratch = mkdtempSync(join(tmpdir(), 'milena-manual-'))
+  await report.check(`the commands of ${page} work as printed`, () => runPage(page, scratch))
+  rmSync(scratch, { recursive: true, force: true })
+}
+process.stdout.write(`manual: ${report.passed} passed, ${report.failed} failed\n`)
+process.exitCode = report.failed === 0 ? 0 : 1
