@@ -8,9 +8,9 @@ import { contentSizeOf, headerCountOf } from '../../../../protocol/records/heade
 import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
 import { encodedJson, jsonResponse } from '../../../http/json-response.ts'
 import { jsonString, MAX_SHOWN_SIZE } from '../../../http/record-text.ts'
+import { type ScanOptions, scan } from '../../../messages/scan.ts'
 import { MAX_LINE_HEADERS } from './import.ts'
 import { previewOf, wholeMessageOf } from './present.ts'
-import { type ScanOptions, scan } from './scan.ts'
 import type { ScanRequest } from './schemas.ts'
 
 type Options = Pick<ScanOptions<unknown>, 'accepts' | 'signal'>

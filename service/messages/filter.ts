@@ -1,12 +1,12 @@
 // The conditions of a search. They use no regular expressions, so their cost is linear in the size of a record.
 
-import { isJson } from '../../../../client/records/json-parse.ts'
-import { JsonSource } from '../../../../client/records/json-source.ts'
-import { bufferOf } from '../../../../client/records/text-writer.ts'
-import type { LogRecord } from '../../../../protocol/records/log-record.ts'
-import { LABEL_HEADER } from '../../../../protocol/records/queue-headers.ts'
-import { invalid } from '../../../errors.ts'
-import type { Filter } from './schemas.ts'
+import { isJson } from '../../client/records/json-parse.ts'
+import { JsonSource } from '../../client/records/json-source.ts'
+import { bufferOf } from '../../client/records/text-writer.ts'
+import type { LogRecord } from '../../protocol/records/log-record.ts'
+import { LABEL_HEADER } from '../../protocol/records/queue-headers.ts'
+import type { Filter } from '../api/milena/messages/schemas.ts'
+import { invalid } from '../errors.ts'
 
 type Content = Pick<LogRecord, 'key' | 'value' | 'headers'>
 type Condition = (record: Content) => boolean

@@ -4,12 +4,12 @@
 // The partitions are merged by timestamp, and each keeps the order of its offsets. The cursor remembers the timestamp
 // at which each partition continues, so a step reads only those whose turn it is.
 
-import type { KafkaClient } from '../../../../client/kafka-client.ts'
-import type { ConsumedRecord } from '../../../../client/records/record.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import type { ConsumedRecord } from '../../client/records/record.ts'
+import { DEFAULT_PAGE_SIZE, type ScanRequest } from '../api/milena/messages/schemas.ts'
 import { type Cursor, formatCursor, type Range } from './cursor.ts'
 import { matcherOf } from './filter.ts'
 import { positionOf } from './ranges.ts'
-import { DEFAULT_PAGE_SIZE, type ScanRequest } from './schemas.ts'
 import { type Reading, readBackwards, readForwards, type Window } from './window.ts'
 
 export interface ScanOptions<Shown> {

@@ -1,12 +1,12 @@
 // Turns the request for a step of a scan into the offsets that are left to read.
 
-import { clamp } from '../../../../client/admin/lag.ts'
-import { describeTopic, isOffline, selectPartitions } from '../../../../client/admin/topics.ts'
-import type { KafkaClient } from '../../../../client/kafka-client.ts'
-import { resolveRanges } from '../../../../client/records/ranges.ts'
-import { invalid, unavailable } from '../../../errors.ts'
+import { clamp } from '../../client/admin/lag.ts'
+import { describeTopic, isOffline, selectPartitions } from '../../client/admin/topics.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { resolveRanges } from '../../client/records/ranges.ts'
+import { DEFAULT_PAGE_SIZE, type ScanRequest } from '../api/milena/messages/schemas.ts'
+import { invalid, unavailable } from '../errors.ts'
 import { type Cursor, formatCursor, parseCursor, type Range } from './cursor.ts'
-import { DEFAULT_PAGE_SIZE, type ScanRequest } from './schemas.ts'
 
 /** `tailCursor` is null unless the scan begins. Rejects with ApiFailure or ClientError. */
 export async function positionOf(

@@ -3,7 +3,7 @@
 //
 //   newest~TOPIC_ID~partition:low:high:window:head~partition:…
 
-import { invalid } from '../../../errors.ts'
+import { invalid } from '../errors.ts'
 
 export type Order = 'newest' | 'oldest'
 

@@ -1,10 +1,10 @@
 // One bounded read at an edge of a range. A log can be read only forwards, so going backwards reads a window of offsets
 // before the edge, and adapts the window to the size and the density of the records.
 
-import type { KafkaClient } from '../../../../client/kafka-client.ts'
-import { readChunks } from '../../../../client/records/reader.ts'
-import type { ConsumedRecord } from '../../../../client/records/record.ts'
-import { memorySizeOf } from '../../../../protocol/records/headers.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { readChunks } from '../../client/records/reader.ts'
+import type { ConsumedRecord } from '../../client/records/record.ts'
+import { memorySizeOf } from '../../protocol/records/headers.ts'
 import type { Range } from './cursor.ts'
 
 export interface Reading<Shown> {
