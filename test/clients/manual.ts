@@ -23,7 +23,7 @@ import { join } from 'node:path'
 import { milenaCommand } from './built.ts'
 import { Child, expect, Report } from './harness.ts'
 
-const PAGES = ['docs/start/first-topic.md', 'docs/start/first-queue.md', 'docs/start/first-instance.md']
+const PAGES = ['README.md', 'docs/start/first-topic.md', 'docs/start/first-queue.md', 'docs/start/first-instance.md']
 
 const checkout = join(import.meta.dirname, '..', '..')
 const ISOLATED = ['--net', '--pid', '--fork', '--kill-child', '--mount-proc']

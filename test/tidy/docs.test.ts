@@ -59,7 +59,7 @@ t.test('every page of the manual is linked from its index', async (t) => {
     globSync('*.md', { cwd: new URL(folder, repository) }).filter(
       (page) => page !== 'README.md' && !read(index).includes(`](${prefix}${page})`),
     )
-  for (const part of ['guides', 'reference', 'internals']) {
+  for (const part of ['start', 'guides', 'reference', 'internals']) {
     t.strictSame(unlinked('README.md', `docs/${part}/`, `docs/${part}/`), [])
   }
   t.strictSame(unlinked('docs/internals/decisions/README.md', 'docs/internals/decisions/', ''), [])

@@ -119,8 +119,8 @@ async function checkUse(report: Report, source: string, cwd: string): Promise<vo
     expect(await run(node, [milena, '--help']), /milena serve/)
   })
   await report.check(`${source}: npx milena serve serves a client, and stops at Ctrl-C`, () => serveByNpx(cwd))
-  await report.check(`${source}: the README's example passes, and its process ends`, async () => {
-    writeFileSync(join(cwd, 'letters.test.mjs'), readmeExample())
+  await report.check(`${source}: the manual's example passes, and its process ends`, async () => {
+    writeFileSync(join(cwd, 'letters.test.mjs'), manualExample())
     expect(await run(node, ['--test', '--test-reporter=tap'], { cwd }), /^ok 1 - a letter arrives$/m, /^# fail 0$/m)
   })
   await report.check(`${source}: is required by CommonJS, as Jest does it`, async () => {
@@ -144,10 +144,10 @@ async function checkUse(report: Report, source: string, cwd: string): Promise<vo
   })
 }
 
-function readmeExample(): string {
-  const blocks = readFileSync(join(root, 'README.md'), 'utf8').matchAll(/^```js\n(.*?)^```$/gms)
+function manualExample(): string {
+  const blocks = readFileSync(join(root, 'docs/start/first-test.md'), 'utf8').matchAll(/^```js\n(.*?)^```$/gms)
   const example = Array.from(blocks, ([, code]) => code!).find((code) => code.includes('Broker.start('))
-  assert.ok(example !== undefined && /^ +assert\b/m.test(example), 'the README has an example with an assertion')
+  assert.ok(example !== undefined && /^ +assert\b/m.test(example), 'the manual has an example with an assertion')
   return example
 }
 
