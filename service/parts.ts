@@ -2,7 +2,7 @@
 
 import type { LocalClient } from '../broker/api/local-client/local-client.ts'
 import type { ServicePort } from '../broker/api/service-port.ts'
-import type { Family } from '../broker/metrics/exposition.ts'
+import type { Family } from '../host/metrics/exposition.ts'
 import type { SigningKeys } from './identity/signing-keys.ts'
 import type { Directory } from './identity/user-store.ts'
 import type { Shares } from './shares/shares.ts'

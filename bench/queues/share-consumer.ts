@@ -1,8 +1,8 @@
 // A share consumer that accepts everything and parses no record, so that it measures the broker. As Kafka's consumer
 // does, it sends the acknowledgements of one fetch with the next.
 
-import { ACCEPT } from '../../broker/delivery/share/record-state.ts'
 import type { ResponseOf } from '../../protocol/apis.ts'
+import { ACCEPT } from '../../protocol/share-record-state.ts'
 import { Admin } from '../load/admin.ts'
 import type { Queue } from './service.ts'
 

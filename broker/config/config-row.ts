@@ -1,5 +1,5 @@
 // What a configuration key is: a row with type, default, bounds, who may change it while the broker runs, and what it
-// does. The tables (tables/, topic-configs.ts, group-configs.ts, client-metrics-configs.ts) are objects of rows; the
+// does. The tables (tables/, topic-configs.ts, group-configs.ts, configs.ts) are objects of rows; the
 // type of `config.get(name)` is inferred from them. Values are kept as text, as they came and as DescribeConfigs shows
 // them; parsing and checking follow Kafka's ConfigDef (its error texts too: tools print them).
 

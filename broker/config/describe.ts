@@ -8,7 +8,7 @@
 import { NOTES } from '../metadata/controller-notes.ts'
 import type { BrokerConfig } from './broker-config.ts'
 import { type BrokerConfigName, brokerConfigRow, brokerConfigs, serverSynonymsOf } from './broker-configs.ts'
-import { clientMetricsConfigs } from './client-metrics-configs.ts'
+import { clientMetricsConfigs } from './client-metrics/configs.ts'
 import {
   CONFIG_TYPES,
   type ConfigRow,

@@ -3,14 +3,14 @@
 
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { clientMetricsConfigs } from '../config/client-metrics-configs.ts'
+import { clientMetricsConfigs } from '../config/client-metrics/configs.ts'
+import { Matcher } from '../config/client-metrics/matcher.ts'
+import { parsePattern } from '../config/client-metrics/subscription.ts'
 import { type ConfigTable, configFault, splitList } from '../config/config-row.ts'
 import { groupConfigs } from '../config/group-configs.ts'
 import { topicConfigRow } from '../config/log-configs.ts'
 import { mayBeEncrypted } from '../metadata/encrypted-topics.ts'
 import { RESOURCE } from '../metadata/image.ts'
-import { Matcher } from '../metrics/telemetry/matcher.ts'
-import { parsePattern } from '../metrics/telemetry/subscription.ts'
 import type { ControllerState } from './decision.ts'
 import { topicNameError } from './topic-names.ts'
 

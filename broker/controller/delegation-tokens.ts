@@ -3,8 +3,6 @@
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { DelegationTokenRecord } from '../../protocol/messages/metadata-log/security.ts'
-import { TOKENS_METADATA_VERSION } from '../metadata/features.ts'
-import { tokensOf } from '../metadata/kept.ts'
 import {
   hasExpired,
   hmacOf,
@@ -12,7 +10,9 @@ import {
   tokenSecretOf,
   tokenWithHmac,
   uncreatedToken,
-} from '../security/delegation-tokens.ts'
+} from '../metadata/delegation-tokens.ts'
+import { TOKENS_METADATA_VERSION } from '../metadata/features.ts'
+import { tokensOf } from '../metadata/kept.ts'
 import { type ControllerState, type Decision, recordMaker } from './decision.ts'
 
 /** Every node keeps all tokens in memory, and any authenticated user may create one. */

@@ -1,6 +1,6 @@
 // How this machine's clock compares with those of the other nodes.
 
-import { type Family, single } from './exposition.ts'
+import { type Family, single } from '../../host/metrics/exposition.ts'
 
 export interface ClockReport {
   readonly offsetMs: number

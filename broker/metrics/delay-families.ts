@@ -1,7 +1,7 @@
 // Delayed records and views, for the source partitions that this node leads.
 
-import { type Family, family } from './exposition.ts'
-import type { Latencies } from './latencies.ts'
+import { type Family, family } from '../../host/metrics/exposition.ts'
+import type { Latencies } from '../../host/metrics/latencies.ts'
 
 export interface MoverReport {
   /** The topic that is written to. */

@@ -1,10 +1,10 @@
 // All metrics of a broker. The prefixes of its own families are reserved in broker/metrics/telemetry/series-names.ts.
 
+import { type Family, family, single } from '../../host/metrics/exposition.ts'
 import type { EndOffsetOf } from '../replication/end-offsets.ts'
 import { balanceFamilies } from './balance-families.ts'
 import { clockFamilies } from './clock-families.ts'
 import { delayFamilies } from './delay-families.ts'
-import { type Family, family, single } from './exposition.ts'
 import { groupFamilies } from './group-families.ts'
 import { logFamilies } from './log-families.ts'
 import { loginFamilies } from './login-families.ts'

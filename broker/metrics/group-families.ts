@@ -1,10 +1,10 @@
 // Topics, groups of every kind and their lag, under kafka-exporter's names, so that its dashboards and alerts keep
 // working. Also transactions.
 
+import { type Family, family, type Labels, type Sample, single } from '../../host/metrics/exposition.ts'
 import type { Group } from '../coordinator/group/model/group.ts'
 import type { EndOffsetOf } from '../replication/end-offsets.ts'
 import type { Partition } from '../replication/partition.ts'
-import { type Family, family, type Labels, type Sample, single } from './exposition.ts'
 import { type Gap, groupGaps, groupPositions, isMisleading, lag, type Position, sumKey } from './group-positions.ts'
 import type { MetricSources } from './sources.ts'
 

@@ -1,8 +1,8 @@
 // Metrics of topics, partitions, logs, fsyncs and compaction.
 
 import { DiskError } from '../../host/disk.ts'
+import { type Family, family, type MetricType, single } from '../../host/metrics/exposition.ts'
 import type { Partition } from '../replication/partition.ts'
-import { type Family, family, type MetricType, single } from './exposition.ts'
 import type { MetricSources } from './sources.ts'
 
 export function logFamilies(sources: MetricSources): Family[] {

@@ -1,7 +1,7 @@
 // Kafka's authentication metrics, for each listener with SASL or TLS.
 
+import { type Family, family } from '../../host/metrics/exposition.ts'
 import type { LoginCounts } from '../security/logins.ts'
-import { type Family, family } from './exposition.ts'
 import type { MetricSources } from './sources.ts'
 
 const COUNTERS: readonly (readonly [name: string, count: keyof LoginCounts, help: string])[] = [

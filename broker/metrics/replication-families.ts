@@ -1,9 +1,9 @@
 // The health of replication, under the names of Kafka's own metrics.
 
+import { type Family, family, single } from '../../host/metrics/exposition.ts'
 import { FAULT_NAMES, hasFault } from '../metadata/broker-health.ts'
 import type { Leader } from '../replication/leader.ts'
 import type { Partition } from '../replication/partition.ts'
-import { type Family, family, single } from './exposition.ts'
 import type { MetricSources } from './sources.ts'
 
 export function replicationFamilies({ replicas, health, metadata }: MetricSources): Family[] {

@@ -1,7 +1,7 @@
 // Requests and connections, under the names that the common configurations of the JMX exporter give to Kafka's.
 
+import { type Family, family, type Sample, single } from '../../host/metrics/exposition.ts'
 import { errorName } from '../../protocol/error-codes.ts'
-import { type Family, family, type Sample, single } from './exposition.ts'
 import type { ApiMetrics } from './request-metrics.ts'
 import type { MetricSources } from './sources.ts'
 

@@ -1,9 +1,9 @@
 // What requests there were, by API: counted in plain fields on their way, read when somebody scrapes. A request costs
 // two looks at the clock and a few additions.
 
+import { Latencies } from '../../host/metrics/latencies.ts'
 import type { Api } from '../../protocol/apis.ts'
 import { type CountErrors, compileErrorCount, ErrorCounts } from './error-counts.ts'
-import { Latencies } from './latencies.ts'
 
 export class ApiMetrics {
   readonly name: string

@@ -1,6 +1,6 @@
 // Metrics of the scrub, and of damage in logs however it was found.
 
-import { type Family, single } from './exposition.ts'
+import { type Family, single } from '../../host/metrics/exposition.ts'
 import type { MetricSources } from './sources.ts'
 
 export function scrubFamilies({ scrubber, environment, replicas }: MetricSources): Family[] {

@@ -1,6 +1,7 @@
 // The parts of a broker that its metrics are read from.
 
 import type { Host } from '../../host/host.ts'
+import type { Family } from '../../host/metrics/exposition.ts'
 import type { LogCleaner } from '../../storage/cleaner/log-cleaner.ts'
 import type { StorageEnvironment } from '../../storage/environment.ts'
 import type { Scrubber } from '../../storage/scrub/scrubber.ts'
@@ -16,7 +17,6 @@ import type { ReplicaManager } from '../replication/replica-manager.ts'
 import type { Logins } from '../security/logins.ts'
 import type { ClockReport } from './clock-families.ts'
 import type { DelayReport } from './delay-families.ts'
-import type { Family } from './exposition.ts'
 import type { RequestMetrics } from './request-metrics.ts'
 import type { ClientTelemetry } from './telemetry/client-telemetry.ts'
 

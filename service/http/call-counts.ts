@@ -1,6 +1,6 @@
 // The calls that this node has served, by project: what a shared service is billed by.
 
-import { type Family, family } from '../../broker/metrics/exposition.ts'
+import { type Family, family } from '../../host/metrics/exposition.ts'
 import type { Named } from '../caller.ts'
 
 const NO_PROJECT: Named = { id: '', name: '' }

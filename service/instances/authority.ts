@@ -8,16 +8,16 @@
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { ABSENT, catalogKind, type Entry, put } from '../../broker/coordinator/catalog/entries.ts'
+import { readConfigFile } from '../../host/config-file.ts'
+import type { ActiveCaller } from '../caller.ts'
+import { readSecret, storeSecret } from '../identity/stored-secrets.ts'
 import {
   hasMisencodedName,
   type Issued,
   newAuthority,
   newServerCertificate,
   reencodedAuthority,
-} from '../../broker/security/tls/issue.ts'
-import { readConfigFile } from '../../host/config-file.ts'
-import type { ActiveCaller } from '../caller.ts'
-import { readSecret, storeSecret } from '../identity/stored-secrets.ts'
+} from './certificates.ts'
 
 /** Each `key` is as stored-secrets.ts encodes it. The first release reads only `certificate` and `key`. */
 export interface Authorities extends Issued {

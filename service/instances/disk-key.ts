@@ -2,7 +2,7 @@
 // through a pipe.
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
-import { KEY_SIZE } from '../../broker/security/encryption/aes-gcm.ts'
+import { KEY_SIZE } from '../../host/aes-gcm.ts'
 import { KMS_ERROR } from '../api/kms/errors.ts'
 import { ApiFailure } from '../http/failure.ts'
 import { Keys } from '../keys/keys.ts'

@@ -3,7 +3,7 @@
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { ABSENT, type Change, catalogKind, type Entry, put } from '../../broker/coordinator/catalog/entries.ts'
-import { decrypt, encrypt, KEY_SIZE } from '../../broker/security/encryption/aes-gcm.ts'
+import { decrypt, encrypt, KEY_SIZE } from '../../host/aes-gcm.ts'
 import { KMS_ERROR, keyFailure } from '../api/kms/errors.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { changeCatalog } from '../catalog-changes.ts'

@@ -1,8 +1,8 @@
 // The counters of queues in /metrics. A queue is reported by the node that leads its first partition, so that sums over
 // all nodes are right. Every node reports the number of each project's queues.
 
-import { mapInWindows } from '../../broker/coordinator/runtime/in-windows.ts'
-import { type Family, family, type Labels } from '../../broker/metrics/exposition.ts'
+import { type Family, family, type Labels } from '../../host/metrics/exposition.ts'
+import { mapInWindows } from '../../host/scheduling/in-windows.ts'
 import type { QueueContext } from './context.ts'
 import { type GroupCounters, groupCounters, type QueueCounters, queueCounters } from './counters.ts'
 import { type Queue, topicOf } from './definition.ts'

@@ -1,6 +1,6 @@
 // A fixed limit on the requests per second of each user, or of each project.
 
-import { TokenBucket } from '../../broker/network/quotas/token-bucket.ts'
+import { TokenBucket } from '../../host/metrics/token-bucket.ts'
 
 const BURST_SECONDS = 1
 const SWEEP_MS = 60_000

@@ -1,7 +1,7 @@
 // The pools of one node's REST service (docs/reference/rest.md, "Shares"), and the count of what they have refused.
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
-import { type Family, family } from '../../broker/metrics/exposition.ts'
+import { type Family, family } from '../../host/metrics/exposition.ts'
 import { type Holder, Pool, ShareExceeded } from './pool.ts'
 import { RequestRate } from './request-rate.ts'
 import { Scheduler } from './scheduler.ts'

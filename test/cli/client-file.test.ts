@@ -5,11 +5,11 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import t from 'tap'
-import { newAuthority } from '../../broker/security/tls/issue.ts'
 import { kafkaTarget } from '../../cli/connection/kafka-target.ts'
 import type { Settings } from '../../cli/connection/settings.ts'
 import type { Environment } from '../../cli/environment.ts'
 import { realHost } from '../../host/real/host.ts'
+import { newAuthority } from '../../service/instances/certificates.ts'
 
 const host = realHost({ logLevel: 'error' })
 const directory = mkdtempSync(join(tmpdir(), 'milena-client-file-'))

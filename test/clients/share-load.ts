@@ -11,10 +11,10 @@
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { ACCEPT } from '../../broker/delivery/share/record-state.ts'
 import { realHost } from '../../host/real/host.ts'
 import type { RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
+import { ACCEPT } from '../../protocol/share-record-state.ts'
 import { batch, ShareMember } from '../broker/delivery/share/harness.ts'
 import { WireClient } from '../harness/wire-client.ts'
 

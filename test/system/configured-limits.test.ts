@@ -1,8 +1,8 @@
 // Settings that forbid something, or bound it, on a whole broker.
 
 import t from 'tap'
-import { RELEASE, RENEW } from '../../broker/delivery/share/record-state.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { RELEASE, RENEW } from '../../protocol/share-record-state.ts'
 import { subtopology } from '../broker/coordinator/group/streams/stream-thread.ts'
 import { batch, joined, prepareGroup } from '../broker/delivery/share/harness.ts'
 import { batchOf, SimulatedBroker } from '../harness/broker.ts'

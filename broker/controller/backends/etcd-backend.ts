@@ -29,7 +29,9 @@ interface Connected {
 export async function etcdHome(node: NodeContext): Promise<MetadataHome> {
   const { host, config, shutdownHooks } = node
   const endpoints = etcdEndpoints(config.get('milena.etcd.endpoints'))
-  const tls = endpoints.some(({ isTls }) => isTls) ? await (await import('./etcd-tls.ts')).openEtcdTls(node) : undefined
+  const tls = endpoints.some(({ isTls }) => isTls)
+    ? await (await import('../../security/tls/etcd-tls.ts')).openEtcdTls(node)
+    : undefined
   const slowdown = new EtcdSlowdown(host.clock, node.starvation)
   const client = new EtcdClient(host, endpoints, { tls, login: loginOf(node) }, () => slowdown.factor)
   shutdownHooks.push(() => client.close())

@@ -4,6 +4,7 @@
 
 import type { Host } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
+import { mapDistinct } from '../../../host/scheduling/in-windows.ts'
 import { type ApiError, apiError } from '../../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -17,7 +18,6 @@ import {
   coordinatorPartition,
   type RunOptions,
 } from '../runtime/coordinator-runtime.ts'
-import { mapDistinct } from '../runtime/in-windows.ts'
 import type { Reply } from '../runtime/reply.ts'
 import { NOTHING } from '../runtime/state-machine.ts'
 import type { MemberProtocol } from './classic/classic-member.ts'

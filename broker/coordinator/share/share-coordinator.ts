@@ -3,14 +3,15 @@
 // APIs 83 to 87. Source: ShareCoordinatorService.
 
 import type { Host } from '../../../host/host.ts'
+import { mapInWindows } from '../../../host/scheduling/in-windows.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { SHARE_TOPIC } from '../../../protocol/internal-topics.ts'
 import type { ShareRecordInput } from '../../../protocol/messages/share-state/share-records.ts'
 import type { Codec } from '../../../protocol/records/layout.ts'
+import { owningGroup } from '../../../protocol/subscribers.ts'
 import { coordinatorApiError, coordinatorErrorOf } from '../runtime/coordinator-errors.ts'
 import type { CoordinatorPartition } from '../runtime/coordinator-partition.ts'
 import { ADDS_STATE, CoordinatorRuntime, type RunOptions } from '../runtime/coordinator-runtime.ts'
-import { mapInWindows } from '../runtime/in-windows.ts'
 import type { Reply } from '../runtime/reply.ts'
 import { NOTHING } from '../runtime/state-machine.ts'
 import type { PartitionEpochs } from './partition-epochs.ts'
@@ -41,7 +42,6 @@ import {
   summaryFailed,
   writeState,
 } from './share-state-events.ts'
-import { owningGroup } from './subscribers.ts'
 
 export interface ShareCoordinatorOptions {
   readonly host: Host

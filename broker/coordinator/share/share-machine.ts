@@ -5,10 +5,10 @@
 import type { Host } from '../../../host/host.ts'
 import { type ShareRecordInput, shareRecords } from '../../../protocol/messages/share-state/share-records.ts'
 import { Reader } from '../../../protocol/reader.ts'
+import { isSubscriber, owningGroup, SUBSCRIBER_IDLE_MS } from '../../../protocol/subscribers.ts'
 import type { ShardTimers } from '../runtime/shard.ts'
 import type { Outcome, RecordFormat, StateMachine } from '../runtime/state-machine.ts'
 import { combine, hasOffsets, type ShareState, type StateBatch, UNKNOWN_EPOCH } from './share-state.ts'
-import { isSubscriber, owningGroup, SUBSCRIBER_IDLE_MS } from './subscribers.ts'
 
 export type ShareOutcome = Outcome<ShareRecordInput>
 

@@ -2,6 +2,7 @@
 // of Kafka's ShareCoordinatorShard; a state has to be initialised before anything else.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { isSubscriber, MAX_SUBSCRIBERS, owningGroup } from '../../../protocol/subscribers.ts'
 import type { Reply } from '../runtime/reply.ts'
 import { NOTHING } from '../runtime/state-machine.ts'
 import type { EpochChange } from './partition-epochs.ts'
@@ -15,7 +16,6 @@ import {
   updateRecord,
 } from './share-machine.ts'
 import { combine, hasOffsets, type ShareState, type StateBatch, truncated, UNKNOWN_EPOCH } from './share-state.ts'
-import { isSubscriber, MAX_SUBSCRIBERS, owningGroup } from './subscribers.ts'
 
 export interface StateResponse {
   readonly errorCode: number

@@ -1,11 +1,11 @@
 // Runs a mover for each inlet partition that this node leads, and for each view of each source partition that it leads.
 
 import { DiskError } from '../../../host/disk.ts'
+import { Latencies } from '../../../host/metrics/latencies.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { DELAY_TARGET_ID, VIEW_SOURCE_ID } from '../../metadata/derived-topics.ts'
 import { RESOURCE, type TopicImage } from '../../metadata/image.ts'
 import type { DelayReport, MoverReport } from '../../metrics/delay-families.ts'
-import { Latencies } from '../../metrics/latencies.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { RecordFilter } from '../share/selection.ts'
 import { appendMoved } from './append-moved.ts'

@@ -6,7 +6,7 @@ import { type Body, privateCall } from '../../network/peers/private-calls.ts'
 
 const V0 = versions(0, 0, { flexible: 0 })
 
-/** `groupId` is a share group, or a subscriber of a broadcast group (coordinator/share/subscribers.ts). */
+/** `groupId` is a share group, or a subscriber of a broadcast group (protocol/subscribers.ts). */
 const subscription = { groupId: string(), topicId: uuid() }
 
 const lease = {
@@ -85,7 +85,7 @@ const inFlight = {
   runs: array({
     firstOffset: float64(),
     lastOffset: float64(),
-    /** As in share/record-state.ts. */
+    /** As in protocol/share-record-state.ts. */
     state: int8(),
     deliveryCount: int16(),
     memberId: string(),

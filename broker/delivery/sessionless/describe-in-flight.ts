@@ -1,7 +1,7 @@
 // The delivery state of one partition as its leader has it, locks included.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { ACQUIRED } from '../share/record-state.ts'
+import { ACQUIRED } from '../../../protocol/share-record-state.ts'
 import type { InFlight, Subscription } from './calls.ts'
 import type { LeaderContext } from './leader-context.ts'
 

@@ -3,8 +3,8 @@
 // that one bad record does not take its neighbours to the dead letters.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { ACCEPT, RELEASE } from '../../../protocol/share-record-state.ts'
 import type { Acknowledgement } from '../share/in-flight-records.ts'
-import { ACCEPT, RELEASE } from '../share/record-state.ts'
 import type { SharePartition } from '../share/share-partition.ts'
 import { type Lease, OUTCOME, type SettleRequest } from './calls.ts'
 import type { LeaderContext } from './leader-context.ts'

@@ -16,10 +16,10 @@
 // alone, and once per round; a round ends when new records are delivered or nothing else is left.
 
 import type { ApiError } from '../../../protocol/api-error.ts'
+import type { StateBatch } from '../../../protocol/share-record-state.ts'
+import * as state from '../../../protocol/share-record-state.ts'
 import * as fault from './acknowledge-errors.ts'
 import { type InFlightRun, InFlightRuns, isCompleted, NOBODY, InFlightRun as Run } from './in-flight-run.ts'
-import type { StateBatch } from './record-state.ts'
-import * as state from './record-state.ts'
 
 /** The group settings that affect delivery. */
 export interface DeliverySettings {

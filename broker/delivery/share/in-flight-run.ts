@@ -6,7 +6,7 @@
 //
 // Kafka keeps a batch, or a state for every one of its offsets once they differ (InFlightBatch, InFlightState).
 
-import { ARCHIVED, isTerminal, type RecordState } from './record-state.ts'
+import { ARCHIVED, isTerminal, type RecordState } from '../../../protocol/share-record-state.ts'
 
 export const NOBODY = ''
 

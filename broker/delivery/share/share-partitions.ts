@@ -2,7 +2,7 @@
 // or the last session of the group. Source: SharePartitionManager, SharePartitionCache.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { MAX_SUBSCRIBER_NAME_LENGTH, owningGroup, subscriberId } from '../../coordinator/share/subscribers.ts'
+import { MAX_SUBSCRIBER_NAME_LENGTH, owningGroup, subscriberId } from '../../../protocol/subscribers.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { ShareGroupSettings } from './share-group-settings.ts'
 import { SharePartition, type SharePartitionOptions } from './share-partition.ts'

@@ -1,10 +1,10 @@
 // Wires share group delivery to the other parts of the broker.
 
 import { MAX_DECOMPRESSED_SIZE } from '../../../protocol/records/layout.ts'
+import { owningGroup } from '../../../protocol/subscribers.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { CreateTopics } from '../../coordinator/runtime/internal-topic.ts'
 import type { ShareStateClient } from '../../coordinator/share/share-state-client.ts'
-import { owningGroup } from '../../coordinator/share/subscribers.ts'
 import { type ProduceRoute, produceToLeader } from '../../data/produce/produce-to-leader.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import type { Encryption } from '../../security/encryption/encryption.ts'

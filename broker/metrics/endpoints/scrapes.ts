@@ -6,8 +6,8 @@
 import type { Host } from '../../../host/host.ts'
 import { bodySize, type HttpRequest, type HttpResponse, textResponse } from '../../../host/http.ts'
 import type { RateLimitedLog } from '../../../host/logging/rate-limited-log.ts'
+import { type Family, lines } from '../../../host/metrics/exposition.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
-import { type Family, lines } from '../exposition.ts'
 
 const HEADERS = { 'Content-Type': 'text/plain; version=0.0.4; charset=utf-8', 'Cache-Control': 'no-store' }
 /** Bytes of the broker's own metrics in one response: about 500,000 committed offsets. */

@@ -1,9 +1,9 @@
 // The current values of the metrics that clients have pushed, which /metrics shows after the broker's own. Deltas are
 // added up.
 
+import type { ClientAttributes } from '../../config/client-metrics/subscription.ts'
 import { type MetricPoint, TooManyPoints } from './otlp.ts'
 import { labelsOf, metricName } from './series-names.ts'
-import type { ClientAttributes } from './subscription.ts'
 
 /** The limits for all clients together. The client that has pushed least recently is evicted first. */
 const MAX_SERIES = 100_000

@@ -14,13 +14,18 @@ import { crc32c } from '../../../protocol/records/crc32c.ts'
 import { CorruptBatch, OversizeBatch } from '../../../protocol/records/errors.ts'
 import { CODECS } from '../../../protocol/records/layout.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
+import { Matcher } from '../../config/client-metrics/matcher.ts'
+import {
+  ALL_METRICS,
+  type ClientAttributes,
+  type Subscription,
+  subscriptionOf,
+} from '../../config/client-metrics/subscription.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import { ClientMetrics } from './client-metrics.ts'
-import { Matcher } from './matcher.ts'
 import { readMetrics, TooManyPoints } from './otlp.ts'
 import { MalformedMetrics } from './protobuf.ts'
-import { ALL_METRICS, type ClientAttributes, type Subscription, subscriptionOf } from './subscription.ts'
 
 const DEFAULT_INTERVAL_MS = 300_000
 /** Clients known at one time; the one that was heard of least recently makes room. */

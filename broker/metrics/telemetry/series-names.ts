@@ -1,7 +1,7 @@
 // The Prometheus names of what clients push. A client may choose any text, while one reserved label or one repeated
 // series makes a scraper reject the whole scrape, and a name of the broker's would falsify its metrics.
 
-import type { ClientAttributes } from './subscription.ts'
+import type { ClientAttributes } from '../../config/client-metrics/subscription.ts'
 
 /** The prefixes of the broker's own families, and the series that Prometheus itself writes. */
 const RESERVED_METRIC = /^(kafka_|milena_|process_|scrape_|__|ALERTS|up$)/

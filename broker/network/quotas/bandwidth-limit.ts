@@ -4,8 +4,8 @@
 // paid. A throttled fetch returns no records, so a fetch is throttled only for the debt that it finds.
 
 import type { Clock } from '../../../host/host.ts'
+import { TokenBucket } from '../../../host/metrics/token-bucket.ts'
 import type { ClientQuota, QuotaClient } from './client-quota.ts'
-import { TokenBucket } from './token-bucket.ts'
 
 /** Short, so that the limit holds within a few percent over a few seconds. */
 const BURST_SECONDS = 0.1

@@ -2,9 +2,9 @@
 // time. Source: ClientQuotaManager, ClientRequestQuotaManager.
 
 import type { Clock } from '../../../host/host.ts'
+import { WindowedRate, type Windows } from '../../../host/metrics/rate.ts'
 import { BROKER_PRINCIPAL } from '../../../protocol/acl.ts'
 import type { Bounds } from './bounds.ts'
-import { WindowedRate, type Windows } from './rate.ts'
 
 /** The most rates that are tracked at a time. */
 const MAX_RATES = 10_000

@@ -3,8 +3,8 @@
 // ConnectionQuotas.
 
 import type { Clock } from '../../../host/host.ts'
+import { WindowedRate, type Windows } from '../../../host/metrics/rate.ts'
 import type { Bounds } from './bounds.ts'
-import { WindowedRate, type Windows } from './rate.ts'
 
 /** A connection that would wait longer is closed. Otherwise all would queue until their clients time out. */
 const MAX_WAIT_MS = 10_000

@@ -3,7 +3,7 @@
 // cluster.
 
 import type { Host, Timer } from '../../../host/host.ts'
-import { TokenBucket } from './token-bucket.ts'
+import { TokenBucket } from '../../../host/metrics/token-bucket.ts'
 
 /** Clients are served for this long between two measurements. */
 const SLICE_MS = 100

@@ -3,11 +3,11 @@
 // throttled afterwards. Source: ControllerMutationQuotaManager.
 
 import type { Clock } from '../../../host/host.ts'
+import type { Windows } from '../../../host/metrics/rate.ts'
+import { TokenBucket } from '../../../host/metrics/token-bucket.ts'
 import type { Mutations } from '../../metadata/controller-channel.ts'
 import type { Bounds } from './bounds.ts'
 import type { QuotaClient } from './client-quota.ts'
-import type { Windows } from './rate.ts'
-import { TokenBucket } from './token-bucket.ts'
 
 /** The most buckets that are tracked at a time. An evicted bucket starts full again. */
 const MAX_BUCKETS = 10_000

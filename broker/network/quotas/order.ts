@@ -1,7 +1,7 @@
 // The order in which responses list the parts of a quota entity and its values. The protocol defines none, but clients
 // and their tests rely on the order that Apache Kafka's hash maps produce.
 
-import { ENTITY, QUOTA } from './names.ts'
+import { ENTITY, QUOTA } from '../../../protocol/quota-names.ts'
 
 const ENTITY_ORDER: readonly string[] = [ENTITY.ip, ENTITY.clientId, ENTITY.user]
 const VALUE_ORDER: readonly string[] = [QUOTA.connections, QUOTA.fetch, QUOTA.mutations, QUOTA.request, QUOTA.produce]

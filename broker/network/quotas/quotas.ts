@@ -1,6 +1,8 @@
 // All quotas of a broker. A kind of quota that is not set is null, and costs a request one null check.
 
 import type { Clock } from '../../../host/host.ts'
+import type { Windows } from '../../../host/metrics/rate.ts'
+import { QUOTA } from '../../../protocol/quota-names.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { BandwidthLimit } from './bandwidth-limit.ts'
@@ -9,8 +11,6 @@ import { ClientQuota } from './client-quota.ts'
 import { ConnectionRates } from './connection-rates.ts'
 import { type CpuHost, CpuLimit } from './cpu-limit.ts'
 import { MutationQuota } from './mutation-quota.ts'
-import { QUOTA } from './names.ts'
-import type { Windows } from './rate.ts'
 
 /** The property's value for no limit. */
 const NO_CONNECTION_LIMIT = 2_147_483_647

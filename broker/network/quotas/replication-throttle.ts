@@ -6,9 +6,9 @@
 // configs. It counts only the traffic of their new replicas.
 
 import type { Clock } from '../../../host/host.ts'
+import { WindowedRate } from '../../../host/metrics/rate.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { splitList } from '../../config/config-row.ts'
-import { WindowedRate } from './rate.ts'
 
 interface PartitionName {
   readonly topic: string

@@ -5,7 +5,7 @@
 import { CLUSTER_NAME, OPERATION, type Operation, type ResourceType } from '../../../protocol/acl.ts'
 import type { ApiName } from '../../../protocol/apis.ts'
 import { CATALOG_TOPIC, isReservedTopic } from '../../../protocol/internal-topics.ts'
-import { owningGroup } from '../../coordinator/share/subscribers.ts'
+import { owningGroup } from '../../../protocol/subscribers.ts'
 import { delayTargetOf, viewSourceOf } from '../../metadata/derived-topics.ts'
 import { collisionKey, type MetadataImage } from '../../metadata/image.ts'
 import type { Audit, Caller } from '../audit/audit.ts'

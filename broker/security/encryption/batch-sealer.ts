@@ -5,6 +5,7 @@
 // and partition. Everything before the nonce is authenticated, except the leader epoch and the outer checksum.
 
 import { createCipheriv, createDecipheriv, createSecretKey, hkdfSync, type KeyObject } from 'node:crypto'
+import { ALGORITHM, isAuthentic, KEY_SIZE, NONCE_SIZE } from '../../../host/aes-gcm.ts'
 import type { Random } from '../../../host/host.ts'
 import { free } from '../../../host/memory/free.ts'
 import { batchBaseOffset, computeCrc, viewOf } from '../../../protocol/records/batch.ts'
@@ -12,7 +13,6 @@ import { CorruptBatch } from '../../../protocol/records/errors.ts'
 import * as at from '../../../protocol/records/layout.ts'
 import * as sealed from '../../../protocol/records/sealed.ts'
 import { KeyUnavailable } from '../../../storage/log-cipher.ts'
-import { ALGORITHM, isAuthentic, KEY_SIZE, NONCE_SIZE } from './aes-gcm.ts'
 
 const OFFSETS_PER_KEY = 2 ** 30
 const MAX_CACHED_KEYS = 16

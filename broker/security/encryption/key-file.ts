@@ -4,9 +4,9 @@
 //   wrapped   "file:" KEY-ID ":" base64(nonce, ciphertext, tag)      KEY-ID: 8 bytes of an HMAC under the key, in hex
 
 import { createHmac } from 'node:crypto'
+import { decrypt, encrypt } from '../../../host/aes-gcm.ts'
 import type { Host } from '../../../host/host.ts'
 import { KeyUnavailable } from '../../../storage/log-cipher.ts'
-import { decrypt, encrypt } from './aes-gcm.ts'
 import { readSmallFile } from './small-file.ts'
 
 export const KEY_FILE = 'milena.encryption.key.file'

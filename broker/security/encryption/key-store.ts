@@ -1,11 +1,11 @@
 // Data keys as the catalog keeps them: one entry for each topic id, with every version of its key, wrapped. An entry's
 // existence makes its topic encrypted, whatever the topic's config says.
 
+import { KEY_SIZE } from '../../../host/aes-gcm.ts'
 import type { Host } from '../../../host/host.ts'
 import type { Catalog } from '../../coordinator/catalog/catalog.ts'
 import { ABSENT, catalogKind, type Entry, put } from '../../coordinator/catalog/entries.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
-import { KEY_SIZE } from './aes-gcm.ts'
 import type { MasterKey } from './master-key.ts'
 
 export interface WrappedKey {

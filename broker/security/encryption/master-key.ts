@@ -1,10 +1,10 @@
 // The master key, which wraps the data keys: from a file, or in a transit service. With both, the service wraps and the
 // file only unwraps, which is how a cluster moves from one to the other.
 
+import { KEY_SIZE } from '../../../host/aes-gcm.ts'
 import type { Host } from '../../../host/host.ts'
 import { KeyUnavailable } from '../../../storage/log-cipher.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { KEY_SIZE } from './aes-gcm.ts'
 import { FILE_PREFIX, KEY_FILE, KeyFile } from './key-file.ts'
 import { TRANSIT_URL, Transit } from './transit.ts'
 

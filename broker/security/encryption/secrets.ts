@@ -2,9 +2,9 @@
 //
 //   sealed   "sealed:" FORMAT ":" KEY-VERSION ":" base64(nonce, ciphertext, tag)
 
+import { decrypt, encrypt } from '../../../host/aes-gcm.ts'
 import type { Random } from '../../../host/host.ts'
 import { KeyUnavailable } from '../../../storage/log-cipher.ts'
-import { decrypt, encrypt } from './aes-gcm.ts'
 import type { KeyRing } from './key-ring.ts'
 
 const SEALED = /^(sealed:1:(\d{1,10}):)([A-Za-z0-9+/=]+)$/

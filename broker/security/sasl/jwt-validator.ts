@@ -2,8 +2,8 @@
 // `iat`, a subject, and the expected issuer and audience. Source: BrokerJwtValidator.
 
 import { errors, type JWTVerifyOptions } from 'jose'
-import { Endpoint } from '../../../client/connection/sasl/endpoint.ts'
 import type { Host } from '../../../host/host.ts'
+import { Endpoint } from './endpoint.ts'
 import { KeySet } from './key-set.ts'
 import type { Identity } from './mechanism.ts'
 import type { SaslSettings } from './settings.ts'

@@ -10,9 +10,9 @@ import {
 import { base64 } from '../../../client/connection/sasl/scram-messages.ts'
 import type { Host } from '../../../host/host.ts'
 import type { DelegationTokenRecord } from '../../../protocol/messages/metadata-log/security.ts'
+import { hasExpired, hmacOf } from '../../metadata/delegation-tokens.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { scramKey, tokenKey } from '../../metadata/kept.ts'
-import { hasExpired, hmacOf } from '../delegation-tokens.ts'
 import type { FindAccount } from './scram-server.ts'
 
 /** `tokenSecret`: null if delegation tokens are off. */

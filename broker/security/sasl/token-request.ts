@@ -1,8 +1,8 @@
 // The request for an access token: the client credentials grant (RFC 6749, 4.4) with a secret or with an assertion, or
 // the jwt-bearer grant (RFC 7523). Source: ClientCredentialsRequestFormatterFactory, JwtBearerJwtRetriever.
 
-import type { EndpointHost, Form } from '../../../client/connection/sasl/endpoint.ts'
 import type { Host } from '../../../host/host.ts'
+import type { EndpointHost, Form } from './endpoint.ts'
 import { JWT_BEARER_RETRIEVER, type SaslSettings } from './settings.ts'
 
 const ASSERTION = 'sasl.oauthbearer.assertion'

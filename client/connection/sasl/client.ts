@@ -1,12 +1,12 @@
 // The client's side of each mechanism, for connections to other brokers and to controllers (connection/sasl-login.ts).
 
+import { AccessTokens } from '../../../broker/security/sasl/access-tokens.ts'
+import { EndpointError } from '../../../broker/security/sasl/endpoint.ts'
 import { SEPARATOR } from '../../../broker/security/sasl/oauthbearer-server.ts'
 import type { SaslSettings } from '../../../broker/security/sasl/settings.ts'
 import type { TokenHost } from '../../../broker/security/sasl/token-request.ts'
 import type { Host } from '../../../host/host.ts'
 import { type ClientExchange, type SaslClient, SaslClientError } from '../sasl-login.ts'
-import { AccessTokens } from './access-tokens.ts'
-import { EndpointError } from './endpoint.ts'
 import {
   clientKeyOf,
   hmac,

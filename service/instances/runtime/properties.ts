@@ -5,10 +5,10 @@ import type { ServicePort } from '../../../broker/api/service-port.ts'
 import { STANDARD_AUTHORIZER } from '../../../broker/config/authorizer-settings.ts'
 import type { BrokerConfig } from '../../../broker/config/broker-config.ts'
 import { segmentSizeWithin } from '../../../broker/config/limited-log-config.ts'
-import type { Issued } from '../../../broker/security/tls/issue.ts'
 import { MIN_ITERATIONS, SALT_SIZE, SCRAM_HASHES, saltPassword } from '../../../client/connection/sasl/scram-keys.ts'
 import { readSecret } from '../../identity/stored-secrets.ts'
 import type { Authority } from '../authority.ts'
+import type { Issued } from '../certificates.ts'
 import {
   type Instance,
   type InstanceBroker,

@@ -1,9 +1,9 @@
 // What a group has done with each offset of a partition. Reading it locks nothing and counts no delivery.
 
 import type { InFlight, Subscription } from '../../../broker/delivery/sessionless/calls.ts'
-import { ACKNOWLEDGED, ACQUIRED, ARCHIVING, AVAILABLE } from '../../../broker/delivery/share/record-state.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { LABEL_HEADER, ONLY_GROUP_HEADER } from '../../../protocol/records/queue-headers.ts'
+import { ACKNOWLEDGED, ACQUIRED, ARCHIVING, AVAILABLE } from '../../../protocol/share-record-state.ts'
 import type { QueueGroup } from '../access.ts'
 import { committedOffsets } from '../consumer-groups.ts'
 import type { QueueContext } from '../context.ts'

@@ -1,10 +1,10 @@
 // Who holds which messages of a group, until when and on which attempt, and what stops further deliveries.
 
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
-import { subscriberId } from '../../../broker/coordinator/share/subscribers.ts'
 import { holderOf } from '../../../broker/delivery/sessionless/holders.ts'
-import { ACQUIRED, ARCHIVING, AVAILABLE } from '../../../broker/delivery/share/record-state.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { ACQUIRED, ARCHIVING, AVAILABLE } from '../../../protocol/share-record-state.ts'
+import { subscriberId } from '../../../protocol/subscribers.ts'
 import type { QueueGroup } from '../access.ts'
 import { type QueueContext, topicImage } from '../context.ts'
 import { topicOf } from '../definition.ts'

@@ -5,9 +5,9 @@ import { X509Certificate } from 'node:crypto'
 import forge from 'node-forge'
 import t from 'tap'
 import { BrokerConfig } from '../../../broker/config/broker-config.ts'
-import { hasMisencodedName, newAuthority } from '../../../broker/security/tls/issue.ts'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { Authority } from '../../../service/instances/authority.ts'
+import { hasMisencodedName, newAuthority } from '../../../service/instances/certificates.ts'
 import { seed } from '../../host/implementations.ts'
 
 let nowMs = Date.now()

@@ -1,7 +1,7 @@
 // Guards of the delegation token APIs (KIP-373). Who may renew or expire a token is written in the token itself.
 
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { ownerOf, uncreatedToken } from '../../../security/delegation-tokens.ts'
+import { ownerOf, uncreatedToken } from '../../../metadata/delegation-tokens.ts'
 import { mayUseTokenApis } from '../security/delegation-tokens.ts'
 import type { Guard } from './guard.ts'
 

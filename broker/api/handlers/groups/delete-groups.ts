@@ -2,9 +2,9 @@
 // state, which the share coordinator holds, is deleted first. If that fails the group stays, because a new group with
 // the same id could not initialize its state.
 
+import { mapInWindows } from '../../../../host/scheduling/in-windows.ts'
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { mapInWindows } from '../../../coordinator/runtime/in-windows.ts'
 import type { Services } from '../../services.ts'
 import { handler } from '../handler.ts'
 import { deleteShareState } from '../share/delete-share-state.ts'

@@ -4,14 +4,14 @@
 
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { DelegationTokenRecord } from '../../../../protocol/messages/metadata-log/security.ts'
-import { tokensOf } from '../../../metadata/kept.ts'
 import {
   hmacOf,
   partiesOf,
   splitPrincipal,
   tokenSecretOf,
   uncreatedToken,
-} from '../../../security/delegation-tokens.ts'
+} from '../../../metadata/delegation-tokens.ts'
+import { tokensOf } from '../../../metadata/kept.ts'
 import { controlHandler, NOT_THROTTLED, type RequestContext } from '../handler.ts'
 import { askController } from '../topics/controller-request.ts'
 

@@ -2,8 +2,8 @@
 // out of order, unknown types, or a number of types that is neither one nor one per offset.
 
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { GAP, REJECT, RENEW } from '../../../../protocol/share-record-state.ts'
 import type { Acknowledgement } from '../../../delivery/share/in-flight-records.ts'
-import { GAP, REJECT, RENEW } from '../../../delivery/share/record-state.ts'
 import type { SharePartitions } from '../../../delivery/share/share-partitions.ts'
 import type { Access } from '../../../security/acl/access.ts'
 

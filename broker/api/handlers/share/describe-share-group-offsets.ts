@@ -1,11 +1,11 @@
 // DescribeShareGroupOffsets (90), v0–1. KIP-932. v1 adds the lag (KIP-1226): the records after the start offset, less
 // those already completed. Without a topic list it describes every topic for which the group has state.
 
+import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../../host/scheduling/in-windows.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
 import { type KnownState, knownState } from '../../../coordinator/group/share/state-plans.ts'
 import { coordinatorApiError } from '../../../coordinator/runtime/coordinator-errors.ts'
-import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../coordinator/runtime/in-windows.ts'
 import { fetchEndOffsets } from '../../../replication/end-offsets.ts'
 import type { Services } from '../../services.ts'
 import { handler } from '../handler.ts'

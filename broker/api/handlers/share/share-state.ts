@@ -3,8 +3,8 @@
 // KIP-932; v1 of 85 and 87 carries the delivery complete count (KIP-1226). Each partition gets its own result. The five
 // APIs have the same shape, hence one file.
 
+import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../../host/scheduling/in-windows.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../coordinator/runtime/in-windows.ts'
 import { isSenderDeposed } from '../../../coordinator/share/sender-epoch.ts'
 import { fromBatch, toBatch } from '../../../coordinator/share/share-machine.ts'
 import { DEPOSED } from '../../../coordinator/share/share-state-client.ts'

@@ -3,9 +3,9 @@
 // From v4 on brokers speak to each other by it, and some clients do as well, who are served alike. All partitions of a
 // transaction are added, or none is: the valid ones then get OPERATION_NOT_ATTEMPTED.
 
+import { mapInWindows } from '../../../../host/scheduling/in-windows.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { isInternalTopic } from '../../../../protocol/internal-topics.ts'
-import { mapInWindows } from '../../../coordinator/runtime/in-windows.ts'
 import { clientVersionOfAdd } from '../../../coordinator/transaction/transaction-coordinator.ts'
 import type { Services } from '../../services.ts'
 import { handler } from '../handler.ts'

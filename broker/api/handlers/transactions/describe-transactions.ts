@@ -1,6 +1,6 @@
 // DescribeTransactions (65), v0. KIP-664.
 
-import { mapDistinct } from '../../../coordinator/runtime/in-windows.ts'
+import { mapDistinct } from '../../../../host/scheduling/in-windows.ts'
 import { handler } from '../handler.ts'
 
 export const describeTransactions = handler('DescribeTransactions', async ({ transactions }, { transactionalIds }) => ({

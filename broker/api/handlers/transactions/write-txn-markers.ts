@@ -2,10 +2,10 @@
 //
 // What coordinators send to leaders. The response is sent when the markers are committed.
 
+import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../../host/scheduling/in-windows.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { WriteTxnMarkersRequest } from '../../../../protocol/messages/transactions/write-txn-markers.ts'
 import { NO_PRODUCER_EPOCH, NO_PRODUCER_ID } from '../../../../protocol/records/layout.ts'
-import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../coordinator/runtime/in-windows.ts'
 import type { Services } from '../../services.ts'
 import { handler } from '../handler.ts'
 

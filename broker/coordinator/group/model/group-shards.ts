@@ -1,9 +1,9 @@
 // The group coordinator as the requests of a kind see it: the way from a group's id to the shard that has it.
 
+import { mapDistinct } from '../../../../host/scheduling/in-windows.ts'
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { RunOptions } from '../../runtime/coordinator-runtime.ts'
-import { mapDistinct } from '../../runtime/in-windows.ts'
 import type { Reply } from '../../runtime/reply.ts'
 import { NOTHING } from '../../runtime/state-machine.ts'
 import type { GroupConfig } from './group-config.ts'

@@ -2,11 +2,11 @@
 // where a group's error goes: to every partition (v1, whose clients otherwise reset their offsets: KAFKA-19246), to the
 // top level (v2–7), or to the group (v8+).
 
+import { mapInWindows } from '../../../../host/scheduling/in-windows.ts'
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
 import { askedOnce } from '../../runtime/asked-once.ts'
-import { mapInWindows } from '../../runtime/in-windows.ts'
 import type { TopicLookup } from '../model/topic-lookup.ts'
 import { type FetchedTopic, type FetchTopic, noOffset } from './offset-fetch.ts'
 

@@ -1,8 +1,8 @@
 // Receives and acknowledges a group's messages and its dead letters, and sends dead letters back.
 
 import { type Static, Type } from 'typebox'
-import { MAX_SUBSCRIBER_NAME_LENGTH, subscriberId } from '../../../../broker/coordinator/share/subscribers.ts'
 import type { LeasedRecord, Subscription } from '../../../../broker/delivery/sessionless/calls.ts'
+import { MAX_SUBSCRIBER_NAME_LENGTH, subscriberId } from '../../../../protocol/subscribers.ts'
 import type { Caller } from '../../../caller.ts'
 import { DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse } from '../../../http/json-response.ts'

@@ -1,8 +1,8 @@
 // The overview of the cluster, and that of one project's queues (docs/guides/console.md).
 
 import type { Static } from 'typebox'
-import { owningGroup } from '../../../../broker/coordinator/share/subscribers.ts'
 import { formatAddress } from '../../../../client/connection/wire-client.ts'
+import { owningGroup } from '../../../../protocol/subscribers.ts'
 import type { Caller, ProjectCaller } from '../../../caller.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'

@@ -1,7 +1,7 @@
 // Names topics and groups as users know them: those that belong to a queue by the queue's names, not by their ids.
 
-import { owningGroup } from '../../../../broker/coordinator/share/subscribers.ts'
 import { inletName } from '../../../../broker/metadata/derived-topics.ts'
+import { owningGroup } from '../../../../protocol/subscribers.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { type Queue, topicOf } from '../../../queues/definition.ts'
 import type { Subject } from './schemas.ts'

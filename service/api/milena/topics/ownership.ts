@@ -3,11 +3,11 @@
 
 import { Type } from 'typebox'
 import type { ServicePort } from '../../../../broker/api/service-port.ts'
-import { owningGroup } from '../../../../broker/coordinator/share/subscribers.ts'
 import { DELAY_ENABLE, delayTargetOf, inletName, viewSourceOf } from '../../../../broker/metadata/derived-topics.ts'
 import type { Denial } from '../../../../broker/security/audit/audit.ts'
 import type { Operation } from '../../../../protocol/acl.ts'
 import { isInternalTopic, METADATA_TOPIC } from '../../../../protocol/internal-topics.ts'
+import { owningGroup } from '../../../../protocol/subscribers.ts'
 import type { Caller } from '../../../caller.ts'
 import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
 import { PROJECTS } from '../../../identity/user-store.ts'

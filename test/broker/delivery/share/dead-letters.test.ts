@@ -2,9 +2,9 @@
 
 import { randomBytes } from 'node:crypto'
 import t from 'tap'
-import { ACCEPT, REJECT } from '../../../../broker/delivery/share/record-state.ts'
 import { SourceRecords } from '../../../../broker/delivery/share/source-records.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { ACCEPT, REJECT } from '../../../../protocol/share-record-state.ts'
 import { batchOf, type Client, SimulatedBroker } from '../../../harness/broker.ts'
 import { batch, joined, prepareGroup } from './harness.ts'
 

@@ -7,6 +7,7 @@ import {
   stateBatches,
 } from '../../../../broker/delivery/share/in-flight-records.ts'
 import type { InFlightRun } from '../../../../broker/delivery/share/in-flight-run.ts'
+import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import {
   ACCEPT,
   ACKNOWLEDGED,
@@ -18,8 +19,7 @@ import {
   REJECT,
   RELEASE,
   RENEW,
-} from '../../../../broker/delivery/share/record-state.ts'
-import { ErrorCode } from '../../../../protocol/error-codes.ts'
+} from '../../../../protocol/share-record-state.ts'
 import { seed } from '../../../host/implementations.ts'
 
 const SETTINGS: DeliverySettings = {

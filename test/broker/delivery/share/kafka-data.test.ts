@@ -1,7 +1,7 @@
 import t from 'tap'
 import { Broker } from '../../../../broker/assembly/broker.ts'
-import { ACCEPT } from '../../../../broker/delivery/share/record-state.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
+import { ACCEPT } from '../../../../protocol/share-record-state.ts'
 import { Client } from '../../../harness/broker.ts'
 import { seed } from '../../../host/implementations.ts'
 import { install, kafkaFiles } from '../../../storage/kafka-data.ts'

@@ -1,6 +1,6 @@
 import t from 'tap'
-import { ACCEPT } from '../../../../broker/delivery/share/record-state.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { ACCEPT } from '../../../../protocol/share-record-state.ts'
 import { batchOf, SimulatedBroker } from '../../../harness/broker.ts'
 import { acknowledge, batch, fetch, joined, PROPERTIES, prepareGroup, shown, startQueue, values } from './harness.ts'
 

@@ -3,11 +3,11 @@
 import t from 'tap'
 import type { StateResponse } from '../../../../broker/coordinator/share/share-state-events.ts'
 import type { DeadLetter, DeadLetters } from '../../../../broker/delivery/share/dead-letters.ts'
-import { ACCEPT } from '../../../../broker/delivery/share/record-state.ts'
 import { SharePartition } from '../../../../broker/delivery/share/share-partition.ts'
 import type { Partition } from '../../../../broker/replication/partition.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { ACCEPT } from '../../../../protocol/share-record-state.ts'
 
 const SETTINGS = {
   maxDeliveryCount: 5,

@@ -10,10 +10,10 @@
 // letter may be written twice when the broker dies between the letter and the note that it is written. In a cluster, a
 // replaced leader may deliver accepted records until it learns of its successor, but can confirm no acknowledgement.
 
-import { ACCEPT, REJECT, RELEASE } from '../../../../broker/delivery/share/record-state.ts'
 import type { Host } from '../../../../host/host.ts'
 import type { SeededRandom } from '../../../../host/simulated/random.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { ACCEPT, REJECT, RELEASE } from '../../../../protocol/share-record-state.ts'
 import { batchOf } from '../../../harness/broker.ts'
 import { fetchedRecords } from '../../../sim/fetched.ts'
 import type { Pace } from '../../../sim/lasting-client.ts'

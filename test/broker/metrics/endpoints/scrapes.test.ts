@@ -1,7 +1,7 @@
 import t from 'tap'
 import { Scrapes } from '../../../../broker/metrics/endpoints/scrapes.ts'
-import { type Family, family } from '../../../../broker/metrics/exposition.ts'
 import { RateLimitedLog } from '../../../../host/logging/rate-limited-log.ts'
+import { type Family, family } from '../../../../host/metrics/exposition.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
 
 const MAX_SIZE = 200_000

@@ -1,7 +1,7 @@
 import t from 'tap'
+import { loadEngine, Matcher } from '../../../../broker/config/client-metrics/matcher.ts'
 import { type MetadataImage, RESOURCE } from '../../../../broker/metadata/image.ts'
 import { ClientTelemetry } from '../../../../broker/metrics/telemetry/client-telemetry.ts'
-import { loadEngine, Matcher } from '../../../../broker/metrics/telemetry/matcher.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
 import { apis } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'

@@ -2,11 +2,11 @@
 
 import { gzipSync, zstdCompressSync } from 'node:zlib'
 import t from 'tap'
+import { Matcher } from '../../../../broker/config/client-metrics/matcher.ts'
+import { parsePattern, subscriptionOf } from '../../../../broker/config/client-metrics/subscription.ts'
 import { ClientMetrics } from '../../../../broker/metrics/telemetry/client-metrics.ts'
-import { Matcher } from '../../../../broker/metrics/telemetry/matcher.ts'
 import { readMetrics } from '../../../../broker/metrics/telemetry/otlp.ts'
 import { MalformedMetrics } from '../../../../broker/metrics/telemetry/protobuf.ts'
-import { parsePattern, subscriptionOf } from '../../../../broker/metrics/telemetry/subscription.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'

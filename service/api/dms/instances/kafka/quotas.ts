@@ -1,7 +1,6 @@
 // The byte rates of an instance's users and client ids, which are Kafka's client quotas.
 
 import { type Static, Type } from 'typebox'
-import { QUOTA } from '../../../../../broker/network/quotas/names.ts'
 import {
   alterQuotas,
   describeEntity,
@@ -10,6 +9,7 @@ import {
   type QuotaEntity,
 } from '../../../../../client/admin/quotas.ts'
 import type { KafkaClient } from '../../../../../client/kafka-client.ts'
+import { QUOTA } from '../../../../../protocol/quota-names.ts'
 import { jsonResponse } from '../../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../../http/route.ts'
 import { type InstanceContext, openInstance } from '../../../../instances/context.ts'

@@ -1,7 +1,7 @@
 // With the numbers that Kafka's Rate gives.
 
 import t from 'tap'
-import { WindowedRate } from '../../../../broker/network/quotas/rate.ts'
+import { WindowedRate } from '../../host/metrics/rate.ts'
 
 const windows = { count: 11, sizeMs: 1000 }
 

@@ -1,9 +1,9 @@
 // A subscription to metrics of clients: a config resource of the kind client-metrics (KIP-714). `match` says of which
 // clients, as patterns of what is known of them; all must match, and none is everyone.
 
-import { clientMetricsConfigs } from '../../config/client-metrics-configs.ts'
-import { splitList } from '../../config/config-row.ts'
-import { MAX_PROGRAM_SIZE, programSize } from '../../config/regex-size.ts'
+import { splitList } from '../config-row.ts'
+import { MAX_PROGRAM_SIZE, programSize } from '../regex-size.ts'
+import { clientMetricsConfigs } from './configs.ts'
 
 const MATCH_ATTRIBUTES = [
   'client_instance_id',

@@ -3,7 +3,7 @@
 
 import { createRequire } from 'node:module'
 import type { RE2JS } from 're2js'
-import { programSize } from '../../config/regex-size.ts'
+import { programSize } from '../regex-size.ts'
 import type { ClientAttributes, Subscription } from './subscription.ts'
 
 export type Engine = typeof RE2JS

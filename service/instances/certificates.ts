@@ -4,8 +4,8 @@
 import { generateKeyPair, X509Certificate } from 'node:crypto'
 import { createRequire } from 'node:module'
 import type Forge from 'node-forge'
-import type { Host } from '../../../host/host.ts'
-import { canonicalAddress } from '../../../host/network.ts'
+import type { Host } from '../../host/host.ts'
+import { canonicalAddress } from '../../host/network.ts'
 
 /** Both in PEM. */
 export interface Issued {

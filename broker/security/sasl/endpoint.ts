@@ -1,12 +1,12 @@
 // An endpoint of an OAuth identity provider: an http(s) URL, or a file that stands in for one.
 
 import { fileURLToPath } from 'node:url'
-import type { SaslSettings } from '../../../broker/security/sasl/settings.ts'
 import { type ConfigFileHost, readConfigFile } from '../../../host/config-file.ts'
 import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
 import type { HttpReply, OutgoingRequest } from '../../../host/http.ts'
 import { NetworkError } from '../../../host/network.ts'
+import type { SaslSettings } from './settings.ts'
 
 /** A key set or a token is a few kilobytes. */
 const MAX_SIZE = 1024 * 1024
@@ -123,7 +123,7 @@ export class Endpoint {
     } as const
     const hasTlsOptions = [...this.#options.keys()].some((name) => name.startsWith('ssl.'))
     if (url.protocol !== 'https:' || !hasTlsOptions) return this.#host.http.send(request)
-    const { senderWithTls } = await import('../../../broker/security/sasl/endpoint-tls.ts')
+    const { senderWithTls } = await import('./endpoint-tls.ts')
     this.#sendWithTls ??= senderWithTls(this.#host, this.#options)
     return this.#sendWithTls(request)
   }

@@ -1,10 +1,10 @@
 // The access token with which this node logs in by OAUTHBEARER: from the provider's token endpoint, or from a file that
 // somebody else keeps fresh. Source: HttpJwtRetriever.
 
-import type { SaslSettings } from '../../../broker/security/sasl/settings.ts'
-import { type TokenHost, tokenRequest } from '../../../broker/security/sasl/token-request.ts'
 import { pause } from '../../../host/scheduling/sleep.ts'
 import { Endpoint, EndpointError, type Form, jsonObject } from './endpoint.ts'
+import type { SaslSettings } from './settings.ts'
+import { type TokenHost, tokenRequest } from './token-request.ts'
 
 /** The provider is not asked again for so long after a failure, however many connections need a token. */
 const RETRY_MS = 1000

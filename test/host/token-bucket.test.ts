@@ -1,7 +1,7 @@
 // With the numbers that Kafka's TokenBucket gives.
 
 import t from 'tap'
-import { TokenBucket } from '../../../../broker/network/quotas/token-bucket.ts'
+import { TokenBucket } from '../../host/metrics/token-bucket.ts'
 
 t.test('a bucket lets one go into debt, and the next waits until it is paid', async (t) => {
   const bucket = new TokenBucket(11)

@@ -3,10 +3,10 @@
 import { every } from '../../../host/scheduling/every.ts'
 import type { TlsClientOptions } from '../../../host/tls.ts'
 import { etcdEndpoints } from '../../config/etcd.ts'
-import { ListenerTls } from '../../security/tls/listener-tls.ts'
-import { RENEWAL_CHECK_MS } from '../../security/tls/node-tls.ts'
-import { underPrefix } from '../../security/tls/settings.ts'
-import type { NodeContext } from './backend.ts'
+import type { NodeContext } from '../../controller/backends/backend.ts'
+import { ListenerTls } from './listener-tls.ts'
+import { RENEWAL_CHECK_MS } from './node-tls.ts'
+import { underPrefix } from './settings.ts'
 
 /** The options follow changes of the stores' files. Rejects with TlsConfigError. */
 export async function openEtcdTls(node: NodeContext): Promise<() => TlsClientOptions> {

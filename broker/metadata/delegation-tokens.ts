@@ -5,8 +5,8 @@ import { createHmac, timingSafeEqual } from 'node:crypto'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import type { DelegationTokenRecord } from '../../protocol/messages/metadata-log/security.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
-import type { MetadataImage } from '../metadata/image.ts'
-import { tokensOf } from '../metadata/kept.ts'
+import type { MetadataImage } from './image.ts'
+import { tokensOf } from './kept.ts'
 
 /** null: delegation tokens are off. */
 export function tokenSecretOf(config: BrokerConfig): string | null {

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { mapDistinct, mapInWindows } from '../../../../broker/coordinator/runtime/in-windows.ts'
+import { mapDistinct, mapInWindows } from '../../host/scheduling/in-windows.ts'
 
 t.test('results keep their order, and no more than a window of calls is pending', async (t) => {
   const items = Array.from({ length: 25 }, (_, index) => index)

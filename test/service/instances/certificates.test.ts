@@ -4,9 +4,9 @@
 import { X509Certificate } from 'node:crypto'
 import forge from 'node-forge'
 import t from 'tap'
-import { newAuthority, newServerCertificate } from '../../../../broker/security/tls/issue.ts'
-import { SeededRandom } from '../../../../host/simulated/random.ts'
-import { seed } from '../../../host/implementations.ts'
+import { SeededRandom } from '../../../host/simulated/random.ts'
+import { newAuthority, newServerCertificate } from '../../../service/instances/certificates.ts'
+import { seed } from '../../host/implementations.ts'
 
 const host = { clock: { now: Date.now }, random: new SeededRandom(seed) }
 

@@ -1,7 +1,7 @@
 import t from 'tap'
-import { family, lines } from '../../../broker/metrics/exposition.ts'
-import { Latencies } from '../../../broker/metrics/latencies.ts'
-import { metricName } from '../../../broker/metrics/telemetry/series-names.ts'
+import { metricName } from '../../broker/metrics/telemetry/series-names.ts'
+import { family, lines } from '../../host/metrics/exposition.ts'
+import { Latencies } from '../../host/metrics/latencies.ts'
 
 t.test('quantiles lie above what they say, by a quarter at most', async (t) => {
   for (const ms of [0.001, 0.5, 1, 7, 150, 30_000]) {
