@@ -1,11 +1,11 @@
 // AES-256-GCM for small values, as text: base64 of nonce (12 bytes), ciphertext and tag (16 bytes).
 
 import { createCipheriv, createDecipheriv } from 'node:crypto'
-import { TAG_SIZE } from '../protocol/records/sealed.ts'
 import type { Random } from './host.ts'
 
 export const ALGORITHM = 'aes-256-gcm'
 export const KEY_SIZE = 32
+const TAG_SIZE = 16
 export const NONCE_SIZE = 12
 
 /** `context` is authenticated, and must be given again to `decrypt`. */

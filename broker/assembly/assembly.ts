@@ -63,7 +63,7 @@ import { requestMemory, serverLimits } from '../network/server-limits.ts'
 import { createReplicaManager } from '../replication/create-replicas.ts'
 import { Health } from '../replication/health/health.ts'
 import { watchIsolation } from '../replication/isolation.ts'
-import { openLogDirs } from '../replication/log-dirs/open-log-dirs.ts'
+import { hasClusterId, openLogDirs } from '../replication/log-dirs/open-log-dirs.ts'
 import { appliesRetention } from '../replication/retention-role.ts'
 import { startUrgentRetention } from '../replication/urgent-retention.ts'
 import { Authorizer } from '../security/acl/authorizer.ts'
@@ -118,7 +118,9 @@ export async function assemble(
   const plan = base.listeners
   await checkHosts(machine.network, plan)
   const home = await chooseHome(base)
-  const storage = openStorage(base, home, await home.clusterIdForNewDirectories())
+  // Directories that have an id are opened without the controllers, so that their errors are reported at once.
+  const isFormatted = !home.isLocal && hasClusterId(machine.disk, base.config)
+  const storage = openStorage(base, home, isFormatted ? null : await home.clusterIdForNewDirectories())
   resumeClock(base, storage)
   const audit = await openAudit(base, storage)
   const ports = await takePorts(base, plan)
@@ -230,7 +232,13 @@ function createBase(
 async function withTls(base: ReturnType<typeof createBase>) {
   const tls = await openTls(base.hostOf('network'), base.config, base.listeners)
   base.shutdownHooks.push(() => tls?.close())
-  return { ...base, tls, peerSecurity: (name: string): PeerSecurity => ({ tls: tls?.clientOptionsOf(name) }) }
+  const openEtcdTls = async () => (await import('../security/tls/etcd-tls.ts')).openEtcdTls(base)
+  return {
+    ...base,
+    tls,
+    openEtcdTls,
+    peerSecurity: (name: string): PeerSecurity => ({ tls: tls?.clientOptionsOf(name) }),
+  }
 }
 
 /** Before anything is written, like the listeners. SASL is loaded only if one of them uses it. */

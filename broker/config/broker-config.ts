@@ -5,9 +5,10 @@
 //
 // Source: KafkaConfig, DynamicBrokerConfig.
 
+import type { AutomaticMoves } from '../../protocol/controller-notes.ts'
 import { AUDIT_TOPIC, CATALOG_TOPIC, MOVES_TOPIC } from '../../protocol/internal-topics.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
-import { type AutomaticMoves, automaticMoves } from '../metadata/controller-notes.ts'
+import { automaticMoves } from '../metadata/controller-notes.ts'
 import { delayTargetOf, hasInlet, inletName, isQueueTopic } from '../metadata/derived-topics.ts'
 import { ConfigsImage, RESOURCE } from '../metadata/image.ts'
 import { auditLogConfig } from './audit-log-config.ts'

@@ -5,7 +5,7 @@
 // one under its own: log.retention.ms inherits from log.retention.hours, and still shows no synonym while only that one
 // is set.
 
-import { NOTES } from '../metadata/controller-notes.ts'
+import { NOTES } from '../../protocol/controller-notes.ts'
 import type { BrokerConfig } from './broker-config.ts'
 import { type BrokerConfigName, brokerConfigRow, brokerConfigs, serverSynonymsOf } from './broker-configs.ts'
 import { clientMetricsConfigs } from './client-metrics/configs.ts'

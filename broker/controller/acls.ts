@@ -1,6 +1,7 @@
 // Creates and deletes ACLs. Each binding or filter of a request succeeds or fails on its own. Source:
 // AclControlManager.
 
+import { parseCidr } from '../../host/ip-address.ts'
 import {
   type AclBinding,
   CLUSTER_NAME,
@@ -14,7 +15,6 @@ import {
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { parseCidr } from '../metadata/acl-hosts.ts'
 import { checkCount } from '../metadata/controller-channel.ts'
 import { CIDR_METADATA_VERSION } from '../metadata/features.ts'
 import type { MetadataImage } from '../metadata/image.ts'

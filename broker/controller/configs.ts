@@ -4,11 +4,11 @@
 
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
+import { NOTES } from '../../protocol/controller-notes.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { brokerConfigRow } from '../config/broker-configs.ts'
 import { type ConfigRow, changedList } from '../config/config-row.ts'
 import { topicConfigRow } from '../config/log-configs.ts'
-import { NOTES } from '../metadata/controller-notes.ts'
 import { RESOURCE } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { ELR_VERSION } from './bootstrap.ts'

@@ -2,9 +2,9 @@
 // deleted in the same metadata batch as its topic, so no broker sees one without the other.
 
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
+import { NOTES } from '../../protocol/controller-notes.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { isInternalTopic } from '../../protocol/internal-topics.ts'
-import { NOTES } from '../metadata/controller-notes.ts'
 import {
   DELAY_ENABLE,
   DELAY_TARGET_ID,

@@ -4,12 +4,11 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import type { DelegationTokenRecord } from '../../protocol/messages/metadata-log/security.ts'
-import type { BrokerConfig } from '../config/broker-config.ts'
 import type { MetadataImage } from './image.ts'
 import { tokensOf } from './kept.ts'
 
 /** null: delegation tokens are off. */
-export function tokenSecretOf(config: BrokerConfig): string | null {
+export function tokenSecretOf(config: { get(name: 'delegation.token.secret.key'): string | null }): string | null {
   return config.get('delegation.token.secret.key') || null
 }
 

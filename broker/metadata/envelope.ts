@@ -5,6 +5,7 @@
 //   clientHostAddress  4 or 16 bytes
 //   responseData       the response header and body, at the client's version
 
+import { encodeAddress, IPV6_GROUPS } from '../../host/ip-address.ts'
 import { canonicalAddress } from '../../host/network.ts'
 import { type Api, apiByKey, type RequestOf } from '../../protocol/apis.ts'
 import { MalformedRequest } from '../../protocol/errors.ts'
@@ -15,8 +16,6 @@ import { Writer } from '../../protocol/writer.ts'
 import type { ForwardedClient } from './controller-channel.ts'
 
 const PRINCIPAL_VERSION = 0
-const IPV4 = /^\d+\.\d+\.\d+\.\d+$/
-const IPV6_GROUPS = 8
 
 export function encodeEnvelope(api: Api, request: unknown, client: ForwardedClient): RequestOf<'Envelope'> {
   const { apiVersion, clientId } = client
@@ -81,16 +80,6 @@ export function decodePrincipal(bytes: Uint8Array | null): { principal: string; 
     if (error instanceof MalformedRequest) return null
     throw error
   }
-}
-
-/** A host that is no IP address, as on the simulated network, becomes 0.0.0.0. */
-export function encodeAddress(host: string): Uint8Array {
-  if (IPV4.test(host)) return Uint8Array.from(host.split('.'), Number)
-  if (!host.includes(':')) return new Uint8Array(4)
-  const halves = canonicalAddress(host.replace(/%.*/, '')).split('::')
-  const [head = [], tail = []] = halves.map((half) => (half === '' ? [] : half.split(':')))
-  const groups = [...head, ...Array.from({ length: IPV6_GROUPS - head.length - tail.length }, () => '0'), ...tail]
-  return Buffer.from(groups.map((group) => group.padStart(4, '0')).join(''), 'hex')
 }
 
 /** @throws {MalformedRequest} */

@@ -1,7 +1,8 @@
 // The controller's own moves, and the replicas that wait for one. Every node reports them from its metadata.
 
 import { type Family, family, single } from '../../host/metrics/exposition.ts'
-import { automaticMoves, MOVE_REASONS } from '../metadata/controller-notes.ts'
+import { MOVE_REASONS } from '../../protocol/controller-notes.ts'
+import { automaticMoves } from '../metadata/controller-notes.ts'
 import type { MetricSources } from './sources.ts'
 
 export function balanceFamilies({ metadata }: MetricSources): Family[] {

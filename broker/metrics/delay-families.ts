@@ -1,23 +1,7 @@
 // Delayed records and views, for the source partitions that this node leads.
 
 import { type Family, family } from '../../host/metrics/exposition.ts'
-import type { Latencies } from '../../host/metrics/latencies.ts'
-
-export interface MoverReport {
-  /** The topic that is written to. */
-  readonly topic: string
-  /** The partition that is read. */
-  readonly partition: number
-  /** null for a view. */
-  readonly waiting: number | null
-  readonly unread: number
-  readonly isRetrying: boolean
-}
-
-export interface DelayReport {
-  readonly lateness: Latencies
-  reports(): Iterable<MoverReport>
-}
+import type { DelayReport, MoverReport } from '../delivery/delay/movers.ts'
 
 const QUANTILES = [0.5, 0.99, 0.999]
 

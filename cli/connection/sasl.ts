@@ -1,15 +1,10 @@
 // The SASL login of a client command: from the settings' credentials, or else from a Kafka client's configuration.
 
 import { ListenerError } from '../../broker/network/listeners.ts'
+import { configuredClient } from '../../broker/security/sasl/configured-client.ts'
 import type { JaasEntry } from '../../broker/security/sasl/jaas.ts'
 import { SaslSettings } from '../../broker/security/sasl/settings.ts'
-import {
-  configuredClient,
-  oauthBearerClient,
-  plainClient,
-  scramClient,
-  type UserPassword,
-} from '../../client/connection/sasl/client.ts'
+import { oauthBearerClient, plainClient, scramClient, type UserPassword } from '../../client/connection/sasl/client.ts'
 import { SCRAM_HASHES } from '../../client/connection/sasl/scram-keys.ts'
 import type { SaslClient } from '../../client/connection/sasl-login.ts'
 import type { Host } from '../../host/host.ts'

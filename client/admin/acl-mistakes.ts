@@ -1,7 +1,7 @@
 // Finds the ACLs and quotas that a broker stores although they match no request. Names are compared as they are, and
 // the only wildcard is an ACL's `*` that stands by itself. Each function returns the reason, or null.
 
-import { parseCidr } from '../../broker/metadata/acl-hosts.ts'
+import { parseCidr } from '../../host/ip-address.ts'
 import { WILDCARD } from '../../protocol/acl.ts'
 import type { AclEntry, AclQuery } from './acls.ts'
 import type { QuotaEntity } from './quotas.ts'

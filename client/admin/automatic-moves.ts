@@ -1,6 +1,6 @@
 // The reassignments that Milena's controller has started by itself. They give way to a user's, and block no command.
 
-import { type MoveReason, NOTES, parseNotes } from '../../broker/metadata/controller-notes.ts'
+import { type MoveReason, NOTES, parseNotes } from '../../protocol/controller-notes.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { partitionKey } from '../partitions.ts'
 import type { Move } from '../planner/layout.ts'

@@ -1,8 +1,8 @@
 // Receives from a share group and acknowledges by handles. A queue's messages and a group's dead letters differ only in
 // their subscription.
 
+import type { ReceiveOptions } from '../../broker/delivery/sessionless/calls.ts'
 import { type LeasedRecord, OUTCOME, type Subscription } from '../../broker/delivery/sessionless/calls.ts'
-import type { ReceiveOptions } from '../../broker/delivery/sessionless/leases.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { owningGroup } from '../../protocol/subscribers.ts'
 import { unavailable } from '../errors.ts'

@@ -30,12 +30,7 @@ const EXCEPTIONS: readonly (readonly [string, string])[] = [
   ['broker/assembly', 'service'],
   // The service serves the console's files.
   ['service/api/console', 'console/bundle.mjs'],
-  ['broker/controller', 'broker/metrics'],
-  ['broker/controller', 'broker/replication'],
-  ['broker/controller', 'broker/security'],
-  ['broker/delivery', 'broker/metrics'],
   ['cli', 'console'],
-  ['client', 'broker'],
   ['service/identity', 'service/http'],
   ['service/instances', 'service/api'],
   ['service/instances', 'service/http'],

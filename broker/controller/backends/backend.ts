@@ -2,8 +2,11 @@
 // controllers (remote-backend.ts), or in etcd (etcd-backend.ts). Everything else in a broker is the same for all homes.
 
 import type { PeerSecurity } from '../../../client/connection/peer-security.ts'
+import type { DiskLock } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
 import type { Starvation } from '../../../host/scheduling/starvation.ts'
+import type { TlsClientOptions } from '../../../host/tls.ts'
+import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
 import type { StorageEnvironment } from '../../../storage/environment.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { LOGGERS } from '../../config/loggers.ts'
@@ -14,7 +17,6 @@ import type { LogMark } from '../../metadata/observer.ts'
 import type { ListenerSetup } from '../../network/listener-setup.ts'
 import type { ListenerAddress } from '../../network/listeners.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
-import type { LogDirs } from '../../replication/log-dirs/open-log-dirs.ts'
 import type { Controller } from '../controller.ts'
 import type { Startup } from './startup.ts'
 
@@ -31,11 +33,27 @@ export interface NodeContext {
   readonly listeners: ListenerSetup
   /** For connections to the listener with this name on other nodes. */
   readonly peerSecurity: (listener: string) => PeerSecurity
+  /** Loads the options for https endpoints of etcd. Rejects with TlsConfigError. */
+  readonly openEtcdTls: () => Promise<() => TlsClientOptions>
 }
 
-export interface NodeStorage extends Pick<LogDirs, 'first' | 'metadata'> {
+/** Where the metadata log is: one of log.dirs, or a directory of its own, which is then locked here. */
+export interface MetadataDirectory {
+  readonly path: string
+  readonly directoryId: string
+  /** False for a separate metadata directory: log.dirs may have changed, so its log is scanned at every start. */
+  readonly wasCleanShutdown: boolean
+  readonly lock: DiskLock | null
+}
+
+export interface NodeStorage {
   readonly environment: StorageEnvironment
-  readonly directories: LogDirs['online']
+  /** The log directories that are online. */
+  readonly directories: readonly LogDirectory[]
+  /** The directory with the metadata log, or the first one if the metadata log has its own directory. */
+  readonly first: LogDirectory
+  /** null on a node that keeps no metadata log. */
+  readonly metadata: MetadataDirectory | null
   readonly clusterId: string
 }
 

@@ -7,7 +7,6 @@ import { sessionTimeoutMs } from '../../config/session-timing.ts'
 import { RegistrationError } from '../../metadata/broker-lifecycle.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
 import type { LogMark } from '../../metadata/observer.ts'
-import { hasClusterId } from '../../replication/log-dirs/open-log-dirs.ts'
 import { Controller } from '../controller.ts'
 import type { MetadataHome, NodeContext, NodeEndpoints, NodeStorage, OpenHome } from './backend.ts'
 import { EtcdChannel } from './etcd/channel.ts'
@@ -29,9 +28,7 @@ interface Connected {
 export async function etcdHome(node: NodeContext): Promise<MetadataHome> {
   const { host, config, shutdownHooks } = node
   const endpoints = etcdEndpoints(config.get('milena.etcd.endpoints'))
-  const tls = endpoints.some(({ isTls }) => isTls)
-    ? await (await import('../../security/tls/etcd-tls.ts')).openEtcdTls(node)
-    : undefined
+  const tls = endpoints.some(({ isTls }) => isTls) ? await node.openEtcdTls() : undefined
   const slowdown = new EtcdSlowdown(host.clock, node.starvation)
   const client = new EtcdClient(host, endpoints, { tls, login: loginOf(node) }, () => slowdown.factor)
   shutdownHooks.push(() => client.close())
@@ -39,7 +36,7 @@ export async function etcdHome(node: NodeContext): Promise<MetadataHome> {
   const join = new EtcdJoin(node, store, () => survivorIds(client, store.keys))
   return {
     isLocal: hasOwnMetadata(host.disk, config),
-    clusterIdForNewDirectories: async () => (hasClusterId(host.disk, config) ? null : join.clusterId()),
+    clusterIdForNewDirectories: () => join.clusterId(),
     open: async (storage, own) => open(node, { client, store, slowdown }, storage, own, await join.admit(storage, own)),
   }
 }

@@ -8,7 +8,6 @@ import { RegistrationError } from '../../metadata/broker-lifecycle.ts'
 import { ControllerUnavailable } from '../../metadata/controller-channel.ts'
 import { OutageLog } from '../../metadata/outage-log.ts'
 import { RemoteChannel } from '../../network/peers/remote-channel.ts'
-import { hasClusterId } from '../../replication/log-dirs/open-log-dirs.ts'
 import type { MetadataHome, NodeContext } from './backend.ts'
 import { mark, refuseMarkedDirectories } from './marker.ts'
 
@@ -29,8 +28,7 @@ export function remoteHome(node: NodeContext): MetadataHome {
   }
   return {
     isLocal: false,
-    // Directories that have an id are opened without the controllers, so that their errors are reported at once.
-    clusterIdForNewDirectories: async () => (hasClusterId(host.disk, config) ? null : clusterId()),
+    clusterIdForNewDirectories: clusterId,
     async open(storage) {
       const theirs = await clusterId()
       const copy = new (await import('./broker-copy.ts')).BrokerCopy(node, channel, storage)

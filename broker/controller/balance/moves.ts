@@ -8,8 +8,9 @@
 //                         └── a user cancels it ────────────────────────────────────┘
 
 import { addedReplicas } from '../../../client/planner/layout.ts'
+import { notesText } from '../../../protocol/controller-notes.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { automaticMoves, brokerNotes, notesText, topicNotes } from '../../metadata/controller-notes.ts'
+import { automaticMoves, brokerNotes, topicNotes } from '../../metadata/controller-notes.ts'
 import { hasInlet, inletName } from '../../metadata/derived-topics.ts'
 import { type MetadataImage, type PartitionImage, RESOURCE } from '../../metadata/image.ts'
 import type { MetadataRecord } from '../../metadata/records.ts'

@@ -1,6 +1,7 @@
 // Collects one decision's changes to the controller's notes, and turns them into one record for each resource.
 
-import { type AutomaticMove, NOTES, type Notes, notesIn, notesText } from '../../metadata/controller-notes.ts'
+import { type AutomaticMove, NOTES, type Notes, notesText } from '../../../protocol/controller-notes.ts'
+import { notesIn } from '../../metadata/controller-notes.ts'
 import { ConfigsImage, type MetadataImage, RESOURCE } from '../../metadata/image.ts'
 import type { MetadataRecord } from '../../metadata/records.ts'
 import { recordMaker } from '../decision.ts'

@@ -5,7 +5,6 @@ import { Latencies } from '../../../host/metrics/latencies.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { DELAY_TARGET_ID, VIEW_SOURCE_ID } from '../../metadata/derived-topics.ts'
 import { RESOURCE, type TopicImage } from '../../metadata/image.ts'
-import type { DelayReport, MoverReport } from '../../metrics/delay-families.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { RecordFilter } from '../share/selection.ts'
 import { appendMoved } from './append-moved.ts'
@@ -17,6 +16,23 @@ import { MovesStore } from './moves-store.ts'
 import type { DelayParts } from './parts.ts'
 import { moveKey } from './progress.ts'
 import { ViewSelector } from './view-selector.ts'
+
+/** What /metrics shows of one mover. */
+export interface MoverReport {
+  /** The topic that is written to. */
+  readonly topic: string
+  /** The partition that is read. */
+  readonly partition: number
+  /** null for a view. */
+  readonly waiting: number | null
+  readonly unread: number
+  readonly isRetrying: boolean
+}
+
+export interface DelayReport {
+  readonly lateness: Latencies
+  reports(): Iterable<MoverReport>
+}
 
 export class Movers implements DelayReport {
   readonly lateness = new Latencies()

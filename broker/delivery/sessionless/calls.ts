@@ -115,3 +115,15 @@ export const AcknowledgeRecords = privateCall('AcknowledgeRecords', V0, acknowle
   errorCode: int16(),
   outcomes: array(int8()),
 })
+
+export interface ReceiveOptions {
+  readonly maxRecords: number
+  /** For keys, values and headers together. A single larger record is returned alone. */
+  readonly maxPayloadSize: number
+  readonly lockDurationMs: number
+  readonly waitMs: number
+  /** Names the consumer to people who look at the locks. */
+  readonly holder?: string
+  /** Records that are acquired after the abort are given back. */
+  readonly signal?: AbortSignal | undefined
+}

@@ -10,6 +10,7 @@ import type { TopicImage } from '../../metadata/image.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import type { SharePartitions } from '../share/share-partitions.ts'
 import { acquire, claim } from './acquire.ts'
+import type { ReceiveOptions } from './calls.ts'
 import * as call from './calls.ts'
 import { type Acquired, type InFlight, type Lease, OUTCOME, type Subscription } from './calls.ts'
 import { describeInFlight, inFlightError } from './describe-in-flight.ts'
@@ -22,18 +23,6 @@ export interface LeasesOptions extends Omit<LeaderContext, 'partitions'> {
   readonly nodeId: number
   readonly calls: PrivateCalls
   readonly shares: SharePartitions
-}
-
-export interface ReceiveOptions {
-  readonly maxRecords: number
-  /** For keys, values and headers together. A single larger record is returned alone. */
-  readonly maxPayloadSize: number
-  readonly lockDurationMs: number
-  readonly waitMs: number
-  /** Names the consumer to people who look at the locks. */
-  readonly holder?: string
-  /** Records that are acquired after the abort are given back. */
-  readonly signal?: AbortSignal | undefined
 }
 
 /** A notification is lost when its sender crashes, so the leaders are asked again this often. */

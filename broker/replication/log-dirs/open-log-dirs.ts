@@ -6,7 +6,7 @@
 // would find an empty broker. (Kafka does that with a static quorum, and waits for ever with a dynamic one.) Source:
 // LogManager.createAndValidateLogDirs, KafkaRaftServer.initializeLogDirs.
 
-import { type Disk, DiskError, type DiskLock } from '../../../host/disk.ts'
+import { type Disk, DiskError } from '../../../host/disk.ts'
 import { claimDirectory } from '../../../storage/directory/claimed-directory.ts'
 import { LogDirectory } from '../../../storage/directory/log-directory.ts'
 import { readMetaProperties } from '../../../storage/directory/meta-properties.ts'
@@ -15,6 +15,7 @@ import { METADATA_LOG } from '../../../storage/file-names.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { logDirPath, logDirPaths } from '../../config/log-dir-path.ts'
+import type { MetadataDirectory } from '../../controller/backends/backend.ts'
 import { hasMetadataLog } from '../../controller/log-check.ts'
 
 /** The longest delay before an expired flush.ms is noticed. */
@@ -27,15 +28,6 @@ export interface LogDirs {
   readonly first: LogDirectory
   /** null on a node that keeps no metadata log. */
   readonly metadata: MetadataDirectory | null
-}
-
-/** Where the metadata log is: one of log.dirs, or a directory of its own, which is then locked here. */
-export interface MetadataDirectory {
-  readonly path: string
-  readonly directoryId: string
-  /** False for a separate metadata directory: log.dirs may have changed, so its log is scanned at every start. */
-  readonly wasCleanShutdown: boolean
-  readonly lock: DiskLock | null
 }
 
 /** `onOpen` is called for each directory before the next is opened. Throws DiskError, StorageFault. */

@@ -5,10 +5,10 @@
 // It may begin with y instead of n, as in SCRAM.
 // Extensions (KIP-342) are accepted and ignored, as by Kafka's validator. Source: OAuthBearerSaslServer.
 
+import { SEPARATOR } from '../../../client/connection/sasl/client.ts'
 import { unescapeName } from '../../../client/connection/sasl/scram-messages.ts'
 import { type Identity, NO_CHANNEL_BINDING, refusal, type ServerExchange } from './mechanism.ts'
 
-export const SEPARATOR = '\x01'
 const INVALID_TOKEN = '{"status":"invalid_token"}'
 
 /** `validate` resolves to the reason if the token is not valid. */

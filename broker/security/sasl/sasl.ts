@@ -1,7 +1,6 @@
 // The SASL of one node: the mechanisms of its listeners, and its own logins at other nodes. The assembly loads this
 // folder only if a listener uses SASL.
 
-import { configuredClient } from '../../../client/connection/sasl/client.ts'
 import { SCRAM_HASHES } from '../../../client/connection/sasl/scram-keys.ts'
 import { newNonce } from '../../../client/connection/sasl/scram-messages.ts'
 import { type SaslClient, SaslClientError } from '../../../client/connection/sasl-login.ts'
@@ -16,6 +15,7 @@ import { ListenerError } from '../../network/listeners.ts'
 import { SECURITY_PROTOCOLS } from '../../network/security-protocol.ts'
 import type { Logins } from '../logins.ts'
 import { type Authenticated, Authenticator, type SaslListener } from './authenticator.ts'
+import { configuredClient } from './configured-client.ts'
 import { dynamicSaslValues, withDynamicValues } from './dynamic-settings.ts'
 import { Endpoint } from './endpoint.ts'
 import { ignoredSettings } from './ignored-settings.ts'

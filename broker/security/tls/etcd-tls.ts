@@ -9,7 +9,9 @@ import { RENEWAL_CHECK_MS } from './node-tls.ts'
 import { underPrefix } from './settings.ts'
 
 /** The options follow changes of the stores' files. Rejects with TlsConfigError. */
-export async function openEtcdTls(node: NodeContext): Promise<() => TlsClientOptions> {
+export async function openEtcdTls(
+  node: Pick<NodeContext, 'config' | 'properties' | 'hostOf' | 'shutdownHooks'>,
+): Promise<() => TlsClientOptions> {
   const { config, properties, hostOf, shutdownHooks } = node
   const host = hostOf('network')
   const tls = await ListenerTls.load({

@@ -30,3 +30,9 @@ export const AlterShareGroupOffsetsResponse = response('AlterShareGroupOffsets',
   responses: array(AlterShareGroupOffsetsResponseTopic),
 })
 export type AlterShareGroupOffsetsResponse = Infer<typeof AlterShareGroupOffsetsResponse>
+
+/**
+ * Milena's own start offset in AlterShareGroupOffsets: offset 0, but only where the group has no state.
+ * Earlier releases take any negative offset to mean that share.auto.offset.reset decides.
+ */
+export const START_IF_UNSET = -1000n

@@ -5,11 +5,11 @@
 import { BROKER, type LocalClient } from '../../../broker/api/local-client/local-client.ts'
 import type { ServicePort } from '../../../broker/api/service-port.ts'
 import type { Term } from '../../../broker/coordinator/catalog/term.ts'
-import { START_IF_UNSET } from '../../../broker/coordinator/group/share/state-plans.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
 import type { Caller } from '../../../broker/security/audit/audit.ts'
 import { type AclBinding, PERMISSION } from '../../../protocol/acl.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
+import { START_IF_UNSET } from '../../../protocol/messages/share-groups/alter-share-group-offsets.ts'
 import type { Pattern } from './acls.ts'
 import type { Configs, WantedTopic } from './resources.ts'
 

@@ -5,6 +5,7 @@
 import type { NamedLogger } from '../../../../host/logging/loggers.ts'
 import { type ApiError, apiError } from '../../../../protocol/api-error.ts'
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
+import { NOTES } from '../../../../protocol/controller-notes.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import {
   CONFIG_SOURCE,
@@ -17,7 +18,6 @@ import {
   describeTopicValues,
 } from '../../../config/describe.ts'
 import { topicNameError } from '../../../controller/topic-names.ts'
-import { NOTES } from '../../../metadata/controller-notes.ts'
 import { RESOURCE } from '../../../metadata/image.ts'
 import type { ControlServices } from '../../services.ts'
 import { controlHandler } from '../handler.ts'

@@ -6,14 +6,10 @@
 import { apiError } from '../../../../protocol/api-error.ts'
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { START_IF_UNSET } from '../../../../protocol/messages/share-groups/alter-share-group-offsets.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
 import { initializeState } from '../../../coordinator/group/share/requests.ts'
-import {
-  type Alteration,
-  beginAlteration,
-  START_IF_UNSET,
-  stateInitialized,
-} from '../../../coordinator/group/share/state-plans.ts'
+import { type Alteration, beginAlteration, stateInitialized } from '../../../coordinator/group/share/state-plans.ts'
 import { coordinatorApiError } from '../../../coordinator/runtime/coordinator-errors.ts'
 import { ADDS_STATE } from '../../../coordinator/runtime/coordinator-runtime.ts'
 import type { TopicsImage } from '../../../metadata/image.ts'

@@ -55,12 +55,6 @@ export function knownState(machine: GroupMachine, groupId: string, reply: Reply<
   return NOTHING
 }
 
-/**
- * Milena's own start offset in AlterShareGroupOffsets: offset 0, but only where the group has no state.
- * Earlier releases take any negative offset to mean that share.auto.offset.reset decides.
- */
-export const START_IF_UNSET = -1000n
-
 /** The epoch at which a group without members has its offsets set. It may be a group that was not there before. */
 export interface Alteration {
   readonly refusal: ApiError | null

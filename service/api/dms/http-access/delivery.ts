@@ -1,7 +1,6 @@
 // Receives and acknowledges in a user's name. The group is a share group of the instance, and the locks are at the
 // partitions' leaders, so any node can serve any call.
 
-import { START_IF_UNSET } from '../../../../broker/coordinator/group/share/state-plans.ts'
 import {
   AcknowledgeRecords,
   type Lease,
@@ -16,6 +15,7 @@ import type { TopicDescription } from '../../../../client/admin/topics.ts'
 import { checked, hasCode } from '../../../../client/errors.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { START_IF_UNSET } from '../../../../protocol/messages/share-groups/alter-share-group-offsets.ts'
 import { unavailable } from '../../../errors.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
 import { badRequest, INSTANCE_ERROR } from '../../../instances/errors.ts'

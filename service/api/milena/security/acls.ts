@@ -1,10 +1,10 @@
 // Lists, creates and deletes ACLs, and explains a decision. The Kafka handlers write the audit records of changes.
 
 import { type Static, Type } from 'typebox'
-import { parseCidr } from '../../../../broker/metadata/acl-hosts.ts'
 import { Access } from '../../../../broker/security/acl/access.ts'
 import { aclMistake } from '../../../../client/admin/acl-mistakes.ts'
 import { type AclEntry, createAcls, deleteAcls, listAcls } from '../../../../client/admin/acls.ts'
+import { parseCidr } from '../../../../host/ip-address.ts'
 import {
   describeAcl,
   OPERATION,

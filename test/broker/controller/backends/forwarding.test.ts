@@ -1,7 +1,8 @@
 // Admin requests at a broker whose controller is another Milena.
 
 import t from 'tap'
-import { decodeAddress, encodeAddress, encodeEnvelope } from '../../../../broker/metadata/envelope.ts'
+import { decodeAddress, encodeEnvelope } from '../../../../broker/metadata/envelope.ts'
+import { encodeAddress } from '../../../../host/ip-address.ts'
 import { apis } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { batchOf } from '../../../harness/broker.ts'

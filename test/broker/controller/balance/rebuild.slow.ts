@@ -1,10 +1,10 @@
 // The controller rebuilds the replicas of a node that stays down, and fills new nodes.
 
 import t from 'tap'
-import { NOTES } from '../../../../broker/metadata/controller-notes.ts'
 import { describeAutomaticMoves } from '../../../../client/admin/automatic-moves.ts'
 import { unregisterBroker } from '../../../../client/admin/cluster.ts'
 import { cancelReassignments, listUserReassignments } from '../../../../client/admin/reassignments.ts'
+import { NOTES } from '../../../../protocol/controller-notes.ts'
 import { Balanced, DELAY_MS, RATE, RECORD_COUNT, SLOW } from './balanced.ts'
 
 const FAST = { [RATE]: '1000000000' }

@@ -1,0 +1,53 @@
+// What the controller remembers about a topic, a broker or the cluster beyond Kafka's own records. The notes are JSON
+// in a config of their subject, so they are written in the same batch as the change that they describe, and reach the
+// next controller. No client can change them, and DescribeConfigs shows them only when they are asked for by name.
+
+export const NOTES = 'milena.controller.notes'
+const FORMAT = 1
+
+export const MOVE_REASONS = ['rebuild', 'growth', 'balance'] as const
+export type MoveReason = (typeof MOVE_REASONS)[number]
+
+/** A reassignment that the controller has started by itself. The note is removed shortly after the move has ended. */
+export interface AutomaticMove {
+  readonly reason: MoveReason
+  readonly from: readonly number[]
+  readonly to: readonly number[]
+}
+
+/** By partition index. */
+export type AutomaticMoves = Readonly<Record<string, AutomaticMove>>
+
+export interface Notes {
+  /** On a topic: the moves that the controller has started by itself. */
+  readonly moves?: AutomaticMoves | undefined
+  /** On a topic: the brokers from which a user has taken one of its replicas or preferred leaderships. */
+  readonly vacated?: readonly number[] | undefined
+  /** On a topic: a user has lowered its replication factor, or has named its replicas at its creation. */
+  readonly hasChosenReplicas?: true | undefined
+  /** On a topic or the cluster: a user has asked for a min.insync.replicas of 1, or has deleted the config. */
+  readonly hasChosenMinIsr?: true | undefined
+  /** On a broker: a user has moved its last replica away. */
+  readonly isDrained?: true | undefined
+}
+
+export const NO_NOTES: Notes = {}
+
+/** Notes of another format count as none. So does other text, which Kafka's controller lets a client store. */
+export function parseNotes(text: string | null | undefined): Notes {
+  if (text === null || text === undefined) return NO_NOTES
+  try {
+    const { format, ...notes } = JSON.parse(text) ?? {}
+    return format === FORMAT ? notes : NO_NOTES
+  } catch (error) {
+    if (error instanceof SyntaxError) return NO_NOTES
+    throw error
+  }
+}
+
+/** null if the notes are empty. */
+export function notesText(notes: Notes): string | null {
+  const isEmpty = (value: unknown) => value === undefined || (value !== true && Object.keys(value ?? {}).length === 0)
+  const kept = Object.entries(notes).filter(([, value]) => !isEmpty(value))
+  return kept.length === 0 ? null : JSON.stringify({ format: FORMAT, ...Object.fromEntries(kept) })
+}
