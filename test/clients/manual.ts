@@ -23,7 +23,21 @@ import { join } from 'node:path'
 import { milenaCommand } from './built.ts'
 import { Child, expect, Report } from './harness.ts'
 
-const PAGES = ['README.md', 'docs/start/first-topic.md', 'docs/start/first-queue.md', 'docs/start/first-instance.md']
+const PAGES = [
+  'README.md',
+  'docs/start/first-topic.md',
+  'docs/start/first-queue.md',
+  'docs/start/first-instance.md',
+  'docs/guides/audit.md',
+  'docs/guides/balancing.md',
+  'docs/guides/cluster.md',
+  'docs/guides/configure.md',
+  'docs/guides/encryption.md',
+  'docs/guides/etcd.md',
+  'docs/guides/monitor.md',
+  'docs/guides/sasl.md',
+  'docs/guides/security.md',
+]
 
 const checkout = join(import.meta.dirname, '..', '..')
 const ISOLATED = ['--net', '--pid', '--fork', '--kill-child', '--mount-proc']

@@ -20,7 +20,6 @@ const report = new Report('secured-cluster')
 const tools = await KafkaTools.resolve()
 const commands = {
   milena: [process.execPath, ...milenaCommand(checkout)],
-  'kafka-configs': tools.commandLine('kafka-configs'),
   'kafka-acls': tools.commandLine('kafka-acls'),
 }
 for (const [name, words] of Object.entries(commands)) {
@@ -30,7 +29,9 @@ for (const [name, words] of Object.entries(commands)) {
 }
 
 const manual = readFileSync(join(checkout, 'docs/guides/security.md'), 'utf8')
-const [setup = '', usage = ''] = Array.from(manual.matchAll(/^```sh\n(.*?)\n```/gms), ([, block]) => block)
+const blocks = Array.from(manual.matchAll(/^```sh\n(.*?)\n```/gms), ([, block]) => block)
+const setup = blocks.slice(0, -1).join('\n')
+const usage = blocks.at(-1) ?? ''
 const shell = (script: string) => ['-eo', 'pipefail', '-c', `PATH='${bin}':$PATH\n${script}`]
 const port = () => cluster.lines.map((line) => /serves 127\.0\.0\.1:(\d+)\S* \(3 nodes\)/.exec(line)?.[1]).find(Boolean)
 const bash = (script: string, exitCode = 0) =>
@@ -40,13 +41,13 @@ const kcat = (user: string, password: string) =>
   'kcat -b 127.0.0.1:9092 -X security.protocol=SASL_SSL -X ssl.ca.location=cert.pem ' +
   `-X sasl.mechanism=SCRAM-SHA-512 -X sasl.username=${user} -X sasl.password=${password}`
 const asAlice = kcat('alice', 'alice-secret')
-const readAudit = `${kcat('admin', '$(cat password)')} -C -e -q -t __milena_audit`
+const adminPassword = `$(grep jaas admin.properties | cut -d '"' -f 4)`
+const readAudit = `${kcat('admin', adminPassword)} -C -e -q -t __milena_audit`
 
 // With exec, the signal below reaches the cluster and not the shell.
 const cluster = new Child('bash', shell(setup.replace(':9092', ':0').replace(/^milena cluster/m, 'exec $&')), { cwd })
 try {
-  const isUp = await report.check('ten lines start a cluster', async () => {
-    assert.equal(setup.split('\n').length, 10)
+  const isUp = await report.check('the printed files start a cluster', async () => {
     await until('the ready line', () => port() !== undefined || !cluster.running, LIMIT_MS)
     assert.ok(cluster.running, cluster.lines.join('\n'))
   })
@@ -61,8 +62,12 @@ process.exitCode = report.failed === 0 ? 0 : 1
 
 async function useCluster(): Promise<void> {
   await report.check('the tools add a user and her ACLs, and the audit log is intact', async () => {
+    await bash(`sed -i 's/^bootstrap.servers=.*/bootstrap.servers=127.0.0.1:9092/' admin.properties`)
     await bash(`until ${readAudit} | grep node-start; do sleep 0.2; done`)
-    expect(await bash(usage), /principal=User:alice, host=\*, operation=WRITE/, /^\d+ records, intact$/m)
+    await bash(usage)
+    const acls = await bash('kafka-acls --bootstrap-server 127.0.0.1:9092 --command-config admin.properties --list')
+    expect(acls, /principal=User:alice, host=\*, operation=WRITE/)
+    expect(await bash(`${readAudit} | milena audit verify`), /^\d+ records, intact$/m)
   })
   await report.check('she may produce to her topics, and to no others', async () => {
     await bash(`echo hello | ${asAlice} -P -t orders-1`)
