@@ -1,5 +1,5 @@
 // The property names of librdkafka, which kcat and the Python and .NET clients use, as those of Kafka's Java client.
-// Source: librdkafka's docs/guides/configure.md.
+// Source: librdkafka's reference of properties.
 
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
