@@ -138,8 +138,9 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     file: 'broker/controller/directories.ts',
     original: 'isEmptied || hasFailed ?',
     broken: 'hasFailed ?',
-    workloads: ['records'],
-    faults: ['blackout', 'wipe'],
+    workloads: [],
+    faults: [],
+    test: 'test/broker/controller/directories.test.ts',
   },
   'a coordinator responds only when its records are committed': {
     file: 'broker/coordinator/runtime/replica-partition.ts',
