@@ -12,7 +12,10 @@ function documentOf(body, response = object({})) {
 
 t.test('a request may become more liberal, and a response may gain fields', async (t) => {
   const older = documentOf(object({ name: { ...TEXT, maxLength: 5 }, mode: { enum: ['a'] } }, ['name']))
-  const newer = documentOf(object({ name: TEXT, mode: { enum: ['a', 'b'] }, more: TEXT }), object({ id: TEXT }, ['id']))
+  const newer = documentOf(
+    object({ name: TEXT, mode: { ...TEXT, enum: ['a', 'b'] }, more: TEXT }),
+    object({ id: TEXT }, ['id']),
+  )
   t.strictSame(breakingChanges(older, newer), [])
   t.strictSame(breakingChanges(newer, older), [
     'POST /a: body.name is required',

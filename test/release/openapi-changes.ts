@@ -43,8 +43,10 @@ function typesOf(schema: Json): Json[] | null {
   return schema.anyOf ?? (Array.isArray(schema.type) ? schema.type.map((type: string) => ({ ...schema, type })) : null)
 }
 
+/** An enumeration means the same whether or not it states the type of its values. */
 function variantsOf(schema: Json): Json[] {
-  return typesOf(schema) ?? schema.enum?.map((one: Json) => ({ const: one, type: schema.type })) ?? [schema]
+  const exactly = (one: Json) => ({ const: one, type: one === null ? 'null' : typeof one })
+  return typesOf(schema) ?? schema.enum?.map(exactly) ?? [schema]
 }
 
 const fits = (changes: Iterable<string>): boolean => [...changes].length === 0
