@@ -119,7 +119,7 @@ export async function assemble(
   await checkHosts(machine.network, plan)
   const home = await chooseHome(base)
   // Directories that have an id are opened without the controllers, so that their errors are reported at once.
-  const isFormatted = !home.isLocal && hasClusterId(machine.disk, base.config)
+  const isFormatted = home.asksOthersForClusterId && hasClusterId(machine.disk, base.config)
   const storage = openStorage(base, home, isFormatted ? null : await home.clusterIdForNewDirectories())
   resumeClock(base, storage)
   const audit = await openAudit(base, storage)

@@ -66,6 +66,8 @@ export interface NodeEndpoints {
 export interface MetadataHome {
   /** Whether the metadata log is on this node's disks. */
   readonly isLocal: boolean
+  /** Asking may create a cluster in etcd, so a node whose directories have a cluster id must not ask. */
+  readonly asksOthersForClusterId?: true
   /** The id that new log directories take; null for a new random one. Called before any directory is opened. */
   clusterIdForNewDirectories(): Promise<string | null>
   /** Called once the log directories are locked and the ports bound. Throws if they belong to another cluster. */

@@ -36,6 +36,7 @@ export async function etcdHome(node: NodeContext): Promise<MetadataHome> {
   const join = new EtcdJoin(node, store, () => survivorIds(client, store.keys))
   return {
     isLocal: hasOwnMetadata(host.disk, config),
+    asksOthersForClusterId: true,
     clusterIdForNewDirectories: () => join.clusterId(),
     open: async (storage, own) => open(node, { client, store, slowdown }, storage, own, await join.admit(storage, own)),
   }

@@ -28,6 +28,7 @@ export function remoteHome(node: NodeContext): MetadataHome {
   }
   return {
     isLocal: false,
+    asksOthersForClusterId: true,
     clusterIdForNewDirectories: clusterId,
     async open(storage) {
       const theirs = await clusterId()
