@@ -39,4 +39,6 @@ export interface ActiveCaller extends Caller {
 export interface ProjectCaller extends ActiveCaller {
   readonly project: Named
   readonly role: Role
+  /** Returns the caller as it is now. */
+  confirm(): ProjectCaller
 }

@@ -1,6 +1,8 @@
 // Builds a long text as UTF-8 bytes, outside the JavaScript heap. Escaped as JSON, a value of 16 MiB can be a string of
 // several times that size, and each concatenation would copy it.
 
+import { isUtf8 } from 'node:buffer'
+
 /** A multiple of 3, so that only the last piece of base64 has padding. */
 const PIECE_SIZE = 48 * 1024
 const MAX_CONTINUATION_BYTES = 3
@@ -62,4 +64,15 @@ export function hasControlCharacters(bytes: Uint8Array): boolean {
     if (byte < 0x20 && byte !== 0x09 && byte !== 0x0a && byte !== 0x0d) return true
   }
   return false
+}
+
+/** At most `maxSize` bytes, without the start of a UTF-8 character whose end is cut off. */
+export function beginningOf(bytes: Uint8Array, maxSize: number): Uint8Array {
+  if (bytes.length <= maxSize) return bytes
+  for (let end = maxSize; end >= maxSize - MAX_CONTINUATION_BYTES; end--) {
+    const isContinuation = (bytes[end]! & 0xc0) === 0x80
+    if (!isContinuation && isUtf8(bytes.subarray(0, end))) return bytes.subarray(0, end)
+    if (!isContinuation) break
+  }
+  return bytes.subarray(0, maxSize)
 }

@@ -14,6 +14,7 @@ import { cloudEyeRoutes } from './cloud-eye/routes.ts'
 import { ctsRoutes } from './cts/routes.ts'
 import { instanceRoutes } from './dms/instances/table.ts'
 import { withAuditedNames } from './dms/queues/audited-names.ts'
+import { queueErrors } from './dms/queues/errors.ts'
 import { queueRoutes } from './dms/queues/table.ts'
 import { accessKeyRoutes } from './keystone/access-keys.ts'
 import { discoveryRoutes } from './keystone/discovery.ts'
@@ -79,5 +80,5 @@ export function createDispatcher({ identity, counts, keys, queues }: RunningPart
     ...keyRoutes(identity, keys),
     ...dataKeyRoutes(identity, keys),
   ]
-  return new Dispatcher(queues, withOpenApi(routes), authenticator, counts, [])
+  return new Dispatcher(queues, withOpenApi(routes), authenticator, counts, [queueErrors])
 }

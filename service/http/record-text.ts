@@ -16,7 +16,6 @@ export const MAX_SHOWN_SIZE = 16 * 1024 * 1024
 const MAX_STRING_SIZE = 16 * 1024
 /** JSON takes six bytes for a control character, so a larger value with any is shown as base64. */
 const MAX_ESCAPED_SIZE = 1024 * 1024
-const MAX_CONTINUATION_BYTES = 3
 
 export function encodingOf(bytes: Uint8Array): TextEncoding {
   return isUtf8(bytes) && (bytes.length <= MAX_ESCAPED_SIZE || !hasControlCharacters(bytes)) ? 'utf8' : 'base64'
@@ -28,15 +27,4 @@ export function jsonString(bytes: Uint8Array, encoding: TextEncoding): string | 
   const writer = new TextWriter()
   writeJsonString(writer, bytes, encoding)
   return new RawJson(writer.finish())
-}
-
-/** At most `maxSize` bytes, without the start of a UTF-8 character whose end is cut off. */
-export function beginningOf(bytes: Uint8Array, maxSize: number): Uint8Array {
-  if (bytes.length <= maxSize) return bytes
-  for (let end = maxSize; end >= maxSize - MAX_CONTINUATION_BYTES; end--) {
-    const isContinuation = (bytes[end]! & 0xc0) === 0x80
-    if (!isContinuation && isUtf8(bytes.subarray(0, end))) return bytes.subarray(0, end)
-    if (!isContinuation) break
-  }
-  return bytes.subarray(0, maxSize)
 }

@@ -31,7 +31,7 @@ export function formatCursor({ order, topicId, ranges }: Cursor): string {
   return [order, topicId, ...parts].join('~')
 }
 
-/** Throws ApiFailure. */
+/** Throws CommonError. */
 export function parseCursor(text: string, topic: { readonly id: string; readonly partitionCount: number }): Cursor {
   const malformed = () => invalid('The cursor is not one that a scan has returned.')
   const [order, topicId, ...parts] = text.split('~')

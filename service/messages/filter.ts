@@ -5,8 +5,8 @@ import { JsonSource } from '../../client/records/json-source.ts'
 import { bufferOf } from '../../client/records/text-writer.ts'
 import type { LogRecord } from '../../protocol/records/log-record.ts'
 import { LABEL_HEADER } from '../../protocol/records/queue-headers.ts'
-import type { Filter } from '../api/milena/messages/schemas.ts'
 import { invalid } from '../errors.ts'
+import type { Filter } from './request.ts'
 
 type Content = Pick<LogRecord, 'key' | 'value' | 'headers'>
 type Condition = (record: Content) => boolean
@@ -20,7 +20,7 @@ const MAX_JSON_DEPTH = 1000
 const PIECE_SIZE = 256 * 1024
 const PIECE_OVERLAP = 16 * 1024
 
-/** Throws ApiFailure. */
+/** Throws CommonError. */
 export function matcherOf(filter: Filter = {}): Condition {
   const { text, key, header_name: name, header_value: value, label, json_path: path, json_value: wanted } = filter
   if (wanted !== undefined && path === undefined) throw invalid('A filter with json_value needs json_path.')

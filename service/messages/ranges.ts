@@ -4,11 +4,11 @@ import { clamp } from '../../client/admin/lag.ts'
 import { describeTopic, isOffline, selectPartitions } from '../../client/admin/topics.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { resolveRanges } from '../../client/records/ranges.ts'
-import { DEFAULT_PAGE_SIZE, type ScanRequest } from '../api/milena/messages/schemas.ts'
 import { invalid, unavailable } from '../errors.ts'
 import { type Cursor, formatCursor, parseCursor, type Range } from './cursor.ts'
+import { DEFAULT_PAGE_SIZE, type ScanRequest } from './request.ts'
 
-/** `tailCursor` is null unless the scan begins. Rejects with ApiFailure or ClientError. */
+/** `tailCursor` is null unless the scan begins. Rejects with CommonError or ClientError. */
 export async function positionOf(
   kafka: KafkaClient,
   name: string,

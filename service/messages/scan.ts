@@ -6,10 +6,10 @@
 
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { ConsumedRecord } from '../../client/records/record.ts'
-import { DEFAULT_PAGE_SIZE, type ScanRequest } from '../api/milena/messages/schemas.ts'
 import { type Cursor, formatCursor, type Range } from './cursor.ts'
 import { matcherOf } from './filter.ts'
 import { positionOf } from './ranges.ts'
+import { DEFAULT_PAGE_SIZE, type ScanRequest } from './request.ts'
 import { type Reading, readBackwards, readForwards, type Window } from './window.ts'
 
 export interface ScanOptions<Shown> {

@@ -5,15 +5,20 @@ import type { ServicePort } from '../../broker/api/service-port.ts'
 import { Access } from '../../broker/security/acl/access.ts'
 import type { Denial } from '../../broker/security/audit/audit.ts'
 import type { ProjectCaller } from '../caller.ts'
-import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
+import { CommonError } from '../errors.ts'
 import { type Group, type Queue, topicOf } from './definition.ts'
-import { badRequest, QUEUE_ERROR, unknownGroup, unknownQueue } from './errors.ts'
+import { QueueError, unknownGroup, unknownQueue } from './errors.ts'
 import { ACTIONS, type Action, effectOf, isVisibleTo, kafkaResource } from './policies.ts'
 import type { QueueStore } from './store.ts'
 
 const SYNC_TIMEOUT_MS = 3000
 /** The first use of a share group in a cluster also creates the coordinators' topics. */
 const READY_TIMEOUT_MS = 15_000
+
+export interface GroupIds {
+  readonly queueId: string
+  readonly groupId: string
+}
 
 export interface QueueGroup {
   readonly queue: Queue
@@ -75,11 +80,7 @@ export class QueueAccess {
   }
 
   /** As `queue`. */
-  async group(
-    caller: ProjectCaller,
-    action: Action,
-    { queue_id: queueId, group_id: groupId }: { readonly queue_id: string; readonly group_id: string },
-  ): Promise<GrantedGroup> {
+  async group(caller: ProjectCaller, action: Action, { queueId, groupId }: GroupIds): Promise<GrantedGroup> {
     const isWanted = ({ id }: Group) => id === groupId
     if (!(await this.queue(caller, action, queueId)).groups.some(isWanted)) await this.#sync(caller)
     const allowedGroup = (): GrantedGroup => {
@@ -93,12 +94,26 @@ export class QueueAccess {
     return allowedGroup()
   }
 
+  /** As `queue`, and then waits until the queue can be used. */
+  async readyQueue(caller: ProjectCaller, action: Action, queueId: string): Promise<Queue> {
+    const queue = await this.queue(caller, action, queueId)
+    await this.whenReady(queue)
+    return queue
+  }
+
+  /** As `group`, and then waits until the group can be used. */
+  async readyGroup(caller: ProjectCaller, action: Action, ids: GroupIds): Promise<GrantedGroup> {
+    const found = await this.group(caller, action, ids)
+    await this.whenReady(found.queue, found.group)
+    return found
+  }
+
   /** Resolves when the resources of the queue, and of the group if one is given, can be used at this node. */
   async whenReady({ id }: Queue, group?: Group): Promise<void> {
     const version = group?.version ?? 1
     if (this.#store.isApplied(id, version)) return
     if (!(await this.#store.whenApplied(id, version, READY_TIMEOUT_MS))) {
-      throw badRequest(QUEUE_ERROR.beingCreated, 'The queue or its group is being created. Try again shortly.')
+      throw new QueueError('being-created')
     }
     if (this.#store.get(id) === undefined) throw unknownQueue(id)
   }
@@ -122,7 +137,7 @@ export class QueueAccess {
     // A trace in the caller's project would reveal that the queue exists, and its topic names the owner.
     this.#services.audit.denied(isVisible ? caller : { ...caller, auditProjectId: undefined }, denial)
     if (!isVisible) throw unknownQueue(queue.id)
-    throw new ApiFailure(403, DMS_ERROR.denied, `${denial.api} is denied on this queue: ${denial.reason}.`)
+    throw new CommonError('denied', `${denial.api} is denied on this queue: ${denial.reason}.`)
   }
 
   #denial(caller: ProjectCaller, action: Action, queue: Queue, group: Group | undefined): Denial | null {

@@ -2,6 +2,7 @@
 // node and survive restarts. docs/reference/queues.md says when they are bounds.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { ProjectCaller } from '../caller.ts'
 import { ServiceError } from '../errors.ts'
 import type { QueueGroup } from './access.ts'
 import { committedOffsets } from './consumer-groups.ts'
@@ -58,7 +59,21 @@ export function groupCounters(context: QueueContext, queue: Queue, group: Group)
   })
 }
 
-/** By partition. Throws ApiFailure. */
+/** null while a counter is unavailable. Counts only the groups that the caller may see. */
+export async function backlogOf(context: QueueContext, caller: ProjectCaller, queue: Queue) {
+  const visible = queue.groups.filter((group) => context.access.allows(caller, 'GetGroups', queue, group))
+  const all = await Promise.all(visible.map((group) => groupCounters(context, queue, group)))
+  const known = all.filter((counters) => counters !== null)
+  if (known.length === 0 || known.length < all.length) return null
+  // A broadcast group's own position does not move when its subscribers acknowledge.
+  const backlogs = known.flatMap(({ available }, index) => (visible[index]!.isBroadcast ? [] : available))
+  return {
+    available: backlogs.length === 0 ? undefined : Math.max(...backlogs),
+    availableDeadLetters: known.reduce((sum, { availableDeadLetters }) => sum + availableDeadLetters, 0),
+  }
+}
+
+/** By partition. Throws ServiceError. */
 export async function groupLags(context: QueueContext, target: QueueGroup, extent: Extent): Promise<number[]> {
   const committed = await committedOffsets(context, target)
   if (committed === null) return shareLags(context, target.group.id, extent)

@@ -6,7 +6,7 @@ import type { GrantedGroup } from './access.ts'
 import { committedOffsets } from './consumer-groups.ts'
 import type { QueueContext } from './context.ts'
 import { type Group, type LabelRule, labelRuleOf } from './definition.ts'
-import { badRequest, QUEUE_ERROR, unknownGroup } from './errors.ts'
+import { QueueError, unknownGroup } from './errors.ts'
 
 /** Resolves when the group is a share group that delivers by this rule. */
 export async function useLabelRule(context: QueueContext, { caller, queue, group }: GrantedGroup, rule: LabelRule) {
@@ -15,7 +15,7 @@ export async function useLabelRule(context: QueueContext, { caller, queue, group
   let current = group
   if (group.labelRule === null || isConsumerGroup()) {
     checkRule(group.labelRule ?? configuredRule(context, group) ?? rule, rule)
-    if ((await committedOffsets(context, { queue, group })) !== null) throw usedByConsumers()
+    if ((await committedOffsets(context, { queue, group })) !== null) throw new QueueError('consumer-group')
     const { groups } = await store.update(caller, queue.id, (next) => {
       const latest = next.groups.find(({ id }) => id === group.id)
       if (latest === undefined || (latest.labelRule !== null && !isConsumerGroup())) return null
@@ -28,7 +28,7 @@ export async function useLabelRule(context: QueueContext, { caller, queue, group
   }
   checkRule(current.labelRule ?? rule, rule)
   await access.whenReady(queue, current)
-  if (isConsumerGroup()) throw usedByConsumers()
+  if (isConsumerGroup()) throw new QueueError('consumer-group')
 }
 
 /** A rule that was set with Kafka's tools, for the group's share consumers. */
@@ -41,8 +41,5 @@ function configuredRule({ services }: QueueContext, { id }: Group): LabelRule | 
 function checkRule(fixed: LabelRule, asked: LabelRule): void {
   if (fixed.match === asked.match && fixed.labels.join() === asked.labels.join()) return
   const rule = fixed.labels.length === 0 ? 'no tags' : `the tags ${fixed.labels.join(` ${fixed.match} `)}`
-  throw badRequest(QUEUE_ERROR.consumeFailed, `This group consumes with ${rule}. Another rule needs another group.`)
+  throw new QueueError('other-label-rule', `This group consumes with ${rule}. Another rule needs another group.`)
 }
-
-const usedByConsumers = () =>
-  badRequest(QUEUE_ERROR.consumeFailed, 'Kafka consumers use this group as a consumer group. REST needs a share group.')

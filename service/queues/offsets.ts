@@ -11,7 +11,7 @@ export const BEGINNING = -2
 const CONSUMER = -1
 const TIMEOUT_MS = 5000
 
-/** By partition. For a time after a partition's last message the offset is -1. Throws ApiFailure. */
+/** By partition. For a time after a partition's last message the offset is -1. Throws ServiceError. */
 export async function offsetsAt({ localClient }: QueueContext, topic: TopicImage, time: number): Promise<number[]> {
   const offsets = topic.partitions.map(() => -1)
   const byLeader = Map.groupBy(topic.partitions.keys(), (index) => topic.partitions[index]!.leader)

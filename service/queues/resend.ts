@@ -6,13 +6,13 @@ import { pause } from '../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { contentSizeOf, editHeaders, encodeHeaders } from '../../protocol/records/headers.ts'
 import { DEAD_LETTER_HEADERS, ONLY_GROUP_HEADER } from '../../protocol/records/queue-headers.ts'
-import { ServiceError } from '../errors.ts'
-import { type ApiFailure, DMS_ERROR } from '../http/failure.ts'
-import type { GrantedGroup, QueueGroup } from './access.ts'
+import type { ProjectCaller } from '../caller.ts'
+import { CommonError, ServiceError } from '../errors.ts'
+import type { GrantedGroup, GroupIds, QueueGroup } from './access.ts'
 import { type QueueContext, topicImage } from './context.ts'
 import { topicOf } from './definition.ts'
 import { deadLettersOf, MAX_PAYLOAD_SIZE } from './delivery.ts'
-import { badRequest, kafkaFailure } from './errors.ts'
+import { kafkaFailure, QueueError } from './errors.ts'
 import { type Cause, listLetters } from './inspect/sources.ts'
 import { textHeader } from './message-format.ts'
 import { END, offsetsAt } from './offsets.ts'
@@ -51,10 +51,13 @@ type Source = (maxRecords: number) => Promise<readonly LeasedRecord[] | null>
 /** Letters that somebody holds or has acknowledged are left out. `complete` is false if the time ran out. */
 export async function resend(
   context: QueueContext,
-  target: GrantedGroup,
+  caller: ProjectCaller,
+  ids: GroupIds,
   choice: Choice,
   { rate, signal }: ResendOptions,
 ) {
+  const target = await context.access.readyGroup(caller, 'ResendDeadLetters', ids)
+  checkChoice(choice)
   const { clock, timers } = context.services.host
   const letters = deadLettersOf(context, target)
   const next = await sourceOf(context, target, choice)
@@ -76,8 +79,20 @@ export async function resend(
   return { resent, complete: false }
 }
 
-/** Takes the same letters as `resend`. */
-export async function discard(context: QueueContext, target: GrantedGroup, choice: Choice, signal: AbortSignal) {
+/** Takes the same letters as `resend`, but all of them only with `isAll`, so that a misspelt choice loses nothing. */
+export async function discard(
+  context: QueueContext,
+  caller: ProjectCaller,
+  ids: GroupIds,
+  choice: Choice & { readonly isAll: boolean },
+  signal: AbortSignal,
+) {
+  // The same rights as receiving the letters and acknowledging them.
+  await context.access.group(caller, 'ConsumeDeadLetters', ids)
+  const target = await context.access.group(caller, 'AckDeadLetters', ids)
+  if (choice.isAll === ((choice.offsets ?? choice.cause) !== undefined)) throw new QueueError('letters-not-chosen')
+  await context.access.whenReady(target.queue, target.group)
+  checkChoice(choice)
   const { clock } = context.services.host
   const letters = deadLettersOf(context, target)
   const next = await sourceOf(context, target, choice)
@@ -96,6 +111,10 @@ export async function discard(context: QueueContext, target: GrantedGroup, choic
     throw withProgress(error, `Discarded before that: ${discarded}.`)
   }
   return { discarded, complete: false }
+}
+
+function checkChoice({ offsets, cause }: Choice): void {
+  if (offsets !== undefined && cause !== undefined) throw new QueueError('letters-chosen-twice')
 }
 
 function withProgress(error: unknown, progress: string): unknown {
@@ -197,12 +216,12 @@ async function appendCopies(
   index: number,
   groupId: string,
   letters: readonly LeasedRecord[],
-): Promise<ApiFailure | null> {
+): Promise<ServiceError | null> {
   const first = letters[0]!
   const tooLarge = () => {
     const advice = 'discard it, or choose the other letters by their offsets'
-    return badRequest(
-      DMS_ERROR.tooLarge,
+    return new CommonError(
+      'too-large',
       `The dead letter at offset ${first.offset} is too large for the queue; ${advice}.`,
     )
   }
@@ -217,7 +236,7 @@ async function appendCopies(
     }
   })
   const failure = await append(context, topic, index, copies)
-  return failure?.code === DMS_ERROR.tooLarge && letters.length === 1 ? tooLarge() : failure
+  return failure?.reason === 'too-large' && letters.length === 1 ? tooLarge() : failure
 }
 
 /** `what` begins the message of a failure. */

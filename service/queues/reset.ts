@@ -4,12 +4,14 @@
 import { BROKER } from '../../broker/api/local-client/local-client.ts'
 import type { TopicImage } from '../../broker/metadata/image.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
-import type { GrantedGroup } from './access.ts'
+import { invalid } from '../errors.ts'
+import type { GrantedGroup, QueueGroup } from './access.ts'
 import { committedOffsets } from './consumer-groups.ts'
 import { type QueueContext, topicImage } from './context.ts'
-import { type Queue, topicOf } from './definition.ts'
-import { badRequest, kafkaFailure } from './errors.ts'
+import { groupLags } from './counters.ts'
+import { topicOf } from './definition.ts'
+import { kafkaFailure, QueueError } from './errors.ts'
+import { groupState } from './inspect/delivery-state.ts'
 import { extentOf, offsetsAt } from './offsets.ts'
 
 /** Without `partition` all partitions move. An offset outside the log means its nearest end. */
@@ -22,12 +24,29 @@ type Position = { readonly partitionIndex: number; readonly startOffset: bigint 
 
 const HAS_MEMBERS: ReadonlySet<number> = new Set([ErrorCode.NON_EMPTY_GROUP, ErrorCode.UNKNOWN_MEMBER_ID])
 
-/** Where a reset would put the group. Changes nothing. */
-export async function planReset(context: QueueContext, queue: Queue, target: ResetTarget) {
+/** Where a reset would move the group in each partition, and its lag before and after. Changes nothing. */
+export async function previewReset(context: QueueContext, found: GrantedGroup, target: ResetTarget) {
+  const { extent, positions } = await planReset(context, found, target)
+  const lags = await groupLags(context, found, extent)
+  const moves = positions.map(async ({ partitionIndex: partition, startOffset }) => ({
+    partition,
+    // The leader's start offset, because the persisted one is an acknowledgement behind.
+    offset: Math.max(extent.starts[partition]!, (await groupState(context, found, partition)).startOffset),
+    newOffset: Number(startOffset),
+    lag: lags[partition]!,
+    newLag: extent.ends[partition]! - Number(startOffset),
+  }))
+  const partitions = await Promise.all(moves)
+  found.caller.confirm()
+  return partitions
+}
+
+async function planReset(context: QueueContext, { queue, group }: QueueGroup, target: ResetTarget) {
+  await context.access.whenReady(queue, group)
   const topic = topicImage(context, topicOf(queue))
   const indexes = partitionsOf(target, topic)
   if (indexes.some((index) => index >= topic.partitions.length)) {
-    throw badRequest(DMS_ERROR.invalidField, `The queue has the partitions 0 to ${topic.partitions.length - 1}.`)
+    throw invalid(`The queue has the partitions 0 to ${topic.partitions.length - 1}.`)
   }
   // The ends are read first, so that a message which arrives during the search by time is not skipped.
   const extent = await extentOf(context, topic)
@@ -51,13 +70,11 @@ function partitionsOf(target: ResetTarget, topic: TopicImage): number[] {
 }
 
 export async function reset(context: QueueContext, { caller, queue, group }: GrantedGroup, target: ResetTarget) {
-  const { extent, positions } = await planReset(context, queue, target)
+  const { extent, positions } = await planReset(context, { queue, group }, target)
   const move = (await committedOffsets(context, { queue, group })) === null ? moveShareGroup : moveConsumerGroup
   caller.confirm()
   const errorCode = await move(context, group.id, extent.topic, positions)
-  if (HAS_MEMBERS.has(errorCode)) {
-    throw new ApiFailure(409, DMS_ERROR.invalidField, 'Kafka consumers are members of the group. Stop them first.')
-  }
+  if (HAS_MEMBERS.has(errorCode)) throw new QueueError('group-has-members')
   if (errorCode !== ErrorCode.NONE) throw kafkaFailure('The position cannot be changed', errorCode)
 }
 

@@ -4,11 +4,13 @@ import { inletName } from '../../broker/metadata/derived-topics.ts'
 import type { TopicImage } from '../../broker/metadata/image.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { DELAY_HEADER } from '../../protocol/records/queue-headers.ts'
-import type { ApiFailure } from '../http/failure.ts'
+import type { ProjectCaller } from '../caller.ts'
+import { CommonError } from '../errors.ts'
 import { type QueueContext, topicImage } from './context.ts'
-import { type Queue, topicOf } from './definition.ts'
-import { kafkaFailure } from './errors.ts'
-import { type MessageRecord, textHeader } from './message-format.ts'
+import { isKafkaMode, topicOf } from './definition.ts'
+import { MAX_PAYLOAD_SIZE } from './delivery.ts'
+import { kafkaFailure, QueueError } from './errors.ts'
+import { type MessageRecord, payloadSize, textHeader } from './message-format.ts'
 
 /** Sends go to one partition for this long, so that concurrent ones share a batch and an fsync. */
 const STICKY_MS = 7
@@ -18,19 +20,36 @@ export interface Outgoing {
   readonly delayMs: number
 }
 
-/** Resolves to null for each message that is stored. Those with a delay succeed or fail together, as do the others. */
-export async function send(context: QueueContext, queue: Queue, messages: readonly Outgoing[]) {
+/**
+ * Resolves to null for each message that is stored. Those with a delay succeed or fail together, as do the others.
+ * `compose` runs once the caller is authorized. All messages are checked before any is stored.
+ */
+export async function send(
+  context: QueueContext,
+  caller: ProjectCaller,
+  queueId: string,
+  compose: () => readonly Outgoing[],
+) {
+  const queue = await context.access.queue(caller, 'ProduceMessages', queueId)
+  const messages = compose()
+  const size = messages.reduce((sum, { record }) => sum + payloadSize(record), 0)
+  if (size > MAX_PAYLOAD_SIZE) {
+    throw new CommonError('too-large', `The messages have ${size} bytes; the limit is ${MAX_PAYLOAD_SIZE}.`)
+  }
+  if (isKafkaMode(queue.mode) && messages.some(({ delayMs }) => delayMs > 0)) throw new QueueError('delay-not-allowed')
+  await context.access.whenReady(queue)
+  caller.confirm()
   const topic = topicImage(context, topicOf(queue))
   const index = choosePartition(context, topic)
-  const prompt = messages.filter(({ delayMs }) => delayMs === 0).map(({ record }) => record)
+  const immediate = messages.filter(({ delayMs }) => delayMs === 0).map(({ record }) => record)
   const delayed = messages
     .filter(({ delayMs }) => delayMs > 0)
     .map(({ record, delayMs }) => ({ ...record, headers: [...record.headers, textHeader(DELAY_HEADER, `${delayMs}`)] }))
-  const [promptFailure, delayedFailure] = await Promise.all([
-    append(context, topic.name, index, prompt),
+  const [immediateFailure, delayedFailure] = await Promise.all([
+    append(context, topic.name, index, immediate),
     append(context, inletName(topic.name), index, delayed),
   ])
-  return messages.map(({ delayMs }) => (delayMs === 0 ? promptFailure : delayedFailure))
+  return messages.map(({ delayMs }) => (delayMs === 0 ? immediateFailure : delayedFailure))
 }
 
 export async function append(
@@ -38,7 +57,7 @@ export async function append(
   topic: string,
   index: number,
   records: readonly MessageRecord[],
-): Promise<ApiFailure | null> {
+): Promise<QueueError | CommonError | null> {
   if (records.length === 0) return null
   const { errorCode, errorMessage, mayBeAppended } = await services.producer.send(topic, index, records)
   if (errorCode === ErrorCode.NONE) return null

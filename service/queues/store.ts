@@ -3,10 +3,10 @@
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { ABSENT, CatalogUnavailable, put } from '../../broker/coordinator/catalog/entries.ts'
 import type { ActiveCaller } from '../caller.ts'
-import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
+import { CommonError, projectDeleted } from '../errors.ts'
 import { PROJECTS } from '../identity/user-store.ts'
 import { QUEUE_STATUSES, QUEUES, type Queue, type QueueStatus } from './definition.ts'
-import { badRequest, QUEUE_ERROR, unknownQueue } from './errors.ts'
+import { QueueError, unknownQueue } from './errors.ts'
 
 /** A conflict means that another write has succeeded, so this many attempts outlast any burst within the quotas. */
 const MAX_ATTEMPTS = 1000
@@ -53,16 +53,16 @@ export class QueueStore {
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       caller.confirm()
       const project = catalog.get(PROJECTS, projectId)
-      if (project === undefined) throw new ApiFailure(403, DMS_ERROR.denied, 'The project has been deleted.')
+      if (project === undefined) throw projectDeleted()
       const others = this.ofProject(projectId)
       const quota = config.get('milena.queues.max.per.project')
       if (others.some((other) => other.name === name)) {
-        throw badRequest(QUEUE_ERROR.queueExists, `A queue named ${name} exists already.`)
+        throw new QueueError('queue-exists', `A queue named ${name} exists already.`)
       }
-      if (others.length >= quota) throw badRequest(DMS_ERROR.quotaExceeded, `A project may have ${quota} queues.`)
+      if (others.length >= quota) throw new CommonError('quota-exceeded', `A project may have ${quota} queues.`)
       const deleted = catalog.list(QUEUES).filter(({ value }) => value.isDeleted && value.projectId === projectId)
       if (deleted.length >= Math.max(quota, MAX_DELETED_QUEUES)) {
-        throw badRequest(DMS_ERROR.quotaExceeded, 'Too many deleted queues of the project still have Kafka consumers.')
+        throw new CommonError('quota-exceeded', 'Too many deleted queues of the project still have Kafka consumers.')
       }
       // Rewriting the project serializes this with other creations, and with the deletion of the project.
       const changes = [put(PROJECTS, projectId, project.value, project.revision), put(QUEUES, id, queue, ABSENT)]

@@ -4,9 +4,10 @@ import t from 'tap'
 import { Type } from 'typebox'
 import { parseRecord } from '../../client/records/json-lines.ts'
 import { isJson, parseJson } from '../../client/records/json-parse.ts'
+import { beginningOf } from '../../client/records/text-writer.ts'
 import { SeededRandom } from '../../host/simulated/random.ts'
 import { jsonResponse } from '../../service/http/json-response.ts'
-import { beginningOf, jsonString } from '../../service/http/record-text.ts'
+import { jsonString } from '../../service/http/record-text.ts'
 import { parseBody } from '../../service/http/validation.ts'
 
 const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 2 ** 31))

@@ -21,7 +21,7 @@ const ORDERS: Readonly<Record<string, readonly string[]>> = {
     'api',
     'assembly',
   ],
-  'service/': ['shares', 'identity', 'keys', 'queues', 'instances', 'monitoring', 'http', 'api'],
+  'service/': ['shares messages', 'identity', 'keys', 'queues', 'instances', 'monitoring', 'http', 'api'],
 }
 
 /** Imports against the order, as `[importer, imported]`. Each is a folder or a file. */
@@ -37,8 +37,6 @@ const EXCEPTIONS: readonly (readonly [string, string])[] = [
   ['service/keys', 'service/api'],
   ['service/keys', 'service/http'],
   ['service/keys', 'service/queues'],
-  ['service/queues', 'service/api'],
-  ['service/queues', 'service/http'],
 ]
 
 function isAgainstOrder(path: string, target: string): boolean {

@@ -20,14 +20,14 @@ export interface Delivery {
   readonly run?: DeliveryState['runs'][number]
 }
 
-/** Throws ApiFailure. */
+/** Throws ServiceError. */
 export async function shareState({ services }: QueueContext, of: Subscription, index: number): Promise<DeliveryState> {
   const state = await services.leases.describe(of, index)
   if (state.errorCode !== ErrorCode.NONE) throw kafkaFailure('The delivery state cannot be read', state.errorCode)
   return state
 }
 
-/** Consumer groups, broadcast groups and unused groups have only a position. Throws ApiFailure. */
+/** Consumer groups, broadcast groups and unused groups have only a position. Throws ServiceError. */
 export async function groupState(context: QueueContext, target: QueueGroup, index: number): Promise<DeliveryState> {
   const { queue, group } = target
   const committed = await committedOffsets(context, target)

@@ -6,15 +6,14 @@ import { inletName } from '../../../broker/metadata/derived-topics.ts'
 import type { TopicImage } from '../../../broker/metadata/image.ts'
 import type { ConsumedRecord } from '../../../client/records/record.ts'
 import { DELAY_HEADER, DELIVER_AT_HEADER } from '../../../protocol/records/queue-headers.ts'
-import type { ScanRequest } from '../../api/milena/messages/schemas.ts'
-import { DMS_ERROR } from '../../http/failure.ts'
+import { invalid } from '../../errors.ts'
 import { formatCursor } from '../../messages/cursor.ts'
+import type { ScanRequest } from '../../messages/request.ts'
 import { scan } from '../../messages/scan.ts'
 import type { QueueGroup } from '../access.ts'
 import { type QueueContext, topicImage } from '../context.ts'
 import { isKafkaMode, type Queue, topicOf } from '../definition.ts'
 import { deadLettersOf } from '../delivery.ts'
-import { badRequest } from '../errors.ts'
 import { headerText, originOf } from '../message-format.ts'
 import { type DeliveryState, deliveryOf, groupState, isOpen, shareState, skipReason } from './delivery-state.ts'
 
@@ -58,7 +57,7 @@ export async function deadLetters(context: QueueContext, target: QueueGroup, cau
 }
 
 export function delayedMessages({ services }: QueueContext, queue: Queue): MessageSource {
-  if (isKafkaMode(queue.mode)) throw badRequest(DMS_ERROR.invalidField, 'Only NORMAL and FIFO queues delay messages.')
+  if (isKafkaMode(queue.mode)) throw invalid('Only NORMAL and FIFO queues delay messages.')
   const nowMs = services.host.clock.now()
   return {
     topic: inletName(topicOf(queue)),

@@ -4,7 +4,8 @@
 import type { JsonSource } from '../../../../client/records/json-source.ts'
 import type { OutgoingRecord } from '../../../../client/records/record.ts'
 import { encodingOf, jsonString, MAX_SHOWN_SIZE } from '../../../http/record-text.ts'
-import { type MessageRecord, shortText, textHeader, toMessage } from '../../../queues/message-format.ts'
+import { type MessageRecord, shortText, textHeader } from '../../../queues/message-format.ts'
+import { toMessage } from '../queues/present.ts'
 
 const TYPE_HEADER = 'dms.content.type'
 const STRING = 'string'

@@ -9,13 +9,12 @@ import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ONLY_GROUP_HEADER } from '../../../../protocol/records/queue-headers.ts'
 import type { ProjectCaller } from '../../../caller.ts'
 import { clientFailure } from '../../../http/client-failure.ts'
-import { DMS_ERROR } from '../../../http/failure.ts'
+import { badRequest, DMS_ERROR } from '../../../http/failure.ts'
 import { encodedJson, jsonResponse } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { scan } from '../../../messages/scan.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { type Queue, topicOf } from '../../../queues/definition.ts'
-import { badRequest } from '../../../queues/errors.ts'
 import {
   allMessages,
   backlog,
@@ -26,11 +25,13 @@ import {
   type MessageSource,
   withinSource,
 } from '../../../queues/inspect/sources.ts'
-import { shortText, toStoredMessage } from '../../../queues/message-format.ts'
+import { shortText } from '../../../queues/message-format.ts'
+import type { Action } from '../../../queues/policies.ts'
 import { ImportQuery, importLines } from '../../milena/messages/import.ts'
 import { previewOf } from '../../milena/messages/present.ts'
 import { exportResponse, messageResponse } from '../../milena/messages/read.ts'
 import { ExportResponse, Message, messageParams, ScanRequest, ScanResponse } from '../../milena/messages/schemas.ts'
+import { toStoredMessage } from './present.ts'
 import { GROUP, GroupParams, Origin, oneOf, ownPaths, QUEUE, QueueParams, StoredMessage } from './schemas.ts'
 
 const MAX_IMPORT_SIZE = 8 * 1024 * 1024
@@ -69,33 +70,21 @@ interface Browsable {
 
 export function browseRoutes(context: QueueContext): Route[] {
   const { access, services, localClient } = context
-  const readyQueue = async (caller: ProjectCaller, action: 'ConsumeMessages' | 'ProduceMessages', id: string) => {
-    const queue = await access.queue(caller, action, id)
-    await access.whenReady(queue)
-    return queue
-  }
-  const readyGroup = async (
-    caller: ProjectCaller,
-    action: 'ConsumeMessages' | 'ConsumeDeadLetters',
-    params: Parameters<Browsable['open']>[1],
-  ) => {
-    const found = await access.group(caller, action, { group_id: '', ...params })
-    await access.whenReady(found.queue, found.group)
-    return found
-  }
+  const readyGroup = (caller: ProjectCaller, action: Action, params: Parameters<Browsable['open']>[1]) =>
+    access.readyGroup(caller, action, { queueId: params.queue_id, groupId: params.group_id ?? '' })
   const browsables: Browsable[] = [
     {
       path: `${QUEUE}/messages`,
       noun: "a queue's messages",
       params: QueueParams,
-      open: async (caller, params) => allMessages(await readyQueue(caller, 'ConsumeMessages', params.queue_id)),
+      open: async (caller, params) => allMessages(await access.readyQueue(caller, 'ConsumeMessages', params.queue_id)),
     },
     {
       path: `${QUEUE}/delayed`,
       noun: "a queue's delayed messages",
       params: QueueParams,
       open: async (caller, params) =>
-        delayedMessages(context, await readyQueue(caller, 'ConsumeMessages', params.queue_id)),
+        delayedMessages(context, await access.readyQueue(caller, 'ConsumeMessages', params.queue_id)),
     },
     {
       path: `${GROUP}/messages`,
@@ -124,7 +113,7 @@ export function browseRoutes(context: QueueContext): Route[] {
       responses: { 200: Type.Object({ count: Type.Integer() }) },
       audit: null,
       handle: async ({ caller, params, query, rawBody }) => {
-        const queue = await readyQueue(caller, 'ProduceMessages', params.queue_id)
+        const queue = await access.readyQueue(caller, 'ProduceMessages', params.queue_id)
         const adapt = (record: OutgoingRecord) => withoutForeignGroup(queue, record)
         const kafka = localClient.as({ ...BROKER, confirm: caller.confirm })
         try {

@@ -1,25 +1,22 @@
 // Receives and acknowledges a group's messages and its dead letters, and sends dead letters back.
 
 import { type Static, Type } from 'typebox'
-import type { LeasedRecord, Subscription } from '../../../../broker/delivery/sessionless/calls.ts'
-import { MAX_SUBSCRIBER_NAME_LENGTH, subscriberId } from '../../../../protocol/subscribers.ts'
-import type { Caller } from '../../../caller.ts'
 import { DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import type { QueueContext } from '../../../queues/context.ts'
-import { type Group, labelRuleOf } from '../../../queues/definition.ts'
-import { acknowledge, deadLettersOf, messagesOf, receive } from '../../../queues/delivery.ts'
-import { badRequest, QUEUE_ERROR } from '../../../queues/errors.ts'
-import { encodeHandle, HANDLE_KEY } from '../../../queues/handles.ts'
+import { labelRuleOf } from '../../../queues/definition.ts'
+import { acknowledge, type Poll, type Received, receive, receiveDeadLetters } from '../../../queues/delivery.ts'
 import { CAUSES } from '../../../queues/inspect/sources.ts'
-import { useLabelRule } from '../../../queues/labels.ts'
-import { originOf, toStoredMessage } from '../../../queues/message-format.ts'
+import { originOf } from '../../../queues/message-format.ts'
 import { type Choice, discard, resend } from '../../../queues/resend.ts'
+import { QUEUE_ERROR } from './errors.ts'
+import { toStoredMessage } from './present.ts'
 import {
   auditedGroup,
   GROUP,
   GroupParams,
+  groupIds,
   LabelMatch,
   Labels,
   Offset,
@@ -102,20 +99,13 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     pool: 'polls',
     responses: { 200: Type.Array(Consumed) },
     audit: null,
-    handle: async ({ caller, params, query, request, confirm }) => {
-      const authorize = async () => context.access.group(confirm(), 'ConsumeMessages', params)
-      const found = await authorize()
-      const groupId = receiverId(found.group, query.client_id)
-      await useLabelRule(context, found, labelRuleOf(query.tag ?? [], query.tag_type ?? 'or'))
-      const subscription = { ...messagesOf(context, found), groupId }
-      const records = await receive(context, subscription, pollOptions(caller, query, request.signal), authorize)
-      return jsonResponse(
-        200,
-        records.map((record) => consumed(context, subscription, record)),
-      )
+    handle: async ({ caller, params, query, request }) => {
+      const selection = { labelRule: labelRuleOf(query.tag ?? [], query.tag_type ?? 'or'), subscriber: query.client_id }
+      const messages = await receive(context, caller, groupIds(params), pollOf(query, request.signal), selection)
+      return jsonResponse(200, messages.map(consumed))
     },
   }),
-  ackRoute(context, 'ack', 'AckMessages', messagesOf),
+  ackRoute(context, 'ack', 'AckMessages'),
   route({
     method: 'GET',
     paths: paths(`${GROUP}/deadletters`),
@@ -126,20 +116,13 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     pool: 'polls',
     responses: { 200: Type.Array(DeadLetter) },
     audit: null,
-    handle: async ({ caller, params, query, request, confirm }) => {
-      const authorize = async () => context.access.group(confirm(), 'ConsumeDeadLetters', params)
-      const found = await authorize()
-      await context.access.whenReady(found.queue, found.group)
-      const subscription = deadLettersOf(context, found)
-      const records = await receive(context, subscription, pollOptions(caller, query, request.signal), authorize)
-      const letters = records.map((record) => ({
-        ...consumed(context, subscription, record),
-        origin: originOf(record),
-      }))
+    handle: async ({ caller, params, query, request }) => {
+      const received = await receiveDeadLetters(context, caller, groupIds(params), pollOf(query, request.signal))
+      const letters = received.map((letter) => ({ ...consumed(letter), origin: originOf(letter.record) }))
       return jsonResponse(200, letters)
     },
   }),
-  ackRoute(context, 'deadletters/ack', 'AckDeadLetters', deadLettersOf),
+  ackRoute(context, 'deadletters/ack', 'AckDeadLetters'),
   route({
     method: 'POST',
     paths: paths(`${GROUP}/deadletters/resend`),
@@ -151,9 +134,8 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     responses: { 200: Type.Object({ resent: Type.Integer(), complete: Type.Boolean() }) },
     audit: { name: 'resendDeadLetters', resources: auditedGroup },
     handle: async ({ caller, params, body, request: { signal } }) => {
-      const found = await context.access.group(caller, 'ResendDeadLetters', params)
-      await context.access.whenReady(found.queue, found.group)
-      return jsonResponse(200, await resend(context, found, choiceOf(body), { rate: body.rate ?? MAX_RATE, signal }))
+      const options = { rate: body.rate ?? MAX_RATE, signal }
+      return jsonResponse(200, await resend(context, caller, groupIds(params), choiceOf(body), options))
     },
   }),
   route({
@@ -167,25 +149,13 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     responses: { 200: Type.Object({ discarded: Type.Integer(), complete: Type.Boolean() }) },
     audit: { name: 'discardDeadLetters', resources: auditedGroup },
     handle: async ({ caller, params, body, request: { signal } }) => {
-      // The same rights as receiving the letters and acknowledging them.
-      await context.access.group(caller, 'ConsumeDeadLetters', params)
-      const found = await context.access.group(caller, 'AckDeadLetters', params)
-      // Unknown members are ignored, so a misspelt choice must not stand for all letters.
-      if ((body.all === true) === ((body.messages ?? body.cause) !== undefined)) {
-        throw badRequest(DMS_ERROR.invalidField, 'Give messages, cause, or all as true.')
-      }
-      await context.access.whenReady(found.queue, found.group)
-      return jsonResponse(200, await discard(context, found, choiceOf(body), signal))
+      const choice = { ...choiceOf(body), isAll: body.all === true }
+      return jsonResponse(200, await discard(context, caller, groupIds(params), choice, signal))
     },
   }),
 ]
 
-function ackRoute(
-  context: QueueContext,
-  path: string,
-  action: 'AckMessages' | 'AckDeadLetters',
-  subscriptionOf: typeof messagesOf,
-): Route {
+function ackRoute(context: QueueContext, path: string, action: 'AckMessages' | 'AckDeadLetters'): Route {
   return route({
     method: 'POST',
     paths: paths(`${GROUP}/${path}`),
@@ -197,27 +167,15 @@ function ackRoute(
     responses: { 200: Type.Object({ success: Type.Integer(), fail: Type.Integer() }) },
     audit: null,
     handle: async ({ caller, params, body }) => {
-      const found = await context.access.group(caller, action, params)
-      await context.access.whenReady(found.queue, found.group)
-      caller.confirm()
-      const success = await acknowledge(context, subscriptionOf(context, found), body.message)
+      const entries = body.message.map(({ handler, status }) => ({ handle: handler, isSuccess: status === 'success' }))
+      const success = await acknowledge(context, caller, groupIds(params), action, entries)
       return jsonResponse(200, { success, fail: body.message.length - success })
     },
   })
 }
 
-function receiverId({ id, isBroadcast }: Group, clientId: string | undefined): string {
-  if (!isBroadcast) return id
-  if (clientId === undefined || Buffer.byteLength(clientId) > MAX_SUBSCRIBER_NAME_LENGTH) {
-    const message = `A subscriber of a broadcast group needs a client_id of up to ${MAX_SUBSCRIBER_NAME_LENGTH} bytes.`
-    throw badRequest(DMS_ERROR.invalidUrlParameter, message)
-  }
-  return subscriberId(id, clientId)
-}
-
-function pollOptions({ user, clientHost }: Caller, query: Static<typeof PollQuery>, signal: AbortSignal) {
+function pollOf(query: Static<typeof PollQuery>, signal: AbortSignal): Poll {
   return {
-    holder: `${user.name} at ${clientHost}`,
     maxRecords: query.max_msgs ?? DEFAULTS.max_msgs,
     waitMs: (query.time_wait ?? DEFAULTS.time_wait) * 1000,
     lockDurationMs: (query.ack_wait ?? DEFAULTS.ack_wait) * 1000,
@@ -225,17 +183,10 @@ function pollOptions({ user, clientHost }: Caller, query: Static<typeof PollQuer
   }
 }
 
-function consumed({ signingKeys }: QueueContext, subscription: Subscription, record: LeasedRecord) {
-  return {
-    ...toStoredMessage(record),
-    handler: encodeHandle(signingKeys.signing(HANDLE_KEY), subscription, record),
-    delivery_count: record.deliveryCount,
-  }
+function consumed({ record, handle }: Received) {
+  return { ...toStoredMessage(record), handler: handle, delivery_count: record.deliveryCount }
 }
 
 function choiceOf({ messages, cause, before_offset: endOffset }: Static<typeof LetterChoice>): Choice {
-  if (messages !== undefined && cause !== undefined) {
-    throw badRequest(DMS_ERROR.invalidField, 'Give messages or cause, not both.')
-  }
   return { offsets: messages?.map((chosen) => chosen.message_offset), cause, endOffset }
 }

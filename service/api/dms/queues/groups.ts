@@ -1,20 +1,22 @@
 // Creates, lists and deletes the consumer groups of a queue, and resets their positions.
 
 import { type Static, Type } from 'typebox'
+import { invalid } from '../../../errors.ts'
 import { DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
-import { applied, type QueueContext } from '../../../queues/context.ts'
-import { groupCounters, groupLags } from '../../../queues/counters.ts'
-import { deadLetterName, type Group, labelRuleOf, newId, type Queue } from '../../../queues/definition.ts'
-import { badRequest, QUEUE_ERROR, unknownGroup } from '../../../queues/errors.ts'
-import { groupState } from '../../../queues/inspect/delivery-state.ts'
-import { planReset, type ResetTarget, reset } from '../../../queues/reset.ts'
+import type { QueueContext } from '../../../queues/context.ts'
+import { groupCounters } from '../../../queues/counters.ts'
+import { type Group, labelRuleOf, type Queue } from '../../../queues/definition.ts'
+import { createGroups, deleteGroup } from '../../../queues/manage-groups.ts'
+import { previewReset, type ResetTarget, reset } from '../../../queues/reset.ts'
+import { QUEUE_ERROR } from './errors.ts'
 import {
   auditedGroup,
   Counter,
   GROUP,
   GroupParams,
+  groupIds,
   LabelMatch,
   Labels,
   name,
@@ -28,8 +30,6 @@ import {
 
 /** The highest value of milena.queues.max.groups. */
 const MAX_QUOTA = 10
-/** Bounds the queue's entry in the catalog while Kafka consumers keep deleted groups alive. */
-const MAX_DELETED_GROUPS = 100
 
 const Mode = oneOf(['shared', 'broadcast'])
 
@@ -110,12 +110,13 @@ export const groupRoutes = (context: QueueContext): Route[] => [
       resources: ({ params, body }) => body.groups.map(({ name }) => ({ type: 'group', name, queue: params.queue_id })),
     },
     handle: async ({ caller, params, body }) => {
-      const { id } = await context.access.queue(caller, 'CreateGroup', params.queue_id)
-      const queue = await context.store.update(caller, id, (next) => withGroups(context, next, body.groups))
-      await applied(context, queue)
-      return jsonResponse(201, {
-        groups: queue.groups.slice(-body.groups.length).map(({ id, name }) => ({ id, name })),
-      })
+      const asked = body.groups.map(({ name, mode, tags = [], tag_type: match = 'or' }) => ({
+        name,
+        isBroadcast: mode === 'broadcast',
+        labelRule: tags.length === 0 ? null : labelRuleOf(tags, match),
+      }))
+      const groups = await createGroups(context, caller, params.queue_id, asked)
+      return jsonResponse(201, { groups: groups.map(({ id, name }) => ({ id, name })) })
     },
   }),
   route({
@@ -149,13 +150,7 @@ export const groupRoutes = (context: QueueContext): Route[] => [
     responses: { 204: null },
     audit: { name: 'deleteGroup', resources: auditedGroup },
     handle: async ({ caller, params }) => {
-      const { queue, group } = await context.access.group(caller, 'DeleteGroup', params)
-      const changed = await context.store.update(caller, queue.id, (next) => {
-        const groups = next.groups.filter(({ id }) => id !== group.id)
-        if (groups.length === next.groups.length) throw unknownGroup(group.id)
-        return { ...next, groups, deletedGroups: [...next.deletedGroups, group] }
-      })
-      await applied(context, changed)
+      await deleteGroup(context, caller, groupIds(params))
       return NO_CONTENT
     },
   }),
@@ -173,10 +168,8 @@ export const groupRoutes = (context: QueueContext): Route[] => [
         auditedGroup({ params }).flatMap((group) => auditedMoves(body).map((move) => ({ ...group, ...move }))),
     },
     handle: async ({ caller, params, body }) => {
-      const found = await context.access.group(caller, 'ResetOffsets', params)
-      const target = targetOf(body)
-      await context.access.whenReady(found.queue, found.group)
-      await reset(context, found, target)
+      const found = await context.access.group(caller, 'ResetOffsets', groupIds(params))
+      await reset(context, found, targetOf(body))
       return NO_CONTENT
     },
   }),
@@ -190,49 +183,18 @@ export const groupRoutes = (context: QueueContext): Route[] => [
     responses: { 200: Type.Object({ partitions: Type.Array(PlannedMove) }) },
     audit: null,
     handle: async ({ caller, params, body }) => {
-      const found = await context.access.group(caller, 'GetGroups', params)
-      const target = targetOf(body)
-      await context.access.whenReady(found.queue, found.group)
-      const { extent, positions } = await planReset(context, found.queue, target)
-      const lags = await groupLags(context, found, extent)
-      const moves = positions.map(async ({ partitionIndex: partition, startOffset }) => ({
-        partition,
-        // The leader's start offset, because the persisted one is an acknowledgement behind.
-        message_offset: Math.max(extent.starts[partition]!, (await groupState(context, found, partition)).startOffset),
-        new_message_offset: startOffset,
-        available_messages: lags[partition],
-        new_available_messages: extent.ends[partition]! - Number(startOffset),
+      const found = await context.access.group(caller, 'GetGroups', groupIds(params))
+      const partitions = (await previewReset(context, found, targetOf(body))).map((move) => ({
+        partition: move.partition,
+        message_offset: move.offset,
+        new_message_offset: move.newOffset,
+        available_messages: move.lag,
+        new_available_messages: move.newLag,
       }))
-      const partitions = await Promise.all(moves)
-      caller.confirm()
       return jsonResponse(200, { partitions })
     },
   }),
 ]
-
-function withGroups({ services }: QueueContext, queue: Queue, asked: readonly Static<typeof NewGroup>[]): Queue {
-  const { config, host } = services
-  const names = [...queue.groups, ...asked].map((group) => group.name)
-  const repeated = names.find((one, at) => names.indexOf(one) < at)
-  if (repeated !== undefined) throw badRequest(QUEUE_ERROR.groupExists, `A group named ${repeated} exists already.`)
-  const quota = config.get('milena.queues.max.groups')
-  if (names.length > quota) throw badRequest(QUEUE_ERROR.tooManyGroups, `A queue may have ${quota} consumer groups.`)
-  if (queue.deletedGroups.length >= MAX_DELETED_GROUPS) {
-    throw badRequest(QUEUE_ERROR.tooManyGroups, 'Too many deleted groups of the queue still have Kafka consumers.')
-  }
-  const added = asked.map(({ name, mode, tags, tag_type: match }): Group => {
-    const id = `g-${newId(host.random)}`
-    return {
-      id,
-      name,
-      isBroadcast: mode === 'broadcast',
-      labelRule: tags === undefined || tags.length === 0 ? null : labelRuleOf(tags, match ?? 'or'),
-      deadLetters: queue.maxConsumeCount === null ? null : deadLetterName(config, id),
-      version: queue.version,
-    }
-  })
-  return { ...queue, groups: [...queue.groups, ...added] }
-}
 
 function pageOf(groups: readonly Group[], query: Static<typeof ListQuery>): readonly Group[] {
   const [size, page] = [Number(query.page_size), Number(query.current_page)]
@@ -268,12 +230,12 @@ function auditedMoves({ position, timestamp, partitions, ...one }: Static<typeof
 function targetOf(request: Static<typeof Reset>): ResetTarget {
   const { position, timestamp, message_offset: offset, partition: asked, partitions } = request
   if ([position, timestamp, offset, partitions].filter((member) => member !== undefined).length !== 1) {
-    throw badRequest(DMS_ERROR.invalidField, 'Give exactly one of position, timestamp, message_offset and partitions.')
+    throw invalid('Give exactly one of position, timestamp, message_offset and partitions.')
   }
   if (partitions !== undefined) {
     const offsetsByPartition = new Map(partitions.map((one) => [one.partition, one.message_offset]))
     if (asked === undefined && offsetsByPartition.size === partitions.length) return { offsetsByPartition }
-    throw badRequest(DMS_ERROR.invalidField, 'Name each partition once, and only in partitions.')
+    throw invalid('Name each partition once, and only in partitions.')
   }
   const partition = asked === undefined || asked < 0 ? null : asked
   if (timestamp !== undefined) return { partition, timestamp }

@@ -6,20 +6,15 @@ import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { scan } from '../../../messages/scan.ts'
-import type { QueueGroup } from '../../../queues/access.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { topicOf } from '../../../queues/definition.ts'
+import { countCauses, countDueTimes } from '../../../queues/inspect/counts.ts'
 import { FATES, fateOf } from '../../../queues/inspect/fate.ts'
 import { BLOCKERS, describeLocks } from '../../../queues/inspect/locks.ts'
-import { CAUSES, listLetters } from '../../../queues/inspect/sources.ts'
-import { toStoredMessage } from '../../../queues/message-format.ts'
+import { CAUSES } from '../../../queues/inspect/sources.ts'
 import { messageParams } from '../../milena/messages/schemas.ts'
-import { GROUP, GroupParams, oneOf, ownPaths, QUEUE, QueueParams, StoredMessage } from './schemas.ts'
-
-const COUNT_LIMIT_MS = 2000
-const MINUTE_MS = 60_000
-const BUCKET_MINUTES = [1, 5, 15, 60, 180]
-const MAX_BUCKETS = 60
+import { toStoredMessage } from './present.ts'
+import { GROUP, GroupParams, groupIds, oneOf, ownPaths, QUEUE, QueueParams, StoredMessage } from './schemas.ts'
 
 const place = { partition: Type.Integer(), subscriber: Type.Optional(Type.String()) }
 
@@ -86,8 +81,7 @@ export const inspectionRoutes = (context: QueueContext): Route[] => [
     responses: { 200: Locks },
     audit: null,
     handle: async ({ caller, params }) => {
-      const found = await context.access.group(caller, 'GetGroups', params)
-      await context.access.whenReady(found.queue, found.group)
+      const found = await context.access.readyGroup(caller, 'GetGroups', groupIds(params))
       return jsonResponse(200, await describeLocks(context, found))
     },
   }),
@@ -101,8 +95,7 @@ export const inspectionRoutes = (context: QueueContext): Route[] => [
     responses: { 200: Causes },
     audit: null,
     handle: async ({ caller, params }) => {
-      const found = await context.access.group(caller, 'GetGroups', params)
-      await context.access.whenReady(found.queue, found.group)
+      const found = await context.access.readyGroup(caller, 'GetGroups', groupIds(params))
       return jsonResponse(200, await countCauses(context, found))
     },
   }),
@@ -130,8 +123,7 @@ export const inspectionRoutes = (context: QueueContext): Route[] => [
     audit: null,
     handle: async ({ caller, params: { queue_id: id, partition, offset }, request: { signal } }) => {
       const { access, localClient } = context
-      const queue = await access.queue(caller, 'ConsumeMessages', id)
-      await access.whenReady(queue)
+      const queue = await access.readyQueue(caller, 'ConsumeMessages', id)
       const request = { partition: Number(partition), from_offset: offset, to_offset: offset, limit: 1 }
       const step = await scan(localClient.as(BROKER), topicOf(queue), request, { present: (one) => one, signal })
       const [record] = step.messages
@@ -151,30 +143,3 @@ export const inspectionRoutes = (context: QueueContext): Route[] => [
     },
   }),
 ]
-
-async function countCauses(context: QueueContext, target: QueueGroup) {
-  const { clock } = context.services.host
-  const endMs = clock.monotonic() + COUNT_LIMIT_MS
-  const causes = CAUSES.map((cause) => ({ cause, count: 0 }))
-  let complete = false
-  for await (const { letters, isLast } of listLetters(context, target)) {
-    for (const { cause } of letters) causes[CAUSES.indexOf(cause)]!.count++
-    complete = isLast
-    if (clock.monotonic() > endMs) break
-  }
-  return { causes: causes.filter(({ count }) => count > 0), complete }
-}
-
-/** The buckets are as short as they can be for the time from now to the last message. */
-async function countDueTimes({ services }: QueueContext, topic: string) {
-  const { count, isExact, buckets } = await services.delay.countWaiting(topic, 1)
-  const spanMs = (buckets.at(-1)?.startMs ?? 0) - services.host.clock.now()
-  const minutes = BUCKET_MINUTES.find((one) => spanMs <= one * MINUTE_MS * MAX_BUCKETS) ?? BUCKET_MINUTES.at(-1)!
-  const merged = Map.groupBy(buckets, ({ startMs }) => startMs - (startMs % (minutes * MINUTE_MS)))
-  return {
-    count,
-    exact: isExact,
-    bucket_minutes: minutes,
-    buckets: Array.from(merged, ([start, parts]) => ({ start, count: parts.reduce((sum, one) => sum + one.count, 0) })),
-  }
-}

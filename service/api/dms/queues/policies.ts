@@ -2,12 +2,12 @@
 
 import { Type } from 'typebox'
 import { includesRole } from '../../../caller.ts'
-import { DMS_ERROR } from '../../../http/failure.ts'
+import { invalid } from '../../../errors.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'
 import type { Directory } from '../../../identity/user-store.ts'
-import { applied, type QueueContext } from '../../../queues/context.ts'
-import { badRequest } from '../../../queues/errors.ts'
+import type { QueueContext } from '../../../queues/context.ts'
+import { redefine } from '../../../queues/manage-queues.ts'
 import { EVERYBODY, POLICY_ACTIONS } from '../../../queues/policies.ts'
 import { oneOf, paths, QUEUE, QueueParams } from './schemas.ts'
 
@@ -70,14 +70,12 @@ export const policyRoutes = (context: QueueContext): Route[] => [
       ],
     },
     handle: async ({ caller, params, body }) => {
-      const { id } = await context.access.queue(caller, 'ChangeSettings', params.queue_id)
-      const queue = await context.store.update(caller, id, (next) => {
+      await redefine(context, caller, 'ChangeSettings', params.queue_id, (next) => {
         const policies = body.policies.map(({ effect, users, actions }) => {
           return { effect: effect ?? 'Allow', subjects: users.map((one) => subjectOf(context.directory, one)), actions }
         })
         return { ...next, policies }
       })
-      await applied(context, queue)
       return NO_CONTENT
     },
   }),
@@ -92,7 +90,7 @@ function subjectOf(directory: Directory, text: string): string {
     ? (directory.project(name) ?? directory.projectNamed(name))
     : (directory.user(name) ?? directory.userNamed(name))
   if (found === undefined) {
-    throw badRequest(DMS_ERROR.invalidField, `The ${isProject ? 'project' : 'user'} ${name} does not exist.`)
+    throw invalid(`The ${isProject ? 'project' : 'user'} ${name} does not exist.`)
   }
   return `${isProject ? PROJECT : USER}${found.key}`
 }

@@ -1,31 +1,19 @@
 // Creates, lists, shows, changes and deletes queues, and reports the quota.
 
 import { type Static, Type } from 'typebox'
-import type { ProjectCaller } from '../../../caller.ts'
-import { DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import { InstanceStore } from '../../../instances/store.ts'
-import { applied, type QueueContext } from '../../../queues/context.ts'
-import { groupCounters, queueCounters } from '../../../queues/counters.ts'
-import {
-  deadLetterName,
-  type Group,
-  isKafkaMode,
-  newId,
-  QUEUE_MODES,
-  type Queue,
-  type QueueMode,
-  RETENTION_HOURS,
-  topicOf,
-} from '../../../queues/definition.ts'
+import type { QueueContext } from '../../../queues/context.ts'
+import { backlogOf, queueCounters } from '../../../queues/counters.ts'
+import { isKafkaMode, QUEUE_MODES, type Queue, RETENTION_HOURS, topicOf } from '../../../queues/definition.ts'
 import { MAX_PAYLOAD_SIZE } from '../../../queues/delivery.ts'
-import { badRequest, QUEUE_ERROR } from '../../../queues/errors.ts'
+import { changeQueue, createQueue, deleteQueue, listQueues, type QueueSettings } from '../../../queues/manage-queues.ts'
 import { STORAGE_QUOTA } from '../../../queues/storage-quota.ts'
+import { QUEUE_ERROR } from './errors.ts'
 import { auditedQueue, Counter, name, oneOf, ownPaths, paths, QUEUE, QueueParams } from './schemas.ts'
 
 const MAX_QUOTA = 500
-const MAX_CONSUME_COUNT = 100
 const MIB = 1024 * 1024
 const MAX_INT32 = 2 ** 31 - 1
 
@@ -100,9 +88,7 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
     responses: { 201: Created },
     audit: { name: 'createQueue', resources: ({ body }) => [{ type: 'queue', name: body.name }] },
     handle: async ({ caller, body }) => {
-      const queue = define(context, caller.project.id, body)
-      await context.store.create(caller, queue)
-      await applied(context, queue)
+      const queue = await createQueue(context, caller, body.name, body.queue_mode ?? 'NORMAL', settingsOf(body))
       return jsonResponse(201, { id: queue.id, name: queue.name, kafka_topic: topicOf(queue) })
     },
   }),
@@ -115,14 +101,16 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
     responses: { 200: Type.Object({ total: Type.Integer(), queues: Type.Array(ShownQueue) }) },
     audit: null,
     handle: async ({ caller, query }) => {
-      const { services, store, access } = context
-      await services.catalog.sync()
-      const named = store.ofProject(caller.project.id).filter(({ name }) => name === (query.name ?? name))
-      const visible = named.filter((queue) => access.allows(caller, 'GetQueue', queue))
+      const named = (await listQueues(context, caller)).filter(({ name }) => name === (query.name ?? name))
       const queues = await Promise.all(
-        visible.map(async (queue) => {
-          const backlog = query.include_backlog ? backlogOf(context, caller, queue) : null
-          return Object.assign({}, ...(await Promise.all([show(context, queue), backlog])))
+        named.map(async (queue) => {
+          const counting = query.include_backlog ? backlogOf(context, caller, queue) : null
+          const [shown, backlog] = await Promise.all([show(context, queue), counting])
+          return {
+            ...shown,
+            available_messages: backlog?.available,
+            available_deadletters: backlog?.availableDeadLetters,
+          }
         }),
       )
       return jsonResponse(200, { total: queues.length, queues })
@@ -152,9 +140,7 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
     responses: { 200: ShownQueue },
     audit: { name: 'updateQueue', resources: auditedQueue },
     handle: async ({ caller, params, body }) => {
-      const { id } = await context.access.queue(caller, 'ChangeSettings', params.queue_id)
-      const queue = await context.store.update(caller, id, (next) => changed(context, next, body))
-      await applied(context, queue)
+      const queue = await changeQueue(context, caller, params.queue_id, settingsOf(body))
       return jsonResponse(200, await show(context, queue, context.access.allows(caller, 'GetQueue', queue)))
     },
   }),
@@ -167,8 +153,7 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
     responses: { 204: null },
     audit: { name: 'deleteQueue', resources: auditedQueue },
     handle: async ({ caller, params }) => {
-      const { id } = await context.access.queue(caller, 'DeleteQueue', params.queue_id)
-      await applied(context, await context.store.update(caller, id, (next) => ({ ...next, isDeleted: true })))
+      await deleteQueue(context, caller, params.queue_id)
       return NO_CONTENT
     },
   }),
@@ -207,76 +192,12 @@ function storageQuota(quotaSize: number, usedSize: number): Static<typeof Quota>
   return { type: 'queueStorageMiB', quota: inMib(quotaSize), used: inMib(usedSize), min: 0, max: MAX_INT32 }
 }
 
-function define({ services }: QueueContext, projectId: string, body: Static<typeof NewQueue>): Queue {
-  const { host, config } = services
-  const mode = body.queue_mode ?? 'NORMAL'
-  const maxConsumeCount = body.redrive_policy === 'enable' ? (body.max_consume_count ?? 0) : null
-  checkSettings(mode, maxConsumeCount, body)
+function settingsOf(body: Static<typeof QueueChange>): QueueSettings {
   return {
-    id: newId(host.random),
-    projectId,
-    name: body.name,
-    description: body.description ?? '',
-    mode,
-    retentionHours: body.retention_hours ?? RETENTION_HOURS,
-    maxConsumeCount,
-    partitionCount: mode === 'FIFO' ? 1 : config.get('milena.queues.partitions'),
-    createdAtMs: Math.floor(host.clock.now()),
-    groups: [],
-    deletedGroups: [],
-    tags: [],
-    policies: [],
-    isDeleted: false,
-    version: 1,
-  }
-}
-
-function changed({ services }: QueueContext, queue: Queue, body: Static<typeof QueueChange>): Queue {
-  const hasDeadLetters = queue.maxConsumeCount !== null
-  if (hasDeadLetters && body.redrive_policy === 'disable') {
-    throw badRequest(DMS_ERROR.invalidField, 'redrive_policy cannot be disabled, because dead letters would be lost.')
-  }
-  const wantsDeadLetters = hasDeadLetters || body.redrive_policy === 'enable'
-  if (!wantsDeadLetters && body.max_consume_count !== undefined) {
-    throw badRequest(QUEUE_ERROR.maxConsumeCount, 'max_consume_count needs the redrive_policy enable.')
-  }
-  const maxConsumeCount = wantsDeadLetters ? (body.max_consume_count ?? queue.maxConsumeCount ?? 0) : null
-  checkSettings(queue.mode, maxConsumeCount, body)
-  const withDeadLetters = (group: Group): Group => {
-    return { ...group, deadLetters: deadLetterName(services.config, group.id), version: queue.version }
-  }
-  return {
-    ...queue,
-    description: body.description ?? queue.description,
-    retentionHours: body.retention_hours ?? queue.retentionHours,
-    maxConsumeCount,
-    groups: wantsDeadLetters && !hasDeadLetters ? queue.groups.map(withDeadLetters) : queue.groups,
-  }
-}
-
-function checkSettings(mode: QueueMode, maxConsumeCount: number | null, body: Static<typeof QueueChange>): void {
-  if (body.retention_hours !== undefined && !isKafkaMode(mode)) {
-    throw badRequest(QUEUE_ERROR.retentionNotAllowed, 'retention_hours is only for KAFKA_HA and KAFKA_HT queues.')
-  }
-  if (maxConsumeCount !== null && isKafkaMode(mode)) {
-    throw badRequest(DMS_ERROR.invalidField, 'redrive_policy can be enabled only for NORMAL and FIFO queues.')
-  }
-  if (maxConsumeCount !== null && (maxConsumeCount < 1 || maxConsumeCount > MAX_CONSUME_COUNT)) {
-    throw badRequest(QUEUE_ERROR.maxConsumeCount, `Redrive needs a max_consume_count from 1 to ${MAX_CONSUME_COUNT}.`)
-  }
-}
-
-/** null while a counter is unavailable. Counts only the groups that the caller may see. */
-async function backlogOf(context: QueueContext, caller: ProjectCaller, queue: Queue) {
-  const visible = queue.groups.filter((group) => context.access.allows(caller, 'GetGroups', queue, group))
-  const all = await Promise.all(visible.map((group) => groupCounters(context, queue, group)))
-  const known = all.filter((counters) => counters !== null)
-  if (known.length === 0 || known.length < all.length) return null
-  // A broadcast group's own position does not move when its subscribers acknowledge.
-  const backlogs = known.flatMap(({ available }, index) => (visible[index]!.isBroadcast ? [] : available))
-  return {
-    available_messages: backlogs.length === 0 ? undefined : Math.max(...backlogs),
-    available_deadletters: known.reduce((sum, { availableDeadLetters }) => sum + availableDeadLetters, 0),
+    description: body.description,
+    retentionHours: body.retention_hours,
+    hasDeadLetters: body.redrive_policy === undefined ? undefined : body.redrive_policy === 'enable',
+    maxConsumeCount: body.max_consume_count,
   }
 }
 

@@ -3,7 +3,8 @@
 import { type Static, Type } from 'typebox'
 import { DMS_ERROR } from '../../../http/failure.ts'
 import { failsWith } from '../../../http/route.ts'
-import { QUEUE_ERROR } from '../../../queues/errors.ts'
+import type { GroupIds } from '../../../queues/access.ts'
+import { QUEUE_ERROR } from './errors.ts'
 
 export const paths = (path: string): string[] => [`/v1.0/{project_id}${path}`, `/v2/{project_id}${path}`]
 
@@ -23,6 +24,11 @@ export const QueueParams = Type.Object({
 export const GroupParams = Type.Object({
   ...QueueParams.properties,
   group_id: Type.String({ pattern: `^g-${UUID}$`, ...failsWith(QUEUE_ERROR.groupIdFormat) }),
+})
+
+export const groupIds = (params: Static<typeof GroupParams>): GroupIds => ({
+  queueId: params.queue_id,
+  groupId: params.group_id,
 })
 
 export function oneOf<const Value extends string>(values: readonly Value[], code: number = DMS_ERROR.invalidField) {

@@ -1,17 +1,18 @@
-// Sends messages. The whole request is checked before anything is stored.
+// Sends messages. A body and its attributes are stored as the JSON text that was sent.
 
 import { type Static, Type } from 'typebox'
 import type { JsonSource } from '../../../../client/records/json-source.ts'
 import { MAX_DELAY_MS } from '../../../../protocol/records/queue-headers.ts'
-import { DMS_ERROR } from '../../../http/failure.ts'
+import { invalid } from '../../../errors.ts'
+import { commonErrors, DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, RawJson } from '../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import type { QueueContext } from '../../../queues/context.ts'
-import { isKafkaMode, newId } from '../../../queues/definition.ts'
+import { newId } from '../../../queues/definition.ts'
 import { MAX_PAYLOAD_SIZE } from '../../../queues/delivery.ts'
-import { badRequest } from '../../../queues/errors.ts'
-import { payloadSize, toRecord } from '../../../queues/message-format.ts'
+import { toRecord } from '../../../queues/message-format.ts'
 import { type Outgoing, send } from '../../../queues/send.ts'
+import { queueErrors } from './errors.ts'
 import { Labels, paths, QUEUE, QueueParams } from './schemas.ts'
 
 const MAX_MESSAGES = 10
@@ -56,27 +57,19 @@ export const sendRoute = (context: QueueContext): Route =>
     responses: { 201: Type.Object({ messages: Type.Array(SendResult) }) },
     audit: null,
     handle: async ({ caller, params, body, source }) => {
-      const queue = await context.access.queue(caller, 'ProduceMessages', params.queue_id)
       const needsIds = body.returnId === true || body.return_id === true
       const ids = body.messages.map(() => (needsIds ? newId(context.services.host.random) : null))
-      const sources = source.member('messages')!.items()
-      const messages = body.messages.map((message, at) => toOutgoing(message, sources[at]!, ids[at]!))
-      const size = messages.reduce((sum, { record }) => sum + payloadSize(record), 0)
-      if (size > MAX_PAYLOAD_SIZE) {
-        throw badRequest(DMS_ERROR.tooLarge, `The messages have ${size} bytes; the limit is ${MAX_PAYLOAD_SIZE}.`)
-      }
-      if (isKafkaMode(queue.mode) && messages.some(({ delayMs }) => delayMs > 0)) {
-        throw badRequest(DMS_ERROR.requestFormat, 'Only NORMAL and FIFO queues can delay messages.')
-      }
-      await context.access.whenReady(queue)
-      caller.confirm()
-      const failures = await send(context, queue, messages)
+      const failures = await send(context, caller, params.queue_id, () => {
+        const sources = source.member('messages')!.items()
+        return body.messages.map((message, at) => toOutgoing(message, sources[at]!, ids[at]!))
+      })
       if (!failures.includes(null)) throw failures[0]
-      const results = failures.map((failure, at) =>
-        failure === null
+      const results = failures.map((error, at) => {
+        const failure = queueErrors(error) ?? commonErrors(error)
+        return failure === null
           ? { state: 0, id: ids[at] ?? undefined }
-          : { state: 1, error: failure.message, error_code: failure.code },
-      )
+          : { state: 1, error: failure.message, error_code: failure.code }
+      })
       return jsonResponse(201, new RawJson(JSON.stringify({ messages: results })))
     },
   })
@@ -86,7 +79,7 @@ function toOutgoing(message: Static<typeof Message>, source: JsonSource, id: str
   const attributes = message.attributes === undefined ? undefined : members.get('attributes')
   const names = attributes === undefined ? [] : Array.from(attributes.eachMember(), ([name]) => name)
   if (new Set(names).size < names.length) {
-    throw badRequest(DMS_ERROR.invalidField, 'The attributes of a message must have different names.')
+    throw invalid('The attributes of a message must have different names.')
   }
   return {
     record: toRecord({

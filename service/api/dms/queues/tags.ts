@@ -1,15 +1,15 @@
-// Resource tags: keys and values by which a project sorts its queues. They have nothing to do with labels of messages.
+// Sets, deletes and lists the tags of queues.
 
-import { type Static, Type } from 'typebox'
-import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
+import { Type } from 'typebox'
+import { DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import type { QueueContext } from '../../../queues/context.ts'
-import type { Queue } from '../../../queues/definition.ts'
-import { badRequest, QUEUE_ERROR } from '../../../queues/errors.ts'
+import { listQueues } from '../../../queues/manage-queues.ts'
+import { changeTags, MAX_TAGS } from '../../../queues/tags.ts'
+import { QUEUE_ERROR } from './errors.ts'
 import { oneOf, paths, QueueParams } from './schemas.ts'
 
-const MAX_TAGS = 10
 /** No control characters, and none of = * < > \ , | / */
 const TAG_CHARACTERS = String.raw`^[^\x00-\x1f\x7f=*<>\\,|/]*$`
 const { tagKeyFormat, tagKeyMissing, tagValueFormat } = QUEUE_ERROR
@@ -33,8 +33,6 @@ const TagAction = Type.Object({
   }),
 })
 
-type Tags = readonly Static<typeof Tag>[]
-
 export const tagRoutes = (context: QueueContext): Route[] => [
   route({
     method: 'POST',
@@ -49,9 +47,7 @@ export const tagRoutes = (context: QueueContext): Route[] => [
       resources: ({ params, body }) => body.tags.map(({ key }) => ({ type: 'tag', name: key, queue: params.queue_id })),
     },
     handle: async ({ caller, params, body }) => {
-      const { id } = await context.access.queue(caller, 'ChangeSettings', params.queue_id)
-      const change = body.action === 'create' ? withTags : withoutTags
-      await context.store.update(caller, id, (next) => ({ ...next, tags: change(next, body.tags) }))
+      await changeTags(context, caller, params.queue_id, body.action, body.tags)
       return NO_CONTENT
     },
   }),
@@ -80,11 +76,8 @@ export const tagRoutes = (context: QueueContext): Route[] => [
     },
     audit: null,
     handle: async ({ caller }) => {
-      const { services, store, access } = context
-      await services.catalog.sync()
-      const queues = store
-        .ofProject(caller.project.id)
-        .filter((queue) => access.allows(caller, 'GetSettings', queue) && access.allows(caller, 'GetQueue', queue))
+      const visible = await listQueues(context, caller)
+      const queues = visible.filter((queue) => context.access.allows(caller, 'GetSettings', queue))
       const all = queues.flatMap((queue) => queue.tags)
       const tags = Array.from(
         Map.groupBy(all, ({ key }) => key),
@@ -94,25 +87,3 @@ export const tagRoutes = (context: QueueContext): Route[] => [
     },
   }),
 ]
-
-/** A key that the queue has gets the new value. */
-function withTags(queue: Queue, asked: Tags): Queue['tags'] {
-  const values = new Map(queue.tags.map(({ key, value }) => [key, value]))
-  if (new Set(asked.map(({ key }) => key)).size < asked.length) {
-    throw badRequest(QUEUE_ERROR.tagKeyRepeated, 'The request names a tag key twice.')
-  }
-  for (const { key, value } of asked) {
-    if (value === undefined) throw badRequest(QUEUE_ERROR.tagValueMissing, `The tag ${key} needs a value.`)
-    values.set(key, value)
-  }
-  if (values.size > MAX_TAGS) throw badRequest(QUEUE_ERROR.tooManyTags, `A queue may have ${MAX_TAGS} tags.`)
-  return Array.from(values, ([key, value]) => ({ key, value }))
-}
-
-function withoutTags({ tags }: Queue, asked: Tags): Queue['tags'] {
-  const unknown = asked.find(({ key }) => !tags.some((tag) => tag.key === key))
-  if (unknown !== undefined) {
-    throw new ApiFailure(404, QUEUE_ERROR.unknownTagKey, `The queue has no tag ${unknown.key}.`)
-  }
-  return tags.filter((tag) => !asked.some(({ key }) => key === tag.key))
-}

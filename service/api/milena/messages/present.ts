@@ -1,9 +1,10 @@
 // A record as a response shows it: text where the bytes are UTF-8, and base64 otherwise.
 
 import type { ConsumedRecord } from '../../../../client/records/record.ts'
+import { beginningOf } from '../../../../client/records/text-writer.ts'
 import { contentSizeOf, headerCountOf } from '../../../../protocol/records/headers.ts'
 import { LABEL_HEADER } from '../../../../protocol/records/queue-headers.ts'
-import { beginningOf, encodingOf, jsonString, MAX_SHOWN_SIZE } from '../../../http/record-text.ts'
+import { encodingOf, jsonString, MAX_SHOWN_SIZE } from '../../../http/record-text.ts'
 
 interface Limits {
   readonly valueSize: number

@@ -1,9 +1,9 @@
 // The requests and responses that read messages.
 
 import { type Static, Type } from 'typebox'
+import { DEFAULT_PAGE_SIZE } from '../../../messages/request.ts'
 import { Decimal, nullable } from '../context.ts'
 
-export const DEFAULT_PAGE_SIZE = 50
 const MAX_PAGE_SIZE = 200
 /** A cursor takes up to 70 characters for each partition. */
 export const MAX_SCAN_BODY_SIZE = 1024 * 1024

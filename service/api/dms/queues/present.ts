@@ -1,0 +1,66 @@
+// Any Kafka record as the message of a response.
+
+import { isUtf8 } from 'node:buffer'
+import { isJson } from '../../../../client/records/json-parse.ts'
+import type { ConsumedRecord } from '../../../../client/records/record.ts'
+import { beginningOf, bufferOf } from '../../../../client/records/text-writer.ts'
+import { contentSizeOf, headerCountOf } from '../../../../protocol/records/headers.ts'
+import type { Header, LogRecord } from '../../../../protocol/records/log-record.ts'
+import { LABEL_HEADER } from '../../../../protocol/records/queue-headers.ts'
+import { RawJson } from '../../../http/json-response.ts'
+import { encodingOf, jsonString, MAX_SHOWN_SIZE } from '../../../http/record-text.ts'
+import {
+  ATTRIBUTES_HEADER,
+  headerText,
+  ID_HEADER,
+  lastValue,
+  type MessageRecord,
+} from '../../../queues/message-format.ts'
+
+/** JSON from a Kafka producer that is nested deeper is returned as a string, since clients' parsers recurse. */
+const MAX_DEPTH = 200
+/** Of the value and of each header, in a record that is too large to show. */
+const TRUNCATED_SIZE = 4096
+const OPEN_OBJECT = 0x7b
+
+/** The `message` member of a response. `truncated` is there if the response lacks some of the record. */
+export function toMessage(record: MessageRecord) {
+  const isTooLarge = record.isTruncated === true || contentSizeOf(record) > MAX_SHOWN_SIZE
+  const cut = (bytes: Uint8Array | null) => bytes && beginningOf(bytes, TRUNCATED_SIZE)
+  const value = isTooLarge ? cut(record.value) : record.value
+  const headers = isTooLarge ? record.headers.map(({ key, value }) => ({ key, value: cut(value) })) : record.headers
+  // The beginning of a long number is JSON too, but another value.
+  const json = value === null || value !== record.value ? null : jsonOf(value)
+  const encoding = value === null || json !== null ? 'utf8' : encodingOf(value)
+  return {
+    body: json ?? (value && jsonString(value, encoding)),
+    body_encoding: encoding === 'base64' ? encoding : undefined,
+    attributes: attributesOf(headers),
+    tags: headers.flatMap(({ key, value }) => (key === LABEL_HEADER && value ? jsonString(value, 'utf8') : [])),
+    truncated: isTooLarge || headerCountOf(record) > headers.length || undefined,
+  }
+}
+
+/** A message with its place in the log. */
+export const toStoredMessage = (record: (LogRecord & { readonly partition: number }) | ConsumedRecord) => ({
+  message: toMessage(record),
+  message_id: headerText(record.headers, ID_HEADER),
+  partition: record.partition,
+  message_offset: record.offset,
+  timestamp: record.timestamp,
+})
+
+/** A record without dms.attributes has its other headers as attributes: text as it is, and other bytes in base64. */
+function attributesOf(headers: readonly Header[]): unknown {
+  const bytes = lastValue(headers, ATTRIBUTES_HEADER)
+  const sent = bytes?.[0] === OPEN_OBJECT ? jsonOf(bytes) : null
+  if (sent !== null) return sent
+  const others = headers.filter(({ key }) => !key.startsWith('dms.') && !key.startsWith('__dlq.'))
+  return Object.fromEntries(others.map(({ key, value }) => [key, value && jsonString(value, encodingOf(value))]))
+}
+
+/** null if the bytes are not JSON. */
+function jsonOf(bytes: Uint8Array): RawJson | null {
+  // JSON's grammar treats all characters beyond ASCII alike, so they need not be decoded.
+  return isUtf8(bytes) && isJson(bufferOf(bytes).toString('latin1'), MAX_DEPTH) ? new RawJson(bytes) : null
+}

@@ -1,0 +1,52 @@
+// Creates and deletes the groups of a queue. Each operation authorizes its caller, and resolves when it is in effect.
+
+import type { ProjectCaller } from '../caller.ts'
+import type { GroupIds } from './access.ts'
+import { applied, type QueueContext } from './context.ts'
+import { deadLetterName, type Group, newId, type Queue } from './definition.ts'
+import { QueueError, unknownGroup } from './errors.ts'
+import { redefine } from './manage-queues.ts'
+
+/** Bounds the queue's entry in the catalog while Kafka consumers keep deleted groups alive. */
+const MAX_DELETED_GROUPS = 100
+
+type NewGroup = Pick<Group, 'name' | 'isBroadcast' | 'labelRule'>
+
+/** Creates all or none. */
+export async function createGroups(
+  context: QueueContext,
+  caller: ProjectCaller,
+  queueId: string,
+  asked: readonly NewGroup[],
+): Promise<Group[]> {
+  const { groups } = await redefine(context, caller, 'CreateGroup', queueId, (next) => withGroups(context, next, asked))
+  return groups.slice(groups.length - asked.length)
+}
+
+export async function deleteGroup(context: QueueContext, caller: ProjectCaller, ids: GroupIds): Promise<void> {
+  const { queue, group } = await context.access.group(caller, 'DeleteGroup', ids)
+  const changed = await context.store.update(caller, queue.id, (next) => {
+    const groups = next.groups.filter(({ id }) => id !== group.id)
+    if (groups.length === next.groups.length) throw unknownGroup(group.id)
+    return { ...next, groups, deletedGroups: [...next.deletedGroups, group] }
+  })
+  await applied(context, changed)
+}
+
+function withGroups({ services }: QueueContext, queue: Queue, asked: readonly NewGroup[]): Queue {
+  const { config, host } = services
+  const names = [...queue.groups, ...asked].map((group) => group.name)
+  const repeated = names.find((one, at) => names.indexOf(one) < at)
+  if (repeated !== undefined) throw new QueueError('group-exists', `A group named ${repeated} exists already.`)
+  const quota = config.get('milena.queues.max.groups')
+  if (names.length > quota) throw new QueueError('too-many-groups', `A queue may have ${quota} consumer groups.`)
+  if (queue.deletedGroups.length >= MAX_DELETED_GROUPS) {
+    throw new QueueError('too-many-groups', 'Too many deleted groups of the queue still have Kafka consumers.')
+  }
+  const added = asked.map(({ name, isBroadcast, labelRule }): Group => {
+    const id = `g-${newId(host.random)}`
+    const deadLetters = queue.maxConsumeCount === null ? null : deadLetterName(config, id)
+    return { id, name, isBroadcast, labelRule, deadLetters, version: queue.version }
+  })
+  return { ...queue, groups: [...queue.groups, ...added] }
+}
