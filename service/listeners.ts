@@ -9,8 +9,8 @@ import { type Address, NetworkError } from '../host/network.ts'
 import type { TlsServerOptions } from '../host/tls.ts'
 import { consoleFileOf, isCrossSiteChange } from './api/console/browsers.ts'
 import type { ConsoleFiles } from './api/console/files.ts'
-import { networkOf } from './http/client-network.ts'
 import { ApiFailure, DMS_ERROR, failureResponse, unavailableFailure } from './http/failure.ts'
+import { networkOf } from './shares/client-network.ts'
 import { maxConnectionsOf } from './shares/shares.ts'
 
 /** In audit records, and in `listener.name.service.ssl.…`. */

@@ -1,4 +1,4 @@
-// Signs a request with an access key, in the first dialect of service/identity/signatures.ts.
+// Signs a request with an access key, in the first dialect of service/api/keystone/signatures.ts.
 
 import { createHash, createHmac } from 'node:crypto'
 import type { HttpCall } from './http.ts'

@@ -2,9 +2,9 @@
 
 import { bodySize, type HttpRequest, type HttpResponse } from '../../host/http.ts'
 import type { Caller } from '../caller.ts'
+import { networkOf } from '../shares/client-network.ts'
 import type { Holder, Release } from '../shares/pool.ts'
 import type { PoolName, Shares } from '../shares/shares.ts'
-import { networkOf } from './client-network.ts'
 import type { Claimant, Guest } from './route.ts'
 
 /**

@@ -2,9 +2,9 @@
 
 import * as Type from 'typebox'
 import type { HttpResponse } from '../../host/http.ts'
+import { OPERATIONS, SHAPES } from '../api/operation-names.ts'
 import { jsonResponse } from './json-response.ts'
 import { mapValues, NamedSchemas, objectAt, type Schema } from './openapi-schemas.ts'
-import { OPERATIONS, SHAPES } from './operation-names.ts'
 import { type Route, route } from './route.ts'
 
 interface Operation {

@@ -1,11 +1,11 @@
 // /openapi.json as a generator of clients reads it. test/clients/dms runs a validator and a real generator.
 
 import t from 'tap'
-import { OPERATIONS, SHAPES } from '../../service/http/operation-names.ts'
+import { OPERATIONS, SHAPES } from '../../service/api/operation-names.ts'
 import { Nodes } from '../harness/nodes.ts'
 import { RestClient, SERVICE } from './rest-client.ts'
 
-const TABLE = 'service/http/operation-names.ts'
+const TABLE = 'service/api/operation-names.ts'
 
 const nodes = await Nodes.start(1, SERVICE)
 const anybody = new RestClient(nodes)

@@ -6,10 +6,10 @@ import type { Random } from '../../../host/host.ts'
 import type { ActiveCaller } from '../../caller.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { type Route, route } from '../../http/route.ts'
-import { accessKeyContext } from '../../identity/authenticator.ts'
 import type { Identity } from '../../identity/identity.ts'
 import { storeSecret } from '../../identity/stored-secrets.ts'
 import { ACCESS_KEYS, type AccessKey, USERS } from '../../identity/user-store.ts'
+import { accessKeyContext } from './authenticator.ts'
 import {
   ById,
   changeAs,

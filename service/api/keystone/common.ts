@@ -5,10 +5,10 @@ import { type Change, check, type Entry } from '../../../broker/coordinator/cata
 import type { HttpRequest } from '../../../host/http.ts'
 import type { ActiveCaller, Caller } from '../../caller.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
-import type { Authenticator } from '../../identity/authenticator.ts'
 import type { Identity } from '../../identity/identity.ts'
 import type { PasswordChecks } from '../../identity/password-checks.ts'
 import { DOMAIN, type Project, USERS, type User } from '../../identity/user-store.ts'
+import type { Authenticator } from './authenticator.ts'
 
 export interface IdentityContext {
   readonly identity: Identity

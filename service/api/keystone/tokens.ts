@@ -7,10 +7,10 @@ import type { ActiveCaller } from '../../caller.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { type Route, route } from '../../http/route.ts'
-import type { Session } from '../../identity/authenticator.ts'
 import { auditFailedLogin } from '../../identity/password-checks.ts'
 import type { Claims } from '../../identity/tokens.ts'
 import { DOMAIN, newId, USERS } from '../../identity/user-store.ts'
+import type { Session } from './authenticator.ts'
 import {
   badRequest,
   baseUrl,

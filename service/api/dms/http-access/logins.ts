@@ -3,15 +3,15 @@
 
 import type { HttpRequest } from '../../../../host/http.ts'
 import { ServiceError } from '../../../errors.ts'
-import { networkOf } from '../../../http/client-network.ts'
 import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
 import type { Guest, ReadBody } from '../../../http/route.ts'
 import { LoginFailures } from '../../../identity/login-failures.ts'
 import { auditFailedLogin } from '../../../identity/password-checks.ts'
-import { isSignedBy, parseAuthorization, type Signature, signingTimeMs } from '../../../identity/signatures.ts'
 import { readSecret } from '../../../identity/stored-secrets.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
 import { type Instance, type InstanceUser, userSecretContext } from '../../../instances/definition.ts'
+import { networkOf } from '../../../shares/client-network.ts'
+import { isSignedBy, parseAuthorization, type Signature, signingTimeMs } from '../../keystone/signatures.ts'
 
 const MAX_CLOCK_SKEW_MS = 15 * 60_000
 /** No user or instance has a longer name. It bounds what a failure keeps in memory. */

@@ -1,19 +1,19 @@
 // Decides who has sent a request, by its token or its signature. Roles are looked up for each request, so a change
 // takes effect at once.
 
-import type { Entry } from '../../broker/coordinator/catalog/entries.ts'
-import type { HttpRequest } from '../../host/http.ts'
-import type { Caller, Named, Role } from '../caller.ts'
-import type { Authentication } from '../http/dispatcher.ts'
-import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
-import type { ReadBody } from '../http/route.ts'
-import { LISTENER_NAME } from '../listeners.ts'
-import type { Identity } from './identity.ts'
-import { auditFailedLogin } from './password-checks.ts'
+import type { Entry } from '../../../broker/coordinator/catalog/entries.ts'
+import type { HttpRequest } from '../../../host/http.ts'
+import type { Caller, Named, Role } from '../../caller.ts'
+import type { Authentication } from '../../http/dispatcher.ts'
+import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
+import type { ReadBody } from '../../http/route.ts'
+import type { Identity } from '../../identity/identity.ts'
+import { auditFailedLogin } from '../../identity/password-checks.ts'
+import { readSecret } from '../../identity/stored-secrets.ts'
+import { type Claims, Tokens } from '../../identity/tokens.ts'
+import { ACCESS_KEYS, DOMAIN, principalOf, roleOf, type User } from '../../identity/user-store.ts'
+import { LISTENER_NAME } from '../../listeners.ts'
 import { isSignedBy, parseAuthorization, type Signature, signingTimeMs } from './signatures.ts'
-import { readSecret } from './stored-secrets.ts'
-import { type Claims, Tokens } from './tokens.ts'
-import { ACCESS_KEYS, DOMAIN, principalOf, roleOf, type User } from './user-store.ts'
 
 const MAX_CLOCK_SKEW_MS = 15 * 60_000
 

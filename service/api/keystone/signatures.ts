@@ -6,7 +6,7 @@
 //   Credential=KEY/DAY/REGION/SERVICE/sdk_request    signs with a key derived for that scope (gophertelekomcloud)
 
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto'
-import type { HttpRequest } from '../../host/http.ts'
+import type { HttpRequest } from '../../../host/http.ts'
 
 const ALGORITHM = 'SDK-HMAC-SHA256'
 const KEY_AND_SCOPE = String.raw`(?:Access=([\w.-]+)|Credential=([\w.-]+)/(\d{8}/[\w.-]*/[\w.-]*/sdk_request))`
