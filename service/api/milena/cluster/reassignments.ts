@@ -10,10 +10,10 @@ import {
 } from '../../../../client/admin/reassignments.ts'
 import { partitionKey } from '../../../../client/partitions.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
+import { contains, pageOf, pageSchema, pagingQuery } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { badRequest } from '../../keystone/common.ts'
 import { type AdminContext, authorize, catchUp, nullable } from '../context.ts'
-import { contains, pageOf, pageSchema, pagingQuery } from '../paging.ts'
 import { partitionsOf } from './layout.ts'
 import { THROTTLE_KEY, THROTTLES } from './throttle-cleaner.ts'
 

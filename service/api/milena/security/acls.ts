@@ -15,10 +15,10 @@ import {
 } from '../../../../protocol/acl.ts'
 import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
+import { contains, pageOf, pageSchema, pagingQuery } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { badRequest } from '../../keystone/common.ts'
 import { type AdminContext, authorize, catchUp, explanationOf, nullable } from '../context.ts'
-import { contains, pageOf, pageSchema, pagingQuery } from '../paging.ts'
 
 const ACLS = '/milena/v1/acls'
 

@@ -4,10 +4,10 @@ import { Type } from 'typebox'
 import { quotaMistake } from '../../../../client/admin/acl-mistakes.ts'
 import { alterQuotas, describeEntity, listQuotas } from '../../../../client/admin/quotas.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
+import { contains, pageOf, pageSchema, pagingQuery } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { badRequest } from '../../keystone/common.ts'
 import { type AdminContext, authorize, catchUp, nullable } from '../context.ts'
-import { contains, pageOf, pageSchema, pagingQuery } from '../paging.ts'
 
 const QUOTAS = '/milena/v1/quotas'
 

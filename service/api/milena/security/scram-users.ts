@@ -3,10 +3,10 @@
 import { Type } from 'typebox'
 import { deleteScramUser, listScramUsers, SCRAM_MECHANISMS, setScramPassword } from '../../../../client/admin/scram.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
+import { contains, pageOf, pageSchema, pagingQuery } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { conflict, NewPassword, notFound } from '../../keystone/common.ts'
 import { type AdminContext, authorize, catchUp } from '../context.ts'
-import { contains, pageOf, pageSchema, pagingQuery } from '../paging.ts'
 
 const USERS = '/milena/v1/scram-users'
 

@@ -19,9 +19,9 @@ import { partitionKey, type TopicPartition } from '../../../../client/partitions
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { isInternalTopic } from '../../../../protocol/internal-topics.ts'
 import type { Caller } from '../../../caller.ts'
+import { contains, type Paging, pageOf } from '../../../http/paging.ts'
 import type { AdminContext } from '../context.ts'
 import { knownGroups } from '../groups/listing.ts'
-import { contains, type Paging, pageOf } from '../paging.ts'
 import { Visibility } from '../visibility.ts'
 import { Ownership } from './ownership.ts'
 
