@@ -4,13 +4,13 @@ import type { LocalClient } from '../broker/api/local-client/local-client.ts'
 import type { ServicePort } from '../broker/api/service-port.ts'
 import type { Family } from '../host/metrics/exposition.ts'
 import type { SigningKeys } from './identity/signing-keys.ts'
-import type { Directory } from './identity/user-store.ts'
+import type { UserStore } from './identity/user-store.ts'
 import type { Shares } from './shares/shares.ts'
 
 export interface ServiceParts {
   readonly services: ServicePort
   readonly localClient: LocalClient
-  readonly directory: Directory
+  readonly userStore: UserStore
   readonly shares: Shares
   /**
    * Secret MAC keys that are the same on every node, and different for each purpose. They are available in the handler

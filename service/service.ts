@@ -16,7 +16,7 @@ import type { ServiceParts } from './parts.ts'
 import { startQueues } from './queues/queues.ts'
 import { Shares } from './shares/shares.ts'
 
-export interface ServiceOptions extends Omit<ServiceParts, 'directory' | 'shares' | 'signingKeys'> {
+export interface ServiceOptions extends Omit<ServiceParts, 'userStore' | 'shares' | 'signingKeys'> {
   /** Where a generated password is written. */
   readonly logDir: string
   readonly isSingleNode: boolean
@@ -45,9 +45,9 @@ export async function openService(options: ServiceOptions): Promise<readonly str
   })
   shutdownHooks.push(startThrottleCleaner(options))
   const keys = new Keys(services)
-  guardInstances(catalog, identity.directory, keys)
+  guardInstances(catalog, identity.userStore, keys)
   shutdownHooks.push(startKeyPurge(services, keys))
-  const queues = startQueues({ ...options, shares, directory: identity.directory, signingKeys: identity.keys })
+  const queues = startQueues({ ...options, shares, userStore: identity.userStore, signingKeys: identity.keys })
   shutdownHooks.push(sampleOnDemand(queues))
   listeners.serve(async () =>
     (await import('./api/route-table.ts')).createDispatcher({ identity, counts, keys, queues }),

@@ -1,7 +1,7 @@
 // All routes of the REST API. This module, and with it the router and the validators, is loaded by the first request.
 
 import type { CallCounts } from '../http/call-counts.ts'
-import { Dispatcher } from '../http/dispatcher.ts'
+import { RestDispatcher } from '../http/dispatcher.ts'
 import { withOpenApi } from '../http/openapi.ts'
 import type { Identity } from '../identity/identity.ts'
 import { PasswordChecks } from '../identity/password-checks.ts'
@@ -47,7 +47,7 @@ export interface RunningParts {
   readonly queues: QueueContext
 }
 
-export function createDispatcher({ identity, counts, keys, queues }: RunningParts): Dispatcher {
+export function createDispatcher({ identity, counts, keys, queues }: RunningParts): RestDispatcher {
   const authenticator = new Authenticator(identity)
   const context = { identity, authenticator, passwordChecks: new PasswordChecks(identity, queues.shares) }
   const admin: AdminContext = queues
@@ -80,5 +80,5 @@ export function createDispatcher({ identity, counts, keys, queues }: RunningPart
     ...keyRoutes(identity, keys),
     ...dataKeyRoutes(identity, keys),
   ]
-  return new Dispatcher(queues, withOpenApi(routes), authenticator, counts, [queueErrors])
+  return new RestDispatcher(queues, withOpenApi(routes), authenticator, counts, [queueErrors])
 }

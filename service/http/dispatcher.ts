@@ -39,7 +39,7 @@ import {
   type ReadBody,
   type Route,
 } from './route.ts'
-import { type Match, Router } from './router.ts'
+import { type Match, RestRouter } from './router.ts'
 import { checkParams, parseBody, parseQuery } from './validation.ts'
 
 /** Denials with these codes are decided by roles. Those by ACLs are audited where they are decided. */
@@ -59,9 +59,9 @@ export interface Authentication {
   ): Promise<() => Caller>
 }
 
-export class Dispatcher {
+export class RestDispatcher {
   readonly #services: Pick<ServicePort, 'host' | 'audit'>
-  readonly #router: Router
+  readonly #router: RestRouter
   readonly #authentication: Authentication
   readonly #counts: CallCounts
   readonly #shares: Shares
@@ -75,7 +75,7 @@ export class Dispatcher {
     errorTables: readonly ErrorTable[],
   ) {
     this.#services = services
-    this.#router = new Router(routes)
+    this.#router = new RestRouter(routes)
     this.#authentication = authentication
     this.#counts = counts
     this.#shares = shares

@@ -13,7 +13,7 @@ export interface Match {
   readonly params: Readonly<Record<string, string | undefined>>
 }
 
-export class Router {
+export class RestRouter {
   readonly #tree = FindMyWay({
     ignoreTrailingSlash: true,
     ignoreDuplicateSlashes: true,

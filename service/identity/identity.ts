@@ -10,7 +10,7 @@ import { unavailable } from '../errors.ts'
 import { Passwords } from './passwords.ts'
 import { Setup } from './setup.ts'
 import { SigningKeys } from './signing-keys.ts'
-import { Directory } from './user-store.ts'
+import { UserStore } from './user-store.ts'
 
 const FIRST_RETRY_MS = 100
 const MAX_RETRY_MS = 5_000
@@ -22,7 +22,7 @@ const MAX_VIEW_AGE_MS = 30_000
 
 export class Identity {
   readonly services: ServicePort
-  readonly directory: Directory
+  readonly userStore: UserStore
   readonly passwords: Passwords
   readonly keys: SigningKeys
   /** Resolves when the setup has been attempted once, successfully or not. */
@@ -37,12 +37,12 @@ export class Identity {
 
   constructor(services: ServicePort, logDir: string) {
     this.services = services
-    this.directory = new Directory(services.catalog)
+    this.userStore = new UserStore(services.catalog)
     this.passwords = new Passwords(services.host, services.config.get('milena.service.password.cost'))
     const attempted = Promise.withResolvers<void>()
     this.attempted = attempted.promise
     this.keys = new SigningKeys(services)
-    this.#setup = new Setup(services, this.directory, this.passwords, logDir)
+    this.#setup = new Setup(services, this.userStore, this.passwords, logDir)
     this.#setupEnded = this.#runSetup(attempted.resolve)
   }
 

@@ -38,8 +38,8 @@ export class PasswordChecks {
   }
 
   async #check(network: string, userName: string, password: string, hash: string | null): Promise<void> {
-    const { directory, passwords } = this.#identity
-    const claimed = directory.userNamed(userName)?.value
+    const { userStore, passwords } = this.#identity
+    const claimed = userStore.userNamed(userName)?.value
     const isAdmin = claimed !== undefined && roleOf(claimed, null) === 'admin'
     this.#failures.admit(network, userName, isAdmin)
     // Names cost a stranger nothing, so those that are new at an address have one share together.

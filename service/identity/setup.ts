@@ -14,7 +14,6 @@ import type { Passwords } from './passwords.ts'
 import { newSigningKey, SETUP, SIGNING_KEY } from './signing-keys.ts'
 import {
   ACCESS_KEYS,
-  type Directory,
   DOMAIN,
   NEW_USER,
   newId,
@@ -22,6 +21,7 @@ import {
   PROJECTS,
   USER_NAMES,
   USERS,
+  type UserStore,
 } from './user-store.ts'
 
 const PASSWORD_FILE = 'milena-admin-password'
@@ -33,15 +33,15 @@ const MAX_FILE_SIZE = 4096
 
 export class Setup {
   readonly #services: ServicePort
-  readonly #directory: Directory
+  readonly #userStore: UserStore
   readonly #passwords: Passwords
   readonly #logDir: string
   readonly #path: string
   readonly #pendingPath: string
 
-  constructor(services: ServicePort, directory: Directory, passwords: Passwords, logDir: string) {
+  constructor(services: ServicePort, userStore: UserStore, passwords: Passwords, logDir: string) {
     this.#services = services
-    this.#directory = directory
+    this.#userStore = userStore
     this.#passwords = passwords
     this.#logDir = logDir
     this.#path = join(logDir, PASSWORD_FILE)
@@ -82,14 +82,14 @@ export class Setup {
   }
 
   #adminChanges(passwordHash: string, defaultProjectId: string | null): Change[] {
-    const existing = this.#directory.userNamed(ADMIN)
+    const existing = this.#userStore.userNamed(ADMIN)
     const id = existing?.key ?? newId(this.#services.host.random)
     const before = existing?.value ?? { ...NEW_USER, name: ADMIN, defaultProjectId }
     const grants = [{ target: DOMAIN.id, role: 'admin' } as const]
     const admin = { ...before, isEnabled: true, passwordHash, tokenEpoch: before.tokenEpoch + 1, grants }
     const name = existing === undefined ? [put(USER_NAMES, ADMIN, id, ABSENT)] : []
     // A reset must also end the access of whoever has taken over the user.
-    const keys = this.#directory.accessKeysOf(id).map(({ key }) => remove(ACCESS_KEYS, key, ANY_REVISION))
+    const keys = this.#userStore.accessKeysOf(id).map(({ key }) => remove(ACCESS_KEYS, key, ANY_REVISION))
     return [put(USERS, id, admin, existing?.revision ?? ABSENT), ...name, ...keys]
   }
 
@@ -120,7 +120,7 @@ export class Setup {
     const { disk, logger } = this.#services.host
     if (disk.exists(this.#pendingPath)) {
       const password = this.#passwordIn(this.#pendingPath) ?? ''
-      const hash = this.#directory.userNamed(ADMIN)?.value.passwordHash ?? null
+      const hash = this.#userStore.userNamed(ADMIN)?.value.passwordHash ?? null
       const isInUse = await this.#passwords.inTurn(() => this.#passwords.matches(password, hash))
       if (isInUse) disk.rename(this.#pendingPath, this.#path)
       else disk.remove(this.#pendingPath)

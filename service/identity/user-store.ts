@@ -70,7 +70,7 @@ export function roleOf({ grants }: User, projectId: string | null): Role | null 
   return ROLES[highest] ?? null
 }
 
-export class Directory {
+export class UserStore {
   /** Each returns why a project cannot be deleted, such as the queues that it still has, or null. */
   readonly projectDeletionGuards: ((projectId: string) => string | null)[] = []
   readonly #catalog: Catalog

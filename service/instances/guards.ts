@@ -1,14 +1,14 @@
 // Keeps projects and keys from being deleted while instances depend on them.
 
 import type { Catalog } from '../../broker/coordinator/catalog/catalog.ts'
-import type { Directory } from '../identity/user-store.ts'
+import type { UserStore } from '../identity/user-store.ts'
 import type { Keys } from '../keys/keys.ts'
 import { INSTANCES } from './definition.ts'
 
-export function guardInstances(catalog: Catalog, directory: Directory, keys: Keys): void {
+export function guardInstances(catalog: Catalog, userStore: UserStore, keys: Keys): void {
   const ofProject = (id: string) =>
     catalog.list(INSTANCES).flatMap(({ value }) => (value.projectId === id && value.state !== 'deleted' ? value : []))
-  directory.projectDeletionGuards.push((projectId) => {
+  userStore.projectDeletionGuards.push((projectId) => {
     const count = ofProject(projectId).length
     return count === 0 ? null : `it still has instances (${count})`
   })

@@ -11,7 +11,7 @@ import type { AclSource } from '../../broker/security/acl/authorizer.ts'
 import type { Timer } from '../../host/host.ts'
 import { type Acl, EVERY_USER, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../protocol/acl.ts'
 import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
-import { Directory, PROJECTS, USERS } from '../identity/user-store.ts'
+import { PROJECTS, USERS, UserStore } from '../identity/user-store.ts'
 import { QUEUES, type Queue } from './definition.ts'
 import { type Pattern, queuePatterns, userAcls } from './reconcile/acls.ts'
 
@@ -32,7 +32,7 @@ const closes = ({ patternType, permissionType }: Acl): boolean =>
 export class ClosedQueues implements AclSource {
   changeCount = 0
   readonly #services: Pick<ServicePort, 'host' | 'catalog' | 'metadata'>
-  readonly #directory: Directory
+  readonly #userStore: UserStore
   /** By the keys of their patterns. null after a change of a queue. */
   #queues: Map<string, Queue> | null = null
   readonly #cache = new Map<string, readonly Acl[]>()
@@ -45,7 +45,7 @@ export class ClosedQueues implements AclSource {
   constructor(services: Pick<ServicePort, 'host' | 'catalog' | 'metadata'>) {
     const { host, catalog, metadata } = services
     this.#services = services
-    this.#directory = new Directory(catalog)
+    this.#userStore = new UserStore(catalog)
     catalog.subscribe(QUEUES, () => {
       this.#queues = null
       this.#onChange()
@@ -72,7 +72,7 @@ export class ClosedQueues implements AclSource {
     const queue = this.#queuesByPattern().get(key)
     if (queue === undefined || this.#failedCheckCount >= MAX_FAILED_CHECKS) return null
     if (this.#checkTimer === null) this.#checkLater()
-    const user = principal.startsWith(USER_PREFIX) && this.#directory.userNamed(principal.slice(USER_PREFIX.length))
+    const user = principal.startsWith(USER_PREFIX) && this.#userStore.userNamed(principal.slice(USER_PREFIX.length))
     if (!user) return []
     const cacheKey = `${key}/${user.key}`
     let acls = this.#cache.get(cacheKey)

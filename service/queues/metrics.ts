@@ -18,10 +18,10 @@ export interface Counted {
 }
 
 export async function countQueues(context: QueueContext): Promise<Counted> {
-  const { services, store, directory } = context
+  const { services, store, userStore } = context
   const { router, nodeId, host } = services
   const deadline = host.clock.monotonic() + TIME_LIMIT_MS
-  const projectLabels = (id: string) => ({ project_id: id, project: directory.project(id)?.value.name ?? '' })
+  const projectLabels = (id: string) => ({ project_id: id, project: userStore.project(id)?.value.name ?? '' })
   const all = store.all()
   const own = all.filter((queue) => router.leaderOf(topicOf(queue), 0) === nodeId)
   const count = async (queue: Queue) => {

@@ -9,13 +9,13 @@ import { Reconciler } from './reconcile/reconciler.ts'
 import { QueueStore } from './store.ts'
 
 export function startQueues(parts: ServiceParts): QueueContext {
-  const { services, localClient, directory, metrics, shutdownHooks } = parts
+  const { services, localClient, userStore, metrics, shutdownHooks } = parts
   const store = new QueueStore(services)
   const context = { ...parts, store, access: new QueueAccess(services, store) }
   const reconciler = new Reconciler(services, localClient)
   shutdownHooks.push(() => reconciler.stop())
   metrics.push(async () => queueFamilies(await countQueues(context)))
-  directory.projectDeletionGuards.push((projectId) => {
+  userStore.projectDeletionGuards.push((projectId) => {
     const count = store.ofProject(projectId).length
     return count === 0 ? null : `it still has queues (${count})`
   })

@@ -84,7 +84,7 @@ export const accessKeyRoutes = ({ identity }: IdentityContext): Route[] => [
       await changeAs(identity, caller, () => {
         const user = existingUser(identity, userId)
         checkNoEscalation(identity, caller, user.value.name)
-        checkLimit(identity.directory.accessKeysOf(userId).length, MAX_KEYS_PER_USER, 'access keys per user')
+        checkLimit(identity.userStore.accessKeysOf(userId).length, MAX_KEYS_PER_USER, 'access keys per user')
         // Rewriting the user makes this conflict with a concurrent creation, and with the user's deletion.
         return [put(ACCESS_KEYS, id, key, ABSENT), put(USERS, userId, user.value, user.revision)]
       })
@@ -102,7 +102,7 @@ export const accessKeyRoutes = ({ identity }: IdentityContext): Route[] => [
     handle: async ({ caller, query: { user_id: userId = caller.user.id } }) => {
       checkSelfOrAdmin(caller, userId)
       await identity.sync()
-      return jsonResponse(200, { credentials: identity.directory.accessKeysOf(userId).map(viewOf) })
+      return jsonResponse(200, { credentials: identity.userStore.accessKeysOf(userId).map(viewOf) })
     },
   }),
   route({

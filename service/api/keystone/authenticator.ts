@@ -18,7 +18,7 @@ import { isSignedBy, parseAuthorization, type Signature, signingTimeMs } from '.
 const MAX_CLOCK_SKEW_MS = 15 * 60_000
 
 /** A user within a scope. */
-export interface Session {
+export interface ScopedUser {
   readonly user: Entry<User>
   readonly project: Named | null
   readonly role: Role | null
@@ -81,14 +81,14 @@ export class Authenticator implements Authentication {
   }
 
   /** The claims and the session of a token that is valid at present; otherwise null. */
-  inspect(token: string): { claims: Claims; session: Session } | null {
+  inspect(token: string): { claims: Claims; session: ScopedUser } | null {
     const claims = this.tokens.verify(token)
     const session = claims !== null && !this.#hasExpired(claims) ? this.sessionOf(claims) : null
     return claims && session && { claims, session }
   }
 
   /** null if the token was revoked, or its user has lost access to its project. */
-  sessionOf({ id, userId, epoch, scope }: Claims): Session | null {
+  sessionOf({ id, userId, epoch, scope }: Claims): ScopedUser | null {
     const session = this.#session(userId, scope)
     if (session === null || (session.project === null && scope !== null && scope !== DOMAIN.id)) return null
     const { tokenEpoch, revokedTokens } = session.user.value
@@ -96,12 +96,12 @@ export class Authenticator implements Authentication {
   }
 
   /** For a project that the user has no access to, the session has neither a project nor a role. */
-  #session(userId: string, scope: string | null): Session | null {
-    const { directory } = this.#identity
-    const user = directory.user(userId)
+  #session(userId: string, scope: string | null): ScopedUser | null {
+    const { userStore } = this.#identity
+    const user = userStore.user(userId)
     if (user?.value.isEnabled !== true) return null
     if (scope === DOMAIN.id) return { user, project: null, role: roleOf(user.value, null) }
-    const project = scope === null ? undefined : directory.project(scope)
+    const project = scope === null ? undefined : userStore.project(scope)
     const role = project?.value.isEnabled ? roleOf(user.value, scope) : null
     return { user, project: project && role ? { id: project.key, name: project.value.name } : null, role }
   }
@@ -110,7 +110,7 @@ export class Authenticator implements Authentication {
     return this.#identity.services.host.clock.now() >= expiresAtMs
   }
 
-  #byToken(token: string): () => Session | null {
+  #byToken(token: string): () => ScopedUser | null {
     return () => {
       const claims = this.tokens.verify(token)
       if (claims === null) throw invalid('The token is invalid.')
@@ -124,7 +124,7 @@ export class Authenticator implements Authentication {
     request: HttpRequest,
     scope: string,
     readBody: ReadBody,
-  ): Promise<() => Session | null> {
+  ): Promise<() => ScopedUser | null> {
     const { services } = this.#identity
     if (signature === null) throw invalid('The Authorization header is not an SDK-HMAC-SHA256 signature.')
     const skewMs = Math.abs(services.host.clock.now() - signingTimeMs(request))
@@ -140,14 +140,14 @@ export class Authenticator implements Authentication {
     const key = activeKey()
     if (key === null) throw wrongSignature()
     const secret = await readSecret(services, key.secret, accessKeyContext(signature.accessKey))
-    const user = this.#identity.directory.user(key.userId)?.value
+    const user = this.#identity.userStore.user(key.userId)?.value
     const body = await readBody({ id: key.userId, isAdmin: user !== undefined && roleOf(user, null) === 'admin' })
     if (!isSignedBy(secret, signature, request, body)) throw wrongSignature()
     return () => activeKey() && this.#session(key.userId, scope)
   }
 }
 
-function callerOf(session: Session | null, { peer }: HttpRequest, pathProjectId: string | undefined): Caller | null {
+function callerOf(session: ScopedUser | null, { peer }: HttpRequest, pathProjectId: string | undefined): Caller | null {
   if (session === null) return null
   const { user, project, role } = session
   return {

@@ -64,21 +64,21 @@ export function changeAs(identity: Identity, caller: ActiveCaller, plan: () => r
   })
 }
 
-export function existingUser({ directory }: Identity, id: string): Entry<User> {
-  const user = directory.user(id)
+export function existingUser({ userStore }: Identity, id: string): Entry<User> {
+  const user = userStore.user(id)
   if (user === undefined) throw notFound('user')
   return user
 }
 
-export function existingProject({ directory }: Identity, id: string): Entry<Project> {
-  const project = directory.project(id)
+export function existingProject({ userStore }: Identity, id: string): Entry<Project> {
+  const project = userStore.project(id)
   if (project === undefined) throw notFound('project')
   return project
 }
 
 /** For audit records, which must stay readable after a deletion. */
-export const userName = ({ directory }: Identity, id: string) => directory.user(id)?.value.name ?? null
-export const projectName = ({ directory }: Identity, id: string) => directory.project(id)?.value.name ?? null
+export const userName = ({ userStore }: Identity, id: string) => userStore.user(id)?.value.name ?? null
+export const projectName = ({ userStore }: Identity, id: string) => userStore.project(id)?.value.name ?? null
 
 /** In the order of their names. */
 export function withName<View extends { name: string }>(views: readonly View[], name: string | undefined): View[] {

@@ -32,11 +32,11 @@ export const ServiceCatalog = Type.Array(
 )
 
 /** Without a project it lacks the services whose URL has one. */
-export function serviceCatalog({ services, directory }: Identity, base: string, projectId: string | undefined) {
+export function serviceCatalog({ services, userStore }: Identity, base: string, projectId: string | undefined) {
   const own = services.config.get('milena.service.region')
   // In the vendor's cloud a project is named REGION or REGION_NAME, so its Go SDK and its Terraform provider look for
   // the endpoints of the region that the name begins with.
-  const implied = projectId && directory.project(projectId)?.value.name.split('_')[0]
+  const implied = projectId && userStore.project(projectId)?.value.name.split('_')[0]
   const regions = [...new Set([own, implied || own])]
   return Object.entries(ENDPOINTS).flatMap(([type, path]) => {
     if (projectId === undefined && path.includes('{project}')) return []

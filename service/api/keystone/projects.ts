@@ -101,7 +101,7 @@ export const projectRoutes = ({ identity }: IdentityContext): Route[] => [
       const { name, description = '', enabled: isEnabled = true } = body.project
       const id = newId(host.random)
       await changeAs(identity, caller, () => {
-        if (identity.directory.projectNamed(name) !== undefined) throw conflict(`The project ${name} exists.`)
+        if (identity.userStore.projectNamed(name) !== undefined) throw conflict(`The project ${name} exists.`)
         checkLimit(catalog.list(PROJECTS).length, MAX_PROJECTS, 'projects')
         return [put(PROJECTS, id, { name, description, isEnabled }, ABSENT), put(PROJECT_NAMES, name, id, ABSENT)]
       })
@@ -146,7 +146,7 @@ export const projectRoutes = ({ identity }: IdentityContext): Route[] => [
     handle: async ({ caller, params: { id } }) => {
       await changeAs(identity, caller, () => {
         const { value, revision } = existingProject(identity, id)
-        const [reason] = identity.directory.projectDeletionGuards.flatMap((guard) => guard(id) ?? [])
+        const [reason] = identity.userStore.projectDeletionGuards.flatMap((guard) => guard(id) ?? [])
         if (reason !== undefined) throw conflict(`The project cannot be deleted: ${reason}.`)
         return [remove(PROJECTS, id, revision), remove(PROJECT_NAMES, value.name, ANY_REVISION)]
       })

@@ -49,8 +49,8 @@ const audited = (identity: Identity, { id, user_id, role_id }: Assignment) => [
   },
 ]
 
-const exists = ({ directory }: Identity, target: string) =>
-  target === DOMAIN.id || directory.project(target) !== undefined
+const exists = ({ userStore }: Identity, target: string) =>
+  target === DOMAIN.id || userStore.project(target) !== undefined
 
 /** The grants of deleted projects stay in a user's entry until its roles next change. */
 const grantsOf = (identity: Identity, user: User) => user.grants.filter(({ target }) => exists(identity, target))
@@ -176,7 +176,7 @@ export const roleRoutes = ({ identity }: IdentityContext): Route[] => [
   }),
 ]
 
-function scopeView({ directory }: Identity, target: string) {
-  const name = directory.project(target)?.value.name
+function scopeView({ userStore }: Identity, target: string) {
+  const name = userStore.project(target)?.value.name
   return name === undefined ? { domain: DOMAIN } : { project: { id: target, name, domain: DOMAIN } }
 }

@@ -10,7 +10,7 @@ import { type Route, route } from '../../http/route.ts'
 import { auditFailedLogin } from '../../identity/password-checks.ts'
 import type { Claims } from '../../identity/tokens.ts'
 import { DOMAIN, newId, USERS } from '../../identity/user-store.ts'
-import type { Session } from './authenticator.ts'
+import type { ScopedUser } from './authenticator.ts'
 import {
   badRequest,
   baseUrl,
@@ -117,7 +117,7 @@ async function logIn(context: IdentityContext, auth: Auth, request: HttpRequest)
   }
   const message = 'The project or domain does not exist, or the user has no role there.'
   const failure = new ApiFailure(401, DMS_ERROR.otherProject, message)
-  const userName = identity.directory.user(proven.userId)?.value.name ?? null
+  const userName = identity.userStore.user(proven.userId)?.value.name ?? null
   auditFailedLogin(identity.services, request, proven.method, userName, failure)
   throw failure
 }
@@ -127,8 +127,8 @@ type Proven = Omit<Claims, 'scope' | 'issuedAtMs'>
 async function byPassword({ identity, passwordChecks }: IdentityContext, auth: Auth, request: HttpRequest) {
   const given = auth.identity.password?.user
   if (given === undefined) throw badRequest('The method password needs auth.identity.password.')
-  const { directory, services } = identity
-  const user = given.id ? directory.user(given.id) : directory.userNamed(given.name ?? '')
+  const { userStore, services } = identity
+  const user = given.id ? userStore.user(given.id) : userStore.userNamed(given.name ?? '')
   const hash = user?.value.isEnabled && isOurDomain(given.domain) ? user.value.passwordHash : null
   await passwordChecks.check(request, user?.value.name ?? (given.id || given.name || ''), given.password, hash)
   // The epoch is the one that went with the hash, so a password change during the check ends this token too.
@@ -148,15 +148,15 @@ function byToken({ identity, authenticator }: IdentityContext, auth: Auth, reque
 }
 
 /** The scopes to try, in order. Any user can have the domain as scope, because the Go SDK always asks for it. */
-function scopesFor({ identity: { directory } }: IdentityContext, { scope }: Auth, userId: string): (string | null)[] {
+function scopesFor({ identity: { userStore } }: IdentityContext, { scope }: Auth, userId: string): (string | null)[] {
   if (scope === 'unscoped') return [null]
   if (scope?.project !== undefined) {
     const { id, name = '', domain } = scope.project
-    const project = id ? directory.project(id) : directory.projectNamed(name)
+    const project = id ? userStore.project(id) : userStore.projectNamed(name)
     return project !== undefined && isOurDomain(domain) ? [project.key] : []
   }
   if (scope?.domain !== undefined) return isOurDomain(scope.domain) ? [DOMAIN.id] : []
-  return [directory.user(userId)?.value.defaultProjectId ?? null, null]
+  return [userStore.user(userId)?.value.defaultProjectId ?? null, null]
 }
 
 function subjectToken({ authenticator }: IdentityContext, caller: ActiveCaller, request: HttpRequest) {
@@ -168,7 +168,7 @@ function subjectToken({ authenticator }: IdentityContext, caller: ActiveCaller, 
 
 function revocation(
   { identity }: IdentityContext,
-  { claims, session: { user } }: { claims: Claims; session: Session },
+  { claims, session: { user } }: { claims: Claims; session: ScopedUser },
 ) {
   const nowMs = identity.services.host.clock.now()
   const unexpired = Object.entries(user.value.revokedTokens).filter(([, expiresAtMs]) => expiresAtMs > nowMs)
@@ -186,7 +186,7 @@ function tokenResponse(
   context: IdentityContext,
   status: number,
   claims: Claims,
-  session: Session,
+  session: ScopedUser,
   request: HttpRequest,
 ) {
   const { identity, authenticator } = context

@@ -105,7 +105,7 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
       const id = newId(host.random)
       const hash = await hashOf(identity, user)
       await changeAs(identity, caller, () => {
-        if (identity.directory.userNamed(name) !== undefined) throw conflict(`The user ${name} exists.`)
+        if (identity.userStore.userNamed(name) !== undefined) throw conflict(`The user ${name} exists.`)
         checkLimit(catalog.list(USERS).length, MAX_USERS, 'users')
         const created = changed(identity, { ...NEW_USER, name }, user, hash)
         return [put(USERS, id, created, ABSENT), put(USER_NAMES, name, id, ABSENT)]
@@ -185,7 +185,7 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
       if (id === caller.user.id) throw conflict('The caller cannot delete the own user.')
       await changeAs(identity, caller, () => {
         const { value, revision } = existingUser(identity, id)
-        const keys = identity.directory.accessKeysOf(id)
+        const keys = identity.userStore.accessKeysOf(id)
         const removals = keys.map(({ key }) => remove(ACCESS_KEYS, key, ANY_REVISION))
         return [remove(USERS, id, revision), remove(USER_NAMES, value.name, ANY_REVISION), ...removals]
       })

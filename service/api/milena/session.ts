@@ -22,7 +22,7 @@ const Session = Type.Object({
   audit_enabled: Type.Boolean(),
 })
 
-export const sessionRoutes = ({ services, directory }: AdminContext): Route[] => [
+export const sessionRoutes = ({ services, userStore }: AdminContext): Route[] => [
   route({
     method: 'GET',
     paths: ['/milena/v1/session'],
@@ -33,7 +33,7 @@ export const sessionRoutes = ({ services, directory }: AdminContext): Route[] =>
     handle: async ({ caller }) => {
       const { catalog, authorizer, audit } = services
       await catalog.sync()
-      const user = directory.user(caller.user.id)?.value
+      const user = userStore.user(caller.user.id)?.value
       const projects = catalog.list(PROJECTS).flatMap(({ key: id, value: { name, isEnabled } }) => {
         const role = user !== undefined && isEnabled ? roleOf(user, id) : null
         return role === null ? [] : [{ id, name, role }]

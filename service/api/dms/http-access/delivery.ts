@@ -20,7 +20,7 @@ import { unavailable } from '../../../errors.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
 import { badRequest, INSTANCE_ERROR } from '../../../instances/errors.ts'
 import { wrongCredentials } from './logins.ts'
-import type { Session } from './sessions.ts'
+import type { InstanceSession } from './sessions.ts'
 
 /** Calls share a connection, so none waits at the broker. A call without messages asks again at growing intervals. */
 const FIRST_INTERVAL_MS = 20
@@ -65,7 +65,7 @@ export class Delivery {
     this.#context = context
   }
 
-  async receive(session: Session, source: Source, poll: Poll): Promise<readonly LeasedRecord[]> {
+  async receive(session: InstanceSession, source: Source, poll: Poll): Promise<readonly LeasedRecord[]> {
     const { client } = session
     const { maxRecords, lockDurationMs, waitMs, signal } = poll
     const endMs = client.host.clock.monotonic() + waitMs
@@ -84,7 +84,7 @@ export class Delivery {
   }
 
   /** Resolves to an OUTCOME for each entry. */
-  async acknowledge({ client }: Session, source: Source, entries: readonly (Lease & { isSuccess: boolean })[]) {
+  async acknowledge({ client }: InstanceSession, source: Source, entries: readonly (Lease & { isSuccess: boolean })[]) {
     const request = { groupId: source.groupId, topicId: source.topic.id, entries }
     const reply = await call(client, AcknowledgeRecords.name, AcknowledgeRecords.request.encodeBytes(request, 0))
     const { outcomes } = checked(AcknowledgeRecords.response.decode(reply, 0), subjectOf(source))
@@ -94,7 +94,7 @@ export class Delivery {
     return outcomes
   }
 
-  #start({ instance }: Session, source: Source): Promise<void> {
+  #start({ instance }: InstanceSession, source: Source): Promise<void> {
     const key = `${instance.id}/${source.topic.id}/${source.groupId}`
     const start =
       this.#starts.get(key) ??

@@ -17,7 +17,7 @@ const MAX_CLOCK_SKEW_MS = 15 * 60_000
 /** No user or instance has a longer name. It bounds what a failure keeps in memory. */
 const MAX_NAME_LENGTH = 64
 
-export interface Login extends Guest {
+export interface InstanceLogin extends Guest {
   readonly instance: Instance
   readonly user: InstanceUser
   readonly password: string
@@ -30,7 +30,7 @@ const unauthorized = (code: number, message: string) => new ApiFailure(401, code
 export const wrongCredentials = (): ApiFailure =>
   unauthorized(DMS_ERROR.invalidToken, 'The instance or the user does not exist, or the signature does not match.')
 
-export class Logins {
+export class InstanceLogins {
   readonly #context: InstanceContext
   readonly #failures: LoginFailures
   /** By network: the signatures that wait for their second check, and are not counted as failures yet. */
@@ -42,7 +42,7 @@ export class Logins {
   }
 
   /** Rejects with a 401 or a 429. */
-  async authenticate(instanceId: string, request: HttpRequest, readBody: ReadBody): Promise<Login> {
+  async authenticate(instanceId: string, request: HttpRequest, readBody: ReadBody): Promise<InstanceLogin> {
     const { services } = this.#context
     const signature = parseAuthorization(request.headers['authorization'] ?? '')
     if (signature === null) {
@@ -65,13 +65,18 @@ export class Logins {
   }
 
   /** No `await` lies between an admission and the count that follows it, so parallel guesses gain nothing. */
-  async #verify(instanceId: string, signature: Signature, request: HttpRequest, body: Uint8Array): Promise<Login> {
+  async #verify(
+    instanceId: string,
+    signature: Signature,
+    request: HttpRequest,
+    body: Uint8Array,
+  ): Promise<InstanceLogin> {
     const network = networkOf(request.peer.host)
     const subject = `${instanceId.slice(0, MAX_NAME_LENGTH)}/${signature.accessKey.slice(0, MAX_NAME_LENGTH)}`
     const known = await this.#find(instanceId, signature.accessKey)
     this.#failures.admit(network, subject)
     const pendingCount = this.#pendingCounts.get(network) ?? 0
-    const isSigner = (login: Login | null): login is Login => {
+    const isSigner = (login: InstanceLogin | null): login is InstanceLogin => {
       if (login === null || !isSignedBy(login.password, signature, request, body)) return false
       this.#failures.succeed(network, subject)
       return true
@@ -93,7 +98,7 @@ export class Logins {
     }
   }
 
-  async #find(instanceId: string, userName: string): Promise<Login | null> {
+  async #find(instanceId: string, userName: string): Promise<InstanceLogin | null> {
     const { services, store } = this.#context
     const instance = store.get(instanceId)
     const user = instance?.users.find(({ name }) => name === userName)

@@ -20,8 +20,8 @@ import { QUEUE_ERROR } from '../queues/errors.ts'
 import { oneOf } from '../queues/schemas.ts'
 import { toContent, toRecord } from './content.ts'
 import { Delivery } from './delivery.ts'
-import { type Login, Logins, wrongCredentials } from './logins.ts'
-import { type Session, Sessions } from './sessions.ts'
+import { type InstanceLogin, InstanceLogins, wrongCredentials } from './logins.ts'
+import { type InstanceSession, InstanceSessions } from './sessions.ts'
 
 const TOPIC = `${INSTANCE}/v1/topic/{topic}`
 const GROUP_MESSAGES = `${TOPIC}/group/{group}/messages`
@@ -72,15 +72,15 @@ const Acknowledgements = Type.Object({
 })
 
 export function httpAccessRoutes(context: InstanceContext): Route[] {
-  const sessions = new Sessions(context)
+  const sessions = new InstanceSessions(context)
   const delivery = new Delivery(context)
-  const logins = new Logins(context)
+  const logins = new InstanceLogins(context)
   const authenticate = (request: HttpRequest, params: RawParams, readBody: ReadBody) =>
     logins.authenticate(params['instance_id']!, request, readBody)
 
   function asUser(
-    call: Call<null, { readonly topic: string }, unknown, unknown, Login>,
-    work: (session: Session, topic: TopicDescription) => Promise<HttpResponse>,
+    call: Call<null, { readonly topic: string }, unknown, unknown, InstanceLogin>,
+    work: (session: InstanceSession, topic: TopicDescription) => Promise<HttpResponse>,
   ): Promise<HttpResponse> {
     const { topic: name } = call.params
     return sessions.run(call.guest, async (session) => {

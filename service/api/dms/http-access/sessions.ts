@@ -8,12 +8,12 @@ import { readSecret } from '../../../identity/stored-secrets.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
 import { type Instance, serviceSecretContext } from '../../../instances/definition.ts'
 import { HANDLE_KEY } from '../../../queues/handles.ts'
-import type { Login } from './logins.ts'
+import type { InstanceLogin } from './logins.ts'
 
 /** A login is repeated this often, so that a password which a Kafka client has changed or deleted stops working. */
 const SESSION_MS = 60_000
 
-export interface Session {
+export interface InstanceSession {
   readonly instance: Instance
   readonly client: KafkaClient
   /** For the MAC of handles. It is the same on every node, and no user knows it. */
@@ -30,7 +30,7 @@ interface Connection {
   expire(): void
 }
 
-export class Sessions {
+export class InstanceSessions {
   readonly #context: InstanceContext
   /** By instance, user and stored password. */
   readonly #connections = new Map<string, Connection>()
@@ -42,7 +42,7 @@ export class Sessions {
     })
   }
 
-  async run<Result>(login: Login, work: (session: Session) => Promise<Result>): Promise<Result> {
+  async run<Result>(login: InstanceLogin, work: (session: InstanceSession) => Promise<Result>): Promise<Result> {
     const { instance } = login
     const secret = await readSecret(this.#context.services, instance.serviceSecret, serviceSecretContext(instance.id))
     const handleKey = createHmac('sha256', secret).update(HANDLE_KEY).digest()
@@ -57,7 +57,7 @@ export class Sessions {
     }
   }
 
-  #connect(login: Login): Connection {
+  #connect(login: InstanceLogin): Connection {
     const { instance, password, isValid } = login
     const { name, secret } = login.user
     const key = JSON.stringify([instance.id, name, secret])

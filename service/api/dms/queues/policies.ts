@@ -5,7 +5,7 @@ import { includesRole } from '../../../caller.ts'
 import { invalid } from '../../../errors.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'
-import type { Directory } from '../../../identity/user-store.ts'
+import type { UserStore } from '../../../identity/user-store.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { redefine } from '../../../queues/manage-queues.ts'
 import { EVERYBODY, POLICY_ACTIONS } from '../../../queues/policies.ts'
@@ -46,7 +46,7 @@ export const policyRoutes = (context: QueueContext): Route[] => [
       if (!includesRole(caller.role, 'full')) await context.access.queue(caller, 'GetQueue', queue.id)
       const policies = queue.policies
         .map(({ effect, subjects, actions }) => {
-          return { effect, users: subjects.flatMap((subject) => nameOf(context.directory, subject) ?? []), actions }
+          return { effect, users: subjects.flatMap((subject) => nameOf(context.userStore, subject) ?? []), actions }
         })
         .filter(({ users }) => users.length > 0)
       return jsonResponse(200, { policies })
@@ -72,7 +72,7 @@ export const policyRoutes = (context: QueueContext): Route[] => [
     handle: async ({ caller, params, body }) => {
       await redefine(context, caller, 'ChangeSettings', params.queue_id, (next) => {
         const policies = body.policies.map(({ effect, users, actions }) => {
-          return { effect: effect ?? 'Allow', subjects: users.map((one) => subjectOf(context.directory, one)), actions }
+          return { effect: effect ?? 'Allow', subjects: users.map((one) => subjectOf(context.userStore, one)), actions }
         })
         return { ...next, policies }
       })
@@ -82,13 +82,13 @@ export const policyRoutes = (context: QueueContext): Route[] => [
 ]
 
 /** An id comes before a name, so that nobody can take over a policy by choosing somebody's id as a name. */
-function subjectOf(directory: Directory, text: string): string {
+function subjectOf(userStore: UserStore, text: string): string {
   if (text === EVERYBODY) return text
   const isProject = text.startsWith(PROJECT)
   const name = isProject ? text.slice(PROJECT.length) : text
   const found = isProject
-    ? (directory.project(name) ?? directory.projectNamed(name))
-    : (directory.user(name) ?? directory.userNamed(name))
+    ? (userStore.project(name) ?? userStore.projectNamed(name))
+    : (userStore.user(name) ?? userStore.userNamed(name))
   if (found === undefined) {
     throw invalid(`The ${isProject ? 'project' : 'user'} ${name} does not exist.`)
   }
@@ -96,9 +96,9 @@ function subjectOf(directory: Directory, text: string): string {
 }
 
 /** undefined if the user or the project has been deleted. */
-function nameOf(directory: Directory, subject: string): string | undefined {
+function nameOf(userStore: UserStore, subject: string): string | undefined {
   if (subject === EVERYBODY) return subject
-  if (subject.startsWith(USER)) return directory.user(subject.slice(USER.length))?.value.name
-  const project = directory.project(subject.slice(PROJECT.length))
+  if (subject.startsWith(USER)) return userStore.user(subject.slice(USER.length))?.value.name
+  const project = userStore.project(subject.slice(PROJECT.length))
   return project && `${PROJECT}${project.value.name}`
 }

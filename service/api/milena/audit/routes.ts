@@ -91,14 +91,14 @@ export const auditRoutes = (context: AdminContext): Route[] => [
   }),
 ]
 
-function viewOf({ directory }: AdminContext, event: AuditEvent) {
+function viewOf({ userStore }: AdminContext, event: AuditEvent) {
   const { offset, project, clientHost, clientId, isForwarded, resources, acl, ...same } = event
   const { resourceType, resourceName, patternType, ...rule } = acl ?? {}
   return {
     offset: String(offset),
     ...same,
     project_id: project,
-    project_name: project === null ? null : (directory.project(project)?.value.name ?? null),
+    project_name: project === null ? null : (userStore.project(project)?.value.name ?? null),
     client_host: clientHost,
     client_id: clientId,
     forwarded: isForwarded,

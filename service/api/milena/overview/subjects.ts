@@ -10,9 +10,9 @@ export class Subjects {
   readonly #topics = new Map<string, Subject>()
   readonly #groups = new Map<string, Subject>()
 
-  constructor({ directory }: QueueContext, queues: readonly Queue[]) {
+  constructor({ userStore }: QueueContext, queues: readonly Queue[]) {
     for (const queue of queues) {
-      const project = directory.project(queue.projectId)?.value.name
+      const project = userStore.project(queue.projectId)?.value.name
       const subject: Subject = { type: 'queue', id: queue.id, name: queue.name, project }
       this.#topics.set(topicOf(queue), subject)
       this.#topics.set(inletName(topicOf(queue)), { ...subject, name: `${queue.name} (delayed)` })
