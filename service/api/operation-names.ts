@@ -1,6 +1,8 @@
 // The names that generated clients get from /openapi.json: a tag and an id for each operation, and names for the shapes
 // that they share. Users' programs contain these names, so a released one never changes.
 
+import type { ApiNames } from '../http/openapi.ts'
+
 const V2 = '/v2/{project_id}'
 const QUEUE = `${V2}/queues/{queue_id}`
 const GROUP = `${QUEUE}/groups/{group_id}`
@@ -335,3 +337,18 @@ export const SHAPES: Readonly<Record<string, string>> = {
   ClusterGroupSummary: 'listClusterGroups.response.groups',
   Acl: 'listAcls.response.acls',
 }
+
+const SUBJECT_TOKEN = 'X-Subject-Token'
+const TAKES_TOKEN = { header: SUBJECT_TOKEN }
+/** JSON lines. The handler ignores the media type, and every generator can send this one. */
+const TAKES_LINES = { body: { 'application/octet-stream': { schema: { type: 'string', format: 'binary' } } } }
+
+const BY_HANDLER = {
+  logIn: { responseHeader: SUBJECT_TOKEN },
+  validateToken: TAKES_TOKEN,
+  revokeToken: TAKES_TOKEN,
+  importMessages: TAKES_LINES,
+  importTopicMessages: TAKES_LINES,
+}
+
+export const API_NAMES: ApiNames = { operations: OPERATIONS, shapes: SHAPES, byHandler: BY_HANDLER }

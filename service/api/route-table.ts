@@ -38,6 +38,7 @@ import { quotaRoutes } from './milena/security/quotas.ts'
 import { scramUserRoutes } from './milena/security/scram-users.ts'
 import { sessionRoutes } from './milena/session.ts'
 import { topicRoutes } from './milena/topics/routes.ts'
+import { API_NAMES } from './operation-names.ts'
 
 /** The parts that run from the node's start, and that routes work with. */
 export interface RunningParts {
@@ -80,5 +81,5 @@ export function createDispatcher({ identity, counts, keys, queues }: RunningPart
     ...keyRoutes(identity, keys),
     ...dataKeyRoutes(identity, keys),
   ]
-  return new RestDispatcher(queues, withOpenApi(routes), authenticator, counts, [queueErrors])
+  return new RestDispatcher(queues, withOpenApi(routes, API_NAMES), authenticator, counts, [queueErrors])
 }

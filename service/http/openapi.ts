@@ -2,21 +2,36 @@
 
 import * as Type from 'typebox'
 import type { HttpResponse } from '../../host/http.ts'
-import { OPERATIONS, SHAPES } from '../api/operation-names.ts'
 import { jsonResponse } from './json-response.ts'
 import { mapValues, NamedSchemas, objectAt, type Schema } from './openapi-schemas.ts'
 import { type Route, route } from './route.ts'
 
+/** What the document says beyond the rows. */
+export interface ApiNames {
+  /** By tag and id, the method and the path of an operation. */
+  readonly operations: Readonly<Record<string, Readonly<Record<string, string>>>>
+  /** By name, the place of a schema that operations share. */
+  readonly shapes: Readonly<Record<string, string>>
+  /** By operation id. */
+  readonly byHandler: Readonly<Record<string, ByHandler>>
+}
+
+/** What a handler reads or writes by itself, so that its row does not show it. */
+interface ByHandler {
+  readonly header?: string
+  readonly responseHeader?: string
+  readonly body?: object
+}
+
 interface Operation {
   readonly row: Route
   readonly path: string
-  /** null in the flat document, and for a route that operation-names.ts lacks. */
-  readonly name: { readonly id: string; readonly tag: string } | null
+  /** null in the flat document, and for a route without a name. */
+  readonly name: ({ readonly id: string; readonly tag: string } & ByHandler) | null
   readonly aliases: readonly string[]
 }
 
 const TEXT = { type: 'string' }
-const SUBJECT_TOKEN = 'X-Subject-Token'
 
 const asJson = (schema: object) => ({ 'application/json': { schema } })
 const errorResponse = (description: string) => ({
@@ -56,25 +71,8 @@ const COMPONENTS = {
   },
 }
 
-const TAKES_TOKEN = { header: SUBJECT_TOKEN }
-/** JSON lines. The handler ignores the media type, and every generator can send this one. */
-const TAKES_LINES = { body: { 'application/octet-stream': { schema: { type: 'string', format: 'binary' } } } }
-
-/** By operation id, what a handler reads or writes by itself, so that its row does not show it. */
-const BY_HANDLER: Readonly<Record<string, { header?: string; responseHeader?: string; body?: object }>> = {
-  logIn: { responseHeader: SUBJECT_TOKEN },
-  validateToken: TAKES_TOKEN,
-  revokeToken: TAKES_TOKEN,
-  importMessages: TAKES_LINES,
-  importTopicMessages: TAKES_LINES,
-}
-
-const NAMES = new Map(
-  Object.entries(OPERATIONS).flatMap(([tag, ids]) => Object.entries(ids).map(([id, line]) => [line, { id, tag }])),
-)
-
 /** `routes`, and /openapi.json, which describes them and itself. */
-export function withOpenApi(routes: readonly Route[]): Route[] {
+export function withOpenApi(routes: readonly Route[], names: ApiNames): Route[] {
   const documents = new Map<boolean, HttpResponse>()
   const all: Route[] = [
     ...routes,
@@ -91,7 +89,7 @@ export function withOpenApi(routes: readonly Route[]): Route[] {
       responses: { 200: Type.Object({}) },
       audit: null,
       handle: ({ query: { flat = false } }) => {
-        if (!documents.has(flat)) documents.set(flat, flat ? flatDocument(all) : namedDocument(all))
+        if (!documents.has(flat)) documents.set(flat, flat ? flatDocument(all) : namedDocument(all, names))
         return documents.get(flat)!
       },
     }),
@@ -105,14 +103,20 @@ function flatDocument(routes: readonly Route[]): HttpResponse {
 }
 
 /** It leaves out the routes that only say that a feature is not supported. */
-function namedDocument(routes: readonly Route[]): HttpResponse {
-  const operations = routes.filter(({ responses }) => Object.keys(responses).length > 0).flatMap(operationsOf)
-  const shapes = mapValues(SHAPES, (place) => shapeAt(operations, place))
-  return documentOf(operations, shapes, Object.keys(OPERATIONS))
+function namedDocument(routes: readonly Route[], names: ApiNames): HttpResponse {
+  const byLine = new Map(
+    Object.entries(names.operations).flatMap(([tag, ids]) =>
+      Object.entries(ids).map(([id, line]) => [line, { id, tag, ...names.byHandler[id] }]),
+    ),
+  )
+  const supported = routes.filter(({ responses }) => Object.keys(responses).length > 0)
+  const operations = supported.flatMap((row) => operationsOf(row, byLine))
+  const shapes = mapValues(names.shapes, (place) => shapeAt(operations, place))
+  return documentOf(operations, shapes, Object.keys(names.operations))
 }
 
-function operationsOf(row: Route): Operation[] {
-  const nameOf = (path: string) => NAMES.get(`${row.method} ${path}`) ?? null
+function operationsOf(row: Route, byLine: ReadonlyMap<string, Operation['name']>): Operation[] {
+  const nameOf = (path: string) => byLine.get(`${row.method} ${path}`) ?? null
   const named = row.paths.filter((path) => nameOf(path) !== null)
   const paths = named.length > 0 ? named : row.paths.slice(0, 1)
   const aliases = row.paths.filter((path) => !paths.includes(path))
@@ -146,7 +150,7 @@ function documentOf(operations: readonly Operation[], shapes: Record<string, Sch
 
 function describe({ row, path, name, aliases }: Operation, schemas: NamedSchemas) {
   const { summary, access, body, audit, isAuditedByHandler = false } = row
-  const { header, responseHeader, body: rawBody } = BY_HANDLER[name?.id ?? ''] ?? {}
+  const { header, responseHeader, body: rawBody } = name ?? {}
   const contentOf = (content: Schema | string) =>
     typeof content === 'string' ? { [content]: { schema: TEXT } } : asJson(schemas.use(content))
   const content = body === undefined ? rawBody : contentOf(body)

@@ -1,8 +1,8 @@
-// Filtering, sorting and paging of the lists under /milena/v1.
+// Paging by offset and limit. The lists under /milena/v1 can also be filtered and sorted:
 //
 //   query: Type.Object({ ...pagingQuery(['name', 'size']) })
 //   responses: { 200: pageSchema('topics', Topic) }
-//   const { total, items } = pageOf(topics.filter(({ name }) => contains(name, query.search)), query, 'name')
+//   const { total, items } = sortedPageOf(topics.filter(({ name }) => contains(name, query.search)), query, 'name')
 
 import { type TSchema, Type } from 'typebox'
 
@@ -34,8 +34,11 @@ type Sortable = string | number | bigint | boolean | null | undefined
 export const contains = (text: string, search: string | undefined): boolean =>
   search === undefined || text.toLowerCase().includes(search.toLowerCase())
 
+export const pageOf = <Item>(items: readonly Item[], { offset = 0, limit = items.length }: Paging<string>): Item[] =>
+  items.slice(offset, offset + limit)
+
 /** Items that tie are ordered by `defaultKey`, so that pages do not overlap. Unknown values come last. */
-export function pageOf<Key extends string, Item extends { readonly [Member in Key]?: Sortable }>(
+export function sortedPageOf<Key extends string, Item extends { readonly [Member in Key]?: Sortable }>(
   items: readonly Item[],
   { sort, order = 'asc', offset = 0, limit = DEFAULT_LIMIT }: Paging<Key>,
   defaultKey: NoInfer<Key>,
@@ -43,7 +46,7 @@ export function pageOf<Key extends string, Item extends { readonly [Member in Ke
   const key = sort ?? defaultKey
   const sign = order === 'asc' ? 1 : -1
   const sorted = items.toSorted((a, b) => compare(a[key], b[key], sign) || compare(a[defaultKey], b[defaultKey], 1))
-  return { total: items.length, items: sorted.slice(offset, offset + limit) }
+  return { total: items.length, items: pageOf(sorted, { offset, limit }) }
 }
 
 function compare(a: Sortable, b: Sortable, sign: number): number {

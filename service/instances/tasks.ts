@@ -2,7 +2,7 @@
 
 import type { Host } from '../../host/host.ts'
 import type { Named } from '../caller.ts'
-import { newId } from '../queues/definition.ts'
+import { newUuid } from '../uuid.ts'
 import type { Instance, Task } from './definition.ts'
 
 /** Beyond this, the oldest tasks that have ended are dropped. */
@@ -11,7 +11,7 @@ const MAX_TASKS = 50
 export function newTask({ clock, random }: Host, user: Named, name: string, params: object): Task {
   const nowMs = clock.now()
   return {
-    id: newId(random),
+    id: newUuid(random),
     name,
     userId: user.id,
     userName: user.name,

@@ -11,7 +11,7 @@ import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
 import type { Tag } from '../http/tags.ts'
 import { isSealed, readSecret, storeSecret } from '../identity/stored-secrets.ts'
 import { PROJECTS } from '../identity/user-store.ts'
-import { newId } from '../queues/definition.ts'
+import { newUuid } from '../uuid.ts'
 
 export interface Key {
   readonly format: 1
@@ -135,7 +135,7 @@ export class Keys {
 
   async #generate(projectId: string, alias: string, description: string): Promise<Key> {
     const { random, clock, logger } = this.#services.host
-    const id = newId(random)
+    const id = newUuid(random)
     const secret = Buffer.from(random.fill(new Uint8Array(KEY_SIZE))).toString('base64')
     const material = await storeSecret(this.#services, secret, `${KEYS.name}/${nameOf(projectId, id)}`)
     if (!isSealed(material)) {

@@ -7,7 +7,6 @@
 
 import type { BrokerConfig } from '../../broker/config/broker-config.ts'
 import { catalogKind } from '../../broker/coordinator/catalog/entries.ts'
-import type { Random } from '../../host/host.ts'
 
 export const QUEUE_MODES = ['NORMAL', 'FIFO', 'KAFKA_HA', 'KAFKA_HT'] as const
 export type QueueMode = (typeof QUEUE_MODES)[number]
@@ -84,14 +83,4 @@ export const isKafkaMode = (mode: QueueMode): boolean => mode === 'KAFKA_HA' || 
 export function labelRuleOf(labels: readonly string[], match: string): LabelRule {
   const distinct = [...new Set(labels)].sort()
   return { labels: distinct, match: match === 'and' && distinct.length > 1 ? 'and' : 'or' }
-}
-
-/** A version 4 UUID in the usual form, with hyphens. */
-export function newId(random: Random): string {
-  const bytes = random.fill(new Uint8Array(16))
-  bytes[6] = (bytes[6]! & 0x0f) | 0x40
-  bytes[8] = (bytes[8]! & 0x3f) | 0x80
-  return Buffer.from(bytes)
-    .toString('hex')
-    .replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 }

@@ -1,9 +1,10 @@
 // Creates and deletes the groups of a queue. Each operation authorizes its caller, and resolves when it is in effect.
 
 import type { ProjectCaller } from '../caller.ts'
+import { newUuid } from '../uuid.ts'
 import type { GroupIds } from './access.ts'
 import { applied, type QueueContext } from './context.ts'
-import { deadLetterName, type Group, newId, type Queue } from './definition.ts'
+import { deadLetterName, type Group, type Queue } from './definition.ts'
 import { QueueError, unknownGroup } from './errors.ts'
 import { redefine } from './manage-queues.ts'
 
@@ -44,7 +45,7 @@ function withGroups({ services }: QueueContext, queue: Queue, asked: readonly Ne
     throw new QueueError('too-many-groups', 'Too many deleted groups of the queue still have Kafka consumers.')
   }
   const added = asked.map(({ name, isBroadcast, labelRule }): Group => {
-    const id = `g-${newId(host.random)}`
+    const id = `g-${newUuid(host.random)}`
     const deadLetters = queue.maxConsumeCount === null ? null : deadLetterName(config, id)
     return { id, name, isBroadcast, labelRule, deadLetters, version: queue.version }
   })

@@ -1,16 +1,9 @@
 // Creates, lists, changes and deletes queues. Each operation authorizes its caller, and resolves when it is in effect.
 
 import type { ProjectCaller } from '../caller.ts'
+import { newUuid } from '../uuid.ts'
 import { applied, type QueueContext } from './context.ts'
-import {
-  deadLetterName,
-  type Group,
-  isKafkaMode,
-  newId,
-  type Queue,
-  type QueueMode,
-  RETENTION_HOURS,
-} from './definition.ts'
+import { deadLetterName, type Group, isKafkaMode, type Queue, type QueueMode, RETENTION_HOURS } from './definition.ts'
 import { QueueError } from './errors.ts'
 import type { Action } from './policies.ts'
 
@@ -35,7 +28,7 @@ export async function createQueue(
   const maxConsumeCount = settings.hasDeadLetters ? (settings.maxConsumeCount ?? 0) : null
   checkSettings(mode, maxConsumeCount, settings)
   const queue: Queue = {
-    id: newId(host.random),
+    id: newUuid(host.random),
     projectId: caller.project.id,
     name,
     description: settings.description ?? '',

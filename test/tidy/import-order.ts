@@ -21,7 +21,7 @@ const ORDERS: Readonly<Record<string, readonly string[]>> = {
     'api',
     'assembly',
   ],
-  'service/': ['shares messages', 'identity', 'keys', 'queues', 'instances', 'monitoring', 'http', 'api'],
+  'service/': ['shares messages', 'identity', 'keys', 'queues instances', 'monitoring', 'http', 'api'],
 }
 
 /** Imports against the order, as `[importer, imported]`. Each is a folder or a file. */
@@ -36,7 +36,6 @@ const EXCEPTIONS: readonly (readonly [string, string])[] = [
   ['service/instances', 'service/http'],
   ['service/keys', 'service/api'],
   ['service/keys', 'service/http'],
-  ['service/keys', 'service/queues'],
 ]
 
 function isAgainstOrder(path: string, target: string): boolean {

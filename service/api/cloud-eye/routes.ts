@@ -4,11 +4,11 @@ import { type Static, Type } from 'typebox'
 import type { ProjectCaller } from '../../caller.ts'
 import { invalid } from '../../errors.ts'
 import { jsonResponse } from '../../http/json-response.ts'
+import { oneOf } from '../../http/one-of.ts'
 import { type Route, route } from '../../http/route.ts'
 import { isMetricName, METRICS, NAMESPACE } from '../../monitoring/metrics.ts'
 import { listSeries, type NamedSeries, readSeries } from '../../monitoring/series.ts'
 import type { QueueContext } from '../../queues/context.ts'
-import { oneOf } from '../dms/queues/schemas.ts'
 
 const MAX_PAGE_SIZE = 1000
 /** Seconds; 1 stands for the samples as they are. */
@@ -95,7 +95,7 @@ export const cloudEyeRoutes = (context: QueueContext): Route[] => [
       const all = await listSeries(context.services, caller.project.id)
       await context.services.catalog.sync()
       const isShown = shownTo(context, caller)
-      return jsonResponse(200, pageOf(all.filter(isShown).filter(matches), query))
+      return jsonResponse(200, metricListOf(all.filter(isShown).filter(matches), query))
     },
   }),
   route({
@@ -167,7 +167,7 @@ function seriesIn(query: Static<typeof DataQuery>): NamedSeries {
   return { metric, labels: names.map((name) => given.get(name)!) }
 }
 
-function pageOf(all: readonly NamedSeries[], query: Static<typeof ListQuery>): Static<typeof MetricList> {
+function metricListOf(all: readonly NamedSeries[], query: Static<typeof ListQuery>): Static<typeof MetricList> {
   const { start, limit = MAX_PAGE_SIZE, order = 'desc' } = query
   const isBefore = (a: string, b: string) => (order === 'asc' ? a < b : a > b)
   const rows = all.map((series) => {

@@ -3,6 +3,7 @@
 import { type Static, Type } from 'typebox'
 import type { ProjectCaller } from '../../../caller.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
+import { oneOf } from '../../../http/one-of.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import { storeSecret } from '../../../identity/stored-secrets.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
@@ -32,8 +33,7 @@ import {
   productOf,
   sizesOf,
 } from '../../../instances/products.ts'
-import { newId } from '../../../queues/definition.ts'
-import { oneOf } from '../queues/schemas.ts'
+import { newUuid } from '../../../uuid.ts'
 import { checkName, labelsOf, UpdatableLabels } from './members.ts'
 import { allPaths, checkPassword, Description, InstanceName, Label, Password, UserName } from './schemas.ts'
 import { Tags, withTags } from './tags.ts'
@@ -115,7 +115,7 @@ async function create(context: InstanceContext, caller: ProjectCaller, order: Or
   const { host, config, catalog } = services
   checkSupported(context, order)
   await catalog.sync()
-  const owner = { id: newId(host.random), projectId: caller.project.id }
+  const owner = { id: newUuid(host.random), projectId: caller.project.id }
   const sizes = orderedSizes(order)
   const zones = orderedZones(context, order)
   const secret = Buffer.from(host.random.fill(new Uint8Array(SECRET_SIZE))).toString('hex')

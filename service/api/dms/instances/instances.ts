@@ -2,6 +2,7 @@
 
 import { type Static, Type } from 'typebox'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
+import { oneOf } from '../../../http/one-of.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import { awaitChange, beginChange, deleteInstance, updateAs } from '../../../instances/changes.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
@@ -9,7 +10,6 @@ import { type Instance, RETENTION_POLICIES } from '../../../instances/definition
 import { INSTANCE_ERROR, notSupported } from '../../../instances/errors.ts'
 import { statusOf } from '../../../instances/status.ts'
 import { baseUrl } from '../../keystone/common.ts'
-import { oneOf } from '../queues/schemas.ts'
 import { checkName, labelsOf, UpdatableLabels } from './members.ts'
 import {
   allPaths,

@@ -2,13 +2,13 @@
 
 import { type Static, Type } from 'typebox'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
+import { oneOf } from '../../../http/one-of.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { changedTags, tagsSchema } from '../../../http/tags.ts'
 import { updateAs } from '../../../instances/changes.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
 import type { Instance } from '../../../instances/definition.ts'
 import { INSTANCE_ERROR } from '../../../instances/errors.ts'
-import { oneOf } from '../queues/schemas.ts'
 import { auditedInstance, InstanceParams } from './schemas.ts'
 
 export const Tags = tagsSchema(INSTANCE_ERROR.parameter)

@@ -11,6 +11,7 @@ import type { ProjectCaller } from '../../../caller.ts'
 import { clientFailure } from '../../../http/client-failure.ts'
 import { badRequest, DMS_ERROR } from '../../../http/failure.ts'
 import { encodedJson, jsonResponse } from '../../../http/json-response.ts'
+import { oneOf } from '../../../http/one-of.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { scan } from '../../../messages/scan.ts'
 import type { QueueContext } from '../../../queues/context.ts'
@@ -32,7 +33,7 @@ import { previewOf } from '../../milena/messages/present.ts'
 import { exportResponse, messageResponse } from '../../milena/messages/read.ts'
 import { ExportResponse, Message, messageParams, ScanRequest, ScanResponse } from '../../milena/messages/schemas.ts'
 import { toStoredMessage } from './present.ts'
-import { GROUP, GroupParams, Origin, oneOf, ownPaths, QUEUE, QueueParams, StoredMessage } from './schemas.ts'
+import { GROUP, GroupParams, Origin, ownPaths, QUEUE, QueueParams, StoredMessage } from './schemas.ts'
 
 const MAX_IMPORT_SIZE = 8 * 1024 * 1024
 

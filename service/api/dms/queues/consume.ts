@@ -3,6 +3,7 @@
 import { type Static, Type } from 'typebox'
 import { DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
+import { oneOf } from '../../../http/one-of.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { labelRuleOf } from '../../../queues/definition.ts'
@@ -21,7 +22,6 @@ import {
   Labels,
   Offset,
   Origin,
-  oneOf,
   ownPaths,
   paths,
   StoredMessage,

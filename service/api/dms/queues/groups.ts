@@ -4,6 +4,7 @@ import { type Static, Type } from 'typebox'
 import { invalid } from '../../../errors.ts'
 import { DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
+import { oneOf } from '../../../http/one-of.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { groupCounters } from '../../../queues/counters.ts'
@@ -21,7 +22,6 @@ import {
   Labels,
   name,
   Offset,
-  oneOf,
   ownPaths,
   paths,
   QUEUE,

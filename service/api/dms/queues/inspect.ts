@@ -4,6 +4,7 @@ import { Type } from 'typebox'
 import { BROKER } from '../../../../broker/api/local-client/local-client.ts'
 import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
+import { oneOf } from '../../../http/one-of.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { scan } from '../../../messages/scan.ts'
 import type { QueueContext } from '../../../queues/context.ts'
@@ -14,7 +15,7 @@ import { BLOCKERS, describeLocks } from '../../../queues/inspect/locks.ts'
 import { CAUSES } from '../../../queues/inspect/sources.ts'
 import { messageParams } from '../../milena/messages/schemas.ts'
 import { toStoredMessage } from './present.ts'
-import { GROUP, GroupParams, groupIds, oneOf, ownPaths, QUEUE, QueueParams, StoredMessage } from './schemas.ts'
+import { GROUP, GroupParams, groupIds, ownPaths, QUEUE, QueueParams, StoredMessage } from './schemas.ts'
 
 const place = { partition: Type.Integer(), subscriber: Type.Optional(Type.String()) }
 

@@ -4,12 +4,13 @@ import { Type } from 'typebox'
 import { includesRole } from '../../../caller.ts'
 import { invalid } from '../../../errors.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
+import { oneOf } from '../../../http/one-of.ts'
 import { type Route, route } from '../../../http/route.ts'
 import type { UserStore } from '../../../identity/user-store.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { redefine } from '../../../queues/manage-queues.ts'
 import { EVERYBODY, POLICY_ACTIONS } from '../../../queues/policies.ts'
-import { oneOf, paths, QUEUE, QueueParams } from './schemas.ts'
+import { paths, QUEUE, QueueParams } from './schemas.ts'
 
 const MAX_POLICIES = 20
 const MAX_SUBJECTS = 50

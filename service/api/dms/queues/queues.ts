@@ -2,6 +2,7 @@
 
 import { type Static, Type } from 'typebox'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
+import { oneOf } from '../../../http/one-of.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import { InstanceStore } from '../../../instances/store.ts'
 import type { QueueContext } from '../../../queues/context.ts'
@@ -11,7 +12,7 @@ import { MAX_PAYLOAD_SIZE } from '../../../queues/delivery.ts'
 import { changeQueue, createQueue, deleteQueue, listQueues, type QueueSettings } from '../../../queues/manage-queues.ts'
 import { STORAGE_QUOTA } from '../../../queues/storage-quota.ts'
 import { QUEUE_ERROR } from './errors.ts'
-import { auditedQueue, Counter, name, oneOf, ownPaths, paths, QUEUE, QueueParams } from './schemas.ts'
+import { auditedQueue, Counter, name, ownPaths, paths, QUEUE, QueueParams } from './schemas.ts'
 
 const MAX_QUOTA = 500
 const MIB = 1024 * 1024

@@ -1,7 +1,7 @@
 // The paths and the schemas that several routes of queues share.
 
 import { type Static, Type } from 'typebox'
-import { DMS_ERROR } from '../../../http/failure.ts'
+import { oneOf } from '../../../http/one-of.ts'
 import { failsWith } from '../../../http/route.ts'
 import type { GroupIds } from '../../../queues/access.ts'
 import { QUEUE_ERROR } from './errors.ts'
@@ -30,10 +30,6 @@ export const groupIds = (params: Static<typeof GroupParams>): GroupIds => ({
   queueId: params.queue_id,
   groupId: params.group_id,
 })
-
-export function oneOf<const Value extends string>(values: readonly Value[], code: number = DMS_ERROR.invalidField) {
-  return Type.Unsafe<Value>({ type: 'string', enum: values, ...failsWith(code) })
-}
 
 export function name(maxLength: number, lengthCode: number) {
   const codes = { minLength: lengthCode, maxLength: lengthCode, required: lengthCode }

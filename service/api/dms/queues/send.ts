@@ -8,10 +8,10 @@ import { commonErrors, DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, RawJson } from '../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import type { QueueContext } from '../../../queues/context.ts'
-import { newId } from '../../../queues/definition.ts'
 import { MAX_PAYLOAD_SIZE } from '../../../queues/delivery.ts'
 import { toRecord } from '../../../queues/message-format.ts'
 import { type Outgoing, send } from '../../../queues/send.ts'
+import { newUuid } from '../../../uuid.ts'
 import { queueErrors } from './errors.ts'
 import { Labels, paths, QUEUE, QueueParams } from './schemas.ts'
 
@@ -58,7 +58,7 @@ export const sendRoute = (context: QueueContext): Route =>
     audit: null,
     handle: async ({ caller, params, body, source }) => {
       const needsIds = body.returnId === true || body.return_id === true
-      const ids = body.messages.map(() => (needsIds ? newId(context.services.host.random) : null))
+      const ids = body.messages.map(() => (needsIds ? newUuid(context.services.host.random) : null))
       const failures = await send(context, caller, params.queue_id, () => {
         const sources = source.member('messages')!.items()
         return body.messages.map((message, at) => toOutgoing(message, sources[at]!, ids[at]!))

@@ -3,12 +3,13 @@
 import { Type } from 'typebox'
 import { DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
+import { oneOf } from '../../../http/one-of.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { listQueues } from '../../../queues/manage-queues.ts'
 import { changeTags, MAX_TAGS } from '../../../queues/tags.ts'
 import { QUEUE_ERROR } from './errors.ts'
-import { oneOf, paths, QueueParams } from './schemas.ts'
+import { paths, QueueParams } from './schemas.ts'
 
 /** No control characters, and none of = * < > \ , | / */
 const TAG_CHARACTERS = String.raw`^[^\x00-\x1f\x7f=*<>\\,|/]*$`

@@ -10,7 +10,7 @@ import {
 } from '../../../../client/admin/reassignments.ts'
 import { partitionKey } from '../../../../client/partitions.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
-import { contains, pageOf, pageSchema, pagingQuery } from '../../../http/paging.ts'
+import { contains, pageSchema, pagingQuery, sortedPageOf } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { badRequest } from '../../keystone/common.ts'
 import { type AdminContext, authorize, catchUp, nullable } from '../context.ts'
@@ -65,7 +65,7 @@ export const reassignmentRoutes = (context: AdminContext): Route[] => [
         return { topic, partition, from, to, total_bytes: totalBytes, copied_bytes: copiedBytes }
       })
       const found = all.filter(({ topic }) => contains(topic, query.search))
-      const { total, items } = pageOf(found, query, 'topic')
+      const { total, items } = sortedPageOf(found, query, 'topic')
       return jsonResponse(200, {
         total,
         reassignments: items,

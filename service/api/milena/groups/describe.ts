@@ -15,7 +15,7 @@ import { ClientError } from '../../../../client/errors.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { byTopic } from '../../../../client/partitions.ts'
 import type { Caller } from '../../../caller.ts'
-import { contains, type Paging, pageOf } from '../../../http/paging.ts'
+import { contains, type Paging, sortedPageOf } from '../../../http/paging.ts'
 import { type AdminContext, Decimal, nullable } from '../context.ts'
 import { Ownership, OwningQueue } from '../topics/ownership.ts'
 import { Visibility } from '../visibility.ts'
@@ -99,7 +99,7 @@ export async function groupPage({ services, localClient }: AdminContext, caller:
   const allLags = topic !== undefined || query.sort === 'lag' ? await lagsOf(named) : null
   const matches = named.filter(({ id }) => topic === undefined || allLags?.get(id)?.partitions.length)
   const sortable = matches.map((group) => ({ ...group, lag: allLags?.get(group.id)?.lag }))
-  const { total, items } = pageOf(sortable, query, 'id')
+  const { total, items } = sortedPageOf(sortable, query, 'id')
   const counted = counts ? items : []
   const [lags, memberCounts] = await Promise.all([
     allLags ?? lagsOf(counted),

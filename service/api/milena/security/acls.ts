@@ -15,7 +15,7 @@ import {
 } from '../../../../protocol/acl.ts'
 import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
-import { contains, pageOf, pageSchema, pagingQuery } from '../../../http/paging.ts'
+import { contains, pageSchema, pagingQuery, sortedPageOf } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { badRequest } from '../../keystone/common.ts'
 import { type AdminContext, authorize, catchUp, explanationOf, nullable } from '../context.ts'
@@ -84,7 +84,7 @@ export const aclRoutes = (context: AdminContext): Route[] => [
       const wanted = { ...(permission && { permission }), ...(resourceType && { resourceType }) }
       const all = await listAcls(context.localClient.as(caller), wanted)
       const found = all.filter((acl) => contains(acl.principal, search) || contains(acl.resourceName, search))
-      const { total, items } = pageOf(found.map(viewOf), query, 'principal')
+      const { total, items } = sortedPageOf(found.map(viewOf), query, 'principal')
       return jsonResponse(200, { total, acls: items })
     },
   }),

@@ -4,7 +4,7 @@ import { Type } from 'typebox'
 import { quotaMistake } from '../../../../client/admin/acl-mistakes.ts'
 import { alterQuotas, describeEntity, listQuotas } from '../../../../client/admin/quotas.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
-import { contains, pageOf, pageSchema, pagingQuery } from '../../../http/paging.ts'
+import { contains, pageSchema, pagingQuery, sortedPageOf } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { badRequest } from '../../keystone/common.ts'
 import { type AdminContext, authorize, catchUp, nullable } from '../context.ts'
@@ -45,7 +45,7 @@ export const quotaRoutes = (context: AdminContext): Route[] => [
         return { name: describeEntity(entity), entity: parts.filter(({ name }) => name !== undefined), values }
       })
       const found = all.filter(({ name }) => contains(name, query.search))
-      const { total, items } = pageOf(found, query, 'name')
+      const { total, items } = sortedPageOf(found, query, 'name')
       return jsonResponse(200, { total, quotas: items })
     },
   }),

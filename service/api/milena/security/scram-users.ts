@@ -3,7 +3,7 @@
 import { Type } from 'typebox'
 import { deleteScramUser, listScramUsers, SCRAM_MECHANISMS, setScramPassword } from '../../../../client/admin/scram.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
-import { contains, pageOf, pageSchema, pagingQuery } from '../../../http/paging.ts'
+import { contains, pageSchema, pagingQuery, sortedPageOf } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { conflict, NewPassword, notFound } from '../../keystone/common.ts'
 import { type AdminContext, authorize, catchUp } from '../context.ts'
@@ -32,7 +32,7 @@ export const scramUserRoutes = (context: AdminContext): Route[] => [
       authorize(context, caller, 'describe', 'cluster')
       const all = await listScramUsers(context.localClient.as(caller))
       const found = all.filter(({ name }) => contains(name, query.search))
-      const { total, items } = pageOf(found, query, 'name')
+      const { total, items } = sortedPageOf(found, query, 'name')
       return jsonResponse(200, { total, users: items })
     },
   }),

@@ -19,7 +19,7 @@ import { partitionKey, type TopicPartition } from '../../../../client/partitions
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { isInternalTopic } from '../../../../protocol/internal-topics.ts'
 import type { Caller } from '../../../caller.ts'
-import { contains, type Paging, pageOf } from '../../../http/paging.ts'
+import { contains, type Paging, sortedPageOf } from '../../../http/paging.ts'
 import type { AdminContext } from '../context.ts'
 import { knownGroups } from '../groups/listing.ts'
 import { Visibility } from '../visibility.ts'
@@ -56,7 +56,7 @@ export async function topicPage(context: AdminContext, caller: Caller, query: To
     replication_factor: partitions.reduce((least, { replicas }) => Math.min(least, replicas.length), Infinity),
     size: allSizes && sizeOf(name, partitions.length, allSizes),
   }))
-  const { total, items } = pageOf(sortable, query, 'name')
+  const { total, items } = sortedPageOf(sortable, query, 'name')
   const names = items.map(({ name }) => name)
   const found = new Map((await findTopics(kafka, names)).map((topic) => [topic.name, topic]))
   const topics = names.flatMap((name) => found.get(name) ?? [])

@@ -27,15 +27,11 @@ export const PartitionIndex = integer(0, 2 ** 31 - 1, INSTANCE_ERROR.partitions)
 export const BrokerIds = Type.Array(integer(0, 2 ** 31 - 1), { maxItems: 100, uniqueItems: true })
 export const Timestamp = integer(0, Number.MAX_SAFE_INTEGER, INSTANCE_ERROR.timestamp)
 
+/** Without a limit the page has all items, because some clients look for a topic without ever paging. */
 export const Paging = Type.Object({
   offset: Type.Optional(integer(0, Number.MAX_SAFE_INTEGER)),
   limit: Type.Optional(integer(1, MAX_PAGE_SIZE)),
 })
-
-/** Without a limit the page has all items, because some clients look for a topic without ever paging. */
-export function pageOf<Item>(items: readonly Item[], { offset = 0, limit }: Static<typeof Paging>): Item[] {
-  return items.slice(offset, limit === undefined ? undefined : offset + limit)
-}
 
 export const invalidParameter = (message: string): ApiFailure => badRequest(INSTANCE_ERROR.parameter, message)
 

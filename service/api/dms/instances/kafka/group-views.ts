@@ -7,11 +7,12 @@ import { listTopics } from '../../../../../client/admin/topics.ts'
 import type { KafkaClient } from '../../../../../client/kafka-client.ts'
 import { byTopic, compareText, type TopicPartition } from '../../../../../client/partitions.ts'
 import { jsonResponse } from '../../../../http/json-response.ts'
+import { pageOf } from '../../../../http/paging.ts'
 import { type Route, route } from '../../../../http/route.ts'
 import { type InstanceContext, openInstance } from '../../../../instances/context.ts'
 import { firstGroups, MAX_LISTED_GROUPS } from '../../../../instances/reports.ts'
 import { INSTANCE, InstanceParams, v2Paths } from '../schemas.ts'
-import { GroupId, GroupParams, Paging, pageOf } from './common.ts'
+import { GroupId, GroupParams, Paging } from './common.ts'
 import { declaredGroupIds, groupAnnotations, requireGroup } from './declared-groups.ts'
 
 const UNKNOWN = -1

@@ -11,11 +11,12 @@ import {
 import type { KafkaClient } from '../../../../../client/kafka-client.ts'
 import { QUOTA } from '../../../../../protocol/quota-names.ts'
 import { jsonResponse } from '../../../../http/json-response.ts'
+import { pageOf } from '../../../../http/paging.ts'
 import { failsWith, type Route, route } from '../../../../http/route.ts'
 import { type InstanceContext, openInstance } from '../../../../instances/context.ts'
 import { badRequest, INSTANCE_ERROR, needsSasl, notSupported } from '../../../../instances/errors.ts'
 import { auditedInstance, INSTANCE, InstanceParams, v2Paths } from '../schemas.ts'
-import { integer, invalidParameter, notFound, Paging, pageOf } from './common.ts'
+import { integer, invalidParameter, notFound, Paging } from './common.ts'
 import { recordFinishedTask } from './finished-task.ts'
 import type { Turns } from './turns.ts'
 

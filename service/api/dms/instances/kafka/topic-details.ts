@@ -12,13 +12,14 @@ import type { KafkaClient } from '../../../../../client/kafka-client.ts'
 import { toLeaders } from '../../../../../client/leaders.ts'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
 import { jsonResponse } from '../../../../http/json-response.ts'
+import { pageOf } from '../../../../http/paging.ts'
 import { type Route, route } from '../../../../http/route.ts'
 import { boundedForOperation } from '../../../../instances/bounded-client.ts'
 import { type InstanceContext, openInstance } from '../../../../instances/context.ts'
 import type { Instance } from '../../../../instances/definition.ts'
 import { firstGroups, MAX_LISTED_GROUPS } from '../../../../instances/reports.ts'
 import { INSTANCE, v2Paths } from '../schemas.ts'
-import { Paging, pageOf, requireTopic, TopicParams } from './common.ts'
+import { Paging, requireTopic, TopicParams } from './common.ts'
 
 /** In ListOffsets: any replica responds, with its log end offset. */
 const DEBUGGING_CONSUMER = -2

@@ -16,6 +16,7 @@ import type { KafkaClient } from '../../../../../client/kafka-client.ts'
 import type { HttpRequest } from '../../../../../host/http.ts'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
 import { jsonResponse, NO_CONTENT } from '../../../../http/json-response.ts'
+import { pageOf } from '../../../../http/paging.ts'
 import { failsWith, type Route, route } from '../../../../http/route.ts'
 import { type InstanceContext, openInstance } from '../../../../instances/context.ts'
 import type { Instance } from '../../../../instances/definition.ts'
@@ -29,7 +30,6 @@ import {
   integer,
   invalidParameter,
   Paging,
-  pageOf,
   requireTopics,
   TopicName,
 } from './common.ts'
