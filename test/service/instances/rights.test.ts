@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { put } from '../../../broker/coordinator/catalog/entries.ts'
-import { Sessions } from '../../../service/api/dms/http-access/sessions.ts'
+import { InstanceSessions } from '../../../service/api/dms/http-access/sessions.ts'
 import { USERS } from '../../../service/identity/user-store.ts'
 import { INSTANCES } from '../../../service/instances/definition.ts'
 import { holdNext } from '../hold-next.ts'
@@ -71,7 +71,7 @@ await t.test('HTTP access does nothing for a user who is deleted while the conne
   const { value: instance } = services.catalog.list(INSTANCES)[0]!
   const clients = Object.create({ connect: async () => ({ close() {} }) })
   const shares = { pool: () => ({ take: () => () => {} }) }
-  const sessions = new Sessions({ services, clients, shares, shutdownHooks: [] })
+  const sessions = new InstanceSessions({ services, clients, shares, shutdownHooks: [] })
   let isValid = true
   const confirm = () => {
     if (!isValid) throw new Error('revoked')
