@@ -29,8 +29,8 @@ import { createLoggers, LOGGERS } from '../config/loggers.ts'
 import type { Properties } from '../config/properties.ts'
 import { scrubSettings } from '../config/scrub-settings.ts'
 import { unusableSettings } from '../config/unusable-settings.ts'
-import type { MetadataHome } from '../controller/backends/backend.ts'
-import { ControlPlane, chooseHome } from '../controller/backends/control-plane.ts'
+import type { MetadataBackend } from '../controller/backends/backend.ts'
+import { ControlPlane, chooseBackend } from '../controller/backends/control-plane.ts'
 import { Startup } from '../controller/backends/startup.ts'
 import { Catalog } from '../coordinator/catalog/catalog.ts'
 import { createCoordinators } from '../coordinator/coordinators.ts'
@@ -117,14 +117,14 @@ export async function assemble(
   const { http, httpListeners } = await openHttp(base)
   const plan = base.listeners
   await checkHosts(machine.network, plan)
-  const home = await chooseHome(base)
+  const backend = await chooseBackend(base)
   // Directories that have an id are opened without the controllers, so that their errors are reported at once.
-  const isFormatted = home.asksOthersForClusterId && hasClusterId(machine.disk, base.config)
-  const storage = openStorage(base, home, isFormatted ? null : await home.clusterIdForNewDirectories())
+  const isFormatted = backend.asksOthersForClusterId && hasClusterId(machine.disk, base.config)
+  const storage = openStorage(base, backend, isFormatted ? null : await backend.clusterIdForNewDirectories())
   resumeClock(base, storage)
   const audit = await openAudit(base, storage)
   const ports = await takePorts(base, plan)
-  const control = await openControlPlane(base, home, storage, ports)
+  const control = await openControlPlane(base, backend, storage, ports)
   const controlServices = createControlServices(base, storage, ports, control, audit ?? NO_AUDIT)
   const data = createReplicas(base, storage, control)
   await control.loadMetadata()
@@ -266,7 +266,7 @@ async function openHttp({ config, hostOf, shutdownHooks, startup }: Base) {
 /** The log directories, locked: from here on no other process has them. */
 function openStorage(
   { config, hostOf, budgets, shutdownHooks }: Base,
-  { isLocal }: MetadataHome,
+  { isLocal }: MetadataBackend,
   newClusterId: string | null,
 ) {
   const options = {
@@ -367,10 +367,15 @@ async function takePorts(
 }
 
 /** The way to the controller, which may run in this process, and the image that it feeds. */
-async function openControlPlane(base: Base, home: MetadataHome, storage: Storage, ports: Ports): Promise<ControlPlane> {
+async function openControlPlane(
+  base: Base,
+  backend: MetadataBackend,
+  storage: Storage,
+  ports: Ports,
+): Promise<ControlPlane> {
   const advertised = ports.listeners.flatMap((listener) => listener.advertised ?? [])
   const endpoints = { advertised, controllerListener: ports.controllerListener }
-  return new ControlPlane(base, await home.open(storage, endpoints), storage, endpoints)
+  return new ControlPlane(base, await backend.open(storage, endpoints), storage, endpoints)
 }
 
 /** What the controller's listener needs, and the settings that follow the image. */

@@ -38,7 +38,7 @@ export function checkProperties(properties: Properties, exists: Exists = () => f
     ...keysAndValues(properties),
     ...directories(properties, exists),
     ...nodeId(properties),
-    ...[...combinations(properties), ...homeErrors(properties)].map(error),
+    ...[...combinations(properties), ...backendErrors(properties)].map(error),
   ]
   const lines = (isError: boolean) =>
     findings.filter((one) => one.isError === isError).map(({ message }) => printable(message))
@@ -138,7 +138,7 @@ function* combinations(properties: Properties): Iterable<string> {
   if (perIp !== null) yield perIp
 }
 
-function* homeErrors(properties: Properties): Iterable<string> {
+function* backendErrors(properties: Properties): Iterable<string> {
   yield* etcdErrors(properties)
   if (!usesEtcd(properties)) yield* roleErrors(properties, nodeIdOf(properties))
 }

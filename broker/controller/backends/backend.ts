@@ -1,5 +1,5 @@
 // Where the cluster's metadata lives, as the assembly sees it: in this node's own log (local-backend.ts), with remote
-// controllers (remote-backend.ts), or in etcd (etcd-backend.ts). Everything else in a broker is the same for all homes.
+// controllers (remote-backend.ts), or in etcd (etcd-backend.ts). The rest of a broker is the same for all backends.
 
 import type { PeerSecurity } from '../../../client/connection/peer-security.ts'
 import type { DiskLock } from '../../../host/disk.ts'
@@ -63,7 +63,7 @@ export interface NodeEndpoints {
   readonly controllerListener: ListenerAddress | null
 }
 
-export interface MetadataHome {
+export interface MetadataBackend {
   /** Whether the metadata log is on this node's disks. */
   readonly isLocal: boolean
   /** Asking may create a cluster in etcd, so a node whose directories have a cluster id must not ask. */
@@ -71,17 +71,17 @@ export interface MetadataHome {
   /** The id that new log directories take; null for a new random one. Called before any directory is opened. */
   clusterIdForNewDirectories(): Promise<string | null>
   /** Called once the log directories are locked and the ports bound. Throws if they belong to another cluster. */
-  open(storage: NodeStorage, endpoints: NodeEndpoints): Promise<OpenHome>
+  open(storage: NodeStorage, endpoints: NodeEndpoints): Promise<OpenBackend>
 }
 
-export interface OpenHome {
+export interface OpenBackend {
   readonly channel: ControllerChannel
   /** The controller in this process, while this node has that role. Looked up for each request of another broker. */
   readonly activeController: () => Controller | null
   /** The error for the operator when the metadata cannot be read, written or served. */
   readonly errorOf: (kind: 'unwritable' | 'unserved', reason: string) => Error
   /** Present if any node may become the controller. */
-  readonly elected?: ElectedHome
+  readonly elected?: ElectedBackend
   /** Present if the controller is another node, for good. */
   readonly copy?: MetadataCopy
   /** Present if this node is the controller, for good, and other brokers can reach it. */
@@ -98,7 +98,7 @@ export interface MetadataCopy {
   start(metadata: MetadataLoader): void
 }
 
-export interface ElectedHome extends MetadataCopy {
+export interface ElectedBackend extends MetadataCopy {
   /** The listener at which other brokers reach this node as the controller. */
   readonly listenerName: string
   /** Lets this node and the others tell each other of a new controller while one of them cannot use etcd. */

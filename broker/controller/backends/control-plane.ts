@@ -1,4 +1,4 @@
-// The broker's side of the control plane, whatever the home of the metadata: the image that it follows, and its
+// The broker's side of the control plane, for every metadata backend: the image that it follows, and its
 // membership in the cluster. The assembly calls `loadMetadata`, `register` and `unfence` in this order.
 //
 // A broker among others stays fenced until its logs are recovered and its listeners serve, and at a stop it hands over
@@ -15,16 +15,16 @@ import { unsupportedFeature } from '../../metadata/unsupported-features.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import { SECURITY_PROTOCOLS } from '../../network/security-protocol.ts'
 import type { Controller } from '../controller.ts'
-import type { MetadataHome, NodeContext, NodeEndpoints, NodeStorage, OpenHome } from './backend.ts'
-import { localHome } from './local-backend.ts'
-import { remoteHome } from './remote-backend.ts'
+import type { MetadataBackend, NodeContext, NodeEndpoints, NodeStorage, OpenBackend } from './backend.ts'
+import { localBackend } from './local-backend.ts'
+import { remoteBackend } from './remote-backend.ts'
 
 /** For the image to show the new leaders after a controlled shutdown, so that error responses can name them. */
 const HAND_OVER_MS = 500
 
-export async function chooseHome(node: NodeContext): Promise<MetadataHome> {
-  if (usesEtcd(node.properties)) return (await import('./etcd-backend.ts')).etcdHome(node)
-  return isBrokerOnly(node.properties) ? remoteHome(node) : localHome(node)
+export async function chooseBackend(node: NodeContext): Promise<MetadataBackend> {
+  if (usesEtcd(node.properties)) return (await import('./etcd-backend.ts')).etcdBackend(node)
+  return isBrokerOnly(node.properties) ? remoteBackend(node) : localBackend(node)
 }
 
 export class ControlPlane {
@@ -37,21 +37,21 @@ export class ControlPlane {
   /** Resolves when this broker has to stop, because its node id is taken or its metadata is not the cluster's. */
   readonly failure: Promise<Error>
   readonly #node: NodeContext
-  readonly #home: OpenHome
+  readonly #backend: OpenBackend
 
   constructor(
     node: NodeContext,
-    home: OpenHome,
+    backend: OpenBackend,
     storage: NodeStorage,
     { advertised, controllerListener }: NodeEndpoints,
   ) {
     const { config, nodeId, hostOf, shutdownHooks } = node
     const { directories, first, clusterId } = storage
-    const { channel, elected, copy = elected } = home
+    const { channel, elected, copy = elected } = backend
     this.#node = node
-    this.#home = home
+    this.#backend = backend
     this.channel = channel
-    this.activeController = home.activeController
+    this.activeController = backend.activeController
     this.sharedListener = controllerListener === null ? (elected?.listenerName ?? null) : null
     this.metadata = new MetadataLoader({
       host: hostOf('metadata'),
@@ -62,7 +62,7 @@ export class ControlPlane {
     shutdownHooks.push(() => this.metadata.stop())
     const failure = Promise.withResolvers<Error>()
     this.failure = failure.promise
-    void home.probation?.failure.then(failure.resolve)
+    void backend.probation?.failure.then(failure.resolve)
     const epochs = new Set(directories.map(({ previousBrokerEpoch }) => previousBrokerEpoch))
     this.lifecycle = new BrokerLifecycle({
       host: hostOf('lifecycle'),
@@ -97,21 +97,21 @@ export class ControlPlane {
 
   /** Undefined unless the metadata is in etcd. */
   get removeEtcdCluster(): ((name: string) => Promise<void>) | undefined {
-    return this.#home.elected?.removeCluster
+    return this.#backend.elected?.removeCluster
   }
 
   usePeers(calls: PrivateCalls): void {
-    this.#home.elected?.usePeers(calls)
+    this.#backend.elected?.usePeers(calls)
   }
 
   async loadMetadata(): Promise<void> {
-    const { elected, copy = elected } = this.#home
+    const { elected, copy = elected } = this.#backend
     copy?.start(this.metadata)
     await this.#wait('the metadata', this.metadata.start()).catch((error: unknown) => {
       throw this.metadata.haltReason === null ? error : new RegistrationError(this.metadata.haltReason)
     })
     const reason = unsupportedFeature(this.metadata.image)
-    if (reason !== null) throw this.#home.errorOf('unserved', reason)
+    if (reason !== null) throw this.#backend.errorOf('unserved', reason)
     // The assembly opens the controller's own listener next.
     if (this.sharedListener === null) elected?.onReachable()
   }
@@ -119,7 +119,7 @@ export class ControlPlane {
   async register(): Promise<void> {
     this.#node.shutdownHooks.push(() => this.lifecycle.stop())
     await this.#wait('the registration', this.lifecycle.register())
-    const { probation } = this.#home
+    const { probation } = this.#backend
     if (probation !== undefined) {
       await this.#node.startup.wait('brokers that have used this controller before', () => null, probation.held)
     }
@@ -129,7 +129,7 @@ export class ControlPlane {
   /** To be called once the listeners serve: the shutdown hook that it adds has to run before they close. */
   async unfence(): Promise<void> {
     const { nodeId, shutdownHooks } = this.#node
-    const { elected } = this.#home
+    const { elected } = this.#backend
     elected?.onReachable()
     shutdownHooks.push(async () => {
       if (this.isAlone) return
@@ -144,7 +144,7 @@ export class ControlPlane {
   }
 
   get #hasOwnController(): boolean {
-    return this.#home.elected === undefined && this.activeController() !== null
+    return this.#backend.elected === undefined && this.activeController() !== null
   }
 
   /** A controller in this process is not another node: a start that waits for it is not aborted. */
@@ -153,7 +153,7 @@ export class ControlPlane {
     try {
       await (this.#hasOwnController ? work : this.#node.startup.wait(what, problem, work))
     } catch (error) {
-      throw error instanceof NotCommitted ? this.#home.errorOf('unwritable', error.message) : error
+      throw error instanceof NotCommitted ? this.#backend.errorOf('unwritable', error.message) : error
     }
   }
 }

@@ -8,7 +8,7 @@ import { RegistrationError } from '../../metadata/broker-lifecycle.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
 import type { LogMark } from '../../metadata/observer.ts'
 import { Controller } from '../controller.ts'
-import type { MetadataHome, NodeContext, NodeEndpoints, NodeStorage, OpenHome } from './backend.ts'
+import type { MetadataBackend, NodeContext, NodeEndpoints, NodeStorage, OpenBackend } from './backend.ts'
 import { EtcdChannel } from './etcd/channel.ts'
 import { EtcdClient } from './etcd/client.ts'
 import { Election } from './etcd/election.ts'
@@ -25,7 +25,7 @@ interface Connected {
   readonly slowdown: EtcdSlowdown
 }
 
-export async function etcdHome(node: NodeContext): Promise<MetadataHome> {
+export async function etcdBackend(node: NodeContext): Promise<MetadataBackend> {
   const { host, config, shutdownHooks } = node
   const endpoints = etcdEndpoints(config.get('milena.etcd.endpoints'))
   const tls = endpoints.some(({ isTls }) => isTls) ? await node.openEtcdTls() : undefined
@@ -53,7 +53,7 @@ function open(
   { clusterId, first }: NodeStorage,
   { advertised, controllerListener }: NodeEndpoints,
   since: LogMark | null,
-): OpenHome {
+): OpenBackend {
   const { properties, config, nodeId, hostOf, shutdownHooks, listeners, starvation } = node
   const host = hostOf('controller')
   const endpoint = controllerListener ?? advertised.find(({ name }) => name === listeners.interBroker) ?? advertised[0]!

@@ -9,11 +9,11 @@ import { LocalChannel } from '../channel.ts'
 import { Controller } from '../controller.ts'
 import { LocalQuorum } from '../local-quorum.ts'
 import { hasMetadataLog } from '../log-check.ts'
-import type { MetadataHome, NodeContext, NodeEndpoints, NodeStorage, OpenHome } from './backend.ts'
+import type { MetadataBackend, NodeContext, NodeEndpoints, NodeStorage, OpenBackend } from './backend.ts'
 import { exists, refuseMarkedDirectories } from './marker.ts'
 import { beforeFirstRecord, Probation, refuseSuperseded } from './probation.ts'
 
-export async function localHome(node: NodeContext): Promise<MetadataHome> {
+export async function localBackend(node: NodeContext): Promise<MetadataBackend> {
   const { host, config } = node
   refuseMarkedDirectories(host.disk, config)
   const path = logDirPath(config.get('metadata.log.dir') || logDirPaths(config.get('log.dirs'))[0] || '')
@@ -46,7 +46,7 @@ export function openLocalQuorum(
   })
 }
 
-function open(node: NodeContext, storage: NodeStorage, endpoints: NodeEndpoints): OpenHome {
+function open(node: NodeContext, storage: NodeStorage, endpoints: NodeEndpoints): OpenBackend {
   const { host, properties, hostOf, shutdownHooks, starvation } = node
   const { clusterId } = storage
   const { path } = storage.metadata!

@@ -8,12 +8,12 @@ import { RegistrationError } from '../../metadata/broker-lifecycle.ts'
 import { ControllerUnavailable } from '../../metadata/controller-channel.ts'
 import { OutageLog } from '../../metadata/outage-log.ts'
 import { RemoteChannel } from '../../network/peers/remote-channel.ts'
-import type { MetadataHome, NodeContext } from './backend.ts'
+import type { MetadataBackend, NodeContext } from './backend.ts'
 import { mark, refuseMarkedDirectories } from './marker.ts'
 
 const RETRY_MS = 100
 
-export function remoteHome(node: NodeContext): MetadataHome {
+export function remoteBackend(node: NodeContext): MetadataBackend {
   const { host, properties, config, nodeId, shutdownHooks } = node
   refuseMarkedDirectories(host.disk, config, ['etcd'])
   const controllers = controllersOf(properties)

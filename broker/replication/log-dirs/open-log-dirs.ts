@@ -34,11 +34,11 @@ export interface LogDirs {
 export function openLogDirs(
   environment: StorageEnvironment,
   config: BrokerConfig,
-  home: { readonly isLocal: boolean; readonly newClusterId: string | null },
+  backend: { readonly isLocal: boolean; readonly newClusterId: string | null },
   onOpen: (directory: LogDirectory) => void,
 ): LogDirs {
   const paths = logDirPaths(config.get('log.dirs'))
-  const metadataPath = home.isLocal ? logDirPath(config.get('metadata.log.dir') || paths[0] || '') : null
+  const metadataPath = backend.isLocal ? logDirPath(config.get('metadata.log.dir') || paths[0] || '') : null
   const { disk } = environment.host
   const online: LogDirectory[] = []
   const offlinePaths: string[] = []
@@ -57,7 +57,7 @@ export function openLogDirs(
         environment,
         path,
         config,
-        online[0]?.clusterId ?? clusterId ?? wantedId ?? home.newClusterId,
+        online[0]?.clusterId ?? clusterId ?? wantedId ?? backend.newClusterId,
       )
       online.push(directory)
       onOpen(directory)

@@ -44,7 +44,7 @@ import type { StartWorkload, Workload } from './workload.ts'
 export type Choices<T> = Readonly<Record<string, readonly [weight: number, value: T]>>
 
 /** Where the metadata is, as the number of etcd members. */
-export const HOMES: Choices<number> = { oneController: [3, 0], oneEtcd: [1, 1], threeEtcds: [2, 3] }
+export const BACKENDS: Choices<number> = { oneController: [3, 0], oneEtcd: [1, 1], threeEtcds: [2, 3] }
 
 /** Whether the controller moves replicas by itself. */
 const BALANCING: Choices<boolean> = { unbalanced: [7, false], balanced: [1, true] }
@@ -99,7 +99,7 @@ const FAULTS_WITH_ETCD: Choices<faults.Fault> = {
 }
 
 export interface CampaignOptions {
-  readonly homes?: Choices<number> | undefined
+  readonly backends?: Choices<number> | undefined
   readonly balancing?: Choices<boolean> | undefined
   readonly workloads?: Choices<StartWorkload> | undefined
   readonly faults?: Choices<faults.Fault> | undefined
@@ -112,16 +112,21 @@ export interface CampaignOptions {
 /** Narrows each table of which a row is named. */
 export function onlyRows(names: readonly string[]): CampaignOptions {
   const unknown = names.filter(
-    (name) => !(name in HOMES || name in BALANCING || name in WORKLOADS || name in FAULTS_WITH_ETCD),
+    (name) => !(name in BACKENDS || name in BALANCING || name in WORKLOADS || name in FAULTS_WITH_ETCD),
   )
-  if (unknown.length > 0) throw new Error(`the campaign has no home, workload or fault named ${unknown}`)
+  if (unknown.length > 0) throw new Error(`the campaign has no backend, workload or fault named ${unknown}`)
   const narrowed = <T>(choices: Choices<T>) => {
     const rows = Object.entries(choices).filter(([name]) => names.includes(name))
     return rows.length > 0 ? Object.fromEntries(rows) : undefined
   }
   const needsEtcd = names.some((name) => name in FAULTS_WITH_ETCD && !(name in FAULTS))
-  const homes = narrowed(HOMES) ?? (needsEtcd ? { threeEtcds: HOMES['threeEtcds']! } : undefined)
-  return { homes, balancing: narrowed(BALANCING), workloads: narrowed(WORKLOADS), faults: narrowed(FAULTS_WITH_ETCD) }
+  const backends = narrowed(BACKENDS) ?? (needsEtcd ? { threeEtcds: BACKENDS['threeEtcds']! } : undefined)
+  return {
+    backends,
+    balancing: narrowed(BALANCING),
+    workloads: narrowed(WORKLOADS),
+    faults: narrowed(FAULTS_WITH_ETCD),
+  }
 }
 
 const SESSION_TIMEOUT_MS = 1000
@@ -133,7 +138,7 @@ const RECOVERY_LIMIT_MS = 60_000
 /** Returns counts of what happened. Throws if a check fails. */
 export function runCampaign(seed: number, options: CampaignOptions = {}): Promise<Record<string, number>> {
   const random = new SeededRandom(-seed)
-  const [home, etcdMembers] = draw(options.homes ?? HOMES, random)
+  const [backend, etcdMembers] = draw(options.backends ?? BACKENDS, random)
   const faultChoices = options.faults ?? (etcdMembers > 0 ? FAULTS_WITH_ETCD : FAULTS)
   const [name, start] = draw(options.workloads ?? WORKLOADS, random)
   const balancing = new SeededRandom(seed)
@@ -153,7 +158,7 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
     const replicationFactor = random.pick([3, 3, 3, 3, 3, 3, 3, 3, 2, 1])
     const placement = rotatingPlacement(cluster.nodeIds, random.below(4), replicationFactor)
     const pace = new BurstPace(simulation)
-    cluster.note(`${home}, workload ${name}, replication factor ${replicationFactor}`)
+    cluster.note(`${backend}, workload ${name}, replication factor ${replicationFactor}`)
     const workload = await start({ cluster, placement, pace })
     // Waiting for the checker's writes makes faults last, so the other seeds keep them short and overlapping.
     const liveness = random.chance(0.4) ? await Liveness.start({ cluster, placement, pace }) : null
@@ -186,7 +191,7 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
         compactions,
         newCopies,
       }
-      return { [home]: 1, ...injected, ...counts, ...workload.verify(logs), events: simulation.eventCount }
+      return { [backend]: 1, ...injected, ...counts, ...workload.verify(logs), events: simulation.eventCount }
     } finally {
       // What a client has found says more than the timeout that it causes.
       workload.check()
