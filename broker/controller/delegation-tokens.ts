@@ -12,7 +12,7 @@ import {
   uncreatedToken,
 } from '../metadata/delegation-tokens.ts'
 import { TOKENS_METADATA_VERSION } from '../metadata/features.ts'
-import { tokensOf } from '../metadata/kept.ts'
+import { tokensOf } from '../metadata/keyed-records.ts'
 import { type ControllerState, type Decision, recordMaker } from './decision.ts'
 
 /** Every node keeps all tokens in memory, and any authenticated user may create one. */

@@ -33,9 +33,9 @@ export function configEntries(resourceName: string, values: Iterable<readonly [s
   return [...values].flatMap(([name, value]) => (typeof value === 'string' ? { resourceName, name, value } : []))
 }
 
-function sizeOfImage({ kept, configs }: MetadataImage): number {
+function sizeOfImage({ keyedRecords, configs }: MetadataImage): number {
   let size = 0
-  for (const { value } of kept.values()) size += sizeOf(value)
+  for (const { value } of keyedRecords.values()) size += sizeOf(value)
   for (const [{ name }, values] of configs) size += sizeOf(configEntries(name, values))
   return size
 }

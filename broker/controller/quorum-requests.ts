@@ -7,7 +7,7 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { METADATA_TOPIC } from '../../protocol/internal-topics.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
-import { controllerKey } from '../metadata/kept.ts'
+import { controllerKey } from '../metadata/keyed-records.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
 import type { Observers } from './observers.ts'
 
@@ -139,7 +139,7 @@ export function unregisterController(
   if (controllerId === quorum.nodeId) {
     return refused(apiError(ErrorCode.INVALID_REQUEST, 'Controller cannot unregister itself while it is active.'))
   }
-  if (!image.kept.has(controllerKey(controllerId))) {
+  if (!image.keyedRecords.has(controllerKey(controllerId))) {
     const message = `Controller ID ${controllerId} is not currently registered.`
     return refused(apiError(ErrorCode.CONTROLLER_ID_NOT_REGISTERED, message))
   }

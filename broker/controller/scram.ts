@@ -17,7 +17,7 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import { parseBootstrapUsers, SCRAM_BOOTSTRAP_USERS } from '../config/scram-bootstrap.ts'
 import { checkCount } from '../metadata/controller-channel.ts'
 import { SCRAM_METADATA_VERSION } from '../metadata/features.ts'
-import { scramKey } from '../metadata/kept.ts'
+import { scramKey } from '../metadata/keyed-records.ts'
 import { type MetadataRecord, newRecord } from '../metadata/records.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
 import { metadataAllowance } from './metadata-limit.ts'
@@ -62,7 +62,7 @@ export function alterScramCredentials(state: ControllerState, request: Request):
     const { name, mechanism, salt, iterations, saltedPassword } = upsertion
     const keys = () => keysOf(hashOf(mechanism)!, saltedPassword)
     const record = () => make('UserScramCredentialRecord', { name, mechanism, salt, iterations, ...keys() })
-    const replaced = state.image.kept.get(scramKey(mechanism, name))?.value
+    const replaced = state.image.keyedRecords.get(scramKey(mechanism, name))?.value
     decide(name, () => upsertionError(upsertion) ?? take(upsertion, replaced), record)
   }
   const response = { throttleTimeMs: 0, results: Array.from(results, ([user, one]) => ({ user, ...one })) }
@@ -79,7 +79,7 @@ function nameError(name: string, mechanism: number): ApiError | null {
 
 function deletionError({ image }: ControllerState, name: string, mechanism: number): ApiError | null {
   const error = nameError(name, mechanism)
-  if (error !== null || image.kept.has(scramKey(mechanism, name))) return error
+  if (error !== null || image.keyedRecords.has(scramKey(mechanism, name))) return error
   return apiError(ErrorCode.RESOURCE_NOT_FOUND, 'Attempt to delete a user credential that does not exist')
 }
 

@@ -5,7 +5,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import type { DelegationTokenRecord } from '../../protocol/messages/metadata-log/security.ts'
 import type { MetadataImage } from './image.ts'
-import { tokensOf } from './kept.ts'
+import { tokensOf } from './keyed-records.ts'
 
 /** null: delegation tokens are off. */
 export function tokenSecretOf(config: { get(name: 'delegation.token.secret.key'): string | null }): string | null {

@@ -2,7 +2,7 @@
 
 import { MetadataDelta } from './delta.ts'
 import type { MetadataImage } from './image.ts'
-import { quotasOf } from './kept.ts'
+import { quotasOf } from './keyed-records.ts'
 
 export function deltaBetween(from: MetadataImage, to: MetadataImage): MetadataDelta {
   const delta = new MetadataDelta(from)

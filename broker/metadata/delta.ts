@@ -20,7 +20,7 @@ import {
   type TopicImage,
   TopicsImage,
 } from './image.ts'
-import { controllerKey, quotaKey, scramKey, tokenKey } from './kept.ts'
+import { controllerKey, quotaKey, scramKey, tokenKey } from './keyed-records.ts'
 import type { MapEdit } from './persistent-map.ts'
 import type { KnownRecord, MetadataRecord, UnknownRecord } from './records.ts'
 
@@ -55,7 +55,7 @@ export class MetadataDelta {
   readonly #brokers: Map<number, BrokerImage>
   readonly #topics: ReturnType<TopicsImage['edit']>
   readonly #configs: MapEdit<ReadonlyMap<string, string>>
-  readonly #kept: MapEdit<KnownRecord>
+  readonly #keyedRecords: MapEdit<KnownRecord>
   readonly #drafts = new Map<string, TopicDraft>()
   readonly #configDrafts = new Map<string, ConfigResource & { readonly values: Map<string, string> }>()
   #acls: AclsEdit | null = null
@@ -68,7 +68,7 @@ export class MetadataDelta {
     this.#brokers = from.brokers.edit()
     this.#topics = from.topics.edit()
     this.#configs = from.configs.edit()
-    this.#kept = from.kept.edit()
+    this.#keyedRecords = from.keyedRecords.edit()
     this.#producerIds = from.producerIds
     this.#unknown = from.unknown
   }
@@ -134,7 +134,7 @@ export class MetadataDelta {
       topics: new TopicsImage(topics.byId.finish(), topics.idByName.finish(), topics.dottedNames.finish()),
       configs: new ConfigsImage(this.#configs.finish()),
       producerIds: this.#producerIds,
-      kept: this.#kept.finish(),
+      keyedRecords: this.#keyedRecords.finish(),
       acls: this.#acls?.finish() ?? this.from.acls,
       unknown: this.#unknown,
     })
@@ -307,12 +307,12 @@ export class MetadataDelta {
   }
 
   #keep(record: KnownRecord): void {
-    const { kept, remove } = identityOf(record)
+    const { key, remove } = identityOf(record)
     if (record.type === 'ClientQuotaRecord') this.quotasChanged = true
-    if (kept === null) return
-    if (kept.startsWith('acl/')) this.#indexAcl(this.#kept.get(kept), record)
-    if (remove) this.#kept.delete(kept)
-    else this.#kept.set(kept, record)
+    if (key === null) return
+    if (key.startsWith('acl/')) this.#indexAcl(this.#keyedRecords.get(key), record)
+    if (remove) this.#keyedRecords.delete(key)
+    else this.#keyedRecords.set(key, record)
   }
 
   #indexAcl(previous: KnownRecord | undefined, record: KnownRecord): void {
@@ -361,30 +361,30 @@ type BrokerRecordType =
   | 'UnfenceBrokerRecord'
   | 'BrokerRegistrationChangeRecord'
 
-/** The key in MetadataImage.kept that a record sets or removes; null if it affects none. */
-function identityOf(record: KnownRecord): { kept: string | null; remove: boolean } {
+/** The key in MetadataImage.keyedRecords that a record sets or removes; null if it affects none. */
+function identityOf(record: KnownRecord): { key: string | null; remove: boolean } {
   switch (record.type) {
     case 'RegisterControllerRecord':
-      return { kept: controllerKey(record.value.controllerId), remove: false }
+      return { key: controllerKey(record.value.controllerId), remove: false }
     case 'UnregisterControllerRecord':
-      return { kept: controllerKey(record.value.controllerId), remove: true }
+      return { key: controllerKey(record.value.controllerId), remove: true }
     case 'ClientQuotaRecord': {
       const { entity, key, remove } = record.value
-      return { kept: quotaKey(entity, key), remove }
+      return { key: quotaKey(entity, key), remove }
     }
     case 'AccessControlEntryRecord':
-      return { kept: `acl/${record.value.id}`, remove: false }
+      return { key: `acl/${record.value.id}`, remove: false }
     case 'RemoveAccessControlEntryRecord':
-      return { kept: `acl/${record.value.id}`, remove: true }
+      return { key: `acl/${record.value.id}`, remove: true }
     case 'UserScramCredentialRecord':
-      return { kept: scramKey(record.value.mechanism, record.value.name), remove: false }
+      return { key: scramKey(record.value.mechanism, record.value.name), remove: false }
     case 'RemoveUserScramCredentialRecord':
-      return { kept: scramKey(record.value.mechanism, record.value.name), remove: true }
+      return { key: scramKey(record.value.mechanism, record.value.name), remove: true }
     case 'DelegationTokenRecord':
-      return { kept: tokenKey(record.value.tokenId), remove: false }
+      return { key: tokenKey(record.value.tokenId), remove: false }
     case 'RemoveDelegationTokenRecord':
-      return { kept: tokenKey(record.value.tokenId), remove: true }
+      return { key: tokenKey(record.value.tokenId), remove: true }
     default:
-      return { kept: null, remove: false }
+      return { key: null, remove: false }
   }
 }

@@ -5,8 +5,6 @@ import { CORDONED_METADATA_VERSION, KRAFT_VERSION } from './features.ts'
 import type { BrokerImage, MetadataImage, TopicImage } from './image.ts'
 import { type MetadataRecord, newRecord } from './records.ts'
 
-const KEPT_ORDER = ['controller/', 'quota/', 'acl/', 'scram/', 'token/']
-
 export function* recordsOf(image: MetadataImage): IterableIterator<MetadataRecord> {
   const version = image.metadataVersion
   // metadata.version decides in which versions the rest is written, so it comes first; the version of the quorum stands
@@ -17,16 +15,16 @@ export function* recordsOf(image: MetadataImage): IterableIterator<MetadataRecor
     yield newRecord('FeatureLevelRecord', version, { name, featureLevel })
   }
   for (const broker of image.brokers.values()) yield brokerRecord(version, broker)
-  yield* kept(image, 'controller/')
+  yield* keyedRecords(image, 'controller/')
   for (const topic of image.topics.values()) yield* topicRecords(version, topic)
   for (const [{ type, name: resourceName }, values] of image.configs) {
     for (const [name, value] of values) {
       yield newRecord('ConfigRecord', version, { resourceType: type, resourceName, name, value })
     }
   }
-  yield* kept(image, 'quota/')
+  yield* keyedRecords(image, 'quota/')
   if (image.producerIds !== null) yield image.producerIds
-  for (const prefix of KEPT_ORDER.slice(2)) yield* kept(image, prefix)
+  for (const prefix of ['acl/', 'scram/', 'token/']) yield* keyedRecords(image, prefix)
   yield* image.unknown
 }
 
@@ -34,8 +32,8 @@ function rank(feature: string): number {
   return feature === 'metadata.version' ? 0 : 1
 }
 
-function* kept(image: MetadataImage, prefix: string): IterableIterator<MetadataRecord> {
-  for (const [key, record] of image.kept) if (key.startsWith(prefix)) yield record
+function* keyedRecords(image: MetadataImage, prefix: string): IterableIterator<MetadataRecord> {
+  for (const [key, record] of image.keyedRecords) if (key.startsWith(prefix)) yield record
 }
 
 export function brokerRecord(metadataVersion: number, broker: BrokerImage): MetadataRecord {

@@ -247,11 +247,11 @@ export interface MetadataImageParts {
   /** First id of the next block of producer ids, with the record that says so; null before the first. */
   readonly producerIds: (KnownRecord & { type: 'ProducerIdsRecord' }) | null
   /**
-   * Further state, as the latest record of each thing: controllers, quotas, ACLs, SCRAM
-   * credentials, delegation tokens. The key is `record type/identity`.
+   * The latest record of each controller, quota, ACL, SCRAM credential and delegation token. keyed-records.ts has
+   * the keys, and a typed reader for each kind.
    */
-  readonly kept: PersistentMap<KnownRecord>
-  /** An index of the ACLs in `kept`. The object stays the same until an ACL changes. */
+  readonly keyedRecords: PersistentMap<KnownRecord>
+  /** An index of the ACLs in `keyedRecords`. The object stays the same until an ACL changes. */
   readonly acls: AclsImage
   /** Records of types or versions that are not known here, in the order of the log. */
   readonly unknown: readonly UnknownRecord[]
@@ -266,7 +266,7 @@ export class MetadataImage implements MetadataImageParts {
   readonly topics: TopicsImage
   readonly configs: ConfigsImage
   readonly producerIds: (KnownRecord & { type: 'ProducerIdsRecord' }) | null
-  readonly kept: PersistentMap<KnownRecord>
+  readonly keyedRecords: PersistentMap<KnownRecord>
   readonly acls: AclsImage
   readonly unknown: readonly UnknownRecord[]
 
@@ -279,7 +279,7 @@ export class MetadataImage implements MetadataImageParts {
     this.topics = parts.topics
     this.configs = parts.configs
     this.producerIds = parts.producerIds
-    this.kept = parts.kept
+    this.keyedRecords = parts.keyedRecords
     this.acls = parts.acls
     this.unknown = parts.unknown
   }
@@ -301,7 +301,7 @@ export class MetadataImage implements MetadataImageParts {
     topics: new TopicsImage(),
     configs: new ConfigsImage(),
     producerIds: null,
-    kept: new PersistentMap(),
+    keyedRecords: new PersistentMap(),
     acls: new AclsImage(),
     unknown: [],
   })

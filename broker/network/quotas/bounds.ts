@@ -12,7 +12,7 @@ import { textKey } from '../../../host/memory/text-key.ts'
 import { canonicalAddress } from '../../../host/network.ts'
 import { ENTITY } from '../../../protocol/quota-names.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
-import { entityKey, type QuotaEntity, quotasOf } from '../../metadata/kept.ts'
+import { entityKey, type QuotaEntity, quotasOf } from '../../metadata/keyed-records.ts'
 
 /** The size of the cache of resolved quotas per client. */
 const MAX_REMEMBERED = 10_000

@@ -4,7 +4,7 @@ import { SCRAM_HASHES } from '../../../client/connection/sasl/scram-keys.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { parseBootstrapUsers, SCRAM_BOOTSTRAP_USERS } from '../../config/scram-bootstrap.ts'
 import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
-import { scramKey } from '../../metadata/kept.ts'
+import { scramKey } from '../../metadata/keyed-records.ts'
 import { dynamicSaslValues } from './dynamic-settings.ts'
 
 /** One line for each. `applied`: the dynamic settings that the node started with. */
@@ -21,7 +21,7 @@ export function ignoredSettings(
   const users = parseBootstrapUsers(config.get(SCRAM_BOOTSTRAP_USERS) ?? '')
   for (const { mechanism, name } of typeof users === 'string' ? [] : users) {
     const { id } = SCRAM_HASHES.find((hash) => hash.name === mechanism)!
-    if (image.kept.has(scramKey(id, name))) continue
+    if (image.keyedRecords.has(scramKey(id, name))) continue
     lines.push(`there is no ${mechanism} user ${name}: ${SCRAM_BOOTSTRAP_USERS} counts only at a cluster's first start`)
   }
   return lines

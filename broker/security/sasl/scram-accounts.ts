@@ -12,7 +12,7 @@ import type { Host } from '../../../host/host.ts'
 import type { DelegationTokenRecord } from '../../../protocol/messages/metadata-log/security.ts'
 import { hasExpired, hmacOf } from '../../metadata/delegation-tokens.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
-import { scramKey, tokenKey } from '../../metadata/kept.ts'
+import { scramKey, tokenKey } from '../../metadata/keyed-records.ts'
 import type { FindAccount } from './scram-server.ts'
 
 /** `tokenSecret`: null if delegation tokens are off. */
@@ -28,7 +28,7 @@ export function scramAccounts(host: Host, image: () => MetadataImage, tokenSecre
   }
 
   return async (hash, name, isToken) => {
-    const record = image().kept.get(isToken ? tokenKey(name) : scramKey(hash.id, name))
+    const record = image().keyedRecords.get(isToken ? tokenKey(name) : scramKey(hash.id, name))
     if (record?.type === 'UserScramCredentialRecord') {
       return { credential: record.value, identity: { principal: `User:${name}` } }
     }

@@ -167,7 +167,7 @@ t.test("Apache Kafka's metadata log loads with all that is in it", async (t) => 
     t.equal(image.topics.byId(id)?.partitions.length, partitions.length)
   }
   t.equal(image.metadataVersion, VERSION)
-  const kinds = [...new Set([...image.kept.keys()].map((key) => key.split('/')[0]))].sort()
+  const kinds = [...new Set([...image.keyedRecords.keys()].map((key) => key.split('/')[0]))].sort()
   t.same(kinds, ['acl', 'controller', 'quota', 'scram'])
   t.equal(image.unknown.length, 0)
   t.same(contentsOf(imageOf([...recordsOf(image)])), contentsOf(image), 'a snapshot of it loses nothing')

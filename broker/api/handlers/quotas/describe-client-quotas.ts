@@ -5,7 +5,7 @@ import { type ApiError, apiError } from '../../../../protocol/api-error.ts'
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ENTITIES, ENTITY } from '../../../../protocol/quota-names.ts'
-import { type QuotaEntity, quotasOf } from '../../../metadata/kept.ts'
+import { type QuotaEntity, quotasOf } from '../../../metadata/keyed-records.ts'
 import { sortedEntity, sortedValues } from '../../../network/quotas/order.ts'
 import { handler } from '../handler.ts'
 

@@ -11,7 +11,7 @@ import {
   tokenSecretOf,
   uncreatedToken,
 } from '../../../metadata/delegation-tokens.ts'
-import { tokensOf } from '../../../metadata/kept.ts'
+import { tokensOf } from '../../../metadata/keyed-records.ts'
 import { controlHandler, NOT_THROTTLED, type RequestContext } from '../handler.ts'
 import { askController } from '../topics/controller-request.ts'
 

@@ -4,7 +4,7 @@
 import { textKey } from '../../../../host/memory/text-key.ts'
 import { apiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { credentialsOf } from '../../../metadata/kept.ts'
+import { credentialsOf } from '../../../metadata/keyed-records.ts'
 import { controlHandler } from '../handler.ts'
 import { forwarded } from '../topics/controller-request.ts'
 

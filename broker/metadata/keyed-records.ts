@@ -1,5 +1,5 @@
-// What MetadataImage.kept holds: quotas, credentials, ACLs and the like, as the latest record of each thing, by keys of
-// the form `kind/identity`. delta.ts writes them; this file has the keys and typed readers.
+// The keys of MetadataImage.keyedRecords, which have the form `kind/identity`, and typed readers of the quotas,
+// credentials and tokens in it. delta.ts writes the records.
 
 import { textKey } from '../../host/memory/text-key.ts'
 import type { MetadataImage } from './image.ts'
@@ -32,7 +32,7 @@ export function controllerKey(controllerId: number): string {
 }
 
 export function quotaValue(image: MetadataImage, entity: QuotaEntity, key: string): number | undefined {
-  const record = image.kept.get(quotaKey(entity, key))
+  const record = image.keyedRecords.get(quotaKey(entity, key))
   return record?.type === 'ClientQuotaRecord' ? record.value.value : undefined
 }
 
@@ -65,5 +65,5 @@ export function tokensOf(image: MetadataImage): Of<'DelegationTokenRecord'>['val
 
 function* recordsOf<Type extends KnownRecord['type']>(image: MetadataImage, type: Type): IterableIterator<Of<Type>> {
   // The type is the one that was asked for, which inference does not carry over.
-  for (const record of image.kept.values()) if (record.type === type) yield record as Of<Type>
+  for (const record of image.keyedRecords.values()) if (record.type === type) yield record as Of<Type>
 }
