@@ -1,6 +1,6 @@
 // The user on whose behalf the service acts, whichever API the request came through.
 
-import type { Caller as AuditCaller } from '../broker/security/audit/audit.ts'
+import type { Requester } from '../broker/security/audit/audit.ts'
 
 /** Each role includes those before it. `admin` exists only for the whole service, not for one project. */
 export const ROLES = ['read-only', 'user', 'full', 'admin'] as const
@@ -15,7 +15,7 @@ export interface Named {
 }
 
 /** An authenticated user. The inherited members are what the authorizer and the audit log need. */
-export interface Caller extends AuditCaller {
+export interface Caller extends Requester {
   readonly user: Named
   /** null: the credentials are not scoped to a project. */
   readonly project: Named | null

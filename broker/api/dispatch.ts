@@ -19,9 +19,9 @@ import { MalformedRequest } from '../../protocol/errors.ts'
 import { RequestHeader } from '../../protocol/messages/headers.ts'
 import { Reader } from '../../protocol/reader.ts'
 import { Writer } from '../../protocol/writer.ts'
-import type { Dispatcher, Peer, ResponseSlot } from '../network/dispatcher.ts'
+import type { Peer, RequestDispatcher, ResponseSlot } from '../network/dispatcher.ts'
 import { type HandlerRow, servedVersions } from './handlers/handler.ts'
-import { type CountedApi, encodeResponse, ServedCall, type Session } from './served-call.ts'
+import { type ConnectionSession, type CountedApi, encodeResponse, ServedCall } from './served-call.ts'
 import type { ControlServices, Services } from './services.ts'
 
 const ANONYMOUS = 'User:ANONYMOUS'
@@ -34,11 +34,11 @@ interface Route<Parts> extends CountedApi {
   readonly maxVersion: number
 }
 
-export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'shares'>>> implements Dispatcher {
+export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'shares'>>> implements RequestDispatcher {
   readonly #services: Parts
   readonly #logger: Logger
   readonly #routes: (Route<Parts> | undefined)[] = []
-  readonly #sessions = new Map<number, Session>()
+  readonly #sessions = new Map<number, ConnectionSession>()
   /** Shared by all requests and responses, which are decoded and encoded one at a time. */
   readonly #reader = new Reader(new Uint8Array(0))
   readonly #writer = new Writer<FilePart>(RESPONSE_MEMORY_SIZE)
@@ -148,7 +148,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     call.close()
   }
 
-  #session(peer: Peer): Session {
+  #session(peer: Peer): ConnectionSession {
     let session = this.#sessions.get(peer.connectionId)
     if (session === undefined) {
       session = {
@@ -180,7 +180,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
   }
 }
 
-function noteSoftware(session: Session, request: object): void {
+function noteSoftware(session: ConnectionSession, request: object): void {
   if ('clientSoftwareName' in request) session.clientSoftwareName = String(request.clientSoftwareName)
   if ('clientSoftwareVersion' in request) session.clientSoftwareVersion = String(request.clientSoftwareVersion)
 }

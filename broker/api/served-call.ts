@@ -34,7 +34,7 @@ export interface CountedApi {
 }
 
 /** What is known about a connection besides its addresses. ApiVersions supplies the client software. */
-export interface Session {
+export interface ConnectionSession {
   /** Both are set by a SASL login. */
   principal: string
   isTokenAuthenticated: boolean
@@ -56,7 +56,7 @@ export class ServedCall implements RequestContext {
   readonly #writer: Writer<FilePart>
   readonly #header: RequestHeader
   readonly #peer: Peer
-  readonly #session: Session
+  readonly #session: ConnectionSession
   readonly #slot: ResponseSlot
   readonly #metrics: ApiMetrics
   /** Monotonic milliseconds. */
@@ -71,7 +71,7 @@ export class ServedCall implements RequestContext {
     { api, metrics }: CountedApi,
     header: RequestHeader,
     peer: Peer,
-    session: Session,
+    session: ConnectionSession,
     slot: ResponseSlot,
     requestSize: number,
   ) {

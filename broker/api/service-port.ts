@@ -14,12 +14,12 @@ import type { SharePartitions } from '../delivery/share/share-partitions.ts'
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
-import type { Router } from '../network/peers/router.ts'
+import type { PeerRouter } from '../network/peers/router.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 import type { Authorizer } from '../security/acl/authorizer.ts'
 import type { Audit } from '../security/audit/audit.ts'
 import type { Encryption } from '../security/encryption/encryption.ts'
-import type { Logins } from '../security/logins.ts'
+import type { ListenerLogins } from '../security/logins.ts'
 
 export interface ServicePort {
   /** All I/O, time and randomness. Its logger is the service's. */
@@ -36,7 +36,7 @@ export interface ServicePort {
   /** The replicated store for everything that KRaft has no record for: users, keys, queues and instances. */
   readonly catalog: Catalog
   /** Finds the leader of a partition, and sends requests to it. */
-  readonly router: Router
+  readonly router: PeerRouter
   /** Requests between nodes that Kafka's protocol lacks, such as the reports of a node. */
   readonly privateCalls: PrivateCalls
   /** The logs on this node, for their sizes and leader epochs only. */
@@ -62,5 +62,5 @@ export interface ServicePort {
   /** Encrypts the secrets that the service stores, under the cluster's keys. */
   readonly encryption: Encryption
   /** Counts and logs the failed TLS handshakes of the service's listeners. */
-  readonly logins: Logins
+  readonly logins: ListenerLogins
 }

@@ -30,13 +30,13 @@ import type { MetadataLoader } from '../metadata/loader.ts'
 import type { RequestMetrics } from '../metrics/request-metrics.ts'
 import type { ClientTelemetry } from '../metrics/telemetry/client-telemetry.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
-import type { Router } from '../network/peers/router.ts'
+import type { PeerRouter } from '../network/peers/router.ts'
 import type { Quotas } from '../network/quotas/quotas.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 import type { Authorizer } from '../security/acl/authorizer.ts'
 import type { Audit } from '../security/audit/audit.ts'
 import type { Encryption } from '../security/encryption/encryption.ts'
-import type { Logins } from '../security/logins.ts'
+import type { ListenerLogins } from '../security/logins.ts'
 import type { Sasl } from '../security/sasl/sasl.ts'
 import type { NodeTls } from '../security/tls/node-tls.ts'
 
@@ -61,7 +61,7 @@ export interface Services {
   readonly metadata: MetadataLoader
   /** null if no listener uses TLS. */
   readonly tls: NodeTls | null
-  readonly router: Router
+  readonly router: PeerRouter
   readonly privateCalls: PrivateCalls
   readonly replicas: ReplicaManager
   readonly catalog: Catalog
@@ -96,7 +96,7 @@ export interface Services {
   readonly coordinators: CoordinatorFinder
   /** null if no listener uses SASL. */
   readonly sasl: Sasl | null
-  readonly logins: Logins
+  readonly logins: ListenerLogins
   readonly authorizer: Authorizer
   readonly audit: Audit
   readonly quotas: Quotas

@@ -55,7 +55,7 @@ import { ClockWatch } from '../network/peers/clock/clock-watch.ts'
 import { ClusterClock } from '../network/peers/clock/cluster-clock.ts'
 import { readSavedTime } from '../network/peers/clock/saved-time.ts'
 import { PrivateCalls } from '../network/peers/private-calls.ts'
-import { Router } from '../network/peers/router.ts'
+import { PeerRouter } from '../network/peers/router.ts'
 import { Quotas } from '../network/quotas/quotas.ts'
 import { SECURITY_PROTOCOLS } from '../network/security-protocol.ts'
 import { Server } from '../network/server.ts'
@@ -72,7 +72,7 @@ import { NO_AUDIT } from '../security/audit/audit.ts'
 import type { AuditLog } from '../security/audit/audit-log.ts'
 import { Encryption } from '../security/encryption/encryption.ts'
 import { MasterKey } from '../security/encryption/master-key.ts'
-import { Logins } from '../security/logins.ts'
+import { ListenerLogins } from '../security/logins.ts'
 import { openTls } from '../security/tls/open-tls.ts'
 
 /** For the reads of all followers together: six fetches of the default replica.fetch.response.max.bytes. */
@@ -245,7 +245,7 @@ async function withTls(base: ReturnType<typeof createBase>) {
 async function withSasl(base: Awaited<ReturnType<typeof withTls>>) {
   const { config, listeners, shutdownHooks } = base
   const host = base.hostOf('network')
-  const logins = new Logins(host)
+  const logins = new ListenerLogins(host)
   shutdownHooks.push(() => logins.close())
   const isUsed = [...listeners.protocols.values()].some((protocol) => SECURITY_PROTOCOLS[protocol].usesSasl)
   const loaded = isUsed ? await import('../security/sasl/sasl.ts') : null
@@ -442,7 +442,7 @@ function createReplicas(
   const { channel, metadata, sender } = control
   const host = hostOf('replicas')
   const listener = listeners.interBroker
-  const router = new Router({ host, nodeId, metadata, listener, security: peerSecurity(listener) })
+  const router = new PeerRouter({ host, nodeId, metadata, listener, security: peerSecurity(listener) })
   shutdownHooks.push(() => router.close())
   metadata.subscribe((_image, delta) => router.onBrokersChanged(delta.changedBrokers))
   const calls = new PrivateCalls({ router, metadata, listener })

@@ -6,7 +6,7 @@ import { HeartbeatGaps, type Regularity } from './heartbeat-gaps.ts'
 
 type Timeout = (brokerId: number, heartbeats: Regularity) => number
 
-interface Session {
+interface BrokerSession {
   readonly epoch: bigint
   lastContact: number
   /** The last metadata offset that the broker is known to have. */
@@ -22,7 +22,7 @@ export class Sessions {
   readonly #clock: Clock
   readonly #timeoutMs: Timeout
   readonly #gaps: HeartbeatGaps
-  readonly #sessions = new Map<number, Session>()
+  readonly #sessions = new Map<number, BrokerSession>()
   #lastCheck: number
 
   constructor(clock: Clock, heartbeatIntervalMs: number, timeoutMs: Timeout) {
@@ -96,7 +96,7 @@ export class Sessions {
       .map(([brokerId, session]) => ({ brokerId, epoch: session.epoch }))
   }
 
-  #hasExpired(brokerId: number, { lastContact }: Session, now: number): boolean {
+  #hasExpired(brokerId: number, { lastContact }: BrokerSession, now: number): boolean {
     return now - lastContact >= this.#timeoutMs(brokerId, this.#gaps.of(brokerId, now))
   }
 }

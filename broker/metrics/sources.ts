@@ -12,10 +12,10 @@ import type { DelayReport } from '../delivery/delay/movers.ts'
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
 import type { MemoryBudget } from '../network/memory-budget.ts'
-import type { Router } from '../network/peers/router.ts'
+import type { PeerRouter } from '../network/peers/router.ts'
 import type { Server } from '../network/server.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
-import type { Logins } from '../security/logins.ts'
+import type { ListenerLogins } from '../security/logins.ts'
 import type { ClockReport } from './clock-families.ts'
 import type { RequestMetrics } from './request-metrics.ts'
 import type { ClientTelemetry } from './telemetry/client-telemetry.ts'
@@ -25,7 +25,7 @@ export interface MetricSources {
   readonly clusterId: string
   readonly nodeId: number
   readonly requestMetrics: RequestMetrics
-  readonly logins: Logins
+  readonly logins: ListenerLogins
   readonly servers: readonly Server[]
   /** Memory of what is on its way in and out. */
   readonly budgets: ReadonlyMap<string, MemoryBudget>
@@ -35,7 +35,7 @@ export interface MetricSources {
   readonly scrubber: Scrubber
   readonly controller: Pick<ControllerChannel, 'fault' | 'controllerId'>
   readonly metadata: MetadataLoader
-  readonly router: Router
+  readonly router: PeerRouter
   readonly replicas: ReplicaManager
   /** What keeps this broker from committing: the names of the faults, and a line for each. */
   readonly health: { readonly faults: readonly string[]; readonly problems: readonly string[] }

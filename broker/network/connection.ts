@@ -17,7 +17,7 @@ import type { Timer } from '../../host/host.ts'
 import { release, type SlabPool } from '../../host/memory/slab.ts'
 import type { Connection, ConnectionEvents, NetworkError } from '../../host/network.ts'
 import { isTlsRecord } from '../../host/tls.ts'
-import type { Dispatcher, Peer } from './dispatcher.ts'
+import type { Peer, RequestDispatcher } from './dispatcher.ts'
 import { FrameAssembler, type FrameSink } from './frame-assembler.ts'
 import { LARGE_REQUEST_SIZE, type LargeRequests } from './large-requests.ts'
 import type { MemoryBudget } from './memory-budget.ts'
@@ -34,7 +34,7 @@ const CLOSE_GRACE_MS = 1_000
 
 /** The same for all connections of a listener. */
 export interface ConnectionOptions {
-  readonly dispatcher: Dispatcher
+  readonly dispatcher: RequestDispatcher
   readonly slabs: SlabPool
   readonly requests: MemoryBudget
   readonly responses: MemoryBudget

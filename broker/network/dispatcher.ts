@@ -43,7 +43,7 @@ export interface Peer {
   certificatePrincipal: string | null
 }
 
-export interface Dispatcher {
+export interface RequestDispatcher {
   /** Whether a frame's request may start while earlier requests that may also overlap await their responses. */
   mayOverlap(frame: Uint8Array): boolean
   /** How long the peer's next request has to wait before it may start; 0 if it may start now. */

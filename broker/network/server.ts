@@ -7,7 +7,7 @@ import type { SlabPool } from '../../host/memory/slab.ts'
 import type { Address, Connection, Listener, Network, NetworkError } from '../../host/network.ts'
 import { HANDSHAKE_FAILED, type TlsServerOptions } from '../../host/tls.ts'
 import { ClientConnection, type ConnectionOptions } from './connection.ts'
-import type { Dispatcher, Peer } from './dispatcher.ts'
+import type { Peer, RequestDispatcher } from './dispatcher.ts'
 import { LargeRequests } from './large-requests.ts'
 import type { MemoryBudget } from './memory-budget.ts'
 import { PendingLogins } from './pending-logins.ts'
@@ -147,7 +147,7 @@ export class Server {
     return listening.address
   }
 
-  serve(dispatcher: Dispatcher): void {
+  serve(dispatcher: RequestDispatcher): void {
     const { requests, responses, slabs, limits, clock, timers } = this.#options
     this.#connectionOptions = {
       dispatcher,

@@ -6,7 +6,7 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
-import type { Router } from '../network/peers/router.ts'
+import type { PeerRouter } from '../network/peers/router.ts'
 import { connectEarlierProducers } from './earlier-producers.ts'
 import { IsrChanges } from './isr-changes.ts'
 import { LeaderRecovery } from './leader-recovery.ts'
@@ -22,7 +22,7 @@ export interface ReplicasOptions {
   readonly config: BrokerConfig
   readonly metadata: { readonly image: MetadataImage }
   readonly channel: Pick<ControllerChannel, 'send' | 'isKafka'>
-  readonly router: Router
+  readonly router: PeerRouter
   readonly calls: PrivateCalls
   /** This broker's id and current epoch. */
   readonly sender: () => { readonly brokerId: number; readonly brokerEpoch: bigint }

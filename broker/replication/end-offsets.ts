@@ -1,7 +1,7 @@
 // The high watermarks of partitions, wherever they are led: the lag of a group is computed by its coordinator.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import type { Router } from '../network/peers/router.ts'
+import type { PeerRouter } from '../network/peers/router.ts'
 import type { ReplicaManager } from './replica-manager.ts'
 
 const CONSUMER = -1
@@ -19,7 +19,7 @@ export type EndOffsetOf = (topic: string, index: number) => number | undefined
 
 /** Sends one ListOffsets request to each other leader. Partitions that are led here are looked up on use. */
 export async function fetchEndOffsets(
-  { router, replicas }: { readonly router: Router; readonly replicas: Pick<ReplicaManager, 'partition'> },
+  { router, replicas }: { readonly router: PeerRouter; readonly replicas: Pick<ReplicaManager, 'partition'> },
   partitions: Iterable<TopicPartition>,
 ): Promise<EndOffsetOf> {
   const wanted = new Map<number, Map<string, Set<number>>>()

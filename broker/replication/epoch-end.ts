@@ -3,7 +3,7 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { TopicImage } from '../metadata/image.ts'
-import type { Router } from '../network/peers/router.ts'
+import type { PeerRouter } from '../network/peers/router.ts'
 import type { ReplicaManager } from './replica-manager.ts'
 
 const CONSUMER = -1
@@ -11,7 +11,7 @@ const TIMEOUT_MS = 2000
 
 /** Infinity if the epoch has not ended, or the log does not know it. null if the leader in `topic` does not respond. */
 export async function fetchEpochEnd(
-  { router, replicas }: { readonly router: Router; readonly replicas: Pick<ReplicaManager, 'partition'> },
+  { router, replicas }: { readonly router: PeerRouter; readonly replicas: Pick<ReplicaManager, 'partition'> },
   { name, partitions }: TopicImage,
   index: number,
   leaderEpoch: number,

@@ -3,7 +3,7 @@
 
 import type { Host } from '../../host/host.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
-import type { Router } from '../network/peers/router.ts'
+import type { PeerRouter } from '../network/peers/router.ts'
 import { ReplicationThrottle } from '../network/quotas/replication-throttle.ts'
 import type { Follower } from './follower.ts'
 import { type FetchSettings, ReplicaFetcher, type ReplicaFetcherOptions } from './replica-fetcher.ts'
@@ -12,7 +12,7 @@ import { TruncationQueue } from './truncation-queue.ts'
 export interface ReplicaFetchersOptions extends Pick<ReplicaFetcherOptions, 'sender'> {
   readonly host: Host
   readonly config: BrokerConfig
-  readonly router: Pick<Router, 'newClient'>
+  readonly router: Pick<PeerRouter, 'newClient'>
 }
 
 export class ReplicaFetchers {

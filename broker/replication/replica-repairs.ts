@@ -23,7 +23,7 @@ import type { SegmentDamage } from '../../storage/log/segment-patch.ts'
 import { type BatchSource, copyClosedSegments, fillDamage } from '../../storage/scrub/segment-rewrite.ts'
 import type { Damage } from '../../storage/segment/segment-damage.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
-import type { Router } from '../network/peers/router.ts'
+import type { PeerRouter } from '../network/peers/router.ts'
 import type { IncompleteReplicas } from './log-dirs/incomplete-replicas.ts'
 import type { Partition } from './partition.ts'
 import type { PurgeHolds } from './purge-holds.ts'
@@ -41,7 +41,7 @@ export interface ReplicaRepairsOptions {
   readonly nodeId: number
   readonly host: Host
   readonly metadata: { readonly image: MetadataImage }
-  readonly router: Pick<Router, 'newClient'>
+  readonly router: Pick<PeerRouter, 'newClient'>
   readonly incomplete: IncompleteReplicas
   readonly holds: PurgeHolds
   readonly directories: readonly LogDirectory[]

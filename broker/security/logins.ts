@@ -30,7 +30,7 @@ export class LoginCounts {
   expiredConnections = 0
 }
 
-export class Logins {
+export class ListenerLogins {
   readonly #log: RateLimitedLog
   readonly #counts = new Map<string, LoginCounts>()
   readonly #subscribers: ((login: Login) => void)[] = []

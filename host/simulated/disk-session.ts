@@ -27,7 +27,7 @@ export function find(root: Directory, path: string): Node | undefined {
   return node
 }
 
-export class Session implements Disk, FileSession {
+export class DiskSession implements Disk, FileSession {
   readonly #disk: Medium
   readonly #root: Directory
   readonly #schedule: Schedule

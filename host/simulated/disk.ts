@@ -8,7 +8,7 @@
 import type { Disk, DiskErrorReason } from '../disk.ts'
 import { Directory } from './directory.ts'
 import { type DiskOperation, type DiskOptions, diskError, type Medium, type Schedule } from './disk-options.ts'
-import { find, Session } from './disk-session.ts'
+import { DiskSession, find } from './disk-session.ts'
 import { FileContent } from './file.ts'
 import type { SeededRandom } from './random.ts'
 
@@ -17,7 +17,7 @@ export class SimulatedDisk implements Medium {
   readonly options: DiskOptions
   readonly random: SeededRandom
   readonly #root = new Directory()
-  #session: Session | null = null
+  #session: DiskSession | null = null
   #usedSize = 0
 
   constructor(random: SeededRandom, options: DiskOptions = {}) {
@@ -28,7 +28,7 @@ export class SimulatedDisk implements Medium {
   /** Starts a session for a new process, and ends the previous session. */
   session(schedule: Schedule): Disk {
     this.kill()
-    this.#session = new Session(this, this.#root, schedule)
+    this.#session = new DiskSession(this, this.#root, schedule)
     return this.#session
   }
 

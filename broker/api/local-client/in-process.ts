@@ -2,12 +2,12 @@
 
 import { type Chunk, dropChunks, isPart } from '../../../host/file-part.ts'
 import { release } from '../../../host/memory/slab.ts'
-import type { Dispatcher, Peer, Reply } from '../../network/dispatcher.ts'
+import type { Peer, Reply, RequestDispatcher } from '../../network/dispatcher.ts'
 
 const SIZE_LENGTH = 4
 
 /** Resolves to the response frame without its size, or to null if the handler sent none. Rejects with DiskError. */
-export async function dispatchInProcess(dispatcher: Dispatcher, peer: Peer, frame: Uint8Array) {
+export async function dispatchInProcess(dispatcher: RequestDispatcher, peer: Peer, frame: Uint8Array) {
   try {
     const reply = await new Promise<Reply>((resolve) => {
       dispatcher.dispatch(frame, peer, {

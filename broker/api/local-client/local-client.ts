@@ -21,7 +21,7 @@ import { Writer } from '../../../protocol/writer.ts'
 import { decodeEnvelopedHeader } from '../../metadata/envelope.ts'
 import { SenderFence } from '../../metadata/sender-fence.ts'
 import { type Body, privateCall } from '../../network/peers/private-calls.ts'
-import type { Caller } from '../../security/audit/audit.ts'
+import type { Requester } from '../../security/audit/audit.ts'
 import { Dispatch } from '../dispatch.ts'
 import { servedVersions } from '../handlers/handler.ts'
 import { handlers } from '../handlers/table.ts'
@@ -30,7 +30,7 @@ import { CallerClient } from './caller-client.ts'
 import { dispatchInProcess } from './in-process.ts'
 
 /** The broker as a caller. ACLs do not restrict it. */
-export const BROKER: Caller = {
+export const BROKER: Requester = {
   principal: BROKER_PRINCIPAL,
   clientHost: '127.0.0.1',
   clientPort: 0,
@@ -63,7 +63,7 @@ export class LocalClient {
    * Unlike the methods below, this client rejects with ClientError and retries at a group's coordinator. `confirm`
    * runs before each request, and throws if the caller's rights have ended.
    */
-  as(caller: Caller & { confirm?(): void }): KafkaClient {
+  as(caller: Requester & { confirm?(): void }): KafkaClient {
     const { host, nodeId, metadata } = this.#services
     return new CallerClient(host, {
       nodeId,
@@ -78,12 +78,12 @@ export class LocalClient {
   }
 
   /** For requests that any node can handle. Responses name the endpoints of `caller.listener`. */
-  send<Name extends ApiName>(caller: Caller, name: Name, request: RequestInputOf<Name>) {
+  send<Name extends ApiName>(caller: Requester, name: Name, request: RequestInputOf<Name>) {
     return this.toBroker(caller, this.#services.nodeId, name, request)
   }
 
   toLeader<Name extends ApiName>(
-    caller: Caller,
+    caller: Requester,
     topic: string,
     index: number,
     name: Name,
@@ -94,7 +94,7 @@ export class LocalClient {
 
   /** Creates the coordinators' topic if it does not exist. */
   async toGroupCoordinator<Name extends ApiName>(
-    caller: Caller,
+    caller: Requester,
     groupId: string,
     name: Name,
     request: RequestInputOf<Name>,
@@ -104,7 +104,7 @@ export class LocalClient {
   }
 
   async toBroker<Name extends ApiName>(
-    { principal, clientHost: host, clientPort: port, listener, clientId }: Caller,
+    { principal, clientHost: host, clientPort: port, listener, clientId }: Requester,
     brokerId: number,
     name: Name,
     request: RequestInputOf<Name>,
@@ -128,7 +128,7 @@ export class LocalClient {
   }
 
   /** No broker advertises the listener of a REST caller, who would see neither brokers nor leaders on it. */
-  #onKafkaListener(caller: Caller): Caller {
+  #onKafkaListener(caller: Requester): Requester {
     const { metadata, nodeId } = this.#services
     const names = metadata.image.brokers.get(nodeId)?.endPoints.map(({ name }) => name) ?? []
     return names.includes(caller.listener) ? caller : { ...caller, listener: names[0] ?? caller.listener }

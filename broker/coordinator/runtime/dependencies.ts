@@ -4,7 +4,7 @@ import type { Host } from '../../../host/host.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { MetadataDelta } from '../../metadata/delta.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
-import type { Router } from '../../network/peers/router.ts'
+import type { PeerRouter } from '../../network/peers/router.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { CreateTopics } from './internal-topic.ts'
 
@@ -20,6 +20,6 @@ export interface CoordinatorDependencies {
     partition(topic: string, index: number): Partition | undefined
     onLeaderChange(listener: (topic: string, index: number, isLeader: boolean, leaderEpoch: number) => void): void
   }
-  readonly router: Router
+  readonly router: PeerRouter
   readonly createTopics: CreateTopics
 }

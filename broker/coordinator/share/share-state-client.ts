@@ -5,7 +5,7 @@ import type { Host } from '../../../host/host.ts'
 import type { ApiName } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
-import type { KeyedTopic, RoutedCall, Router } from '../../network/peers/router.ts'
+import type { KeyedTopic, PeerRouter, RoutedCall } from '../../network/peers/router.ts'
 import { groupCoordinatorEpoch, senderFields } from './sender-epoch.ts'
 import { coordinatorKey, type ShareCoordinator, stateError } from './share-coordinator.ts'
 import { fromBatch, type ShareKey, toBatch } from './share-machine.ts'
@@ -21,7 +21,7 @@ import {
 export interface ShareStateClientOptions {
   readonly host: Host
   readonly metadata: { readonly image: MetadataImage }
-  readonly router: Router
+  readonly router: PeerRouter
   readonly topic: KeyedTopic
   readonly coordinator: ShareCoordinator
 }

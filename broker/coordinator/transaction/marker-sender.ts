@@ -3,14 +3,14 @@
 
 import type { Logger } from '../../../host/host.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
-import type { Router } from '../../network/peers/router.ts'
+import type { PeerRouter } from '../../network/peers/router.ts'
 import type { MarkerWriter } from './marker-writer.ts'
 import type { TopicPartitions } from './transaction.ts'
 import type { Marker } from './transaction-machine.ts'
 
 export interface MarkerSenderOptions {
   readonly logger: Logger
-  readonly router: Router
+  readonly router: PeerRouter
   readonly writer: Pick<MarkerWriter, 'write'>
   /** Whether the cluster has the partition at all. */
   readonly exists: (topic: string, index: number) => boolean

@@ -16,7 +16,7 @@ import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
 import type { ResponseOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import type { KeyedTopic, Router } from '../../network/peers/router.ts'
+import type { KeyedTopic, PeerRouter } from '../../network/peers/router.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { EPOCH_BUMP_VERSION, type TopicPartitions } from './transaction.ts'
 import type { TransactionCoordinator } from './transaction-coordinator.ts'
@@ -37,7 +37,7 @@ type ErrorCodes = (topic: string, index: number) => number
 
 export interface TransactionVerifierOptions {
   readonly host: Host
-  readonly router: Router
+  readonly router: PeerRouter
   readonly transactions: TransactionCoordinator
   readonly topic: KeyedTopic
 }

@@ -6,14 +6,14 @@ import { isReservedTopic } from '../../../protocol/internal-topics.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
 import { brokerProof } from '../../metadata/broker-proof.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
-import type { Router } from '../../network/peers/router.ts'
+import type { PeerRouter } from '../../network/peers/router.ts'
 import { ACKS_ALL } from '../../replication/leader.ts'
 import { Produce, type ProduceContext } from './produce.ts'
 
 const TIMEOUT_MS = 20_000
 
 export interface ProduceRoute extends ProduceContext {
-  readonly router: Router
+  readonly router: PeerRouter
   readonly metadata: { readonly image: MetadataImage }
 }
 

@@ -18,7 +18,7 @@ import {
 import { type Infer, type Message, request, response, type Versions } from '../../../protocol/schema.ts'
 import { brokerProof, isBrokerProof } from '../../metadata/broker-proof.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
-import type { Router } from './router.ts'
+import type { PeerRouter } from './router.ts'
 
 export interface PrivateCall<Request extends Fields, Response extends Fields> {
   readonly name: string
@@ -48,7 +48,7 @@ export type PrivateHandler<Request extends Fields, Response extends Fields> = (
 ) => Body<Response> | Promise<Body<Response>>
 
 export interface PrivateCallsOptions {
-  readonly router: Router
+  readonly router: PeerRouter
   readonly metadata: { readonly image: MetadataImage }
   /** The name of the inter-broker listener, the only one that serves these calls. */
   readonly listener: string

@@ -39,7 +39,7 @@ export interface RouterOptions {
   readonly security?: PeerSecurity
 }
 
-export class Router {
+export class PeerRouter {
   readonly nodeId: number
   readonly #options: RouterOptions
   /** By broker id. A new registration gets a new client, so that nothing waits on a connection to the old process. */

@@ -4,7 +4,7 @@
 import type { Host } from '../../../host/host.ts'
 import { bool, int32, versions } from '../../../protocol/schema.ts'
 import { type PrivateCalls, privateCall } from '../../network/peers/private-calls.ts'
-import type { Router } from '../../network/peers/router.ts'
+import type { PeerRouter } from '../../network/peers/router.ts'
 import type { ReplicaManager } from '../replica-manager.ts'
 
 const AskIfBusy = privateCall('AskIfBusy', versions(0, 0, { flexible: 0 }), { leaderId: int32() }, { isBusy: bool() })
@@ -14,7 +14,7 @@ const VALID_MS = 1500
 
 export interface BusyFollowersOptions {
   readonly host: Host
-  readonly router: Router
+  readonly router: PeerRouter
   readonly calls: PrivateCalls
   readonly replicas: Pick<ReplicaManager, 'partitions'>
   /** A broker whose own disk hangs is not busy. */

@@ -12,7 +12,7 @@ import type { ControllerChannel } from '../../metadata/controller-channel.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
-import type { Router } from '../../network/peers/router.ts'
+import type { PeerRouter } from '../../network/peers/router.ts'
 import type { ReplicaManager } from '../replica-manager.ts'
 import { BusyFollowers } from './busy-followers.ts'
 import { DiskWatch } from './disk-watch.ts'
@@ -36,7 +36,7 @@ export interface HealthOptions {
   readonly metadata: MetadataLoader
   readonly channel: Pick<ControllerChannel, 'controllerId' | 'isKafka'>
   readonly lifecycle: BrokerLifecycle
-  readonly router: Router
+  readonly router: PeerRouter
   readonly calls: PrivateCalls
   readonly replicas: ReplicaManager
   readonly space: DiskSpace

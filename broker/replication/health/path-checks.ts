@@ -6,7 +6,7 @@ import { bool, bytes, int32, versions } from '../../../protocol/schema.ts'
 import { isHealthy, recordedBits } from '../../metadata/broker-health.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { type PrivateCalls, privateCall } from '../../network/peers/private-calls.ts'
-import type { Router } from '../../network/peers/router.ts'
+import type { PeerRouter } from '../../network/peers/router.ts'
 
 const CheckPath = privateCall('CheckPath', versions(0, 0, { flexible: 0 }), { toId: int32() }, { isOpen: bool() })
 const ReadPadding = privateCall('ReadPadding', versions(0, 0, { flexible: 0 }), {}, { padding: bytes() })
@@ -17,7 +17,7 @@ const TIMEOUT_MS = 1500
 
 export interface PathChecksOptions {
   readonly metadata: { readonly image: MetadataImage }
-  readonly router: Router
+  readonly router: PeerRouter
   readonly calls: PrivateCalls
   /** The factor for timeouts on starved CPUs. */
   readonly slowdown: () => number

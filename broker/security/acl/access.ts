@@ -8,7 +8,7 @@ import { CATALOG_TOPIC, isReservedTopic } from '../../../protocol/internal-topic
 import { owningGroup } from '../../../protocol/subscribers.ts'
 import { delayTargetOf, viewSourceOf } from '../../metadata/derived-topics.ts'
 import { collisionKey, type MetadataImage } from '../../metadata/image.ts'
-import type { Audit, Caller } from '../audit/audit.ts'
+import type { Audit, Requester } from '../audit/audit.ts'
 import type { AccessDecision, Authorizer } from './authorizer.ts'
 import { isOperatorOnly } from './tenants.ts'
 
@@ -42,11 +42,11 @@ const REPORTED = {
 
 export class Access {
   readonly #services: AccessServices
-  readonly #caller: Caller
+  readonly #caller: Requester
   readonly #api: string
 
   /** `api` names the request in audit records. */
-  constructor(services: AccessServices, caller: Caller, api: string) {
+  constructor(services: AccessServices, caller: Requester, api: string) {
     this.#services = services
     this.#caller = caller
     this.#api = api

@@ -10,7 +10,7 @@ import type { Host } from '../../../host/host.ts'
 import { randomUuid } from '../../../host/random/random-uuid.ts'
 import { describeAcl } from '../../../protocol/acl.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import type { Audit, AuditedOperation, AuditedResource, Caller, Denial, FailedLogin, Outcome } from './audit.ts'
+import type { Audit, AuditedOperation, AuditedResource, Denial, FailedLogin, Outcome, Requester } from './audit.ts'
 import { formatRecord, type Link, toJson } from './record.ts'
 import { Repeats } from './repeats.ts'
 import { type AuditRoute, Shipper } from './shipper.ts'
@@ -47,7 +47,7 @@ export class AuditLog implements Audit {
   }
 
   async operation<Result>(
-    caller: Caller,
+    caller: Requester,
     { api, resources }: AuditedOperation,
     run: () => Result | Promise<Result>,
     outcomeOf: (result: Result) => Outcome,
@@ -77,7 +77,7 @@ export class AuditLog implements Audit {
     }
   }
 
-  denied(caller: Caller, denial: Denial): void {
+  denied(caller: Requester, denial: Denial): void {
     const { api, operation, resourceType, resourceName, reason, acl } = denial
     const source = { event: 'denial', principal: caller.principal, clientHost: caller.clientHost }
     const key = `${caller.auditProjectId} ${api} ${operation} ${resourceType} ${resourceName.slice(0, MAX_KEY_LENGTH)}`
@@ -154,7 +154,15 @@ export class AuditLog implements Audit {
   }
 }
 
-function callerFields({ principal, clientHost, clientPort, listener, clientId, isForwarded, auditProjectId }: Caller) {
+function callerFields({
+  principal,
+  clientHost,
+  clientPort,
+  listener,
+  clientId,
+  isForwarded,
+  auditProjectId,
+}: Requester) {
   return { principal, clientHost, clientPort, listener, clientId, forwarded: isForwarded, project: auditProjectId }
 }
 

@@ -4,7 +4,7 @@
 import type { Acl, Operation, ResourceType } from '../../../protocol/acl.ts'
 
 /** Who made a request, and from where. */
-export interface Caller {
+export interface Requester {
   readonly principal: string
   readonly clientHost: string
   readonly clientPort: number
@@ -56,12 +56,12 @@ export interface Audit {
   readonly isEnabled: boolean
   /** Records a management operation, runs it once that record is on disk, and records its outcome. */
   operation<Result>(
-    caller: Caller,
+    caller: Requester,
     operation: AuditedOperation,
     run: () => Result | Promise<Result>,
     outcomeOf: (result: Result) => Outcome,
   ): Promise<Result>
-  denied(caller: Caller, denial: Denial): void
+  denied(caller: Requester, denial: Denial): void
   loginFailed(login: FailedLogin): void
 }
 

@@ -18,7 +18,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { MalformedRequest } from '../../../protocol/errors.ts'
 import type { RequestHeader } from '../../../protocol/messages/headers.ts'
 import type { Peer, ResponseSlot } from '../../network/dispatcher.ts'
-import type { Logins } from '../logins.ts'
+import type { ListenerLogins } from '../logins.ts'
 import { decodeHandshake, decodeToken, handshakeResponse, refusalResponse, tokenResponse } from './frames.ts'
 import type { Identity, Refusal, ServerExchange, ServerMechanism, Step } from './mechanism.ts'
 
@@ -31,7 +31,7 @@ const MAX_REPORTED_LENGTH = 256
 
 export interface SaslListener {
   readonly host: Host
-  readonly logins: Logins
+  readonly logins: ListenerLogins
   readonly mechanisms: readonly ServerMechanism[]
   readonly failureDelayMs: number
 }

@@ -13,7 +13,7 @@ import type { Peer } from '../../network/dispatcher.ts'
 import type { ListenerSetup } from '../../network/listener-setup.ts'
 import { ListenerError } from '../../network/listeners.ts'
 import { SECURITY_PROTOCOLS } from '../../network/security-protocol.ts'
-import type { Logins } from '../logins.ts'
+import type { ListenerLogins } from '../logins.ts'
 import { type Authenticated, Authenticator, type SaslListener } from './authenticator.ts'
 import { configuredClient } from './configured-client.ts'
 import { dynamicSaslValues, withDynamicValues } from './dynamic-settings.ts'
@@ -32,7 +32,7 @@ export interface SaslOptions {
   readonly host: Host
   readonly config: BrokerConfig
   readonly listeners: ListenerSetup
-  readonly logins: Logins
+  readonly logins: ListenerLogins
   readonly shutdownHooks: (() => void | Promise<void>)[]
 }
 

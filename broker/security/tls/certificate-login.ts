@@ -3,14 +3,14 @@
 
 import type { Peer } from '../../network/dispatcher.ts'
 import type { TlsSecurity } from '../../network/server.ts'
-import type { Logins } from '../logins.ts'
+import type { ListenerLogins } from '../logins.ts'
 import { MalformedCertificate, subjectOf } from './distinguished-name.ts'
 import type { ListenerTls } from './listener-tls.ts'
 import type { PrincipalRules } from './principal-rules.ts'
 
 const NO_LOGIN = { mechanism: 'SSL', principal: null, user: null, reason: null, isReauthentication: false }
 
-export function certificateLogin(listener: ListenerTls, rules: PrincipalRules, logins: Logins): TlsSecurity {
+export function certificateLogin(listener: ListenerTls, rules: PrincipalRules, logins: ListenerLogins): TlsSecurity {
   const refuse = (peer: Peer, reason: string): false => {
     logins.record({ ...NO_LOGIN, isAccepted: false, peer, reason })
     return false

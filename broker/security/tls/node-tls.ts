@@ -12,7 +12,7 @@ import { dynamicConfigRow } from '../../config/listener-configs.ts'
 import type { ListenerSetup } from '../../network/listener-setup.ts'
 import { SECURITY_PROTOCOLS } from '../../network/security-protocol.ts'
 import type { TlsSecurity } from '../../network/server.ts'
-import type { Logins } from '../logins.ts'
+import type { ListenerLogins } from '../logins.ts'
 import { certificateLogin } from './certificate-login.ts'
 import { ListenerTls } from './listener-tls.ts'
 import { type PrincipalRules, parsePrincipalRules } from './principal-rules.ts'
@@ -120,7 +120,7 @@ export class NodeTls {
   }
 
   /** What the server needs to open a listener; undefined if it has no TLS. */
-  securityOf(name: string, logins: Logins): TlsSecurity | undefined {
+  securityOf(name: string, logins: ListenerLogins): TlsSecurity | undefined {
     const listener = this.#listeners.get(name)
     if (listener === undefined) return undefined
     // Creates the listener's counters, so that its metrics start at 0.

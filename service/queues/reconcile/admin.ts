@@ -6,7 +6,7 @@ import { BROKER, type LocalClient } from '../../../broker/api/local-client/local
 import type { ServicePort } from '../../../broker/api/service-port.ts'
 import type { Term } from '../../../broker/coordinator/catalog/term.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
-import type { Caller } from '../../../broker/security/audit/audit.ts'
+import type { Requester } from '../../../broker/security/audit/audit.ts'
 import { type AclBinding, PERMISSION } from '../../../protocol/acl.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { START_IF_UNSET } from '../../../protocol/messages/share-groups/alter-share-group-offsets.ts'
@@ -171,7 +171,7 @@ export class Admin {
     }
   }
 
-  #caller(topicId?: string): Caller {
+  #caller(topicId?: string): Requester {
     return { ...BROKER, clientId: this.#term.clientId(topicId) }
   }
 

@@ -1,6 +1,6 @@
 import t from 'tap'
 import { ClientConnection } from '../../../broker/network/connection.ts'
-import type { Dispatcher, Reply, ResponseSlot } from '../../../broker/network/dispatcher.ts'
+import type { Reply, RequestDispatcher, ResponseSlot } from '../../../broker/network/dispatcher.ts'
 import { FrameAssembler } from '../../../broker/network/frame-assembler.ts'
 import { LargeRequests } from '../../../broker/network/large-requests.ts'
 import { MemoryBudget } from '../../../broker/network/memory-budget.ts'
@@ -67,7 +67,7 @@ class FakeConnection implements Connection {
 }
 
 /** Keeps requests until the test answers them. A frame that begins with 0 may overlap. */
-class HeldDispatcher implements Dispatcher {
+class HeldDispatcher implements RequestDispatcher {
   /** Size of its answer, of each request from now on; -1: they are held. */
   responsesAtOnce = -1
   readonly held: { frame: Uint8Array; reply: (response: Reply) => void }[] = []

@@ -1,5 +1,5 @@
 import t, { type Test } from 'tap'
-import type { Dispatcher, Reply } from '../../../broker/network/dispatcher.ts'
+import type { Reply, RequestDispatcher } from '../../../broker/network/dispatcher.ts'
 import { MemoryBudget } from '../../../broker/network/memory-budget.ts'
 import { type ConnectionAdmission, Server, type ServerLimits } from '../../../broker/network/server.ts'
 import type { Connection, NetworkError } from '../../../host/network.ts'
@@ -11,7 +11,7 @@ function prefixed(...bytes: number[]): Uint8Array {
 }
 
 /** Answers each frame with itself; a frame that begins with 99 is malformed. */
-const echo: Dispatcher = {
+const echo: RequestDispatcher = {
   mayOverlap: () => true,
   dispatch: (frame, _peer, slot) =>
     slot.reply(frame[0] === 99 ? { close: 'malformed request: 99' } : [prefixed(...frame)]),
@@ -51,7 +51,7 @@ const admitAll: ConnectionAdmission = { admit: () => ({ waitMs: 0, isRefused: fa
 async function world(
   _t: Test,
   limits: Partial<ServerLimits>,
-  dispatcher: Dispatcher = echo,
+  dispatcher: RequestDispatcher = echo,
   admission: ConnectionAdmission = admitAll,
 ) {
   const simulation = simulate(seed)
@@ -189,7 +189,7 @@ t.test('a flood of refused connections is logged in a few lines that count them 
 })
 
 t.test('a peer that goes while it is muted does not keep its connection until the end of that time', async (t) => {
-  const muting: Dispatcher = {
+  const muting: RequestDispatcher = {
     ...echo,
     dispatch: (frame, peer, slot) => {
       echo.dispatch(frame, peer, slot)
@@ -215,7 +215,7 @@ t.test('a peer that stops in the middle of a frame is cut off', async (t) => {
 })
 
 t.test('requests that cannot go on and hold all memory make room, however small each is', async (t) => {
-  const silent: Dispatcher = { ...echo, mayOverlap: () => false, dispatch: () => {} }
+  const silent: RequestDispatcher = { ...echo, mayOverlap: () => false, dispatch: () => {} }
   const { simulation, connect } = await world(t, {}, silent)
   const clients = await Promise.all(Array.from({ length: 12 }, () => connect()))
   const heldUp = Buffer.alloc(4 + 900)

@@ -1,6 +1,6 @@
 // One bounded scan of the audit trail on behalf of a request.
 
-import type { Caller } from '../../../../broker/security/audit/audit.ts'
+import type { Requester } from '../../../../broker/security/audit/audit.ts'
 import { isTrailMissing, type Scan, type ScanOptions, scanAudit } from '../../../../client/audit/trail.ts'
 import type { AdminContext } from '../context.ts'
 
@@ -10,7 +10,7 @@ export const MAX_SHOWN_RESOURCES = 100
 const EMPTY: Scan = { events: [], next: null, remaining: 0n, endOffset: 0n }
 
 /** The trail is empty until a node has written its first record. */
-export async function scan({ localClient }: AdminContext, reader: Caller, options: ScanOptions): Promise<Scan> {
+export async function scan({ localClient }: AdminContext, reader: Requester, options: ScanOptions): Promise<Scan> {
   const kafka = localClient.as(reader)
   try {
     return await scanAudit(kafka, options)
