@@ -152,7 +152,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     let session = this.#sessions.get(peer.connectionId)
     if (session === undefined) {
       session = {
-        principal: peer.certificatePrincipal ?? ANONYMOUS,
+        principal: peer.principal ?? peer.certificatePrincipal ?? ANONYMOUS,
         isTokenAuthenticated: false,
         authenticator: null,
         clientSoftwareName: '',

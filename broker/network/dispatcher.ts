@@ -41,6 +41,8 @@ export interface Peer {
   readonly securityProtocol: SecurityProtocol
   /** On an SSL listener, the principal of the client's certificate, as `User:NAME`. Set before the first frame. */
   certificatePrincipal: string | null
+  /** For a request made inside a broker: the caller, whom that broker has already authenticated. */
+  readonly principal?: string
 }
 
 export interface RequestDispatcher {

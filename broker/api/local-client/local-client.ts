@@ -148,12 +148,12 @@ export class LocalClient {
     const clientId = principal === BROKER_PRINCIPAL ? decodeEnvelopedHeader(frame).header.clientId : null
     if (!this.#senders.admits(this.#services.metadata.image, principal, clientId)) return { frame: null }
     this.#dispatch ??= new Dispatch(this.#services, handlers)
-    // A connection without SASL takes its principal from the certificate.
     const peer = {
       ...address,
       connectionId: --this.#lastConnectionId,
       securityProtocol: 'PLAINTEXT' as const,
-      certificatePrincipal: principal,
+      certificatePrincipal: null,
+      principal,
     }
     try {
       return { frame: await dispatchInProcess(this.#dispatch, peer, new Uint8Array(frame)) }
