@@ -1,7 +1,7 @@
 // Helpers that fsync files and directories: a single one as a coroutine step (host/scheduling/coroutines.ts), or many
 // in the thread pool. Many run concurrently, because a journaling file system commits several fsyncs together.
 
-import { type Disk, DiskError, type DiskFile } from '../../host/disk.ts'
+import { type Disk, DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
 import type { IoWait } from '../../host/scheduling/coroutines.ts'
 import { parentOf } from '../file-names.ts'
@@ -24,11 +24,6 @@ export function syncDirectories(disk: Disk, paths: readonly string[], onError: O
 /** Fails with DiskError. */
 export function syncOfPath(disk: Disk, path: string): IoWait {
   return { inLoop: () => syncFile(disk, path), inPool: (done) => start(disk, path, (_path, error) => done(error)) }
-}
-
-/** Fails with DiskError. */
-export function syncOfFile(file: DiskFile): IoWait {
-  return { inLoop: () => file.syncSync(), inPool: (done) => file.sync(done) }
 }
 
 /** Fails with DiskError. */
