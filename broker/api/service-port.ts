@@ -9,7 +9,7 @@ import type { Catalog } from '../coordinator/catalog/catalog.ts'
 import type { ShareStateClient } from '../coordinator/share/share-state-client.ts'
 import type { BrokerProducer } from '../data/produce/broker-producer.ts'
 import type { Delay } from '../delivery/delay/delay.ts'
-import type { Leases } from '../delivery/sessionless/leases.ts'
+import type { SessionlessDelivery } from '../delivery/sessionless/sessionless-delivery.ts'
 import type { SharePartitions } from '../delivery/share/share-partitions.ts'
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
@@ -45,7 +45,7 @@ export interface ServicePort {
   /** Writes records to any partition, and resolves when they are replicated. */
   readonly producer: Pick<BrokerProducer, 'send'>
   /** Receives and acknowledges in share groups without a session, wherever the partitions are led. */
-  readonly leases: Leases
+  readonly sessionless: SessionlessDelivery
   /** Gives the settings that are in force for a share group. */
   readonly shares: Pick<SharePartitions, 'settingsOf'>
   /** Reads a share group's stored progress in a partition. */

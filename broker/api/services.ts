@@ -23,7 +23,7 @@ import type { TopicQuota } from '../data/produce/produce.ts'
 import type { StorageLimit } from '../data/produce/storage-limit.ts'
 import type { ValidationQueue } from '../data/produce/validation-queue.ts'
 import type { Delay } from '../delivery/delay/delay.ts'
-import type { Leases } from '../delivery/sessionless/leases.ts'
+import type { SessionlessDelivery } from '../delivery/sessionless/sessionless-delivery.ts'
 import type { SharePartitions } from '../delivery/share/share-partitions.ts'
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
@@ -89,7 +89,7 @@ export interface Services {
   /** The in-flight records of share groups, for the partitions that this broker leads. */
   readonly shares: SharePartitions
   /** Receives and acknowledges in share groups without a session, wherever the partitions are led. */
-  readonly leases: Leases
+  readonly sessionless: SessionlessDelivery
   /** Writes records that did not come in a Produce request. */
   readonly producer: BrokerProducer
   readonly delay: Delay

@@ -41,7 +41,7 @@ import { BrokerProducer } from '../data/produce/broker-producer.ts'
 import { StorageLimit } from '../data/produce/storage-limit.ts'
 import { ValidationQueue } from '../data/produce/validation-queue.ts'
 import { Delay } from '../delivery/delay/delay.ts'
-import { Leases } from '../delivery/sessionless/leases.ts'
+import { SessionlessDelivery } from '../delivery/sessionless/sessionless-delivery.ts'
 import { createSharePartitions } from '../delivery/share/share-services.ts'
 import { OperatorHttp } from '../metrics/endpoints/operator-http.ts'
 import { serveNodeReports } from '../metrics/node-report.ts'
@@ -583,8 +583,16 @@ function createServices(
   })
   const followerMemory = new MemoryBudget(FOLLOWER_FETCH_MEMORY)
   shutdownHooks.push(() => shares.close())
-  const leases = new Leases({ host, nodeId, metadata, replicas, responseMemory: consumerMemory, calls, shares })
-  shutdownHooks.push(() => leases.close())
+  const sessionless = new SessionlessDelivery({
+    host,
+    nodeId,
+    metadata,
+    replicas,
+    responseMemory: consumerMemory,
+    calls,
+    shares,
+  })
+  shutdownHooks.push(() => sessionless.close())
   const { producerIds } = coordinators
   const producer = new BrokerProducer({ ...producing, host, config, metadata, producerIds })
   shutdownHooks.push(() => producer.close())
@@ -603,7 +611,7 @@ function createServices(
     ...cataloged,
     shares,
     servedApis: servedApis(clientHandlers(control.sharedListener)),
-    leases,
+    sessionless,
     producer,
     delay,
     storageLimit,

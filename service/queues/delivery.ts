@@ -2,7 +2,7 @@
 // their subscription.
 
 import {
-  type LeasedRecord,
+  type LockedRecord,
   OUTCOME,
   type ReceiveOptions,
   type Subscription,
@@ -40,7 +40,7 @@ export interface Selection {
 }
 
 export interface Received {
-  readonly record: LeasedRecord
+  readonly record: LockedRecord
   /** Acknowledges the message at any node. */
   readonly handle: string
 }
@@ -82,18 +82,18 @@ function receiverId({ id, isBroadcast }: Group, subscriber: string | undefined):
 
 /** `authorize` runs again after the wait, because the group may have been deleted or the right or token revoked. */
 async function lock(
-  { services: { leases }, signingKeys }: QueueContext,
+  { services: { sessionless }, signingKeys }: QueueContext,
   { user, clientHost }: ProjectCaller,
   subscription: Subscription,
   poll: Poll,
   authorize: () => Promise<unknown>,
 ): Promise<Received[]> {
   const options = { ...poll, holder: `${user.name} at ${clientHost}`, maxPayloadSize: MAX_PAYLOAD_SIZE }
-  const { errorCode, records } = await leases.receive(subscription, options)
+  const { errorCode, records } = await sessionless.receive(subscription, options)
   try {
     await authorize()
   } catch (error) {
-    await leases.giveBack(subscription, records)
+    await sessionless.giveBack(subscription, records)
     throw error
   }
   if (records.length > 0 || errorCode === ErrorCode.NONE) {
@@ -131,14 +131,14 @@ export async function acknowledge(
   if (subscription.topicId !== expected.topicId || owningGroup(subscription.groupId) !== expected.groupId) {
     throw new QueueError('foreign-handle')
   }
-  const leases = handles.map((handle, at) => {
+  const locks = handles.map((handle, at) => {
     const { groupId, topicId } = handle?.subscription ?? {}
     const isOwn = handle !== null && groupId === subscription.groupId && topicId === subscription.topicId
     // No state has the epoch -1, so the leader treats a forged or foreign handle like an expired one.
     const lease = isOwn ? handle.lease : { ...first.lease, offset: -1, stateEpoch: -1 }
     return { ...lease, isSuccess: entries[at]!.isSuccess }
   })
-  const outcomes = await context.services.leases.acknowledge(subscription, leases)
+  const outcomes = await context.services.sessionless.acknowledge(subscription, sessionless)
   if (outcomes[0] === OUTCOME.INVALID) throw new QueueError('invalid-handle')
   if (outcomes[0] === OUTCOME.UNAVAILABLE) {
     throw unavailable('The acknowledgement may not be stored. If it is not, the messages are delivered again.')

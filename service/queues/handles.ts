@@ -1,10 +1,10 @@
-// The handle of a received message: its lease and its subscription, which let any node acknowledge it. A MAC covers
-// them, because a new leader trusts an unexpired lease that it has never seen.
+// The handle of a received message: its lock and its subscription, which let any node acknowledge it. A MAC covers
+// them, because a new leader trusts an unexpired lock that it has never seen.
 //
 //   base64url( MAC, 16 bytes │ JSON array of the fields )
 
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import type { Lease, Subscription } from '../../broker/delivery/sessionless/calls.ts'
+import type { MessageLock, Subscription } from '../../broker/delivery/sessionless/calls.ts'
 
 /** The purpose of the MAC key. Another layout needs another purpose. */
 export const HANDLE_KEY = 'queue-handle-1'
@@ -14,11 +14,11 @@ type Fields = [string, string, number, number, string, number, number, number]
 
 export interface Handle {
   readonly subscription: Subscription
-  readonly lease: Lease
+  readonly lock: MessageLock
 }
 
-export function encodeHandle(key: Uint8Array, { groupId, topicId }: Subscription, lease: Lease): string {
-  const { partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs } = lease
+export function encodeHandle(key: Uint8Array, { groupId, topicId }: Subscription, lock: MessageLock): string {
+  const { partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs } = lock
   const fields: Fields = [groupId, topicId, partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs]
   const payload = Buffer.from(JSON.stringify(fields))
   return Buffer.concat([macOf(key, payload), payload]).toString('base64url')
@@ -35,7 +35,7 @@ export function decodeHandle(key: Uint8Array, text: string): Handle | null {
   const [groupId, topicId, partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs] = fields
   return {
     subscription: { groupId, topicId },
-    lease: { partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs },
+    lock: { partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs },
   }
 }
 

@@ -1,7 +1,7 @@
 // Sends dead letters back to their queue, marked for their group alone. A letter is locked, appended to the queue, and
 // only then acknowledged, so a crash in between repeats it and never loses it. Discarding leaves out the append.
 
-import { type LeasedRecord, OUTCOME, type Subscription } from '../../broker/delivery/sessionless/calls.ts'
+import { type LockedRecord, OUTCOME, type Subscription } from '../../broker/delivery/sessionless/calls.ts'
 import { pause } from '../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { contentSizeOf, editHeaders, encodeHeaders } from '../../protocol/records/headers.ts'
@@ -46,7 +46,7 @@ export interface ResendOptions {
 }
 
 /** The next letters to send, locked; null when there are no more. */
-type Source = (maxRecords: number) => Promise<readonly LeasedRecord[] | null>
+type Source = (maxRecords: number) => Promise<readonly LockedRecord[] | null>
 
 /** Letters that somebody holds or has acknowledged are left out. `complete` is false if the time ran out. */
 export async function resend(
@@ -136,10 +136,10 @@ function lossOfRights({ caller }: GrantedGroup): ServiceError | null {
 async function giveUp(
   { services }: QueueContext,
   letters: Subscription,
-  records: readonly LeasedRecord[],
+  records: readonly LockedRecord[],
   failure: ServiceError,
 ) {
-  await services.leases.giveBack(letters, records)
+  await services.sessionless.giveBack(letters, records)
   throw failure
 }
 
@@ -168,15 +168,15 @@ async function sourceOf(context: QueueContext, target: QueueGroup, choice: Choic
 
 /** Stops at the present end, or a message that fails again would go round for ever. */
 async function allLetters(context: QueueContext, letters: Subscription, endOffset: number): Promise<Source> {
-  const { leases } = context.services
+  const { sessionless } = context.services
   const [logEnd = 0] = await offsetsAt(context, topicImage(context, letters.groupId), END)
   const end = Math.min(logEnd, endOffset)
   return async (maxRecords) => {
     const limits = { maxRecords, maxPayloadSize: MAX_PAYLOAD_SIZE, lockDurationMs: LOCK_DURATION_MS, waitMs: WAIT_MS }
-    const { errorCode, records } = await leases.receive(letters, limits)
+    const { errorCode, records } = await sessionless.receive(letters, limits)
     if (errorCode !== ErrorCode.NONE) throw kafkaFailure('The dead letters cannot be read', errorCode)
     const later = records.filter(({ offset }) => offset >= end)
-    await leases.giveBack(letters, later)
+    await sessionless.giveBack(letters, later)
     return later.length === records.length ? null : records.filter(({ offset }) => offset < end)
   }
 }
@@ -186,7 +186,7 @@ function chosenLetters({ services }: QueueContext, letters: Subscription, offset
   return async (maxRecords) => {
     if (left.length === 0) return null
     const step = left.splice(0, Math.min(maxRecords, MAX_CHOSEN_PER_STEP))
-    const { errorCode, records } = await services.leases.claim(letters, 0, step, LOCK_DURATION_MS)
+    const { errorCode, records } = await services.sessionless.claim(letters, 0, step, LOCK_DURATION_MS)
     if (errorCode !== ErrorCode.NONE) throw kafkaFailure('The dead letters cannot be read', errorCode)
     return records
   }
@@ -196,7 +196,7 @@ async function move(
   context: QueueContext,
   target: GrantedGroup,
   letters: Subscription,
-  records: readonly LeasedRecord[],
+  records: readonly LockedRecord[],
 ): Promise<void> {
   const { queue, group } = target
   const topic = topicImage(context, topicOf(queue))
@@ -215,7 +215,7 @@ async function appendCopies(
   topic: string,
   index: number,
   groupId: string,
-  letters: readonly LeasedRecord[],
+  letters: readonly LockedRecord[],
 ): Promise<ServiceError | null> {
   const first = letters[0]!
   const tooLarge = () => {
@@ -243,18 +243,18 @@ async function appendCopies(
 async function accept(
   { services }: QueueContext,
   letters: Subscription,
-  records: readonly LeasedRecord[],
+  records: readonly LockedRecord[],
   what: string,
 ) {
   const accepted = records.map((record) => ({ ...record, isSuccess: true }))
-  if ((await services.leases.acknowledge(letters, accepted)).some((outcome) => outcome !== OUTCOME.CONFIRMED)) {
+  if ((await services.sessionless.acknowledge(letters, accepted)).some((outcome) => outcome !== OUTCOME.CONFIRMED)) {
     throw kafkaFailure(`${what} cannot be acknowledged`, ErrorCode.COORDINATOR_NOT_AVAILABLE)
   }
 }
 
 /** Splits records into appends that stay within the size of a batch. */
-function bySize(records: readonly LeasedRecord[]): LeasedRecord[][] {
-  const steps: LeasedRecord[][] = []
+function bySize(records: readonly LockedRecord[]): LockedRecord[][] {
+  const steps: LockedRecord[][] = []
   let size = Number.POSITIVE_INFINITY
   for (const record of records) {
     const recordSize = contentSizeOf(record)

@@ -9,7 +9,7 @@ import { ReadBatches } from '../share/read-batches.ts'
 import { ShareFetch, ShareFetchTarget } from '../share/share-fetch.ts'
 import type { SharePartition } from '../share/share-partition.ts'
 import { SourceRecords, walkReadable } from '../share/source-records.ts'
-import type { Acquired, AcquireRequest, ClaimRequest, LeasedRecord } from './calls.ts'
+import type { Acquired, AcquireRequest, ClaimRequest, LockedRecord } from './calls.ts'
 import { newMemberId } from './holders.ts'
 import type { LeaderContext } from './leader-context.ts'
 
@@ -35,14 +35,14 @@ export async function acquire(context: LeaderContext, request: AcquireRequest): 
     maxRecords,
     batchSize: maxRecords,
     isRecordLimit: true,
-    lease: { lockDurationMs, maxPayloadSize },
+    sessionless: { lockDurationMs, maxPayloadSize },
   }
   const now = () => host.clock.monotonic()
   const { promise: isFetched, resolve } = Promise.withResolvers<void>()
   const fetch = new ShareFetch(targets, limits, replicas.deadlines, responseMemory, now, resolve)
   fetch.start()
   await isFetched
-  const records: LeasedRecord[] = []
+  const records: LockedRecord[] = []
   try {
     for (const [at, share] of shares.entries()) {
       if (typeof share !== 'number') copyAcquired(share, targets[at]!, lock, records)
@@ -83,19 +83,19 @@ export async function claim(context: LeaderContext, request: ClaimRequest): Prom
   share.followLogStart()
   const claimed = found.flatMap((record) => {
     const deliveryCount = records.claim(record.offset, ask)
-    return deliveryCount === 0 ? [] : leased(share, record, lock, deliveryCount)
+    return deliveryCount === 0 ? [] : locked(share, record, lock, deliveryCount)
   })
   share.watchLocks(lockDurationMs)
   return { errorCode: ErrorCode.NONE, records: claimed }
 }
 
-type Lock = Pick<LeasedRecord, 'memberId' | 'expiresAtMs'>
+type Lock = Pick<LockedRecord, 'memberId' | 'expiresAtMs'>
 
 function newLock({ host }: LeaderContext, durationMs: number, holder: string): Lock {
   return { memberId: newMemberId(host.random, holder), expiresAtMs: host.clock.now() + durationMs }
 }
 
-function copyAcquired(share: SharePartition, target: ShareFetchTarget, lock: Lock, into: LeasedRecord[]): void {
+function copyAcquired(share: SharePartition, target: ShareFetchTarget, lock: Lock, into: LockedRecord[]): void {
   const { acquired } = target
   let at = 0
   new ReadBatches(target.records).forEach((_batch, bytes, view, position) => {
@@ -105,13 +105,13 @@ function copyAcquired(share: SharePartition, target: ShareFetchTarget, lock: Loc
       const range = acquired[at]
       if (range === undefined) return false
       if (record.offset >= range.firstOffset)
-        into.push(leased(share, copyRecord(record, headers, headersSize), lock, range.deliveryCount))
+        into.push(locked(share, copyRecord(record, headers, headersSize), lock, range.deliveryCount))
       return true
     })
   })
 }
 
-function leased(share: SharePartition, record: LogRecord & Headers, lock: Lock, deliveryCount: number): LeasedRecord {
+function locked(share: SharePartition, record: LogRecord & Headers, lock: Lock, deliveryCount: number): LockedRecord {
   const { stateEpoch, leaderEpoch } = share
   return {
     ...record,

@@ -9,7 +9,7 @@ const V0 = versions(0, 0, { flexible: 0 })
 /** `groupId` is a share group, or a subscriber of a broadcast group (protocol/subscribers.ts). */
 const subscription = { groupId: string(), topicId: uuid() }
 
-const lease = {
+const lock = {
   partition: int32(),
   offset: float64(),
   /** The same for the records of one call: see holders.ts. */
@@ -20,8 +20,8 @@ const lease = {
   expiresAtMs: float64(),
 }
 
-const leasedRecord = {
-  ...lease,
+const lockedRecord = {
+  ...lock,
   deliveryCount: int16(),
   timestamp: float64(),
   key: bytes({ nullable: true }),
@@ -33,11 +33,11 @@ const leasedRecord = {
   isTruncated: bool({ tag: 1 }),
 }
 
-const acquired = { errorCode: int16(), records: array(leasedRecord) }
+const acquired = { errorCode: int16(), records: array(lockedRecord) }
 
 /** A lock on one record. It names everything that an acknowledgement needs, at any node. */
-export type Lease = Body<typeof lease>
-export type LeasedRecord = Body<typeof leasedRecord>
+export type MessageLock = Body<typeof lock>
+export type LockedRecord = Body<typeof lockedRecord>
 export type Acquired = Body<typeof acquired>
 export type Subscription = Body<typeof subscription>
 
@@ -68,7 +68,7 @@ export const OUTCOME = { CONFIRMED: 0, RELEASED: 1, INVALID: 2, UNAVAILABLE: 3 }
 
 const settleRequest = {
   ...subscription,
-  entries: array({ ...lease, isSuccess: bool() }),
+  entries: array({ ...lock, isSuccess: bool() }),
   /** An earlier entry was not confirmed. Successes are then released, and their deliveries are not counted. */
   isStopped: bool(),
   /** If the first entry is invalid, no entry is applied. */
@@ -101,14 +101,14 @@ export const ListSubscribers = privateCall('ListSubscribers', V0, { groupId: str
 
 export const ReloadShareState = privateCall('ReloadShareState', V0, { ...subscription, partitions: array(int32()) }, {})
 
-// The two calls that clients may send, with milena.client.leases.enable (handlers/share/client-leases.ts).
+// The two calls that clients may send, with milena.client.leases.enable (handlers/share/client-locks.ts).
 
 const receiveRequest = { ...subscription, maxRecords: int32(), lockDurationMs: int32() }
 export type ReceiveRequest = Body<typeof receiveRequest>
 /** Does not wait for records. With `maxRecords` 0 it only checks the client's permissions. */
 export const ReceiveRecords = privateCall('ReceiveRecords', V0, receiveRequest, acquired)
 
-const acknowledgeRequest = { ...subscription, entries: array({ ...lease, isSuccess: bool() }) }
+const acknowledgeRequest = { ...subscription, entries: array({ ...lock, isSuccess: bool() }) }
 export type AcknowledgeRequest = Body<typeof acknowledgeRequest>
 /** Each entry is applied by itself, and has its own OUTCOME. */
 export const AcknowledgeRecords = privateCall('AcknowledgeRecords', V0, acknowledgeRequest, {

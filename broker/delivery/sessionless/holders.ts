@@ -1,4 +1,4 @@
-// The member id of a lease: random, so that each call's locks are its own, and followed by the name of its holder, so
+// The member id of a lock: random, so that each call's locks are its own, and followed by the name of its holder, so
 // that the locks themselves say who has them.
 
 import type { Random } from '../../../host/host.ts'
@@ -13,7 +13,7 @@ export function newMemberId(random: Random, holder: string): string {
   return holder === '' ? id : `${id}${SEPARATOR}${holder.slice(0, MAX_HOLDER_LENGTH).toWellFormed()}`
 }
 
-/** null for a lease without a named holder, and for the members of Kafka's share groups. */
+/** null for a lock without a named holder, and for the members of Kafka's share groups. */
 export function holderOf(memberId: string): string | null {
   const at = memberId.indexOf(SEPARATOR)
   return at < 0 ? null : memberId.slice(at + SEPARATOR.length)

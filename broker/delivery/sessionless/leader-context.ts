@@ -4,12 +4,12 @@ import type { Host } from '../../../host/host.ts'
 import type { FetchMemory } from '../../data/fetch/delayed-fetch.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
 import type { ReplicaManager } from '../../replication/replica-manager.ts'
-import type { LeasedPartitions } from './leased-partitions.ts'
+import type { SessionlessPartitions } from './sessionless-partitions.ts'
 
 export interface LeaderContext {
   readonly host: Host
   readonly metadata: MetadataLoader
   readonly replicas: ReplicaManager
   readonly responseMemory: FetchMemory
-  readonly partitions: LeasedPartitions
+  readonly partitions: SessionlessPartitions
 }

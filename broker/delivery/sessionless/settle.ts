@@ -1,4 +1,4 @@
-// Applies acknowledgements of leases at their leader, in the order given. A success confirms its record only if all
+// Applies acknowledgements at their leader, in the order given. A success confirms its record only if all
 // entries before it did. A failure counts as a delivery; a success after it is released without being counted, so
 // that one bad record does not take its neighbours to the dead letters.
 
@@ -6,7 +6,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ACCEPT, RELEASE } from '../../../protocol/share-record-state.ts'
 import type { Acknowledgement } from '../share/in-flight-records.ts'
 import type { SharePartition } from '../share/share-partition.ts'
-import { type Lease, OUTCOME, type SettleRequest } from './calls.ts'
+import { type MessageLock, OUTCOME, type SettleRequest } from './calls.ts'
 import type { LeaderContext } from './leader-context.ts'
 
 /** The entries of one member in one partition, which are persisted together. */
@@ -52,18 +52,18 @@ export async function settle(context: LeaderContext, request: SettleRequest): Pr
   return { outcomes }
 }
 
-/** Locks are in memory. A new leader takes over a lease that has not expired, if nobody else has its record. */
-function holdsLock({ host }: LeaderContext, share: SharePartition, lease: Lease): boolean {
+/** Locks are in memory. A new leader takes over a lock that has not expired, if nobody else has its record. */
+function holdsLock({ host }: LeaderContext, share: SharePartition, lock: MessageLock): boolean {
   const { records } = share
-  const { memberId, offset } = lease
-  if (records === null || lease.stateEpoch !== share.stateEpoch) return false
+  const { memberId, offset } = lock
+  if (records === null || lock.stateEpoch !== share.stateEpoch) return false
   const nowMs = host.clock.monotonic()
   share.followLogStart()
   if (records.isHeldBy(memberId, offset, nowMs)) return true
-  const lockDurationMs = lease.expiresAtMs - host.clock.now()
-  if (lease.leaderEpoch >= share.leaderEpoch || lockDurationMs <= 0 || offset >= share.readableEnd) return false
-  // The log has lost the lease's record, and another one has its offset.
-  if (share.partition.log.epochForOffset(offset) > lease.leaderEpoch) return false
+  const lockDurationMs = lock.expiresAtMs - host.clock.now()
+  if (lock.leaderEpoch >= share.leaderEpoch || lockDurationMs <= 0 || offset >= share.readableEnd) return false
+  // The log has lost the lock's record, and another one has its offset.
+  if (share.partition.log.epochForOffset(offset) > lock.leaderEpoch) return false
   return records.claim(offset, { memberId, nowMs, lockDurationMs }) > 0
 }
 

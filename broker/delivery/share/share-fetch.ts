@@ -38,7 +38,7 @@ export interface ShareFetchLimits {
   readonly batchSize: number
   readonly isRecordLimit: boolean
   /** Set for a consumer without a session, which gets single records and chooses the duration of their locks. */
-  readonly lease?: { readonly lockDurationMs: number; readonly maxPayloadSize: number }
+  readonly sessionless?: { readonly lockDurationMs: number; readonly maxPayloadSize: number }
 }
 
 /** What a fetch wants of a share partition. */
@@ -304,7 +304,7 @@ export class ShareFetch extends Deadline {
       releaseAll(slices)
       return DONE
     }
-    const { memberId, isRecordLimit, batchSize, maxRecords, lease } = this.#limits
+    const { memberId, isRecordLimit, batchSize, maxRecords, sessionless } = this.#limits
     share.recordSize = Math.max(1, size / (batches.lasts[batches.count - 1]! - batches.bases[0]! + 1))
     const ask = {
       memberId,
@@ -313,12 +313,12 @@ export class ShareFetch extends Deadline {
       maxRecords: maxRecords - this.#acquiredCount,
       fetchOffset,
       nowMs: this.#now(),
-      lockDurationMs: lease?.lockDurationMs,
+      lockDurationMs: sessionless?.lockDurationMs,
     }
     let acquired: AcquiredRecords[]
     try {
       acquired =
-        share.settings.isQueue || lease !== undefined
+        share.settings.isQueue || sessionless !== undefined
           ? this.#acquireSelected(share, records, ask, batches, aborted)
           : records.acquire(ask, batches, aborted)
     } catch (error) {
@@ -332,7 +332,7 @@ export class ShareFetch extends Deadline {
       releaseAll(slices)
       return records.nextFetchOffset() !== fetchOffset && ++target.emptyReads < MAX_EMPTY_READS ? AGAIN : DONE
     }
-    share.watchLocks(lease?.lockDurationMs)
+    share.watchLocks(sessionless?.lockDurationMs)
     const kept = batches.keep(acquired[0]!.firstOffset, acquired[acquired.length - 1]!.lastOffset)
     target.records = kept
     target.acquired = acquired
@@ -353,7 +353,7 @@ export class ShareFetch extends Deadline {
       fetchOffset,
       isRecordLimit,
       maxRecords: fetchOffset < records.nextOffset ? maxRecords : Math.min(maxRecords, records.freeLocks()),
-      maxPayloadSize: (this.#limits.lease?.maxPayloadSize ?? Number.POSITIVE_INFINITY) - this.#payloadSize,
+      maxPayloadSize: (this.#limits.sessionless?.maxPayloadSize ?? Number.POSITIVE_INFINITY) - this.#payloadSize,
       needsOne: this.#acquiredCount === 0,
     })
     const acquired = records.acquireSelected(ask, selection)

@@ -22,7 +22,7 @@ export interface Delivery {
 
 /** Throws ServiceError. */
 export async function shareState({ services }: QueueContext, of: Subscription, index: number): Promise<DeliveryState> {
-  const state = await services.leases.describe(of, index)
+  const state = await services.sessionless.describe(of, index)
   if (state.errorCode !== ErrorCode.NONE) throw kafkaFailure('The delivery state cannot be read', state.errorCode)
   return state
 }

@@ -65,7 +65,7 @@ async function windowsOf(context: QueueContext, target: QueueGroup, partition: n
     return [{ partition, subscriber: undefined, state: await groupState(context, target, partition) }]
   }
   const subscription = messagesOf(context, target)
-  const ids = await context.services.leases.activeSubscribers(subscription, partition)
+  const ids = await context.services.sessionless.activeSubscribers(subscription, partition)
   if (ids === null) throw kafkaFailure('The subscribers cannot be listed', ErrorCode.LEADER_NOT_AVAILABLE)
   const prefixLength = subscriberId(target.group.id, '').length
   const windows = ids.map(async (groupId) => {

@@ -346,12 +346,12 @@ await t.test('one node', async (t) => {
   })
 
   await t.test('a group whose coordinator moves while it is started is not started again later', async (t) => {
-    const { leases, groups } = services()
-    const onStateReplaced = leases.onStateReplaced.bind(leases)
+    const { sessionless, groups } = services()
+    const onStateReplaced = sessionless.onStateReplaced.bind(sessionless)
     const run = groups.run.bind(groups)
     // The state is initialized, and the step that records this in the group fails.
-    leases.onStateReplaced = (of, partitions) => {
-      leases.onStateReplaced = onStateReplaced
+    sessionless.onStateReplaced = (of, partitions) => {
+      sessionless.onStateReplaced = onStateReplaced
       groups.run = async (_groupId, _event, onError) => {
         groups.run = run
         return onError(ErrorCode.NOT_COORDINATOR)
@@ -367,10 +367,10 @@ await t.test('one node', async (t) => {
 
   await t.test('a topic stays when its definition is lost rather than deleted', async (t) => {
     const { id, queue, topic } = await cluster.createQueue(REDRIVE)
-    const { catalog, leases, metadata } = services()
-    const onStateReplaced = leases.onStateReplaced.bind(leases)
-    leases.onStateReplaced = async (of, partitions) => {
-      leases.onStateReplaced = onStateReplaced
+    const { catalog, sessionless, metadata } = services()
+    const onStateReplaced = sessionless.onStateReplaced.bind(sessionless)
+    sessionless.onStateReplaced = async (of, partitions) => {
+      sessionless.onStateReplaced = onStateReplaced
       await catalog.write([remove(QUEUES, id, ANY_REVISION)])
       await onStateReplaced(of, partitions)
     }

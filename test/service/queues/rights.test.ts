@@ -131,10 +131,15 @@ for (const [loss, { status, cause }] of Object.entries(LOSSES)) {
     const calls: Promise<{ status: number }>[] = []
     const begin = (method: string, path: string, body?: unknown) => () =>
       void calls.push(cluster.begin(method, path, body, { as }))
-    const { catalog, leases } = nodes.services(1)
+    const { catalog, sessionless } = nodes.services(1)
     const client = nodes.localClient(1)
     const gates = [
-      await holdNext(simulation, leases, 'receive', begin('POST', `${other.group}/deadletters/discard`, { all: true })),
+      await holdNext(
+        simulation,
+        sessionless,
+        'receive',
+        begin('POST', `${other.group}/deadletters/discard`, { all: true }),
+      ),
       await holdNext(simulation, client, 'toBroker', begin('POST', `${queue}/messages/search`, {})),
       await holdNext(simulation, client, 'toBroker', begin('POST', `${group}/deadletters/export`, {})),
       await holdNext(simulation, client, 'toBroker', begin('POST', `${queue}/messages/import`, '{"value":"1"}')),

@@ -19,7 +19,7 @@ export const FENCING_MUTATIONS = {
   'the handle of a lost record acknowledges no other': tested(
     POSITIONS,
     'broker/delivery/sessionless/settle.ts',
-    'share.partition.log.epochForOffset(offset) > lease.leaderEpoch',
+    'share.partition.log.epochForOffset(offset) > lock.leaderEpoch',
     'false',
   ),
   "a late start keeps a share group's state": tested(

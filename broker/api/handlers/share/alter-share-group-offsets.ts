@@ -25,7 +25,7 @@ const NO_NAME = apiError(ErrorCode.INVALID_GROUP_ID, 'The group id must not be e
 
 export const alterShareGroupOffsets = handler('AlterShareGroupOffsets', async (services, request) => {
   if (!hasShareGroups(services)) return { ...NO_SHARE_GROUPS, responses: [] }
-  const { groups, shareState, leases, metadata } = services
+  const { groups, shareState, sessionless, metadata } = services
   const { groupId } = request
   if (groupId === '') return { ...NO_NAME, responses: [] }
   // A snapshot: a topic created or recreated during the request is not one that the client asked for.
@@ -59,7 +59,7 @@ export const alterShareGroupOffsets = handler('AlterShareGroupOffsets', async (s
     partitions: topic.partitions.filter((partition) => codeOf(topic.topicId, partition) === ErrorCode.NONE),
   }))
   await Promise.all(
-    done.map(({ topicId, partitions }) => leases.onStateReplaced({ groupId, topicId }, isStart ? [] : partitions)),
+    done.map(({ topicId, partitions }) => sessionless.onStateReplaced({ groupId, topicId }, isStart ? [] : partitions)),
   )
   // Unless the group records its state, the offsets count as unset, and whoever sets them later discards all progress.
   const recordingError = await groups.run<number>(

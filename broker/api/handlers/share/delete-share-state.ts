@@ -10,7 +10,7 @@ const NO_TOPIC = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 
 /** Null `topicIds` means all. Resolves to an error code for each topic that had state, or an error for the group. */
 export async function deleteShareState(
-  { groups, shareState, leases }: Services,
+  { groups, shareState, sessionless }: Services,
   groupId: string,
   topicIds: readonly string[] | null,
 ): Promise<{ readonly refusal: ApiError | null; readonly codes: ReadonlyMap<string, number> }> {
@@ -26,7 +26,7 @@ export async function deleteShareState(
     const responses = await Promise.all(
       [...partitions].map((partition) => shareState.delete({ groupId, topicId, partition }, groupEpoch, senderEpoch)),
     )
-    await leases.onStateReplaced({ groupId, topicId }, [...partitions])
+    await sessionless.onStateReplaced({ groupId, topicId }, [...partitions])
     // A deleted topic has no state left to delete.
     const failed = responses.find(({ errorCode }) => errorCode !== ErrorCode.NONE && errorCode !== NO_TOPIC)
     codes.set(topicId, failed?.errorCode ?? ErrorCode.NONE)

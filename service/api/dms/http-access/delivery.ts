@@ -3,8 +3,8 @@
 
 import {
   AcknowledgeRecords,
-  type Lease,
-  type LeasedRecord,
+  type LockedRecord,
+  type MessageLock,
   OUTCOME,
   ReceiveRecords,
 } from '../../../../broker/delivery/sessionless/calls.ts'
@@ -65,7 +65,7 @@ export class Delivery {
     this.#context = context
   }
 
-  async receive(session: InstanceSession, source: Source, poll: Poll): Promise<readonly LeasedRecord[]> {
+  async receive(session: InstanceSession, source: Source, poll: Poll): Promise<readonly LockedRecord[]> {
     const { client } = session
     const { maxRecords, lockDurationMs, waitMs, signal } = poll
     const endMs = client.host.clock.monotonic() + waitMs
@@ -84,7 +84,11 @@ export class Delivery {
   }
 
   /** Resolves to an OUTCOME for each entry. */
-  async acknowledge({ client }: InstanceSession, source: Source, entries: readonly (Lease & { isSuccess: boolean })[]) {
+  async acknowledge(
+    { client }: InstanceSession,
+    source: Source,
+    entries: readonly (MessageLock & { isSuccess: boolean })[],
+  ) {
     const request = { groupId: source.groupId, topicId: source.topic.id, entries }
     const reply = await call(client, AcknowledgeRecords.name, AcknowledgeRecords.request.encodeBytes(request, 0))
     const { outcomes } = checked(AcknowledgeRecords.response.decode(reply, 0), subjectOf(source))

@@ -169,7 +169,7 @@ export function httpAccessRoutes(context: InstanceContext): Route[] {
           const entries = messages.flatMap(({ handler, status }) => {
             const handle = decodeHandle(session.handleKey, handler)
             const isOwn = handle?.subscription.groupId === groupId && handle.subscription.topicId === topic.id
-            return isOwn ? { ...handle.lease, isSuccess: status === 'success' } : []
+            return isOwn ? { ...handle.lock, isSuccess: status === 'success' } : []
           })
           const outcomes = await delivery.acknowledge(session, { topic, groupId }, entries)
           if (outcomes.every((outcome) => outcome === OUTCOME.INVALID)) {

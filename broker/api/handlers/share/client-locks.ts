@@ -9,8 +9,8 @@ import {
   AcknowledgeRecords,
   type AcknowledgeRequest,
   type Acquired,
-  type Lease,
-  type LeasedRecord,
+  type LockedRecord,
+  type MessageLock,
   OUTCOME,
   ReceiveRecords,
   type ReceiveRequest,
@@ -29,15 +29,15 @@ const TRUNCATED_VALUE_SIZE = 8 * 1024
 const MAX_FIELD_SIZE = 4096
 const MIN_LOCK_DURATION_MS = 1000
 const MAX_LOCK_DURATION_MS = 300_000
-/** Between the clocks of the leader that issued a lease and of this broker. */
+/** Between the clocks of the leader that issued a lock and of this broker. */
 const MAX_CLOCK_SKEW_MS = 60_000
 const MAX_ID_LENGTH = 249
 
-export const isClientLeaseCall = ({ callName }: MilenaCallRequest): boolean =>
+export const isClientLockCall = ({ callName }: MilenaCallRequest): boolean =>
   callName === ReceiveRecords.name || callName === AcknowledgeRecords.name
 
 /** Throws MalformedRequest for a body that does not decode. */
-export function serveClientLeaseCall(
+export function serveClientLockCall(
   services: Services,
   { callName, callVersion, body }: MilenaCallRequest,
   context: RequestContext,
@@ -58,7 +58,7 @@ export function serveClientLeaseCall(
   })
 }
 
-async function receive({ leases }: Services, access: Access, request: ReceiveRequest): Promise<Acquired> {
+async function receive({ sessionless }: Services, access: Access, request: ReceiveRequest): Promise<Acquired> {
   const { groupId, topicId, maxRecords, lockDurationMs } = request
   const isValid =
     maxRecords >= 0 &&
@@ -68,7 +68,7 @@ async function receive({ leases }: Services, access: Access, request: ReceiveReq
   const errorCode = isValid ? subscriptionError(access, request) : ErrorCode.INVALID_REQUEST
   if (errorCode !== ErrorCode.NONE || maxRecords === 0) return { errorCode, records: [] }
   const options = { maxRecords, lockDurationMs, maxPayloadSize: MAX_PAYLOAD_SIZE, waitMs: 0 }
-  const acquired = await leases.receive({ groupId, topicId }, options)
+  const acquired = await sessionless.receive({ groupId, topicId }, options)
   return { ...acquired, records: acquired.records.map(withinLimits) }
 }
 
@@ -76,7 +76,7 @@ async function receive({ leases }: Services, access: Access, request: ReceiveReq
  * A record that the client cannot read could never be acknowledged. HTTP access shows neither keys nor headers, so
  * large ones are left out.
  */
-function withinLimits(record: LeasedRecord): LeasedRecord {
+function withinLimits(record: LockedRecord): LockedRecord {
   const { key, value, headers } = record
   const isTruncated = value !== null && value.length > MAX_VALUE_SIZE
   return {
@@ -89,14 +89,14 @@ function withinLimits(record: LeasedRecord): LeasedRecord {
   }
 }
 
-async function acknowledge({ leases, host }: Services, access: Access, request: AcknowledgeRequest) {
+async function acknowledge({ sessionless, host }: Services, access: Access, request: AcknowledgeRequest) {
   const { groupId, topicId, entries } = request
   const errorCode = entries.length > MAX_RECORDS ? ErrorCode.INVALID_REQUEST : subscriptionError(access, request)
   if (errorCode !== ErrorCode.NONE) return { errorCode, outcomes: [] }
   const partitionCount = access.image.topics.byId(topicId)!.partitions.length
   const latestExpiryMs = host.clock.now() + MAX_LOCK_DURATION_MS + MAX_CLOCK_SKEW_MS
-  // A new leader trusts the leases of its predecessor, so their values must be ones that a leader could have issued.
-  const isPlausible = ({ partition, offset, memberId, expiresAtMs }: Lease) =>
+  // A new leader trusts the locks of its predecessor, so their values must be ones that a leader could have issued.
+  const isPlausible = ({ partition, offset, memberId, expiresAtMs }: MessageLock) =>
     partition >= 0 &&
     partition < partitionCount &&
     Number.isSafeInteger(offset) &&
@@ -104,7 +104,7 @@ async function acknowledge({ leases, host }: Services, access: Access, request: 
     memberId.length <= MAX_ID_LENGTH &&
     expiresAtMs <= latestExpiryMs
   const outcomes = entries.map(async (entry) =>
-    isPlausible(entry) ? (await leases.acknowledge({ groupId, topicId }, [entry]))[0]! : OUTCOME.INVALID,
+    isPlausible(entry) ? (await sessionless.acknowledge({ groupId, topicId }, [entry]))[0]! : OUTCOME.INVALID,
   )
   return { errorCode, outcomes: await Promise.all(outcomes) }
 }

@@ -12,14 +12,14 @@ import type { SharePartitions } from '../share/share-partitions.ts'
 import { acquire, claim } from './acquire.ts'
 import type { ReceiveOptions } from './calls.ts'
 import * as call from './calls.ts'
-import { type Acquired, type InFlight, type Lease, OUTCOME, type Subscription } from './calls.ts'
+import { type Acquired, type InFlight, type MessageLock, OUTCOME, type Subscription } from './calls.ts'
 import { describeInFlight, inFlightError } from './describe-in-flight.ts'
 import type { LeaderContext } from './leader-context.ts'
-import { LeasedPartitions } from './leased-partitions.ts'
 import { Receivers } from './receivers.ts'
+import { SessionlessPartitions } from './sessionless-partitions.ts'
 import { settle } from './settle.ts'
 
-export interface LeasesOptions extends Omit<LeaderContext, 'partitions'> {
+export interface SessionlessDeliveryOptions extends Omit<LeaderContext, 'partitions'> {
   readonly nodeId: number
   readonly calls: PrivateCalls
   readonly shares: SharePartitions
@@ -35,20 +35,20 @@ const UNAVAILABLE: Acquired = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, rec
 /** Errors that waiting does not cure. */
 const FINAL: ReadonlySet<number> = new Set([ErrorCode.GROUP_MAX_SIZE_REACHED, ErrorCode.UNKNOWN_SERVER_ERROR])
 
-export class Leases {
-  readonly #options: LeasesOptions
+export class SessionlessDelivery {
+  readonly #options: SessionlessDeliveryOptions
   readonly #receivers = new Map<string, Receivers>()
   /** Rotates the partition that is asked first, so that none starves. */
   #rotation = 0
   #isClosed = false
 
-  constructor(options: LeasesOptions) {
+  constructor(options: SessionlessDeliveryOptions) {
     this.#options = options
     const { calls, nodeId, shares } = options
     const notify = (brokerId: number, of: Subscription) => {
       if (!this.#isClosed) void calls.toBroker(brokerId, call.RecordsAvailable, { ...of, brokerId: nodeId })
     }
-    const context = { ...options, partitions: new LeasedPartitions({ ...options, notify }) }
+    const context = { ...options, partitions: new SessionlessPartitions({ ...options, notify }) }
     calls.serve(call.AcquireRecords, (request) => acquire(context, request))
     calls.serve(call.ClaimRecords, (request) => claim(context, request))
     calls.serve(call.SettleRecords, (request) => settle(context, request))
@@ -131,13 +131,16 @@ export class Leases {
    * Resolves to an OUTCOME for each entry, once the changes are durable; settle.ts has the rules. If the first entry is
    * invalid, all are reported so and nothing changes.
    */
-  acknowledge(of: Subscription, entries: readonly (Lease & { readonly isSuccess: boolean })[]): Promise<number[]> {
+  acknowledge(
+    of: Subscription,
+    entries: readonly (MessageLock & { readonly isSuccess: boolean })[],
+  ): Promise<number[]> {
     return this.#settle(of, [...entries], false)
   }
 
   /** Releases records without counting their delivery. One that cannot be released returns when its lock expires. */
-  async giveBack(of: Subscription, leases: readonly Lease[]): Promise<void> {
-    const entries = leases.map((lease) => ({ ...lease, isSuccess: true }))
+  async giveBack(of: Subscription, locks: readonly MessageLock[]): Promise<void> {
+    const entries = locks.map((lock) => ({ ...lock, isSuccess: true }))
     await this.#settle(of, entries, true)
   }
 
@@ -163,7 +166,7 @@ export class Leases {
         await new Promise<void>((resolve) => host.timers.after(RETRY_MS, resolve))
         continue
       }
-      // An earlier attempt may have been applied, and then the lease is invalid for that reason.
+      // An earlier attempt may have been applied, and then the lock is invalid for that reason.
       for (const result of results) outcomes.push(isRetry && result === OUTCOME.INVALID ? OUTCOME.UNAVAILABLE : result)
       if (request.needsValidFirst && results[0]! >= OUTCOME.INVALID) return entries.map(() => outcomes[0]!)
       isRetry = false

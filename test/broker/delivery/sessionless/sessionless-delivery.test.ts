@@ -40,14 +40,14 @@ async function start(configs = {}, brokerIds = [1]) {
   }
   await reset(0)
   await simulation.run(500)
-  const { leases } = cluster.services(1)
+  const { sessionless } = cluster.services(1)
   const of = (groupId = 'g') => ({ groupId, topicId })
   const limits = { maxRecords: 10, maxPayloadSize: 1 << 19, lockDurationMs: 30_000, waitMs: 100 }
-  const poll = (options = {}, groupId = 'g') => leases.receive(of(groupId), { ...limits, ...options })
+  const poll = (options = {}, groupId = 'g') => sessionless.receive(of(groupId), { ...limits, ...options })
   const receive = async (options = {}, groupId = 'g') => (await simulation.complete(poll(options, groupId))).records
   const acknowledge = (records, isSuccess = (_) => true, groupId = 'g') => {
     const entries = records.map((record) => ({ ...record, isSuccess: isSuccess(texts([record])[0]) }))
-    return simulation.complete(leases.acknowledge(of(groupId), entries))
+    return simulation.complete(sessionless.acknowledge(of(groupId), entries))
   }
   const producer = await cluster.connect(brokerIds[0])
   const send = (records) => producer.produce('q', Array.isArray(records) ? batchOf(records) : records)
@@ -57,10 +57,10 @@ async function start(configs = {}, brokerIds = [1]) {
     })
     return Number(groups[0].topics[0].partitions[0].lag)
   }
-  return { cluster, simulation, client, topicId, leases, of, poll, receive, acknowledge, send, reset, lag }
+  return { cluster, simulation, client, topicId, sessionless, of, poll, receive, acknowledge, send, reset, lag }
 }
 
-t.test('a record is invisible for the duration that its call chose, and a lease works once', async (t) => {
+t.test('a record is invisible for the duration that its call chose, and a lock works once', async (t) => {
   const { simulation, receive, acknowledge, send, reset } = await start()
   await send(['a', 'b'])
   const [a, b] = await receive({ lockDurationMs: 300_000 })
@@ -71,9 +71,9 @@ t.test('a record is invisible for the duration that its call chose, and a lease 
   t.strictSame(await acknowledge([a]), [INVALID])
   const again = await receive({ waitMs: 5000 })
   t.has(again, [{ offset: 1, deliveryCount: 2 }])
-  t.strictSame(await acknowledge([b]), [INVALID], 'the expired lease is refused')
+  t.strictSame(await acknowledge([b]), [INVALID], 'the expired lock is refused')
   await reset(0)
-  t.strictSame(await acknowledge(again), [INVALID], 'a reset voids leases')
+  t.strictSame(await acknowledge(again), [INVALID], 'a reset voids locks')
   t.strictSame(texts(await receive({ maxPayloadSize: 1 })), ['a'], 'one record is returned even if it is too large')
 })
 
@@ -186,7 +186,7 @@ t.test('FIFO delivers nothing while a record is locked, whichever kind of consum
   const last = await receive()
   t.strictSame(texts(last), ['v3', 'v4'])
   await simulation.complete(member.fetch({ shareSessionEpoch: -1 }))
-  t.strictSame(await acknowledge(last), [CONFIRMED, CONFIRMED], 'leases outlive the last session')
+  t.strictSame(await acknowledge(last), [CONFIRMED, CONFIRMED], 'locks outlive the last session')
 })
 
 t.test('every subscriber of a broadcast group gets every record, and again after a reset', async (t) => {
@@ -220,17 +220,17 @@ t.test('a waiting call pauses between reads that fail', async (t) => {
 })
 
 t.test('chosen records are claimed out of order, and locks are described', async (t) => {
-  const { simulation, leases, of, receive, acknowledge, send } = await start()
+  const { simulation, sessionless, of, receive, acknowledge, send } = await start()
   await send(values(0, 4))
-  const { records } = await simulation.complete(leases.claim(of(), 0, [2, 99], 15_000))
+  const { records } = await simulation.complete(sessionless.claim(of(), 0, [2, 99], 15_000))
   t.strictSame(texts(records), ['v2'])
-  const { runs } = await simulation.complete(leases.describe(of(), 0))
+  const { runs } = await simulation.complete(sessionless.describe(of(), 0))
   t.has(runs[1], { firstOffset: 2, lastOffset: 2, memberId: records[0].memberId })
   await acknowledge(records)
   t.strictSame(texts(await receive()), ['v0', 'v1', 'v3'])
 })
 
-t.test('a waiting call at another node is woken, and a new leader honours its lease', async (t) => {
+t.test('a waiting call at another node is woken, and a new leader honours its lock', async (t) => {
   const { cluster, simulation, poll, receive, acknowledge, send } = await start({}, [2, 3])
   const abort = new AbortController()
   const [aborted, waiting] = [poll({ waitMs: 60_000, signal: abort.signal }), poll({ waitMs: 60_000 })]
@@ -261,5 +261,5 @@ t.test('a replaced leader does not deliver a record that was confirmed through i
   const records = await receive({ waitMs: 1000 })
   t.strictSame([texts(records), await acknowledge(records)], [['b'], [CONFIRMED]])
   t.ok(cluster.services(2).replicas.partition('q', 0).isLeader)
-  t.strictSame((await simulation.complete(cluster.services(2).leases.receive(of(), limits))).records, [])
+  t.strictSame((await simulation.complete(cluster.services(2).sessionless.receive(of(), limits))).records, [])
 })

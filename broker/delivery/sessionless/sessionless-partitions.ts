@@ -13,18 +13,18 @@ import type { Subscription } from './calls.ts'
 const IDLE_MS = 60_000
 const LOAD_TIMEOUT_MS = 2000
 
-export interface LeasedPartitionsOptions {
+export interface SessionlessPartitionsOptions {
   readonly host: Host
   readonly replicas: ReplicaManager
   readonly shares: SharePartitions
   readonly notify: (brokerId: number, subscription: Subscription) => void
 }
 
-export class LeasedPartitions {
-  readonly #options: LeasedPartitionsOptions
-  readonly #leased = new Map<SharePartition, LeasedPartition>()
+export class SessionlessPartitions {
+  readonly #options: SessionlessPartitionsOptions
+  readonly #partitions = new Map<SharePartition, SessionlessPartition>()
 
-  constructor(options: LeasedPartitionsOptions) {
+  constructor(options: SessionlessPartitionsOptions) {
     this.#options = options
   }
 
@@ -36,8 +36,8 @@ export class LeasedPartitions {
     if (!partition.isLeader) return ErrorCode.NOT_LEADER_OR_FOLLOWER
     const share = shares.get(groupId, partition)
     share.retain(lockDurationMs + IDLE_MS)
-    if (!this.#leased.has(share)) {
-      this.#leased.set(share, new LeasedPartition(this.#options, share, () => this.#leased.delete(share)))
+    if (!this.#partitions.has(share)) {
+      this.#partitions.set(share, new SessionlessPartition(this.#options, share, () => this.#partitions.delete(share)))
     }
     if (share.records === null) await whenLoaded(host, share)
     if (share.records !== null) return share
@@ -45,7 +45,7 @@ export class LeasedPartitions {
   }
 
   watch(share: SharePartition, brokerId: number): void {
-    this.#leased.get(share)?.watch(brokerId)
+    this.#partitions.get(share)?.watch(brokerId)
   }
 }
 
@@ -62,15 +62,15 @@ function whenLoaded({ timers }: Host, share: SharePartition): Promise<void> {
   })
 }
 
-class LeasedPartition implements PartitionWatcher, ShareWaiter {
+class SessionlessPartition implements PartitionWatcher, ShareWaiter {
   waitIndex = -1
-  readonly #options: LeasedPartitionsOptions
+  readonly #options: SessionlessPartitionsOptions
   readonly #share: SharePartition
   readonly #onEnd: () => void
   readonly #watchers = new Set<number>()
   #idleTimer: Timer
 
-  constructor(options: LeasedPartitionsOptions, share: SharePartition, onEnd: () => void) {
+  constructor(options: SessionlessPartitionsOptions, share: SharePartition, onEnd: () => void) {
     this.#options = options
     this.#share = share
     this.#onEnd = onEnd
