@@ -4,7 +4,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { ClientError, type Coded, responseError } from './errors.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { byTopic, partitionKey, type TopicPartition } from './partitions.ts'
-import { Backoff } from './retries.ts'
+import { Retries } from './retries.ts'
 
 /** A partition's result, or why it has none. */
 export type AtLeader<Result> = TopicPartition &
@@ -37,7 +37,7 @@ export async function toLeaders<Partition extends TopicPartition, Result extends
   { retryForMs = DEFAULT_RETRY_MS, signal }: LeaderOptions = {},
 ): Promise<AtLeader<Result>[]> {
   const outcomes = new Map<string, Result | ClientError>()
-  const backoff = new Backoff(client.host, retryForMs)
+  const retries = new Retries(client.host, retryForMs)
   for (let pending = partitions; pending.length > 0; ) {
     const retriable = new Set<string>()
     const record = (partition: TopicPartition, outcome: Result | ClientError, isRetriable: boolean) => {
@@ -61,7 +61,7 @@ export async function toLeaders<Partition extends TopicPartition, Result extends
     })
     await Promise.all(sent)
     pending = pending.filter((partition) => retriable.has(partitionKey(partition)))
-    if (pending.length > 0 && !(await backoff.wait(signal))) break
+    if (pending.length > 0 && !(await retries.wait(signal))) break
   }
   return partitions.map(({ topic, partition }) => {
     const own = { topic, partition }

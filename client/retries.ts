@@ -1,5 +1,7 @@
 // Waiting and retrying, for both implementations of KafkaClient and for the operations on top of them.
 
+import { Backoff } from '../host/scheduling/backoff.ts'
+import { sleep } from '../host/scheduling/sleep.ts'
 import type { ApiName } from '../protocol/apis.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ClientError } from './errors.ts'
@@ -9,35 +11,19 @@ import type { ClientHost } from './kafka-client.ts'
 export const RETRY_FOR_MS = 10_000
 /** Longer, because a coordinator that is loading its log will become ready. */
 export const COORDINATOR_LOAD_MS = 30_000
-const FIRST_DELAY_MS = 20
-const MAX_DELAY_MS = 500
+const RETRY = { firstMs: 20, maxMs: 500 }
 
-export function sleep(host: ClientHost, delayMs: number, signal?: AbortSignal): Promise<void> {
+/** Keeps the process alive while it sleeps, because a command may have nothing else to wait for. */
+export function holdAndSleep(host: ClientHost, delayMs: number, signal?: AbortSignal): Promise<void> {
   const hold = host.hold?.()
-  const { promise, resolve } = Promise.withResolvers<void>()
-  const timer = host.timers.after(delayMs, resolve)
-  return abortable(promise, signal).finally(() => {
-    timer.cancel()
-    hold?.cancel()
-  })
+  return sleep(host.timers, delayMs, signal).finally(() => hold?.cancel())
 }
 
-/** Rejects with the signal's reason as soon as it aborts. */
-export function abortable<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  if (signal === undefined) return work
-  return new Promise((resolve, reject) => {
-    const abort = () => reject(signal.reason)
-    if (signal.aborted) abort()
-    signal.addEventListener('abort', abort, { once: true })
-    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort))
-  })
-}
-
-/** The delays between the attempts of one operation. They double, and end at a deadline. */
-export class Backoff {
+/** The attempts of one operation, which back off and end at a deadline. */
+export class Retries {
   readonly #host: ClientHost
   readonly #untilMs: number
-  #delayMs = FIRST_DELAY_MS
+  readonly #backoff = new Backoff(RETRY)
 
   constructor(host: ClientHost, retryForMs = RETRY_FOR_MS) {
     this.#host = host
@@ -46,9 +32,8 @@ export class Backoff {
 
   /** Resolves to false, at once, if no time is left for another attempt. */
   async wait(signal?: AbortSignal): Promise<boolean> {
-    if (this.#host.clock.monotonic() + this.#delayMs > this.#untilMs) return false
-    await sleep(this.#host, this.#delayMs, signal)
-    this.#delayMs = Math.min(MAX_DELAY_MS, this.#delayMs * 2)
+    if (this.#host.clock.monotonic() + this.#backoff.delayMs > this.#untilMs) return false
+    await holdAndSleep(this.#host, this.#backoff.next(), signal)
     return true
   }
 }
@@ -82,7 +67,7 @@ export async function retryAtCoordinator<Response>(
   signal: AbortSignal | undefined,
   attempt: (isRetry: boolean) => Promise<Response>,
 ): Promise<Response> {
-  const [reconnecting, loading] = [new Backoff(host), new Backoff(host, COORDINATOR_LOAD_MS)]
+  const [reconnecting, loading] = [new Retries(host), new Retries(host, COORDINATOR_LOAD_MS)]
   for (let isRetry = false; ; isRetry = true) {
     try {
       const response = await attempt(isRetry)

@@ -7,7 +7,7 @@
 
 import type { Host, Timer } from '../../host/host.ts'
 import { randomUuid } from '../../host/random/random-uuid.ts'
-import { pause } from '../../host/scheduling/sleep.ts'
+import { sleep } from '../../host/scheduling/sleep.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { healthFeature, heartbeatFields } from './broker-health.ts'
@@ -106,7 +106,7 @@ export class BrokerLifecycle {
     await this.#beating
     while (await this.#isFencedAfterHeartbeat()) {
       this.#checkRunning()
-      await pause(host.timers, RETRY_MS)
+      await sleep(host.timers, RETRY_MS)
     }
     await this.#until(({ brokers }) => brokers.get(nodeId)?.fenced === false)
   }
@@ -159,7 +159,7 @@ export class BrokerLifecycle {
       while (!isLate()) {
         const { shouldShutDown, errorCode } = await this.#heartbeat(true)
         if (shouldShutDown || errorCode !== ErrorCode.NONE) break
-        await pause(this.#options.host.timers, RETRY_MS)
+        await sleep(this.#options.host.timers, RETRY_MS)
       }
       return null
     } catch (error) {
@@ -194,7 +194,7 @@ export class BrokerLifecycle {
         }
         this.#registrations.failed(problem)
       }
-      await pause(host.timers, RETRY_MS)
+      await sleep(host.timers, RETRY_MS)
     }
   }
 

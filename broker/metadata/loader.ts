@@ -3,7 +3,7 @@
 // broker goes on serving from the last image meanwhile.
 
 import type { Host } from '../../host/host.ts'
-import { pause } from '../../host/scheduling/sleep.ts'
+import { sleep } from '../../host/scheduling/sleep.ts'
 import { type ControllerChannel, NotCommitted } from './controller-channel.ts'
 import type { MetadataDelta } from './delta.ts'
 import { MetadataImage, type TopicImage } from './image.ts'
@@ -144,7 +144,7 @@ export class MetadataLoader {
         offset = await this.#observer.askCommittedOffset()
       } catch (error) {
         if (!(error instanceof NotCommitted)) throw error
-        await pause(this.#host.timers, MAX_RETRY_MS)
+        await sleep(this.#host.timers, MAX_RETRY_MS)
       }
     }
     return this.whenApplied(offset, Math.max(0, deadline - clock.monotonic()))
@@ -174,7 +174,7 @@ export class MetadataLoader {
       if (reason !== formerRefusal) this.#host.logger.error('the controller is not followed', { reason })
       // A controller in this process has logged its own failure.
       if (this.#channel.fault === null) this.#outage.failed(error.message)
-      await pause(this.#host.timers, this.#retryMs)
+      await sleep(this.#host.timers, this.#retryMs)
       this.#retryMs = Math.min(MAX_RETRY_MS, this.#retryMs * 2)
     }
   }

@@ -2,6 +2,7 @@
 // change of leader could bring deleted records back. Source: DelayedDeleteRecords.
 
 import type { Host } from '../../host/host.ts'
+import { sleep } from '../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { Partition } from './partition.ts'
@@ -30,6 +31,6 @@ export async function awaitFollowerDeletion(
       else if (isLate) codes.set(partition, ErrorCode.REQUEST_TIMED_OUT)
     }
     if (codes.size === offsets.size) return codes
-    await new Promise<void>((resolve) => host.timers.after(POLL_MS, resolve))
+    await sleep(host.timers, POLL_MS)
   }
 }

@@ -11,6 +11,7 @@ import { DiskError } from '../../host/disk.ts'
 import type { Host, Timer } from '../../host/host.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import { release } from '../../host/memory/slab.ts'
+import { sleep } from '../../host/scheduling/sleep.ts'
 import type { RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import type { ReplicationThrottle } from '../network/quotas/replication-throttle.ts'
@@ -183,7 +184,7 @@ export class ReplicaFetcher {
     }
     if (outOfRange.length > 0) await this.#resetOffsets(client, outOfRange)
     await this.#settleAll()
-    if (response.throttleTimeMs > 0) await new Promise<void>((done) => host.timers.after(response.throttleTimeMs, done))
+    if (response.throttleTimeMs > 0) await sleep(host.timers, response.throttleTimeMs)
   }
 
   /** null: the poll was interrupted. */

@@ -17,7 +17,8 @@ import { ClientError } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { partitionKey } from '../../client/partitions.ts'
 import type { Move } from '../../client/planner/layout.ts'
-import { abortable, Backoff } from '../../client/retries.ts'
+import { Retries } from '../../client/retries.ts'
+import { abortable } from '../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
@@ -130,13 +131,13 @@ export async function finish(context: Context, moves: readonly Move[]): Promise<
 async function outcomes(client: KafkaClient, moves: readonly Move[]) {
   const targets = new Map(moves.map((move) => [partitionKey(move), move.to.join()]))
   const names = moves.map(({ topic }) => topic)
-  const backoff = new Backoff(client.host, PROPAGATION_MS)
+  const retries = new Retries(client.host, PROPAGATION_MS)
   for (;;) {
     const all = (await findTopics(client, names)).flatMap(({ partitions }) => partitions)
     const moved = all.filter((one) => targets.has(partitionKey(one)))
     const arrived = moved.filter((one) => one.replicas.join() === targets.get(partitionKey(one)))
     const strayCount = moved.length - arrived.length
-    if (strayCount === 0 || !(await backoff.wait())) return { arrived, strayCount }
+    if (strayCount === 0 || !(await retries.wait())) return { arrived, strayCount }
   }
 }
 

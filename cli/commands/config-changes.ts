@@ -8,7 +8,7 @@ import {
   describeConfigs,
 } from '../../client/admin/configs.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
-import { Backoff } from '../../client/retries.ts'
+import { Retries } from '../../client/retries.ts'
 import { UsageError } from '../arguments.ts'
 import type { Output } from '../output/output.ts'
 
@@ -69,7 +69,7 @@ export async function previewChanges(client: KafkaClient, resource: ConfigResour
 /** Waits briefly for the change to show, so that the next command sees it. A broker may rewrite a value's spelling. */
 export async function applyChanges(client: KafkaClient, resource: ConfigResource, changes: ConfigChanges) {
   await alterConfigs(client, resource, changes)
-  const backoff = new Backoff(client.host, PROPAGATION_MS)
+  const retries = new Retries(client.host, PROPAGATION_MS)
   do {
     const after = await entriesByName(client, resource, changes)
     const isShown = ([name, value]: [string, string | null]) => {
@@ -77,7 +77,7 @@ export async function applyChanges(client: KafkaClient, resource: ConfigResource
       return value === null ? !entry?.isOverride : entry?.isOverride && (entry.isSensitive || entry.value === value)
     }
     if (Object.entries(changes).every(isShown)) return
-  } while (await backoff.wait())
+  } while (await retries.wait())
 }
 
 async function entriesByName(client: KafkaClient, resource: ConfigResource, changes: ConfigChanges) {

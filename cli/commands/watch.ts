@@ -2,7 +2,7 @@
 
 import { type Command, InvalidArgumentError } from 'commander'
 import { ClientError } from '../../client/errors.ts'
-import { abortable } from '../../client/retries.ts'
+import { abortable } from '../../host/scheduling/sleep.ts'
 import type { Context } from '../context.ts'
 import { ExitCode } from '../failure.ts'
 import { duration } from '../options.ts'

@@ -4,7 +4,7 @@ import { groupOffsets, setGroupOffsets } from '../../client/admin/group-offsets.
 import { findGroup } from '../../client/admin/groups.ts'
 import { hasCode } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
-import { Backoff, COORDINATOR_ERRORS } from '../../client/retries.ts'
+import { COORDINATOR_ERRORS, Retries } from '../../client/retries.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 
 export interface GroupPosition {
@@ -29,12 +29,12 @@ export async function groupPosition(client: KafkaClient, id: string, topic: stri
 }
 
 async function findGroupPatiently(client: KafkaClient, id: string) {
-  const backoff = new Backoff(client.host, COORDINATOR_WAIT_MS)
+  const retries = new Retries(client.host, COORDINATOR_WAIT_MS)
   for (;;) {
     try {
       return await findGroup(client, id)
     } catch (error) {
-      if (!hasCode(error, ...COORDINATOR_ERRORS) || !(await backoff.wait())) throw error
+      if (!hasCode(error, ...COORDINATOR_ERRORS) || !(await retries.wait())) throw error
     }
   }
 }

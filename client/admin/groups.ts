@@ -7,7 +7,7 @@ import { Reader } from '../../protocol/reader.ts'
 import { checked, hasCode, invalidArgument, responseError } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { comparePartitions, compareText, type TopicPartition } from '../partitions.ts'
-import { Backoff, COORDINATOR_ERRORS, COORDINATOR_LOAD_MS } from '../retries.ts'
+import { COORDINATOR_ERRORS, COORDINATOR_LOAD_MS, Retries } from '../retries.ts'
 import { type BrokerFailure, fromBrokers, liveBrokerIds } from './cluster.ts'
 
 export const GROUP_TYPES = ['classic', 'consumer', 'share', 'streams'] as const
@@ -43,9 +43,9 @@ export interface GroupDescription {
 export async function listGroups(client: KafkaClient): Promise<{ groups: GroupListing[]; failures: BrokerFailure[] }> {
   const brokerIds = await liveBrokerIds(client)
   const { results, failures } = await fromBrokers(brokerIds, async (coordinator) => {
-    const backoff = new Backoff(client.host, COORDINATOR_LOAD_MS)
+    const retries = new Retries(client.host, COORDINATOR_LOAD_MS)
     let response = await client.toBroker(coordinator, 'ListGroups', {})
-    while (COORDINATOR_ERRORS.includes(response.errorCode) && (await backoff.wait())) {
+    while (COORDINATOR_ERRORS.includes(response.errorCode) && (await retries.wait())) {
       response = await client.toBroker(coordinator, 'ListGroups', {})
     }
     return checked(response, `the groups of broker ${coordinator}`).groups.map((group) => ({

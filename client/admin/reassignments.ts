@@ -6,7 +6,7 @@ import type { KafkaClient } from '../kafka-client.ts'
 import { subjectOf } from '../leaders.ts'
 import { byTopic, comparePartitions, partitionKey, type TopicPartition } from '../partitions.ts'
 import type { Move } from '../planner/layout.ts'
-import { Backoff } from '../retries.ts'
+import { Retries } from '../retries.ts'
 import { describeAutomaticMoves } from './automatic-moves.ts'
 import { batchesOf } from './batches.ts'
 import { replicaSizes } from './log-dirs.ts'
@@ -48,7 +48,7 @@ export async function listReassignments(client: KafkaClient): Promise<Reassignme
 
 /** Without those that the controller has started by itself. */
 export async function listUserReassignments(client: KafkaClient): Promise<Reassignment[]> {
-  const backoff = new Backoff(client.host, NOTES_PROPAGATION_MS)
+  const retries = new Retries(client.host, NOTES_PROPAGATION_MS)
   let suspects = await listReassignments(client)
   // The controller lists a move before the broker has its note, and a move can end before its note is read.
   while (suspects.length > 0) {
@@ -58,7 +58,7 @@ export async function listUserReassignments(client: KafkaClient): Promise<Reassi
     )
     const running = new Set((await listReassignments(client)).map(partitionKey))
     suspects = suspects.filter((one) => !automatic.has(partitionKey(one)) && running.has(partitionKey(one)))
-    if (suspects.length > 0 && !(await backoff.wait())) break
+    if (suspects.length > 0 && !(await retries.wait())) break
   }
   return suspects
 }

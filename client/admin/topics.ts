@@ -9,7 +9,7 @@ import { isInternalTopic } from '../../protocol/internal-topics.ts'
 import { checked, invalidArgument } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { compareText, type TopicPartition } from '../partitions.ts'
-import { Backoff } from '../retries.ts'
+import { Retries } from '../retries.ts'
 
 export interface PartitionDescription extends TopicPartition {
   /** null: the partition is offline. */
@@ -123,11 +123,11 @@ export function selectPartitions({ name, partitions }: TopicDescription, indexes
 
 /** The change is committed, so a broker that lags for longer than the bound is no reason to fail. */
 async function untilVisible(client: KafkaClient, name: string, isDone: (partitionCount: number) => boolean) {
-  const backoff = new Backoff(client.host, PROPAGATION_MS)
+  const retries = new Retries(client.host, PROPAGATION_MS)
   do {
     const topic = (await metadataOf(client, [name])).get(name)
     if (topic?.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED || isDone(topic?.partitions.length ?? 0)) return
-  } while (await backoff.wait())
+  } while (await retries.wait())
 }
 
 async function metadataOf(client: KafkaClient, names: readonly string[]) {

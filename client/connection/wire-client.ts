@@ -5,12 +5,13 @@
 // and FindCoordinator response.
 
 import { type Address, NetworkError } from '../../host/network.ts'
+import { abortable } from '../../host/scheduling/sleep.ts'
 import { HANDSHAKE_FAILED } from '../../host/tls.ts'
 import type { ApiName, RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ClientError, type ClientErrorKind, checked, invalidArgument, rethrowEncodingError } from '../errors.ts'
 import type { ClientHost, KafkaClient, RequestOptions } from '../kafka-client.ts'
-import { abortable, Backoff, canResend, containsCode, isReadOnly, retryAtCoordinator, sleep } from '../retries.ts'
+import { canResend, containsCode, holdAndSleep, isReadOnly, Retries, retryAtCoordinator } from '../retries.ts'
 import { PeerClient, type PeerHost } from './peer-client.ts'
 import { PeerError } from './peer-error.ts'
 import type { PeerSecurity } from './peer-security.ts'
@@ -59,9 +60,9 @@ export class WireClient implements KafkaClient {
   async send<Name extends ApiName>(name: Name, request: RequestInputOf<Name>, options: RequestOptions = {}) {
     let response = await this.#toAny(name, request, options)
     // A broker in KRaft mode forwards to the controller. With ZooKeeper the client has to find it.
-    const backoff = new Backoff(this.host)
+    const retries = new Retries(this.host)
     while (!isReadOnly(name) && containsCode(response, [ErrorCode.NOT_CONTROLLER])) {
-      if (!(await backoff.wait(options.signal))) break
+      if (!(await retries.wait(options.signal))) break
       const { controllerId } = await this.#toAny('Metadata', NO_TOPICS, { signal: options.signal })
       if (controllerId >= 0) response = await this.toBroker(controllerId, name, request, options)
     }
@@ -96,7 +97,7 @@ export class WireClient implements KafkaClient {
   }
 
   sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
-    return sleep(this.host, delayMs, signal)
+    return holdAndSleep(this.host, delayMs, signal)
   }
 
   close(): void {

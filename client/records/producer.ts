@@ -14,7 +14,7 @@ import type { Codec } from '../../protocol/records/layout.ts'
 import { ClientError, checked, hasCode, invalidArgument, responseError } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { subjectOf } from '../leaders.ts'
-import { Backoff } from '../retries.ts'
+import { Retries } from '../retries.ts'
 import { PartitionQueue, type ProducerId } from './partition-queue.ts'
 import { partitionOfKey } from './partitioner.ts'
 import type { OutgoingRecord } from './record.ts'
@@ -291,12 +291,12 @@ function newProducerId(client: KafkaClient, topic: string): Promise<ProducerId> 
 
 /** Repeats `attempt` while the broker responds that it is not ready. */
 async function retried<T>(client: KafkaClient, forMs: number, attempt: () => Promise<T>): Promise<T> {
-  const backoff = new Backoff(client.host, forMs)
+  const retries = new Retries(client.host, forMs)
   for (;;) {
     try {
       return await attempt()
     } catch (error) {
-      if (!isRetriable(error) || error.isConnectionLoss || !(await backoff.wait())) throw error
+      if (!isRetriable(error) || error.isConnectionLoss || !(await retries.wait())) throw error
     }
   }
 }

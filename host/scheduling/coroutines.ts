@@ -13,6 +13,7 @@
 //   runBlocking(loading())         nothing else runs, and I/O blocks the event loop
 
 import type { Host } from '../host.ts'
+import { sleep } from './sleep.ts'
 
 /** An I/O operation that can run inline or in the thread pool. Its error is thrown at the `yield`. */
 export interface IoWait {
@@ -99,7 +100,7 @@ export class TimeBudget {
   }
 
   async next(): Promise<void> {
-    await new Promise<void>((resolve) => this.#host.timers.after(0, resolve))
+    await sleep(this.#host.timers, 0)
     this.#endMs = this.#host.clock.monotonic() + this.#sliceMs
   }
 }

@@ -1,9 +1,21 @@
-// The delay between two attempts of a retry loop.
+// Waits that an AbortSignal can end.
 
 import type { Timers } from '../host.ts'
 
-export function pause(timers: Timers, delayMs: number): Promise<void> {
-  return new Promise((resolve) => {
-    timers.after(delayMs, resolve)
+/** Does not keep the process alive. Rejects with the signal's reason as soon as it aborts. */
+export function sleep(timers: Timers, delayMs: number, signal?: AbortSignal): Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>()
+  const timer = timers.after(delayMs, resolve)
+  return signal === undefined ? promise : abortable(promise, signal).finally(() => timer.cancel())
+}
+
+/** Rejects with the signal's reason as soon as it aborts. The work itself goes on. */
+export function abortable<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return work
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(signal.reason)
+    if (signal.aborted) abort()
+    signal.addEventListener('abort', abort, { once: true })
+    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort))
   })
 }

@@ -3,6 +3,7 @@
 
 import type { Host, Timer } from '../host.ts'
 import type { Connection, Network } from '../network.ts'
+import { sleep } from '../scheduling/sleep.ts'
 import type { SimulatedDisk } from './disk.ts'
 
 export interface KillableHost {
@@ -84,7 +85,7 @@ export function killableHost(real: Host, disk: SimulatedDisk): KillableHost {
   const kill = async (): Promise<void> => {
     const held = hold?.()
     // At the start of a timer's callback no promise continuation of the process is pending.
-    await new Promise<void>((resolve) => real.timers.after(0, resolve))
+    await sleep(real.timers, 0)
     await resources.releaseAll()
     disk.kill()
     held?.cancel()

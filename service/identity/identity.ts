@@ -3,7 +3,7 @@
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { CatalogUnavailable, type Change } from '../../broker/coordinator/catalog/entries.ts'
 import { DiskError } from '../../host/disk.ts'
-import { pause } from '../../host/scheduling/sleep.ts'
+import { sleep } from '../../host/scheduling/sleep.ts'
 import { KeyUnavailable } from '../../storage/log-cipher.ts'
 import { changeCatalog } from '../catalog-changes.ts'
 import { unavailable } from '../errors.ts'
@@ -54,7 +54,7 @@ export class Identity {
   /** Resolves when credentials can be checked. Rejects with ApiFailure, CatalogUnavailable or KeyUnavailable. */
   async ready(): Promise<void> {
     const { clock, timers } = this.services.host
-    if (!this.#isSetUp) await Promise.race([this.#setupEnded, pause(timers, SETUP_WAIT_MS)])
+    if (!this.#isSetUp) await Promise.race([this.#setupEnded, sleep(timers, SETUP_WAIT_MS)])
     if (!this.#isSetUp) throw unavailable("The service is not set up yet; see the broker's log.")
     const ageMs = clock.monotonic() - this.#syncedAtMs
     if (ageMs > MAX_VIEW_AGE_MS) await this.sync()
@@ -115,7 +115,7 @@ export class Identity {
       } finally {
         onAttempted()
       }
-      await pause(timers, retryMs)
+      await sleep(timers, retryMs)
     }
   }
 }

@@ -9,7 +9,7 @@ import { GROUP_TYPES, type GroupListing, listGroups } from '../../client/admin/g
 import { checked, hasCode } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { compareText } from '../../client/partitions.ts'
-import { Backoff, COORDINATOR_ERRORS, COORDINATOR_LOAD_MS } from '../../client/retries.ts'
+import { COORDINATOR_ERRORS, COORDINATOR_LOAD_MS, Retries } from '../../client/retries.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Fields } from '../../protocol/field.ts'
 
@@ -54,10 +54,10 @@ export interface SomeGroups {
 export async function firstGroups(client: KafkaClient, count: number, containing = ''): Promise<SomeGroups> {
   const brokerIds = await liveBrokerIds(client)
   const { results, failures } = await fromBrokers(brokerIds, async (coordinator) => {
-    const backoff = new Backoff(client.host, COORDINATOR_LOAD_MS)
+    const retries = new Retries(client.host, COORDINATOR_LOAD_MS)
     const ask = () => call(client, coordinator, FirstGroups, { containing, count })
     let response = await ask()
-    while (COORDINATOR_ERRORS.includes(response.errorCode) && (await backoff.wait())) response = await ask()
+    while (COORDINATOR_ERRORS.includes(response.errorCode) && (await retries.wait())) response = await ask()
     return [{ ...checked(response, `the groups of broker ${coordinator}`), coordinator }]
   })
   if (failures.some(({ error }) => isUnknownCall(error))) {

@@ -2,7 +2,7 @@
 // only then acknowledged, so a crash in between repeats it and never loses it. Discarding leaves out the append.
 
 import { type LockedRecord, OUTCOME, type Subscription } from '../../broker/delivery/sessionless/calls.ts'
-import { pause } from '../../host/scheduling/sleep.ts'
+import { sleep } from '../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { contentSizeOf, editHeaders, encodeHeaders } from '../../protocol/records/headers.ts'
 import { DEAD_LETTER_HEADERS, ONLY_GROUP_HEADER } from '../../protocol/records/queue-headers.ts'
@@ -69,7 +69,7 @@ export async function resend(
       const records = await next(stepSize)
       if (records === null) return { resent, complete: true }
       const earlyMs = startMs + (resent * 1000) / rate - clock.monotonic()
-      if (earlyMs > 0) await pause(timers, Math.ceil(earlyMs))
+      if (earlyMs > 0) await sleep(timers, Math.ceil(earlyMs))
       await move(context, target, letters, records)
       resent += records.length
     }

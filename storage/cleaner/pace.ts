@@ -3,6 +3,7 @@
 
 import type { Host } from '../../host/host.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
+import { sleep } from '../../host/scheduling/sleep.ts'
 
 const SLICE_MS = 2
 /** The pause, as a multiple of the preceding time slice: compaction takes at most a third of the event loop. */
@@ -79,7 +80,7 @@ export class Pace {
   async #wait(delayMs: number): Promise<void> {
     // Sleeps in short steps, so that a shutdown does not wait long.
     for (let left = delayMs; left > 0; left -= 100) {
-      await new Promise<void>((resolve) => this.#host.timers.after(Math.min(left, 100), resolve))
+      await sleep(this.#host.timers, Math.min(left, 100))
       this.check()
     }
     this.#sliceStartMs = this.#host.clock.monotonic()

@@ -13,6 +13,7 @@
 
 import { type Disk, DiskError } from '../../host/disk.ts'
 import { TimeBudget } from '../../host/scheduling/coroutines.ts'
+import { sleep } from '../../host/scheduling/sleep.ts'
 import { syncFiles } from '../durability/sync-files.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { CLEANED_SUFFIX, LOG_SUFFIX, SEGMENT_SUFFIXES, SWAP_SUFFIX } from '../file-names.ts'
@@ -122,6 +123,6 @@ function markStray(environment: StorageEnvironment, log: Log, segment: Segment):
 
 async function whenClosed({ host }: StorageEnvironment, segment: Segment): Promise<void> {
   while (!segment.isReleased && !segment.closeFile()) {
-    await new Promise<void>((resolve) => host.timers.after(RENAME_AGAIN_MS, resolve))
+    await sleep(host.timers, RENAME_AGAIN_MS)
   }
 }

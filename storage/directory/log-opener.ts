@@ -2,6 +2,7 @@
 // and journal records that another recovery would have needed are released. Source: LogManager.loadLog.
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
+import { sleep } from '../../host/scheduling/sleep.ts'
 import { join, partitionDirectoryName } from '../file-names.ts'
 import { Log } from '../log/log.ts'
 import type { LogConfig } from '../log/log-config.ts'
@@ -138,7 +139,7 @@ export class LogOpener {
       while (this.#recovering.at(-1)?.isSyncing === false) this.#recovering.pop()
       if (state.isClosed) return
       if (this.#recovering.length === 0) break
-      await new Promise<void>((resolve) => timers.after(RECOVERED_CHECK_MS, resolve))
+      await sleep(timers, RECOVERED_CHECK_MS)
     }
     if (hasRecovered) this.removeLeftovers()
     if (this.#isRecoveryPointAhead) this.#checkpointWriter.writeAll(true)

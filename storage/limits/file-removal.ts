@@ -11,6 +11,7 @@
 
 import { type DiskCallback, DiskError, type DiskFile } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
+import { sleep } from '../../host/scheduling/sleep.ts'
 import { join, parentOf } from '../file-names.ts'
 
 const STEP_SIZE = 16 * 1024 * 1024
@@ -106,7 +107,7 @@ export class FileRemovals {
     await ended((done) => disk.syncDirectoryLater(parentOf(removal.path), done))
     for (let size = file.size() - STEP_SIZE; size > 0 && isWanted(removal); size -= STEP_SIZE) {
       await ended((done) => file.truncateLater(size, done))
-      await new Promise<void>((resolve) => timers.after(PAUSE_MS, resolve))
+      await sleep(timers, PAUSE_MS)
     }
   }
 }

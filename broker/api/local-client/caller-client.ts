@@ -2,7 +2,8 @@
 
 import { ClientError, rethrowEncodingError } from '../../../client/errors.ts'
 import type { ClientHost, KafkaClient, RequestOptions } from '../../../client/kafka-client.ts'
-import { abortable, retryAtCoordinator, sleep } from '../../../client/retries.ts'
+import { holdAndSleep, retryAtCoordinator } from '../../../client/retries.ts'
+import { abortable } from '../../../host/scheduling/sleep.ts'
 import type { ApiName, RequestInputOf, ResponseOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 
@@ -66,7 +67,7 @@ export class CallerClient implements KafkaClient {
   }
 
   sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
-    return sleep(this.host, delayMs, signal)
+    return holdAndSleep(this.host, delayMs, signal)
   }
 
   /** This client owns no connection. */

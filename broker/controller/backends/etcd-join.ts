@@ -12,7 +12,7 @@
 
 import type { Disk } from '../../../host/disk.ts'
 import { randomUuid } from '../../../host/random/random-uuid.ts'
-import { pause } from '../../../host/scheduling/sleep.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import { METADATA_LOG } from '../../../storage/file-names.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
@@ -166,7 +166,7 @@ export class EtcdJoin {
       throw new EtcdError('unavailable', `${found}: restore it as "Backup and restore" in docs/guides/etcd.md says`)
     }
     if (clock.monotonic() - this.#outageMs >= ANNOUNCED_WITHIN_MS) return true
-    await pause(timers, RETRY_MS)
+    await sleep(timers, RETRY_MS)
     return false
   }
 
@@ -217,7 +217,7 @@ export class EtcdJoin {
           if (error.reason === 'refused' || error.reason === 'damaged') throw new RegistrationError(error.message)
           outage.failed(error.message)
           this.#outageMs = host.clock.monotonic()
-          await pause(host.timers, RETRY_MS)
+          await sleep(host.timers, RETRY_MS)
         }
       }
     }

@@ -11,7 +11,7 @@
 import { type Disk, DiskError } from '../../../host/disk.ts'
 import type { Host, Timer } from '../../../host/host.ts'
 import type { Address } from '../../../host/network.ts'
-import { pause } from '../../../host/scheduling/sleep.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import type { RequestOf } from '../../../protocol/apis.ts'
 import { replaceFile } from '../../../storage/checkpoint.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
@@ -84,7 +84,7 @@ export class Probation {
   /** After a failure the controller's listener stays open for a while, so that every broker learns of the loss. */
   async close(): Promise<void> {
     this.#end()
-    if (this.#hasFailed) await pause(this.#options.host.timers, HOLD_MS)
+    if (this.#hasFailed) await sleep(this.#options.host.timers, HOLD_MS)
   }
 
   #end(): void {

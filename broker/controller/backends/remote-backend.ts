@@ -1,7 +1,7 @@
 // The metadata is kept by other nodes: Apache Kafka's KRaft controllers, or a Milena with a controller listener. This
 // node has process.roles=broker, has no metadata log, and fetches all of the metadata at each start.
 
-import { pause } from '../../../host/scheduling/sleep.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
 import { controllersOf } from '../../config/controllers.ts'
 import { RegistrationError } from '../../metadata/broker-lifecycle.ts'
@@ -64,7 +64,7 @@ async function waitForClusterId({ config, hostOf, startup, shutdownHooks }: Node
         if (isStopped || !(error instanceof ControllerUnavailable)) throw error
         outage.failed(error.message)
       }
-      await pause(host.timers, RETRY_MS)
+      await sleep(host.timers, RETRY_MS)
     }
   }
   const clusterId = await startup.wait('a controller', () => outage.problem, ask())

@@ -9,7 +9,7 @@
 
 import type { Host } from '../../../host/host.ts'
 import { randomUuid } from '../../../host/random/random-uuid.ts'
-import { pause } from '../../../host/scheduling/sleep.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
@@ -205,7 +205,7 @@ export class Catalog {
     return async (problem) => {
       if (this.#follower.isEnded) throw new CatalogUnavailable(this.problem)
       if (clock.monotonic() >= deadline) throw new CatalogUnavailable(`the catalog is unavailable: ${problem}`)
-      await pause(timers, retryMs)
+      await sleep(timers, retryMs)
       retryMs = Math.min(MAX_RETRY_MS, retryMs * 2)
     }
   }

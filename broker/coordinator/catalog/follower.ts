@@ -7,7 +7,7 @@
 
 import type { Host } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
-import { pause } from '../../../host/scheduling/sleep.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { CorruptBatch } from '../../../protocol/records/errors.ts'
@@ -120,7 +120,7 @@ export class CatalogFollower {
         if (failures >= WARN_FROM_FAILURES && this.#errors.take()) {
           logger.warn('catalog: it cannot be read; retrying', { problem: this.problem })
         }
-        await pause(timers, Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** failures++))
+        await sleep(timers, Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** failures++))
       }
     }
   }

@@ -2,6 +2,7 @@
 // another. Retries while that coordinator is being created, loaded or moved. Source: PersisterStateManager.
 
 import type { Host } from '../../../host/host.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import type { ApiName } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
@@ -130,7 +131,7 @@ export class ShareStateClient {
       if (refused) return refused
       const result = await router.toCoordinator(topic, coordinatorKey(key), call)
       if (!TRANSIENT.has(result.errorCode) || host.clock.monotonic() >= endMs || coordinator.isClosed) return result
-      await new Promise<void>((resolve) => host.timers.after(RETRY_MS, resolve))
+      await sleep(host.timers, RETRY_MS)
     }
   }
 }

@@ -2,7 +2,7 @@
 // with acks=all to any leader. A partition has one batch in flight, and the sends that arrive meanwhile share the next
 // one, so they also share its fsync. The caller authorizes.
 
-import { pause } from '../../../host/scheduling/sleep.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { BatchBuilder, buildBatchWithin, type RecordInput } from '../../../protocol/records/builder.ts'
 import { RECORDS } from '../../../protocol/records/layout.ts'
@@ -175,7 +175,7 @@ export class BrokerProducer {
       // The log gives a reason when it refuses a batch. Any other error may have come after the append.
       mayBeAppended ||= result.errorMessage === null
       if (!RETRIED.has(result.errorCode) || metadata.image.topics.byId(queue.topicId) === undefined) break
-      await pause(host.timers, retryMs)
+      await sleep(host.timers, retryMs)
     }
     // Under the same sequence, the next batch could be dropped as a duplicate of this one.
     if (mayBeAppended) queue.producerId = null

@@ -11,7 +11,7 @@ import { earliestTime } from '../../../host/earliest-time.ts'
 import type { Timer } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
 import { randomUuid } from '../../../host/random/random-uuid.ts'
-import { pause } from '../../../host/scheduling/sleep.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
 import { buildBatchWithin } from '../../../protocol/records/builder.ts'
@@ -97,7 +97,7 @@ export class Mover implements PartitionWatcher {
         if (this.#isStopped) return
         this.#onFailure(error instanceof Error ? error.message : String(error), retryMs)
         this.selector = this.move.newSelector()
-        await pause(this.#parts.host.timers, retryMs)
+        await sleep(this.#parts.host.timers, retryMs)
       }
     }
   }
@@ -213,7 +213,7 @@ export class Mover implements PartitionWatcher {
       const problem = `${what}: ${response === null ? 'no leader responds' : errorName(response.errorCode)}`
       if (response?.errorCode === ErrorCode.FENCED_LEADER_EPOCH) throw new Error(problem)
       this.#onFailure(problem, retryMs)
-      await pause(this.#parts.host.timers, retryMs)
+      await sleep(this.#parts.host.timers, retryMs)
     }
   }
 

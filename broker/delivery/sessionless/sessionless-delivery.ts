@@ -5,6 +5,7 @@
 // A call acquires at one leader at a time, because surplus locks would count as deliveries. A leader that has nothing
 // sends a notification when it has, so a waiting call holds no connection.
 
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { TopicImage } from '../../metadata/image.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
@@ -163,7 +164,7 @@ export class SessionlessDelivery {
       const isUnavailable = results.every((outcome) => outcome === OUTCOME.UNAVAILABLE)
       if (isUnavailable && host.clock.monotonic() < endMs && !this.#isClosed) {
         isRetry = true
-        await new Promise<void>((resolve) => host.timers.after(RETRY_MS, resolve))
+        await sleep(host.timers, RETRY_MS)
         continue
       }
       // An earlier attempt may have been applied, and then the lock is invalid for that reason.

@@ -7,6 +7,7 @@
 
 import type { Host } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { BatchBuilder, buildBatchWithin } from '../../../protocol/records/builder.ts'
@@ -97,7 +98,7 @@ export class DeadLetters {
             error: text,
           })
         }
-        await new Promise<void>((resolve) => timers.after(pauseMs, resolve))
+        await sleep(timers, pauseMs)
         pauseMs = Math.min(MAX_PAUSE_MS, pauseMs * 2)
       }
     }

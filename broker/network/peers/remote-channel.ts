@@ -8,7 +8,7 @@ import { PeerClient, type PeerHost } from '../../../client/connection/peer-clien
 import { PeerError } from '../../../client/connection/peer-error.ts'
 import type { PeerSecurity } from '../../../client/connection/peer-security.ts'
 import type { Address } from '../../../host/network.ts'
-import { pause } from '../../../host/scheduling/sleep.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import {
   type Api,
   apis,
@@ -206,7 +206,7 @@ export class RemoteChannel implements ControllerChannel {
           throw new ControllerUnavailable(`${name} failed: ${problem}`)
         }
       }
-      await pause(timers, RETRY_MS)
+      await sleep(timers, RETRY_MS)
     }
     throw new NotDelivered(`${name} failed: ${problem}`)
   }

@@ -5,6 +5,7 @@
 // New assignments are sent in batches, and a failed request is retried. Source: AssignmentsManager.
 
 import type { Logger, Timers } from '../../../host/host.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 
@@ -50,7 +51,7 @@ export class DirectoryAssignments {
   /** Resolves when the controller has accepted all assignments, or after about `limitMs`. */
   async whenAccepted(limitMs: number): Promise<void> {
     for (let waitedMs = 0; waitedMs < limitMs && this.#waiting.size > 0 && !this.#isStopped; waitedMs += COLLECT_MS) {
-      await new Promise<void>((resolve) => this.#timers.after(COLLECT_MS, resolve))
+      await sleep(this.#timers, COLLECT_MS)
     }
   }
 

@@ -1,7 +1,7 @@
 // The access token with which this node logs in by OAUTHBEARER: from the provider's token endpoint, or from a file that
 // somebody else keeps fresh. Source: HttpJwtRetriever.
 
-import { pause } from '../../../host/scheduling/sleep.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import { Endpoint, EndpointError, type Form, jsonObject } from './endpoint.ts'
 import type { SaslSettings } from './settings.ts'
 import { type TokenHost, tokenRequest } from './token-request.ts'
@@ -72,7 +72,7 @@ export class AccessTokens {
         const mayRetry = (this.#last?.expiresAtMs ?? 0) <= clock.now() && clock.monotonic() + delayMs < untilMs
         if (!(error instanceof EndpointError && error.isTransient && mayRetry)) throw error
       }
-      await pause(timers, delayMs)
+      await sleep(timers, delayMs)
     }
   }
 

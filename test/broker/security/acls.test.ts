@@ -12,7 +12,7 @@ import { newRecord } from '../../../broker/metadata/records.ts'
 import { Access } from '../../../broker/security/acl/access.ts'
 import { Authorizer } from '../../../broker/security/acl/authorizer.ts'
 import { NO_AUDIT } from '../../../broker/security/audit/audit.ts'
-import { pause } from '../../../host/scheduling/sleep.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import { PERMISSION } from '../../../protocol/acl.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { METADATA_TOPIC_ID } from '../../../protocol/internal-topics.ts'
@@ -28,8 +28,8 @@ async function start(t: Test, properties = {}) {
   t.teardown(() => world.stop())
   const admin = await logIn(await world.connect(), 'admin')
   const alice = await logIn(await world.connect(), 'alice')
-  const sleep = (ms: number) => world.simulation.complete(pause(world.node.host.timers, ms))
-  return { world, admin, alice, sleep }
+  const advance = (ms: number) => world.simulation.complete(sleep(world.node.host.timers, ms))
+  return { world, admin, alice, advance }
 }
 
 async function topicNames(client: Client): Promise<string[]> {
@@ -100,12 +100,12 @@ t.test('a host matches in any spelling, and by CIDR block', async (t) => {
 })
 
 t.test('a fetch and a share fetch that are waiting get no records after a revocation', async (t) => {
-  const { world, admin, alice, sleep } = await start(t)
+  const { world, admin, alice, advance } = await start(t)
   const topicId = await admin.createTopic('orders')
   await grant(admin, allow('read', 'topic', 'orders'), allow('read', 'group', 'g'))
   await alice.request('FindCoordinator', 4, { coordinatorKeys: ['g'] })
   await admin.request('FindCoordinator', 6, { keyType: 2, coordinatorKeys: [`g:${topicId}:0`] })
-  await sleep(1000)
+  await advance(1000)
   const member = { groupId: 'g', memberId: 'm' }
   await alice.request('ShareGroupHeartbeat', 1, { ...member, memberEpoch: 0, subscribedTopicNames: ['orders'] })
   const partitions = [{ partition: 0, fetchOffset: 0n, partitionMaxBytes: 1000 }]
@@ -115,7 +115,7 @@ t.test('a fetch and a share fetch that are waiting get no records after a revoca
   const topics = [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [] }] }]
   const share = { ...member, ...wait, maxRecords: 10, batchSize: 10, forgottenTopicsData: [] }
   const sharing = sharer.send('ShareFetch', 1, { ...share, shareSessionEpoch: 0, topics })
-  await sleep(1000)
+  await advance(1000)
   await revoke(admin, 'orders')
   await admin.produce('orders', batchOf(['secret']))
   const next = () => sharer.request('ShareFetch', 1, { ...share, shareSessionEpoch: 1, topics: [] })
@@ -130,7 +130,7 @@ t.test('a fetch and a share fetch that are waiting get no records after a revoca
 })
 
 t.test('a regular expression matches only the topics that the member may describe', async (t) => {
-  const { admin, alice, sleep } = await start(t)
+  const { admin, alice, advance } = await start(t)
   const visible = await admin.createTopic('a-visible')
   await admin.createTopic('a-hidden')
   await grant(admin, allow('read', 'topic', 'a-visible'), allow('read', 'group', 'g'))
@@ -138,7 +138,7 @@ t.test('a regular expression matches only the topics that the member may describ
   const member = { groupId: 'g', memberId: 'm', rebalanceTimeoutMs: 60_000, subscribedTopicRegex: 'a-.*' }
   let [memberEpoch, assigned] = [0, [] as string[]]
   for (let round = 0; round < 20 && assigned.length === 0; round++) {
-    await sleep(1000)
+    await advance(1000)
     const response = await alice.request('ConsumerGroupHeartbeat', 1, { ...member, memberEpoch, topicPartitions: [] })
     memberEpoch = response.memberEpoch
     assigned = response.assignment?.topicPartitions.map(({ topicId }) => topicId) ?? []
@@ -147,11 +147,11 @@ t.test('a regular expression matches only the topics that the member may describ
 })
 
 t.test('the broker creates and writes nothing on behalf of a client that could not do so itself', async (t) => {
-  const { world, admin, alice, sleep } = await start(t)
+  const { world, admin, alice, advance } = await start(t)
   await admin.createTopic('input')
   await grant(admin, allow('describe', 'topic', '*'), allow('all', 'group', 'app'))
   await alice.request('FindCoordinator', 4, { coordinatorKeys: ['app'] })
-  await sleep(1000)
+  await advance(1000)
   const changelog = { name: 'app-changelog', partitions: 0, replicationFactor: 0, topicConfigs: [] }
   const none = { sourceTopicRegex: [], repartitionSinkTopics: [], repartitionSourceTopics: [], copartitionGroups: [] }
   const subtopologies = [{ subtopologyId: '0', sourceTopics: ['input'], stateChangelogTopics: [changelog], ...none }]
@@ -163,7 +163,7 @@ t.test('the broker creates and writes nothing on behalf of a client that could n
     })
     await alice.request('Metadata', 4, { topics: [{ name: 'auto' }] })
     const deadLetters = await setConfig(alice, RESOURCE.group, 'app', 'errors.deadletterqueue.topic.name', 'dlq.app')
-    await sleep(1000)
+    await advance(1000)
     const isTold = status?.some(({ statusDetail }) => statusDetail.includes('Unauthorized to CREATE on topics app-'))
     return [isTold, deadLetters, await topicNames(admin)]
   }

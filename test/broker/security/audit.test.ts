@@ -6,7 +6,7 @@ import { formatRecord, parseRecord } from '../../../broker/security/audit/record
 import { WINDOW_MS } from '../../../broker/security/audit/repeats.ts'
 import { SPOOL_FILE } from '../../../broker/security/audit/spool.ts'
 import { verifyAuditLog } from '../../../broker/security/audit/verify.ts'
-import { pause } from '../../../host/scheduling/sleep.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import type { Simulation } from '../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { AUDIT_TOPIC, CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
@@ -18,8 +18,8 @@ import { allow, grant, SECURED, setConfig } from './secured.ts'
 const AUDITED = { 'milena.audit.enable': 'true' }
 const DENIED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
 
-const sleep = (simulation: Simulation, ms: number) =>
-  simulation.complete(pause(simulation.node('client').host.timers, ms))
+const advance = (simulation: Simulation, ms: number) =>
+  simulation.complete(sleep(simulation.node('client').host.timers, ms))
 
 async function readLines(client: Client): Promise<string[]> {
   const lines: string[] = []
@@ -37,7 +37,7 @@ const recordsOf = (lines: readonly string[], event: string) =>
 async function start(t: Test, properties = {}): Promise<SimulatedBroker> {
   const world = await SimulatedBroker.start(t, { ...AUDITED, ...properties })
   t.teardown(() => world.stop())
-  await sleep(world.simulation, 1000)
+  await advance(world.simulation, 1000)
   return world
 }
 
@@ -55,7 +55,7 @@ t.test('operations, denials and failed logins are recorded, without secrets or m
   await admin.request('AlterUserScramCredentials', 0, { deletions: [{ name: 'x', mechanism: 1 }], upsertions })
   for (let count = 0; count < 5; count++) await alice.produce('orders', batchOf(['hunter2']))
   await t.rejects(logIn(await world.connect(), 'alice', 'hunter2'))
-  await sleep(world.simulation, WINDOW_MS + 1000)
+  await advance(world.simulation, WINDOW_MS + 1000)
   const lines = await readLines(admin)
   t.notMatch(lines.join(), /hunter2|-secret|\u2028/)
   const [created, , acl] = recordsOf(lines, 'operation')
@@ -100,7 +100,7 @@ t.test('a flood of different denials is summarized', async (t) => {
   const world = await start(t, SECURED)
   const alice = await logIn(await world.connect(), 'alice')
   await alice.request('Metadata', 4, { topics: Array.from({ length: 3000 }, (_, index) => ({ name: `t${index}` })) })
-  await sleep(world.simulation, WINDOW_MS + 1000)
+  await advance(world.simulation, WINDOW_MS + 1000)
   const denials = recordsOf(await readLines(await logIn(await world.connect(), 'admin')), 'denial')
   t.strictSame([denials.length, denials.at(-1).count, denials.at(-1).principal], [101, 2900, 'User:alice'])
 })
@@ -161,7 +161,7 @@ for (const [who, properties] of Object.entries({ 'a super user': SECURED, 'a cli
     }
     for (const [key, value] of Object.entries(defaults))
       t.equal(await setConfig(client, RESOURCE.broker, '', key, value), 0)
-    await sleep(world.simulation, 120_000)
+    await advance(world.simulation, 120_000)
     const lines = await readLines(client)
     t.equal(recordsOf(lines, 'outcome').length, 4)
     t.has(await verifyAuditLog(lines), { isIntact: true, chains: [{ firstSequence: 0 }] })
@@ -174,11 +174,11 @@ t.test('the chain continues through crashes, and no operation takes effect unrec
     const client = await world.connect()
     const topics = [{ name: `t${round}`, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }]
     const creation = client.send('CreateTopics', 7, { topics, validateOnly: false })
-    await (round % 2 === 0 ? world.simulation.complete(creation) : sleep(world.simulation, round))
+    await (round % 2 === 0 ? world.simulation.complete(creation) : advance(world.simulation, round))
     world.node.crash()
     await world.restart()
   }
-  await sleep(world.simulation, 1000)
+  await advance(world.simulation, 1000)
   const client = await world.connect()
   const lines = await readLines(client)
   const recorded = recordsOf(lines, 'operation').map(({ resources }) => resources[0].topic)
@@ -202,7 +202,7 @@ t.test('operations go on while the spool file cannot be written, and their recor
   await client.createTopic('after')
   world.node.crash()
   await world.restart()
-  await sleep(world.simulation, 1000)
+  await advance(world.simulation, 1000)
   const lines = await readLines(await world.connect())
   const recorded = recordsOf(lines, 'operation').map(({ resources }) => resources[0].topic)
   t.strictSame([...new Set(recorded)], ['during', 'after'])
@@ -217,10 +217,10 @@ t.test('records wait in a bounded file until the topic exists, and every node wr
   for (let count = 0; count < 40; count++) await first.request('DeleteGroups', 2, { groupsNames: ['g'.repeat(900)] })
   await cluster.stop(1)
   for (const id of [1, 2]) await cluster.start(id)
-  await sleep(cluster.simulation, 20_000)
+  await advance(cluster.simulation, 20_000)
   const second = await cluster.connect(2)
   await second.createTopic('forwarded')
-  await sleep(cluster.simulation, 1000)
+  await advance(cluster.simulation, 1000)
   const { topics } = await second.request('Metadata', 12, { topics: [{ name: AUDIT_TOPIC }] })
   const lines = await readLines(await cluster.connect(topics[0]!.partitions[0]!.leaderId))
   const ofGroups = lines.filter((line) => line.includes('"api":"DeleteGroups"')).length
@@ -280,7 +280,7 @@ t.test('neither padding nor a flood of requests keeps an operation out of the lo
 
   const flood = [await deletion(names(100)), await deletion(names(100)), await deletion(['orders'])]
   await world.simulation.complete(Promise.all(flood.map((send) => send())))
-  await sleep(world.simulation, 1000)
+  await advance(world.simulation, 1000)
   const lines = await readLines(client)
   const deletions = recordsOf(lines, 'operation').filter(({ api }) => api === 'DeleteTopics')
   t.equal(deletions.filter(({ resources }) => resources[0].topic === 'orders').length, 1)

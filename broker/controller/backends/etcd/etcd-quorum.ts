@@ -4,7 +4,7 @@
 
 import type { Host } from '../../../../host/host.ts'
 import { randomUuid } from '../../../../host/random/random-uuid.ts'
-import { pause } from '../../../../host/scheduling/sleep.ts'
+import { sleep } from '../../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
@@ -228,7 +228,7 @@ export class EtcdQuorum implements Quorum {
       } catch (error) {
         if (!(error instanceof EtcdError) || error.reason !== 'unavailable' || isLate()) throw error
       }
-      await pause(timers, RETRY_MS)
+      await sleep(timers, RETRY_MS)
     }
     throw new EtcdError('refused', 'the log in etcd has changed: another node has taken over, or etcd was restored')
   }

@@ -10,7 +10,7 @@ import { planDrain, planRebalance } from '../../../../client/admin/plans.ts'
 import { startReassignments } from '../../../../client/admin/reassignments.ts'
 import { comparePartitions } from '../../../../client/partitions.ts'
 import { addedReplicas, type Move } from '../../../../client/planner/layout.ts'
-import { Backoff } from '../../../../client/retries.ts'
+import { Retries } from '../../../../client/retries.ts'
 import type { Caller } from '../../../caller.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { type Route, route } from '../../../http/route.ts'
@@ -154,9 +154,9 @@ const stillThrottled = () =>
 
 /** Moves that began before the removal would keep the last throttle. */
 async function lastThrottleRemoved({ services: { catalog, host } }: AdminContext): Promise<void> {
-  const backoff = new Backoff(host)
+  const retries = new Retries(host)
   await catalog.sync()
   while (catalog.get(THROTTLES, THROTTLE_KEY) !== undefined) {
-    if (!(await backoff.wait())) throw stillThrottled()
+    if (!(await retries.wait())) throw stillThrottled()
   }
 }

@@ -14,7 +14,7 @@ import { ClientError } from '../../../../../client/errors.ts'
 import type { KafkaClient } from '../../../../../client/kafka-client.ts'
 import { partitionKey } from '../../../../../client/partitions.ts'
 import type { Move } from '../../../../../client/planner/layout.ts'
-import { sleep } from '../../../../../client/retries.ts'
+import { holdAndSleep } from '../../../../../client/retries.ts'
 import type { Named } from '../../../../caller.ts'
 import { ServiceError } from '../../../../errors.ts'
 import type { ApiFailure } from '../../../../http/failure.ts'
@@ -123,7 +123,7 @@ async function watch(context: InstanceContext, instanceId: string, taskId: strin
     for (;;) {
       const instance = context.store.get(instanceId)
       if (instance === undefined || isEnding(instance) || runningTask(instance)?.id !== taskId) return
-      await sleep(host, POLL_INTERVAL_MS, stopped)
+      await holdAndSleep(host, POLL_INTERVAL_MS, stopped)
       await settleReassignments(context, instance)
     }
   } catch (error) {

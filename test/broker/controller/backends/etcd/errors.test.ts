@@ -4,7 +4,7 @@ import t from 'tap'
 import { etcdEndpoints } from '../../../../../broker/config/etcd.ts'
 import { EtcdClient } from '../../../../../broker/controller/backends/etcd/client.ts'
 import { outcomeOf } from '../../../../../broker/controller/backends/etcd/response.ts'
-import { pause } from '../../../../../host/scheduling/sleep.ts'
+import { sleep } from '../../../../../host/scheduling/sleep.ts'
 import { simulate } from '../../../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
 import { seed } from '../../../../host/implementations.ts'
@@ -21,7 +21,7 @@ async function connected(members = 1) {
   const client = new EtcdClient(host, etcdEndpoints(etcd.endpoints.split(',')), { login: LOGIN })
   await simulation.run(1)
   const read = () => client.txn([], [{ get: '/a' }])
-  return { simulation, etcd, client, read, sleep: (ms: number) => pause(host.timers, ms) }
+  return { simulation, etcd, client, read, sleep: (ms: number) => sleep(host.timers, ms) }
 }
 
 const disturbances = (cluster: EtcdCluster) =>

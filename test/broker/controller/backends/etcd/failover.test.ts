@@ -5,7 +5,7 @@ import { etcdEndpoints } from '../../../../../broker/config/etcd.ts'
 import { EtcdClient } from '../../../../../broker/controller/backends/etcd/client.ts'
 import { LeaseBackoff } from '../../../../../broker/controller/backends/etcd/lease-backoff.ts'
 import { fetchRequest } from '../../../../../broker/metadata/fetch-messages.ts'
-import { pause } from '../../../../../host/scheduling/sleep.ts'
+import { sleep } from '../../../../../host/scheduling/sleep.ts'
 import { simulate } from '../../../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../../../protocol/error-codes.ts'
 import { Authority, pemProperties } from '../../../../harness/certificates.ts'
@@ -25,7 +25,7 @@ t.test('the model passes the suite of a real etcd, with one member down', async 
   await simulation.run(1)
   etcd.kill(['etcd1'])
   for (const [name, check] of Object.entries(etcdSuite)) {
-    await t.resolves(simulation.complete(check({ client, sleep: (ms) => pause(host.timers, ms) })), name)
+    await t.resolves(simulation.complete(check({ client, sleep: (ms) => sleep(host.timers, ms) })), name)
   }
 })
 
