@@ -2,6 +2,7 @@
 
 import { parseArgs } from 'node:util'
 import { isNodeCount, MAX_NODE_COUNT } from '../broker/config/local-cluster.ts'
+import { BROKER_OPTIONS } from './option-table.ts'
 
 /** A mistake that the operator can correct. It ends the command with exit code 2. */
 export class UsageError extends Error {
@@ -106,21 +107,7 @@ function parseServe(values: Values, rest: readonly string[]): ServeCommand {
 }
 
 function parseWords(words: readonly string[]) {
-  return parseArgs({
-    args: [...words],
-    allowPositionals: true,
-    options: {
-      listen: { type: 'string' },
-      service: { type: 'string' },
-      data: { type: 'string' },
-      nodes: { type: 'string' },
-      metadata: { type: 'string' },
-      config: { type: 'string', multiple: true },
-      override: { type: 'string', multiple: true },
-      help: { type: 'boolean', short: 'h' },
-      version: { type: 'boolean', short: 'v' },
-    },
-  })
+  return parseArgs({ args: [...words], allowPositionals: true, options: BROKER_OPTIONS })
 }
 
 function parseProperty(word: string): [key: string, value: string] {

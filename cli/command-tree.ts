@@ -2,8 +2,8 @@
 
 import { Command, Option } from 'commander'
 import { commands } from './commands/table.ts'
-import { DEFAULT_BOOTSTRAP, DEFAULT_SERVICE } from './connection/settings.ts'
 import type { Context } from './context.ts'
+import { CLIENT_OPTIONS } from './option-table.ts'
 import { repeated } from './options.ts'
 import { escapeControlsInLines } from './output/escape.ts'
 
@@ -15,13 +15,11 @@ export async function commandTree(noun: string | undefined, context: Context): P
     .configureOutput({ outputError: (text, write) => write(escapeControlsInLines(text.replace(/^error:/, 'milena:'))) })
     .helpOption('-h, --help', 'Show this help')
     .showHelpAfterError('Add --help to see the usage.')
-    .option('-b, --bootstrap <host:port>', `Kafka addresses, separated by commas (default: ${DEFAULT_BOOTSTRAP})`)
-    .addOption(new Option('--bootstrap-server <host:port>').hideHelp())
-    .option('--service <url>', `URL of the REST API (default: ${DEFAULT_SERVICE})`)
-    .option('--profile <profile>', 'Take addresses and credentials from this profile')
-    .option('--command-config <file>', "A Kafka client's .properties file, for TLS and SASL")
-    .option('-X <name=value>', 'A setting for this run; milena profiles set --help lists them', repeated(String))
-    .option('--json', 'JSON instead of text')
+  for (const { names, value, summary, isRepeatable } of CLIENT_OPTIONS) {
+    const option = new Option(names.join(', ') + (value === undefined ? '' : ` <${value}>`), summary)
+    if (isRepeatable) option.argParser(repeated(String))
+    root.addOption(option.hideHelp(summary === undefined))
+  }
   root.on('option:bootstrap-server', (value) => root.setOptionValue('bootstrap', value))
   root.hook('preAction', (_root, command) => {
     context.options = command.optsWithGlobals()

@@ -1,11 +1,15 @@
 // Tells the commands that run brokers (arguments.ts) from the client commands (program.ts), without loading either.
 
-const BROKER_VALUE_OPTIONS = ['--listen', '--service', '--data', '--nodes', '--metadata', '--config', '--override']
-const CLIENT_VALUE_OPTIONS = ['-b', '--bootstrap', '--bootstrap-server', '--profile', '--command-config', '-X']
+import { BROKER_OPTIONS, CLIENT_OPTIONS } from './option-table.ts'
+
+const brokerValueOptions = Object.entries(BROKER_OPTIONS)
+  .filter(([, { type }]) => type === 'string')
+  .map(([name]) => `--${name}`)
+const clientValueOptions = CLIENT_OPTIONS.filter(({ value }) => value !== undefined).flatMap(({ names }) => names)
 
 /** The words that are neither options nor the values of the options that may precede a verb. */
 export function plainWords(words: readonly string[]): string[] {
-  const takesValue = (word = '') => BROKER_VALUE_OPTIONS.includes(word) || CLIENT_VALUE_OPTIONS.includes(word)
+  const takesValue = (word = '') => brokerValueOptions.includes(word) || clientValueOptions.includes(word)
   return words.filter((word, index) => !word.startsWith('-') && !takesValue(words[index - 1]))
 }
 
@@ -16,6 +20,7 @@ export function isClientCommand(words: readonly string[]): boolean {
   if (noun !== 'cluster') return true
   // `milena cluster` without a verb starts brokers. Its other words are properties and the name of a file.
   if (verb !== undefined && !/[=./\\]/.test(verb)) return true
-  const clientOptions = [...CLIENT_VALUE_OPTIONS, '--json', '--help', '-h']
-  return words.some((word) => clientOptions.includes(word.split('=')[0]!))
+  const clientOptions = [...CLIENT_OPTIONS.flatMap(({ names }) => names), '--help', '-h']
+  const options = words.map((word) => word.split('=')[0]!)
+  return options.some((option) => clientOptions.includes(option) && !brokerValueOptions.includes(option))
 }

@@ -5,8 +5,9 @@ import type { Host } from '../../host/host.ts'
 import type { Address } from '../../host/network.ts'
 import type { TlsClientOptions } from '../../host/tls.ts'
 import { UsageError } from '../arguments.ts'
+import { DEFAULT_BOOTSTRAP } from '../option-table.ts'
 import { ClientFile, type Surroundings } from './client-file.ts'
-import { checkSetting, DEFAULT_BOOTSTRAP, parseBootstrap, type Settings } from './settings.ts'
+import { checkSetting, parseBootstrap, type Settings } from './settings.ts'
 
 export interface KafkaTarget {
   readonly bootstrap: readonly Address[]

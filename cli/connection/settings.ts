@@ -2,9 +2,8 @@
 
 import type { Address } from '../../host/network.ts'
 import { UsageError } from '../arguments.ts'
+import { DEFAULT_BOOTSTRAP, DEFAULT_SERVICE } from '../option-table.ts'
 
-export const DEFAULT_BOOTSTRAP = '127.0.0.1:9092'
-export const DEFAULT_SERVICE = 'http://127.0.0.1:9292'
 export const MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER']
 
 /** A `secret` is never taken from the command line, where other users can see it, and never printed. */

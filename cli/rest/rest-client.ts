@@ -4,9 +4,10 @@
 //   const { queues } = await rest.call<QueueList>('GET', `${await rest.projectPath()}/queues`, { query: { name } })
 
 import { UsageError } from '../arguments.ts'
-import { DEFAULT_SERVICE, parseBootstrap, type Settings } from '../connection/settings.ts'
+import { parseBootstrap, type Settings } from '../connection/settings.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
+import { DEFAULT_SERVICE } from '../option-table.ts'
 import { type HttpCall, HttpService, RestFailure } from './http.ts'
 import { type Project, usualProject } from './keystone.ts'
 import { findSession, type SessionSource } from './sessions.ts'
