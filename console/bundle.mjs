@@ -1,4 +1,4 @@
-// Bundles the console. cli/build.mjs replaces this module by its result, so only a broker that runs from the source
+// Bundles the console. scripts/build.mjs replaces this module by its result, so only a broker that runs from the source
 // calls it, at the first request for the console. Plain JavaScript, because the build runs on any Node.
 
 import { createHash } from 'node:crypto'

@@ -6,11 +6,17 @@ import { join } from 'node:path'
 
 const built = new Map<string, readonly string[]>()
 
-/** Node's arguments that run the command of a checkout. One of before there was a build runs from its source. */
+/** Older checkouts have the script in cli/, and the oldest have none. */
+export function buildScriptOf(checkout: string): string {
+  const script = join(checkout, 'scripts', 'build.mjs')
+  return existsSync(script) ? script : join(checkout, 'cli', 'build.mjs')
+}
+
+/** Node's arguments that run the command of a checkout. A checkout without a build script runs from its source. */
 export function milenaCommand(checkout: string): readonly string[] {
   let command = built.get(checkout)
   if (command === undefined) {
-    const build = join(checkout, 'cli', 'build.mjs')
+    const build = buildScriptOf(checkout)
     if (existsSync(build)) execFileSync(process.execPath, [build])
     command = existsSync(build) ? [join(checkout, 'dist', 'cli', 'milena.js')] : sourceCommand(checkout)
     built.set(checkout, command)

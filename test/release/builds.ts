@@ -2,6 +2,7 @@
 
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { buildScriptOf } from '../clients/built.ts'
 import { cacheDir } from '../clients/cache.ts'
 import { Child, run, until } from '../clients/harness.ts'
 
@@ -38,7 +39,7 @@ export async function buildRelease(release: keyof typeof RELEASES): Promise<stri
 }
 
 export async function build(checkout: string): Promise<void> {
-  await run(process.execPath, [join(checkout, 'cli', 'build.mjs'), '--package'])
+  await run(process.execPath, [buildScriptOf(checkout), '--package'])
 }
 
 export const commandOf = (checkout: string) => join(checkout, 'dist', 'cli', 'milena.js')

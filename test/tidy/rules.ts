@@ -82,7 +82,7 @@ const coordinatorArrows: Readonly<Record<string, readonly string[]>> = {
 const modules: Readonly<Record<string, readonly string[]>> = {
   '@node-rs/crc32': ['protocol/records'],
   'crc-32/crc32c.js': ['protocol/records'],
-  esbuild: ['cli/build.mjs', 'console/bundle.mjs', 'bench/load/preload.ts'],
+  esbuild: ['scripts/build.mjs', 'console/bundle.mjs', 'bench/load/preload.ts'],
   preact: ['console'],
   'preact/hooks': ['console'],
   '@preact/signals': ['console'],

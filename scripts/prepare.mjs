@@ -16,7 +16,7 @@ const isOwnProject = project !== undefined && existsSync(project) && realpathSyn
 if (!isOwnProject) {
   // npm installs the development dependencies of a git clone, but not those of a folder.
   if (!existsSync(join(root, 'node_modules', 'esbuild'))) await import('./ensure-installed.mjs')
-  run('cli/build.mjs', '--package')
+  run('scripts/build.mjs', '--package')
   run('node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json')
 }
 
