@@ -1,24 +1,24 @@
 #!/usr/bin/env node
-// Where the process begins, and all that is asked of V8. Plain JavaScript, for what is run from source: to strip the
-// types of a single file Node loads its whole TypeScript compiler (15 MB that stay, 50 ms); every other file comes out
-// of the compile cache, which keeps it stripped and compiled. Where the cache is cold or cannot be written, the start
-// takes longer, and nothing is said. `npm start` and the package run what build.mjs makes of it.
+// The entry point of the `milena` command, and the only place that sets V8's flags. `npm start` and the package run the
+// bundle that scripts/build.mjs makes of it.
 //
-//   begin    nothing is optimised while modules load: the one thing that gets hot is Node's module loader, and for its
-//            sake the optimising compilers would be paged in (7 MB that stay). One thread collects, also later: with
-//            helpers each step lasts until the last of them has had its turn of a busy processor. Of 5,000 records a
-//            second the slowest thousandth waited 13 ms with them, and waits 6 without; while ten thousand connect, 48
-//            collections of the young generation take 150 and 247 ms in all, 163 and 390 with them
-//   loaded   V8 optimises: an empty broker starts as fast and as small without, one with 5,000 partitions takes 2.9 s
-//            instead of 6.7
-//   settle   a second after the broker is up: the cache is written if it was cold, and the heap gets room to grow. With
-//            V8's own 2 MB above what lives it would collect nine times in the first three seconds of load, and what no
-//            collection found in use would be compiled anew. Of 5,000 records a second the slowest hundredth waits
-//            6 ms instead of 9. A heap that is large gets less: that is looked at every second
-//   collect  after the first second in which little was asked of the broker: what loading left behind is collected,
-//            which also shrinks the young generation (8 MB). Again after such a second when the heap has grown since:
-//            V8 keeps what a load has made it take (270 MB resident, 120 after). It takes 40 ms, in which nobody is
-//            answered; under load V8 collects by itself, in steps
+// This file is plain JavaScript for the sake of runs from the source. To strip the types of even one file, Node loads
+// its TypeScript compiler (15 MB, 50 ms). All later files come stripped from the compile cache, which this file
+// enables. If the cache is cold or cannot be written, the start is only slower.
+//
+// A broker's process goes through four phases:
+//
+//   begin    The optimising compilers are off while modules load. Only Node's module loader would get hot, and they
+//            would take 7 MB for it. Garbage collection uses one thread from here on, because parallel collection
+//            waits for helper threads that have no free core. At 5,000 records per second, this lowers the p99.9
+//            latency from 13 ms to 6 ms.
+//   loaded   The optimising compilers are on again. A broker with 5,000 partitions then starts in 2.9 s, not 6.7 s.
+//   settle   One second after the broker is up, the compile cache is written and the heap gets room to grow. With V8's
+//            default of 2 MB, the first three seconds of load cause nine collections, which also discard bytecode. At
+//            5,000 records per second, the room lowers the p99 latency from 9 ms to 6 ms. A large heap gets less room.
+//   collect  After the first idle second, a full collection frees what loading left behind (8 MB). It is repeated in
+//            an idle second whenever the heap has grown, because V8 keeps the memory of a past load (270 MB resident
+//            before, 120 MB after). It blocks requests for 40 ms, so it never runs under load.
 //
 // The flags are those of Node 24. Node 22 has other defaults (Maglev is off) and keeps them.
 
@@ -29,7 +29,7 @@ import { runInNewContext } from 'node:vm'
 
 const SETTLE_AFTER_MS = 1_000
 const GROWN_BY = 32 * 1024 * 1024
-/** Of a second. */
+/** A second counts as idle if the event loop was busy for less than this share of it. */
 const MAX_IDLE_UTILIZATION = 0.05
 /** Not --no-parallel-marking: V8 ends the process over that one when it is set while it runs. */
 const ONE_THREAD_COLLECTS = [
@@ -39,9 +39,9 @@ const ONE_THREAD_COLLECTS = [
   '--no-parallel-compaction',
   '--no-parallel-pointer-update',
 ]
-/** Percent of what lived at the last collection, garbage included. */
+/** How far the heap may grow before the next collection, in percent of its size after the last one. */
 const GROWTH = { ofSmallHeap: 200, ofLargeHeap: 50 }
-/** Taken, not used: while 10,000 clients connect again and again a collection leaves 20 MB or 80, as it happens. */
+/** Compared with the allocated size. The used size varies from 20 to 80 MB while 10,000 clients reconnect. */
 const LARGE_HEAP_SIZE = 96 * 1024 * 1024
 const nodeVersion = Number.parseInt(process.versions.node, 10)
 const COMPILERS = nodeVersion >= 24 ? ['opt', 'maglev'] : []

@@ -1,17 +1,16 @@
-// What `npm start` runs and npm publishes: the whole broker in one file. Node and V8 take their time and memory by the
-// module rather than by the byte: 543 modules start with 260 ms of CPU and idle at 76 MB, the one file with 125 ms and
-// 66 MB. See docs/internals/decisions/start-up.md.
+// Bundles the source into dist/, which `npm start` runs and npm publishes. Node spends time and memory per module
+// rather than per byte, so a bundle starts faster and idles smaller. See docs/internals/decisions/start-up.md.
 //
-// Runs before every start (0.2 s), so what is built is never older than the source, and no stamp has to say so. A
-// broker that starts meanwhile reads whole files: they are replaced, and only where they differ.
+// `npm start` runs this script every time, so its bundle is never older than the source. Files are replaced atomically
+// and only if they differ, so a broker that starts during a build never reads a partial file.
 //
 //   dist/cli/milena.js      the command
 //   dist/cli/program.cjs    its client commands
 //   dist/broker/index.js    the library
-//   dist/chunks/            what both share; the broker, which `milena --help` does not load; the console
+//   dist/chunks/            the code that both share, and the parts that are loaded on first use
 //
-// With --package also the library as CommonJS, with types of that kind, for who cannot load ES modules: Jest, as it
-// comes.
+// With --package, it also builds the library as CommonJS with matching types. Jest needs that, because by default it
+// cannot load ES modules.
 //
 //   dist/broker/index.cjs, index.d.cts
 
