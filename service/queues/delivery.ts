@@ -135,10 +135,10 @@ export async function acknowledge(
     const { groupId, topicId } = handle?.subscription ?? {}
     const isOwn = handle !== null && groupId === subscription.groupId && topicId === subscription.topicId
     // No state has the epoch -1, so the leader treats a forged or foreign handle like an expired one.
-    const lease = isOwn ? handle.lease : { ...first.lease, offset: -1, stateEpoch: -1 }
-    return { ...lease, isSuccess: entries[at]!.isSuccess }
+    const lock = isOwn ? handle.lock : { ...first.lock, offset: -1, stateEpoch: -1 }
+    return { ...lock, isSuccess: entries[at]!.isSuccess }
   })
-  const outcomes = await context.services.sessionless.acknowledge(subscription, sessionless)
+  const outcomes = await context.services.sessionless.acknowledge(subscription, locks)
   if (outcomes[0] === OUTCOME.INVALID) throw new QueueError('invalid-handle')
   if (outcomes[0] === OUTCOME.UNAVAILABLE) {
     throw unavailable('The acknowledgement may not be stored. If it is not, the messages are delivered again.')

@@ -30,7 +30,6 @@ const EXCEPTIONS: readonly (readonly [string, string])[] = [
   ['broker/assembly', 'service'],
   // The service serves the console's files.
   ['service/api/console', 'console/bundle.mjs'],
-  ['cli', 'console'],
   ['service/identity', 'service/http'],
   ['service/instances', 'service/api'],
   ['service/instances', 'service/http'],
