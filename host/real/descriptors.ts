@@ -32,6 +32,8 @@ export class DescriptorBudget implements FileDescriptors {
   #usedCount = 0
   /** Files and probes. */
   #fileCount = 0
+  /** Counted files that the thread pool opens and closes, so that the system may or may not have them at any moment. */
+  #backgroundCount = 0
   readonly #shedders = new Set<() => boolean>()
 
   get acceptsConnections(): boolean {
@@ -62,6 +64,16 @@ export class DescriptorBudget implements FileDescriptors {
     if (use !== 'connection') this.#fileCount--
   }
 
+  /** Counts a file that the thread pool is about to open. The result is called once the file is closed. */
+  openInBackground(): () => void {
+    this.#backgroundCount++
+    this.opened('file')
+    return () => {
+      this.#backgroundCount--
+      this.closed('file')
+    }
+  }
+
   /** An open has failed with EMFILE or ENFILE. True: descriptors were freed, so it is worth another attempt. */
   reclaim(): boolean {
     const before = this.#fileCount
@@ -86,7 +98,9 @@ export class DescriptorBudget implements FileDescriptors {
   /** Takes the limit and the count from Linux. */
   recount(): void {
     try {
-      this.#usedCount = statSync('/proc/self/fd').size || readdirSync('/proc/self/fd').length - 1
+      const count = statSync('/proc/self/fd').size || readdirSync('/proc/self/fd').length - 1
+      // A count that lacks the background files would drop too far when they close, and admit too many clients.
+      this.#usedCount = this.#backgroundCount === 0 ? count : Math.max(count, this.#usedCount)
       const limit = /^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1]
       this.limit = limit === undefined ? Number.POSITIVE_INFINITY : Number(limit)
     } catch (error) {

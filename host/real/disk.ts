@@ -207,9 +207,9 @@ export class RealDisk implements Disk {
       setImmediate(done, null)
       return
     }
-    descriptors.opened('file')
+    const onClosed = descriptors.openInBackground()
     const ended = (error: Error | null): void => {
-      descriptors.closed('file')
+      onClosed()
       done(error === null ? null : diskError(path, error))
     }
     const start = (mayRetry: boolean): void => {

@@ -70,7 +70,13 @@ t.test('a broker short of descriptors closes idle files, then refuses clients, a
   t.ok(await eventually(() => /connection refused .*open files \(ulimit -n\)/.test(broker.log())), 'logs the refusal')
   t.strictSame(await readiness(), { status: 503, text: 'too many open files: new connections are refused' })
   t.strictSame(await produceToAll(producer), accepted(1n), 'a connected client is still served')
-  t.equal((await fetch(`${broker.printed.rest}/v3`)).status, 200, 'Kafka clients leave room for the REST API')
+  // The service may still be loading its modules, whose descriptors take that room until the next count.
+  const isRestServed = () =>
+    fetch(`${broker.printed.rest}/v3`).then(
+      ({ ok }) => ok,
+      () => false,
+    )
+  t.ok(await eventually(isRestServed), 'Kafka clients leave room for the REST API')
 
   for (const client of clients) client.close()
   t.ok(await eventually(async () => (await readiness()).status === 200), 'ready again when the clients have left')
