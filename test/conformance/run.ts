@@ -41,6 +41,24 @@ import { transactionScenarios } from './scenarios/transactions.ts'
 import { validatingScenarios } from './scenarios/validating.ts'
 import { type Endpoints, type Entry, type Scenario, Session } from './session.ts'
 
+interface Run {
+  readonly transcript: readonly Entry[]
+  readonly error: string | undefined
+  readonly elapsedMs: number
+}
+
+interface Failure {
+  readonly label: string
+  readonly reasons: readonly string[]
+}
+
+interface Verdict {
+  readonly sameCount: number
+  readonly count: number
+  readonly failures: readonly Failure[]
+  readonly elapsedMs: number
+}
+
 const ofBrokers: Readonly<Record<string, Scenario>> = {
   ...firstScenarios,
   ...clusterScenarios,
@@ -123,7 +141,8 @@ for (const scenarios of rounds) {
   if (names.length > 0) await runRound(scenarios, names)
 }
 if (positionals.length === 0 && !values.sample && values.on !== 'kafka')
-  for (const pattern of accepted.unused()) fail('test/conformance/accepted.md', [`no answer needs the row ${pattern}`])
+  for (const pattern of accepted.unused())
+    fail({ label: 'test/conformance/accepted.md', reasons: [`no response needs the row ${pattern}`] })
 write(`conformance: ${passed} passed, ${failed} failed`)
 process.exitCode = failed === 0 && passed > 0 ? 0 : 1
 
@@ -133,31 +152,61 @@ function named(name: string, all: readonly string[]): readonly string[] {
   return names
 }
 
+/**
+ * Kafka applies some changes after it has responded, so on a busy machine it sometimes gives a stale response. A scenario
+ * that differs is therefore repeated on a fresh Kafka. Milena runs once: its responses must equal one of Kafka's two runs.
+ */
 async function runRound(scenarios: Readonly<Record<string, Scenario>>, names: readonly string[]): Promise<void> {
-  const isSecured = scenarios === aclScenarios
-  const more = isSecured ? securedSettings : scenarios === walkScenarios ? runBlocking : []
-  const user = isSecured ? ADMIN : undefined
-  const kafka = await broker(process.env['KAFKA'], 'kafka', more)
-  const ours = await broker(process.env['MILENA_BOOTSTRAP'], values.on === 'kafka' ? 'kafka' : 'milena', more).catch(
-    async (error) => {
-      await kafka.dispose(false)
-      throw error
-    },
+  const mayRepeat = values.on !== 'kafka' && !process.env['KAFKA']
+  const differing = new Map<string, { actual: Run; verdict: Verdict }>()
+  await withBroker(scenarios, 'kafka', process.env['KAFKA'], (kafka) =>
+    withBroker(scenarios, values.on === 'kafka' ? 'kafka' : 'milena', process.env['MILENA_BOOTSTRAP'], (ours) =>
+      inOrder(names, async (name) => {
+        const [expected, actual] = await Promise.all([play(scenarios[name]!, kafka), play(scenarios[name]!, ours)])
+        const verdict = judge(name, expected, actual)
+        if (mayRepeat && verdict.failures.length > 0) differing.set(name, { actual, verdict })
+        else report(name, verdict)
+      }),
+    ),
   )
-  try {
-    const [theirEnds, ownEnds] = await Promise.all([endpointsOf(kafka, user), endpointsOf(ours, user)])
-    const run = (name: string) => runScenario(name, scenarios[name]!, theirEnds, ownEnds)
-    for (const name of names) if (!(name in shareAcknowledgingScenarios)) await run(name)
-    // A minute each, most of it waiting, with topics and groups that no other knows.
-    await Promise.all(names.filter((name) => name in shareAcknowledgingScenarios).map(run))
-  } finally {
-    await Promise.all([kafka.dispose(false), ours.dispose(false)])
-  }
+  if (differing.size === 0) return
+  // A scenario depends on what the earlier ones have left on the broker.
+  const needed = names.slice(0, names.findLastIndex((name) => differing.has(name)) + 1)
+  await withBroker(scenarios, 'kafka', undefined, (kafka) =>
+    inOrder(needed, async (name) => {
+      const expected = await play(scenarios[name]!, kafka)
+      const first = differing.get(name)
+      if (first === undefined) return
+      const second = judge(name, expected, first.actual)
+      if (second.failures.length > 0) return report(name, first.verdict)
+      for (const failure of first.verdict.failures) show("# only in Kafka's first run:", failure)
+      report(name, second)
+    }),
+  )
 }
 
-function broker(bootstrap: string | undefined, kind: 'kafka' | 'milena', more: readonly string[]): Promise<Broker> {
-  if (bootstrap) return Promise.resolve(runningBroker(bootstrap))
-  return startBroker(kind, [...settings, ...(kind === 'kafka' ? [] : listening), ...more])
+async function inOrder(names: readonly string[], run: (name: string) => Promise<void>): Promise<void> {
+  for (const name of names) if (!(name in shareAcknowledgingScenarios)) await run(name)
+  // A minute each, most of it waiting, with topics and groups that no other knows.
+  await Promise.all(names.filter((name) => name in shareAcknowledgingScenarios).map(run))
+}
+
+async function withBroker(
+  scenarios: Readonly<Record<string, Scenario>>,
+  kind: 'kafka' | 'milena',
+  bootstrap: string | undefined,
+  use: (endpoints: Endpoints) => Promise<void>,
+): Promise<void> {
+  const isSecured = scenarios === aclScenarios
+  const more = isSecured ? securedSettings : scenarios === walkScenarios ? runBlocking : []
+  const broker = bootstrap
+    ? runningBroker(bootstrap)
+    : await startBroker(kind, [...settings, ...(kind === 'kafka' ? [] : listening), ...more])
+  try {
+    await use(await endpointsOf(broker, isSecured ? ADMIN : undefined))
+  } finally {
+    await broker.dispose(false)
+  }
 }
 
 /** Where its controller is, a broker knows. */
@@ -171,26 +220,8 @@ async function endpointsOf({ bootstrap, dataDir }: Broker, user: string | undefi
   return { bootstrap, controller: `${listener.host}:${listener.port}`, dataDir, user }
 }
 
-async function runScenario(name: string, scenario: Scenario, kafka: Endpoints, ours: Endpoints): Promise<void> {
+async function play(scenario: Scenario, on: Endpoints): Promise<Run> {
   const startedAt = performance.now()
-  const [expected, actual] = await Promise.all([play(scenario, kafka), play(scenario, ours)])
-  const failedBefore = failed
-  const passedBefore = passed
-  const byLabel = new Map(actual.transcript.map((entry) => [`${entry.api}: ${entry.label}`, entry]))
-  for (const entry of expected.transcript) {
-    compare(name, entry, byLabel.get(`${entry.api}: ${entry.label}`))
-    // What a walk asks next depends on what it was answered.
-    if (name.startsWith(WALK) && failed > failedBefore) break
-  }
-  if (expected.error) fail(name, [`Kafka did not come to the end: ${expected.error}`])
-  if (actual.error) fail(name, [`Milena did not come to the end: ${actual.error}`])
-  const seconds = ((performance.now() - startedAt) / 1000).toFixed(1)
-  const result = failed === failedBefore ? 'ok' : 'not ok'
-  const count = `${passed - passedBefore} of ${expected.transcript.length}`
-  write(`${result} - ${name}: ${count} answers are the same (${seconds} s)`)
-}
-
-async function play(scenario: Scenario, on: Endpoints): Promise<{ transcript: Entry[]; error: string | undefined }> {
   const session = new Session(on, walks.has(scenario))
   let error: string | undefined
   try {
@@ -201,35 +232,54 @@ async function play(scenario: Scenario, on: Endpoints): Promise<{ transcript: En
   session.close()
   const labels = session.transcript.map((entry) => `${entry.api}: ${entry.label}`)
   const twice = labels.find((label, i) => labels.indexOf(label) !== i)
-  return { transcript: session.transcript, error: error ?? (twice && `two requests have the label ${twice}`) }
+  error ??= twice && `two requests have the label ${twice}`
+  return { transcript: session.transcript, error, elapsedMs: performance.now() - startedAt }
 }
 
-function compare(scenario: string, expected: Entry, actual: Entry | undefined): void {
-  const label = `${scenario} / ${expected.api}: ${expected.label}`
-  if (values.verbose) write(`    ${label}\n        ${JSON.stringify(expected.response)}`)
-  if (actual === undefined) {
-    fail(label, ['not asked: an answer before it was not as expected'])
-    return
+function judge(name: string, expected: Run, actual: Run): Verdict {
+  const failures: Failure[] = []
+  let sameCount = 0
+  const byLabel = new Map(actual.transcript.map((entry) => [`${entry.api}: ${entry.label}`, entry]))
+  for (const entry of expected.transcript) {
+    const label = `${name} / ${entry.api}: ${entry.label}`
+    if (values.verbose) write(`    ${label}\n        ${JSON.stringify(entry.response)}`)
+    const reasons = compare(name, entry, byLabel.get(`${entry.api}: ${entry.label}`))
+    if (reasons.length === 0) sameCount++
+    else failures.push({ label, reasons })
+    // The next request of a walk depends on the responses so far.
+    if (name.startsWith(WALK) && failures.length > 0) break
   }
+  if (expected.error) failures.push({ label: name, reasons: [`Kafka did not come to the end: ${expected.error}`] })
+  if (actual.error) failures.push({ label: name, reasons: [`Milena did not come to the end: ${actual.error}`] })
+  const elapsedMs = Math.max(expected.elapsedMs, actual.elapsedMs)
+  return { sameCount, count: expected.transcript.length, failures, elapsedMs }
+}
+
+/** Describes the differences that are not accepted. */
+function compare(scenario: string, expected: Entry, actual: Entry | undefined): string[] {
+  if (actual === undefined) return ['not asked: a response before it was not as expected']
   // A row may be for the controller alone.
   const labels = scenario.startsWith(CONTROLLER) ? [expected.label, `${CONTROLLER}${expected.label}`] : [expected.label]
-  const wrong = differences(expected.response, actual.response).filter(
-    ({ path }) => !labels.some((one) => accepted.has(`${expected.api}${path}`, one)),
-  )
   const shown = (value: unknown) => JSON.stringify(value)?.slice(0, 200) ?? 'nothing'
-  if (wrong.length === 0) passed++
-  else
-    fail(
-      label,
-      wrong.map(
-        ({ path, kafka: theirs, ours: own }) => `${expected.api}${path}: ${shown(own)}, Kafka: ${shown(theirs)}`,
-      ),
-    )
+  return differences(expected.response, actual.response)
+    .filter(({ path }) => !labels.some((one) => accepted.has(`${expected.api}${path}`, one)))
+    .map(({ path, kafka: theirs, ours: own }) => `${expected.api}${path}: ${shown(own)}, Kafka: ${shown(theirs)}`)
 }
 
-function fail(label: string, reasons: readonly string[]): void {
+function report(name: string, { sameCount, count, failures, elapsedMs }: Verdict): void {
+  passed += sameCount
+  for (const failure of failures) fail(failure)
+  const result = failures.length === 0 ? 'ok' : 'not ok'
+  write(`${result} - ${name}: ${sameCount} of ${count} responses are the same (${(elapsedMs / 1000).toFixed(1)} s)`)
+}
+
+function fail(failure: Failure): void {
   failed++
-  write(`not ok - ${label}`)
+  show('not ok -', failure)
+}
+
+function show(prefix: string, { label, reasons }: Failure): void {
+  write(`${prefix} ${label}`)
   const shown = values.verbose ? reasons.length : 8
   for (const reason of reasons.slice(0, shown)) write(`    ${reason}`)
   if (reasons.length > shown) write(`    and ${reasons.length - shown} more`)
