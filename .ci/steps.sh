@@ -13,8 +13,13 @@ step() {
   timeout -k 30 "$step_limit_seconds" "$@" </dev/null >>"$output" 2>&1
   code=$?
   printf '== %s: exit code %s after %s s\n' "$name" "$code" $((SECONDS - started)) >>"$output"
-  [ "$code" = 0 ] || printf '%s\n' "$name" >>"$results/failed"
+  [ "$code" = 0 ] || printf 'FAILED step: %s\n%s\n' "$name" "$(first_failures "$output")" >>"$results/failed"
   flock "$results" cat "$output"
+}
+
+# first_failures LOG: the lines that the summary repeats, so that the end of the output says what has failed.
+first_failures() {
+  { grep -E -A4 -m3 '^ *(not ok|FAILED)' "$1" || tail -n 10 "$1"; } | cut -c1-300 | sed 's/^/    /'
 }
 
 # queue COMMAND…: starts the command in the background as soon as fewer than two are running.
@@ -45,7 +50,7 @@ summarize() {
   local counts='^([a-z-]+: )?[0-9]+ passed, [0-9]+ failed'
   printf '\n'
   grep -hE "$counts" "$results"/*.log
-  [ ! -e "$results/failed" ] || sed 's/^/FAILED step: /' "$results/failed"
+  [ ! -e "$results/failed" ] || cat "$results/failed"
   printf 'in %s s\n' "$SECONDS"
   grep -hoE "$counts" "$results"/*.log | sed 's/^[a-z-]*: //' | awk '
     { passed += $1; failed += $3 }
