@@ -1,6 +1,6 @@
 // The user on whose behalf the service acts, whichever API the request came through.
 
-import type { Requester } from '../broker/security/audit/audit.ts'
+import type { Requester } from '../broker/api/service-port.ts'
 
 /** Each role includes those before it. `admin` exists only for the whole service, not for one project. */
 export const ROLES = ['read-only', 'user', 'full', 'admin'] as const

@@ -1,6 +1,6 @@
 // Read-modify-write of the catalog, for route handlers.
 
-import type { Catalog } from '../broker/coordinator/catalog/catalog.ts'
+import type { Catalog } from '../broker/api/service-port.ts'
 import type { Change } from '../broker/coordinator/catalog/entries.ts'
 import { unavailable } from './errors.ts'
 

@@ -1,7 +1,6 @@
 // The HTTP and HTTPS listeners of milena.service.listeners.
 
-import type { ServicePort } from '../broker/api/service-port.ts'
-import { parseServiceListener } from '../broker/config/tables/service.ts'
+import { parseServiceListener, type ServicePort } from '../broker/api/service-port.ts'
 import type { NodeTls } from '../broker/security/tls/node-tls.ts'
 import type { HttpLimits, HttpListener, HttpRequest, HttpResponse, HttpService } from '../host/http.ts'
 import { RateLimitedLog } from '../host/logging/rate-limited-log.ts'

@@ -1,7 +1,6 @@
 // What the parts of the message service are built from.
 
-import type { LocalClient } from '../broker/api/local-client/local-client.ts'
-import type { ServicePort } from '../broker/api/service-port.ts'
+import type { LocalClient, ServicePort } from '../broker/api/service-port.ts'
 import type { Family } from '../host/metrics/exposition.ts'
 import type { SigningKeys } from './identity/signing-keys.ts'
 import type { UserStore } from './identity/user-store.ts'

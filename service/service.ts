@@ -1,8 +1,7 @@
 // The message service of one node (docs/reference/rest.md). It is loaded only if milena.service.listeners is set, and
 // only once the Kafka listeners serve.
 
-import type { ServicePort } from '../broker/api/service-port.ts'
-import { ListenerError } from '../broker/network/listeners.ts'
+import { ListenerError, type ServicePort } from '../broker/api/service-port.ts'
 import { startThrottleCleaner } from './api/milena/cluster/throttle-cleaner.ts'
 import { CallCounts } from './http/call-counts.ts'
 import { Identity } from './identity/identity.ts'

@@ -2,6 +2,10 @@
 //
 // The service reads local state through `config`, `metadata` and `catalog`. Whatever reaches a log or another node is
 // asynchronous. Kafka requests go through a `LocalClient`, which passes the same checks as a request from a listener.
+//
+// This file also exports the types, helpers and private calls that the service shares with the broker. All of them
+// belong to modules that every broker loads anyway. test/tidy/import-order.ts lists the few other files that the
+// service may import.
 
 import type { Host } from '../../host/host.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
@@ -20,6 +24,30 @@ import type { Authorizer } from '../security/acl/authorizer.ts'
 import type { Audit } from '../security/audit/audit.ts'
 import type { Encryption } from '../security/encryption/encryption.ts'
 import type { ListenerLogins } from '../security/logins.ts'
+
+export { STANDARD_AUTHORIZER } from '../config/authorizer-settings.ts'
+export { splitList } from '../config/config-row.ts'
+export { CONFIG_SOURCE, describeTopicDefaults } from '../config/describe.ts'
+export { segmentSizeWithin } from '../config/limited-log-config.ts'
+export { parsePortRange } from '../config/tables/instances.ts'
+export { parseServiceListener } from '../config/tables/service.ts'
+export type { Term } from '../coordinator/catalog/term.ts'
+export type { TopicQuota } from '../data/produce/produce.ts'
+export { holderOf } from '../delivery/sessionless/holders.ts'
+export { faultTextsOf } from '../metadata/broker-health.ts'
+export { automaticMoves, brokerNotes } from '../metadata/controller-notes.ts'
+export { isMilena } from '../metadata/features.ts'
+export { fencedClientId } from '../metadata/sender-fence.ts'
+export { FirstGroups, MAX_LISTED_ID_LENGTH, UNKNOWN_LAG } from '../metrics/instance-report.ts'
+export { DescribeNode, MeasureNode, type NodeMeasurement, type NodeReport } from '../metrics/node-report.ts'
+export { ListenerError } from '../network/listeners.ts'
+export { type Body, type PrivateCall, privateCall } from '../network/peers/private-calls.ts'
+export { fetchEpochEnd } from '../replication/epoch-end.ts'
+export { Access } from '../security/acl/access.ts'
+export type { AccessDecision, AclSource } from '../security/acl/authorizer.ts'
+export type { AuditedResource, Denial, Outcome, Requester } from '../security/audit/audit.ts'
+export { BROKER, type LocalClient } from './local-client/local-client.ts'
+export type { BrokerConfig, Catalog, PrivateCalls, ReplicaManager }
 
 export interface ServicePort {
   /** All I/O, time and randomness. Its logger is the service's. */

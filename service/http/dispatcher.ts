@@ -5,9 +5,8 @@
 // Credentials can end while a request waits, so they and the role are checked again after each step that waits.
 // A read is checked again when it has ended; a change is checked by its handler, before it is made.
 
-import type { ServicePort } from '../../broker/api/service-port.ts'
+import type { Outcome, ServicePort } from '../../broker/api/service-port.ts'
 import { CatalogUnavailable } from '../../broker/coordinator/catalog/entries.ts'
-import type { Outcome } from '../../broker/security/audit/audit.ts'
 import { ClientError } from '../../client/errors.ts'
 import { JsonSource } from '../../client/records/json-source.ts'
 import { DiskError } from '../../host/disk.ts'

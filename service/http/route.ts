@@ -12,7 +12,7 @@
 //   })
 
 import type { Static, TObject, TSchema } from 'typebox'
-import type { AuditedResource } from '../../broker/security/audit/audit.ts'
+import type { AuditedResource } from '../../broker/api/service-port.ts'
 import type { JsonSource } from '../../client/records/json-source.ts'
 import type { HttpRequest, HttpResponse } from '../../host/http.ts'
 import type { ActiveCaller, ProjectCaller, Role } from '../caller.ts'

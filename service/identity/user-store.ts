@@ -1,6 +1,6 @@
 // Users, projects and access keys as the catalog holds them, and look-ups in this node's view of it.
 
-import type { Catalog } from '../../broker/coordinator/catalog/catalog.ts'
+import type { Catalog } from '../../broker/api/service-port.ts'
 import { catalogKind, type Entry } from '../../broker/coordinator/catalog/entries.ts'
 import type { Random } from '../../host/host.ts'
 import { ROLES, type Role } from '../caller.ts'

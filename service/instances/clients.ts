@@ -1,8 +1,7 @@
 // Kafka clients by which the service reaches the brokers of instances.
 
-import type { ServicePort } from '../../broker/api/service-port.ts'
+import { fencedClientId, type ServicePort } from '../../broker/api/service-port.ts'
 import type { Entry } from '../../broker/coordinator/catalog/entries.ts'
-import { fencedClientId } from '../../broker/metadata/sender-fence.ts'
 import { WireClient } from '../../client/connection/wire-client.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { readSecret } from '../identity/stored-secrets.ts'

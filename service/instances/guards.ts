@@ -1,6 +1,6 @@
 // Keeps projects and keys from being deleted while instances depend on them.
 
-import type { Catalog } from '../../broker/coordinator/catalog/catalog.ts'
+import type { Catalog } from '../../broker/api/service-port.ts'
 import type { UserStore } from '../identity/user-store.ts'
 import type { Keys } from '../keys/keys.ts'
 import { INSTANCES } from './definition.ts'

@@ -1,6 +1,6 @@
 // What is ordered for an instance, as the properties of each of its brokers.
 
-import type { BrokerConfig } from '../../broker/config/broker-config.ts'
+import type { BrokerConfig } from '../../broker/api/service-port.ts'
 import type { Instance } from './definition.ts'
 import { productOf, sizesOf } from './products.ts'
 

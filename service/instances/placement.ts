@@ -1,11 +1,7 @@
 // Chooses the nodes and the ports of an instance's brokers. A zone is a rack.
 
-import type { ServicePort } from '../../broker/api/service-port.ts'
-import { parsePortRange } from '../../broker/config/tables/instances.ts'
-import { brokerNotes } from '../../broker/metadata/controller-notes.ts'
-import { isMilena } from '../../broker/metadata/features.ts'
+import { brokerNotes, isMilena, parsePortRange, privateCall, type ServicePort } from '../../broker/api/service-port.ts'
 import type { BrokerImage } from '../../broker/metadata/image.ts'
-import { privateCall } from '../../broker/network/peers/private-calls.ts'
 import { versions } from '../../protocol/schema.ts'
 import { allBrokersOf, type Instance, type InstanceBroker, type LeavingBroker } from './definition.ts'
 import { badRequest, INSTANCE_ERROR } from './errors.ts'

@@ -1,9 +1,15 @@
 // Asks the brokers of an instance for their reports (metrics/instance-report.ts). During an upgrade a broker may lack
 // these calls. It is then asked for whole lists, which bounded-client.ts refuses if they are large.
 
-import { FirstGroups, MAX_LISTED_ID_LENGTH } from '../../broker/metrics/instance-report.ts'
-import { DescribeNode, MeasureNode, type NodeMeasurement } from '../../broker/metrics/node-report.ts'
-import type { Body, PrivateCall } from '../../broker/network/peers/private-calls.ts'
+import {
+  type Body,
+  DescribeNode,
+  FirstGroups,
+  MAX_LISTED_ID_LENGTH,
+  MeasureNode,
+  type NodeMeasurement,
+  type PrivateCall,
+} from '../../broker/api/service-port.ts'
 import { fromBrokers, liveBrokerIds } from '../../client/admin/cluster.ts'
 import { GROUP_TYPES, type GroupListing, listGroups } from '../../client/admin/groups.ts'
 import { checked, hasCode } from '../../client/errors.ts'

@@ -1,7 +1,6 @@
 // Measures an instance through its internal listener. What a broker does not tell is left out, and never guessed.
 
-import { UNKNOWN_LAG } from '../../broker/metrics/instance-report.ts'
-import type { NodeMeasurement } from '../../broker/metrics/node-report.ts'
+import { type NodeMeasurement, UNKNOWN_LAG } from '../../broker/api/service-port.ts'
 import { groupLags, isUncounted, type PartitionLag } from '../../client/admin/lag.ts'
 import { describeLogDirs } from '../../client/admin/log-dirs.ts'
 import { offsetRanges } from '../../client/admin/offsets.ts'

@@ -1,6 +1,6 @@
 // Measures queues and their groups.
 
-import { DescribeNode } from '../../broker/metrics/node-report.ts'
+import { DescribeNode } from '../../broker/api/service-port.ts'
 import { ServiceError } from '../errors.ts'
 import { type QueueContext, topicImage } from '../queues/context.ts'
 import { groupCounters } from '../queues/counters.ts'

@@ -1,7 +1,7 @@
 // Loads the sampler when this node leads the catalog and there is an instance or a queue, and serves its history to the
 // other nodes.
 
-import { privateCall } from '../../broker/network/peers/private-calls.ts'
+import { privateCall } from '../../broker/api/service-port.ts'
 import { array, bool, float64, string, versions } from '../../protocol/schema.ts'
 import { INSTANCES } from '../instances/definition.ts'
 import type { QueueContext } from '../queues/context.ts'

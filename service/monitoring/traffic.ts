@@ -1,6 +1,6 @@
 // Turns the traffic counters that brokers report into their growth since the previous report.
 
-import type { NodeReport } from '../../broker/metrics/node-report.ts'
+import type { NodeReport } from '../../broker/api/service-port.ts'
 
 /** Growth over a longer time says too little about any one period, and leaves a gap. */
 const MAX_SPAN_MS = 300_000

@@ -1,9 +1,7 @@
 // Finds the queue and the group that a request names, and authorizes the caller. The queue's policies decide, with or
 // without an authorizer; an ACL that denies the same to Kafka clients denies it here too. An ACL alone grants nothing.
 
-import type { ServicePort } from '../../broker/api/service-port.ts'
-import { Access } from '../../broker/security/acl/access.ts'
-import type { Denial } from '../../broker/security/audit/audit.ts'
+import { Access, type Denial, type ServicePort } from '../../broker/api/service-port.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { CommonError } from '../errors.ts'
 import { type Group, type Queue, topicOf } from './definition.ts'

@@ -4,10 +4,9 @@
 //
 // Revocations then arrive through the catalog, so a node that is cut off from it leaves the denial in force.
 
-import type { ServicePort } from '../../broker/api/service-port.ts'
+import type { AclSource, ServicePort } from '../../broker/api/service-port.ts'
 import { CatalogUnavailable } from '../../broker/coordinator/catalog/entries.ts'
 import { isQueueTopic } from '../../broker/metadata/derived-topics.ts'
-import type { AclSource } from '../../broker/security/acl/authorizer.ts'
 import type { Timer } from '../../host/host.ts'
 import { type Acl, EVERY_USER, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../protocol/acl.ts'
 import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'

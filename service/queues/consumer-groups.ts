@@ -1,7 +1,6 @@
 // In the Kafka modes a group may be an ordinary consumer group, which has committed offsets and no delivery state.
 
-import { BROKER } from '../../broker/api/local-client/local-client.ts'
-import { fetchEpochEnd } from '../../broker/replication/epoch-end.ts'
+import { BROKER, fetchEpochEnd } from '../../broker/api/service-port.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { QueueGroup } from './access.ts'
 import { type QueueContext, topicImage } from './context.ts'

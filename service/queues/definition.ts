@@ -5,7 +5,7 @@
 //   group           share group g-UUID
 //   dead letters    topic dlq.g-UUID, read by the share group of the same name
 
-import type { BrokerConfig } from '../../broker/config/broker-config.ts'
+import type { BrokerConfig } from '../../broker/api/service-port.ts'
 import { catalogKind } from '../../broker/coordinator/catalog/entries.ts'
 
 export const QUEUE_MODES = ['NORMAL', 'FIFO', 'KAFKA_HA', 'KAFKA_HT'] as const

@@ -1,6 +1,6 @@
 // A group's label rule is fixed by its first use: consumers with different rules would skip each other's messages.
 
-import { splitList } from '../../broker/config/config-row.ts'
+import { splitList } from '../../broker/api/service-port.ts'
 import { RESOURCE } from '../../broker/metadata/image.ts'
 import type { GrantedGroup } from './access.ts'
 import { committedOffsets } from './consumer-groups.ts'

@@ -1,6 +1,6 @@
 // The offsets of a topic's partitions at their beginning, at their end or at a time, from their leaders.
 
-import { BROKER } from '../../broker/api/local-client/local-client.ts'
+import { BROKER } from '../../broker/api/service-port.ts'
 import type { TopicImage } from '../../broker/metadata/image.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { QueueContext } from './context.ts'

@@ -1,7 +1,7 @@
 // Moves a group's position. Everything before it counts as consumed, everything after it comes again, and the handles
 // of the moved partitions become invalid.
 
-import { BROKER } from '../../broker/api/local-client/local-client.ts'
+import { BROKER } from '../../broker/api/service-port.ts'
 import type { TopicImage } from '../../broker/metadata/image.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { invalid } from '../errors.ts'

@@ -4,14 +4,17 @@
 // A node adds the batches that it admits to its last measurement, for which it asks all brokers. It measures only while
 // batches arrive or a project is full. So the quota can be exceeded by what other nodes admit within one interval.
 
-import type { BrokerConfig } from '../../broker/config/broker-config.ts'
-import type { Catalog } from '../../broker/coordinator/catalog/catalog.ts'
-import type { TopicQuota } from '../../broker/data/produce/produce.ts'
+import {
+  type BrokerConfig,
+  type Catalog,
+  isMilena,
+  type PrivateCalls,
+  privateCall,
+  type ReplicaManager,
+  type TopicQuota,
+} from '../../broker/api/service-port.ts'
 import { inletName } from '../../broker/metadata/derived-topics.ts'
-import { isMilena } from '../../broker/metadata/features.ts'
 import type { MetadataImage } from '../../broker/metadata/image.ts'
-import { type PrivateCalls, privateCall } from '../../broker/network/peers/private-calls.ts'
-import type { ReplicaManager } from '../../broker/replication/replica-manager.ts'
 import type { Host, Timer } from '../../host/host.ts'
 import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
 import { array, float64, string, versions } from '../../protocol/schema.ts'

@@ -37,6 +37,43 @@ const EXCEPTIONS: readonly (readonly [string, string])[] = [
   ['service/keys', 'service/http'],
 ]
 
+/** All that a folder above the broker may import from it. Each is a folder or a file in broker/. */
+const BROKER_INTERFACES: Readonly<Record<string, readonly string[]>> = {
+  service: [
+    'api/service-port.ts',
+    // The data that the port's members take and return.
+    'coordinator/catalog/entries.ts',
+    'delivery/sessionless/calls.ts',
+    'metadata/derived-topics.ts',
+    'metadata/image.ts',
+    // The port cannot export this, because only a node with TLS loads it.
+    'security/tls/node-tls.ts',
+  ],
+  cli: [
+    'assembly/broker.ts',
+    'assembly/options.ts',
+    'config',
+    // The command reads a broker's listeners, credentials and audit log as the broker does.
+    'network/listeners.ts',
+    'security/audit/verify.ts',
+    'security/sasl/configured-client.ts',
+    'security/sasl/jaas.ts',
+    'security/sasl/settings.ts',
+    'security/tls/certificate-usage.ts',
+    'security/tls/load-options.ts',
+    'security/tls/settings.ts',
+  ],
+  console: [],
+}
+
+export const brokerInterfaces: Rule = (file) => {
+  const allowed = BROKER_INTERFACES[file.path.split('/')[0]!]
+  if (allowed === undefined) return []
+  return importsOf(file)
+    .filter(({ target }) => isWithin(target, 'broker') && !allowed.some((one) => isWithin(target, `broker/${one}`)))
+    .map(({ target, line }) => `${file.path}:${line}: ${target} is not in the broker's interface for this folder`)
+}
+
 function isAgainstOrder(path: string, target: string): boolean {
   return Object.entries(ORDERS).some(([parent, order]) => {
     const folderOf = (of: string) => (of.startsWith(parent) ? of.slice(parent.length).split('/')[0]! : '')

@@ -234,8 +234,8 @@ export const nothingUnfinished: Rule = (file) =>
 export const noEmptyPatterns: Rule = (file) =>
   linesWith(file.text, /\bmatch\(.*: \[\]/).map((line) => `${file.path}:${line}: [] matches anything; { length: 0 }`)
 
-/** The package's entry, and the table of all messages. */
-const barrels: readonly string[] = ['broker/index.ts']
+/** The package's entry, and the service's view of the broker. */
+const barrels: readonly string[] = ['broker/index.ts', 'broker/api/service-port.ts']
 
 export const noBarrels: Rule = (file) => {
   if (barrels.includes(file.path)) return []

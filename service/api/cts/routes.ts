@@ -4,7 +4,7 @@
 // the events of other projects and of the cluster from them. Those of a queue are only for callers who may see it.
 
 import { type Static, Type } from 'typebox'
-import { BROKER } from '../../../broker/api/local-client/local-client.ts'
+import { BROKER } from '../../../broker/api/service-port.ts'
 import type { AuditEvent, AuditFields, AuditOutcome } from '../../../client/audit/events.ts'
 import { matchesFilter } from '../../../client/audit/filter.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'

@@ -2,8 +2,7 @@
 // `localClient.as(caller)`, so that the caller's ACLs apply. The dispatcher turns a ClientError into a response.
 
 import { type TSchema, Type } from 'typebox'
-import { Access } from '../../../broker/security/acl/access.ts'
-import type { AccessDecision } from '../../../broker/security/acl/authorizer.ts'
+import { Access, type AccessDecision } from '../../../broker/api/service-port.ts'
 import { type Acl, CLUSTER_NAME, describeAcl, type Operation, type ResourceType } from '../../../protocol/acl.ts'
 import type { Caller } from '../../caller.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'

@@ -2,8 +2,7 @@
 // because without an authorizer there are no ACLs. They do not apply to administrators, or a project could hide its
 // topics from the operator.
 
-import type { ServicePort } from '../../../broker/api/service-port.ts'
-import { Access } from '../../../broker/security/acl/access.ts'
+import { Access, type ServicePort } from '../../../broker/api/service-port.ts'
 import type { Operation } from '../../../protocol/acl.ts'
 import type { Caller } from '../../caller.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'

@@ -1,10 +1,12 @@
 // The properties of one broker of an instance. No text of a request becomes the name of a property, and the only values
 // that come from one are validated numbers, choices and the initial user's name.
 
-import type { ServicePort } from '../../../broker/api/service-port.ts'
-import { STANDARD_AUTHORIZER } from '../../../broker/config/authorizer-settings.ts'
-import type { BrokerConfig } from '../../../broker/config/broker-config.ts'
-import { segmentSizeWithin } from '../../../broker/config/limited-log-config.ts'
+import {
+  type BrokerConfig,
+  type ServicePort,
+  STANDARD_AUTHORIZER,
+  segmentSizeWithin,
+} from '../../../broker/api/service-port.ts'
 import { MIN_ITERATIONS, SALT_SIZE, SCRAM_HASHES, saltPassword } from '../../../client/connection/sasl/scram-keys.ts'
 import { readSecret } from '../../identity/stored-secrets.ts'
 import type { Authority } from '../authority.ts'

@@ -1,7 +1,7 @@
 // What has become of one message in a group. The delivery state forgets how a message was completed, so that is
 // inferred: from the group's label rule, and from a search of its dead letters.
 
-import { BROKER } from '../../../broker/api/local-client/local-client.ts'
+import { BROKER } from '../../../broker/api/service-port.ts'
 import { ClientError } from '../../../client/errors.ts'
 import type { ConsumedRecord } from '../../../client/records/record.ts'
 import { ServiceError } from '../../errors.ts'

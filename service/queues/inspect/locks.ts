@@ -1,7 +1,6 @@
 // Who holds which messages of a group, until when and on which attempt, and what stops further deliveries.
 
-import { BROKER } from '../../../broker/api/local-client/local-client.ts'
-import { holderOf } from '../../../broker/delivery/sessionless/holders.ts'
+import { BROKER, holderOf } from '../../../broker/api/service-port.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ACQUIRED, ARCHIVING, AVAILABLE } from '../../../protocol/share-record-state.ts'
 import { subscriberId } from '../../../protocol/subscribers.ts'

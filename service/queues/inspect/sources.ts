@@ -1,7 +1,7 @@
 // The four sets of messages that can be read without consuming: all of a queue, a group's backlog, its dead letters,
 // and the delayed ones. They are read with the broker's own rights, so the caller authorizes.
 
-import { BROKER } from '../../../broker/api/local-client/local-client.ts'
+import { BROKER } from '../../../broker/api/service-port.ts'
 import { inletName } from '../../../broker/metadata/derived-topics.ts'
 import type { TopicImage } from '../../../broker/metadata/image.ts'
 import type { ConsumedRecord } from '../../../client/records/record.ts'

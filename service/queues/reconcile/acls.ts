@@ -5,7 +5,7 @@
 // right is denied to `User:*`, and nodes derive a user's ACLs when they need them (closed-queues.ts). A broker that
 // cannot do that, such as Kafka's, obeys the denial, so the limit never lets anybody in.
 
-import type { Catalog } from '../../../broker/coordinator/catalog/catalog.ts'
+import type { Catalog } from '../../../broker/api/service-port.ts'
 import type { Entry } from '../../../broker/coordinator/catalog/entries.ts'
 import {
   type AclBinding,

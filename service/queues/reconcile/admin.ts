@@ -2,11 +2,14 @@
 // only if something differs, and throws AdminFailure if that fails. Requests carry a fencing token, so that one which
 // arrives late is refused.
 
-import { BROKER, type LocalClient } from '../../../broker/api/local-client/local-client.ts'
-import type { ServicePort } from '../../../broker/api/service-port.ts'
-import type { Term } from '../../../broker/coordinator/catalog/term.ts'
+import {
+  BROKER,
+  type LocalClient,
+  type Requester,
+  type ServicePort,
+  type Term,
+} from '../../../broker/api/service-port.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
-import type { Requester } from '../../../broker/security/audit/audit.ts'
 import { type AclBinding, PERMISSION } from '../../../protocol/acl.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { START_IF_UNSET } from '../../../protocol/messages/share-groups/alter-share-group-offsets.ts'

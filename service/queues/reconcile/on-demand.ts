@@ -1,8 +1,7 @@
 // Any node can lead the catalog, and then has to reconcile the queues. A node without a service listener loads the
 // reconciler when it first sees a queue.
 
-import type { LocalClient } from '../../../broker/api/local-client/local-client.ts'
-import type { ServicePort } from '../../../broker/api/service-port.ts'
+import type { LocalClient, ServicePort } from '../../../broker/api/service-port.ts'
 import { QUEUES } from '../definition.ts'
 
 /** Returns the function that stops it. */

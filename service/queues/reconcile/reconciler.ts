@@ -1,8 +1,7 @@
 // Decides when the catalog's leader applies which queue: a queue when its definition changes, and all of them when this
 // node becomes the leader or users, roles, topics, configs or ACLs change. A failure is retried until it passes.
 
-import type { LocalClient } from '../../../broker/api/local-client/local-client.ts'
-import type { ServicePort } from '../../../broker/api/service-port.ts'
+import type { LocalClient, ServicePort } from '../../../broker/api/service-port.ts'
 import { CatalogUnavailable, type Kind } from '../../../broker/coordinator/catalog/entries.ts'
 import type { Timer } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'

@@ -1,6 +1,6 @@
 // Adds the names of queues and groups to audit records that have only their ids, which say nothing after a deletion.
 
-import type { AuditedResource } from '../../../../broker/security/audit/audit.ts'
+import type { AuditedResource } from '../../../../broker/api/service-port.ts'
 import type { Call, Route } from '../../../http/route.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 

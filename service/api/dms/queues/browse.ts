@@ -2,7 +2,7 @@
 // those of a topic's messages under /milena/v1, so the console shows both with one browser.
 
 import { type Static, Type } from 'typebox'
-import { BROKER } from '../../../../broker/api/local-client/local-client.ts'
+import { BROKER } from '../../../../broker/api/service-port.ts'
 import { hasCode } from '../../../../client/errors.ts'
 import type { ConsumedRecord, OutgoingRecord, RecordHeader } from '../../../../client/records/record.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'

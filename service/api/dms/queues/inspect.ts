@@ -1,7 +1,7 @@
 // Shows the delivery state of a queue: locks, the causes of dead letters, due times, and the fate of one message.
 
 import { Type } from 'typebox'
-import { BROKER } from '../../../../broker/api/local-client/local-client.ts'
+import { BROKER } from '../../../../broker/api/service-port.ts'
 import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
 import { oneOf } from '../../../http/one-of.ts'

@@ -1,6 +1,6 @@
 // One bounded scan of the audit trail on behalf of a request.
 
-import type { Requester } from '../../../../broker/security/audit/audit.ts'
+import type { Requester } from '../../../../broker/api/service-port.ts'
 import { isTrailMissing, type Scan, type ScanOptions, scanAudit } from '../../../../client/audit/trail.ts'
 import type { AdminContext } from '../context.ts'
 

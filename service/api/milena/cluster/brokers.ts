@@ -1,7 +1,7 @@
 // The brokers with their disks and their shares of the partitions, and a broker's configs.
 
 import { Type } from 'typebox'
-import { faultTextsOf } from '../../../../broker/metadata/broker-health.ts'
+import { faultTextsOf } from '../../../../broker/api/service-port.ts'
 import type { BrokerImage, MetadataImage } from '../../../../broker/metadata/image.ts'
 import { describeConfigs } from '../../../../client/admin/configs.ts'
 import { describeLogDirs, type LogDir } from '../../../../client/admin/log-dirs.ts'

@@ -1,7 +1,7 @@
 // All partitions of the cluster, from this node's metadata. A Metadata response would leave out the topics that the
 // caller may not describe, and a drain that skipped them would leave replicas on the broker.
 
-import { automaticMoves } from '../../../../broker/metadata/controller-notes.ts'
+import { automaticMoves } from '../../../../broker/api/service-port.ts'
 import type { MetadataImage } from '../../../../broker/metadata/image.ts'
 
 export function partitionsOf({ topics }: MetadataImage) {

@@ -2,9 +2,8 @@
 // stay connected: a catalog entry records that throttles are set, and the catalog's leader acts on it, also after a
 // restart. The entry is a lock too, so that no reassignment starts while the last one's throttles are being removed.
 
-import { BROKER } from '../../../../broker/api/local-client/local-client.ts'
+import { BROKER, type Term } from '../../../../broker/api/service-port.ts'
 import { catalogKind, remove } from '../../../../broker/coordinator/catalog/entries.ts'
-import type { Term } from '../../../../broker/coordinator/catalog/term.ts'
 import type { Timer } from '../../../../host/host.ts'
 import { LogRateLimiter } from '../../../../host/logging/log-rate-limiter.ts'
 import type { ServiceParts } from '../../../parts.ts'

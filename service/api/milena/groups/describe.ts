@@ -1,7 +1,7 @@
 // What the routes say about groups of all four types.
 
 import { Type } from 'typebox'
-import { Access } from '../../../../broker/security/acl/access.ts'
+import { Access } from '../../../../broker/api/service-port.ts'
 import { mapConcurrently } from '../../../../client/admin/batches.ts'
 import {
   describeGroup,

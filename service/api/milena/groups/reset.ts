@@ -1,7 +1,7 @@
 // Previews and applies a reset of a group's offsets.
 
 import { type Static, Type } from 'typebox'
-import type { Outcome } from '../../../../broker/security/audit/audit.ts'
+import type { Outcome } from '../../../../broker/api/service-port.ts'
 import { clamp } from '../../../../client/admin/lag.ts'
 import { applyReset, planReset, type ResetPlan, type ResetTarget } from '../../../../client/admin/reset.ts'
 import { ClientError } from '../../../../client/errors.ts'

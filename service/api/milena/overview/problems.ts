@@ -1,6 +1,6 @@
 // What is wrong, from the metadata and the latest sample.
 
-import { faultTextsOf } from '../../../../broker/metadata/broker-health.ts'
+import { faultTextsOf } from '../../../../broker/api/service-port.ts'
 import type { MetadataImage } from '../../../../broker/metadata/image.ts'
 import { type GroupSample, isDeadLetterName, type Sample } from './sample.ts'
 import { type Finding, PROBLEM_KINDS, type Problem, type ProblemKind, type Subject } from './schemas.ts'

@@ -1,8 +1,8 @@
 // The reports of all brokers at one time, added up, with the rates since the previous sample.
 
+import type { NodeReport } from '../../../../broker/api/service-port.ts'
 import { delayTargetOf, viewSourceOf } from '../../../../broker/metadata/derived-topics.ts'
 import type { MetadataImage } from '../../../../broker/metadata/image.ts'
-import type { NodeReport } from '../../../../broker/metrics/node-report.ts'
 import type { Host } from '../../../../host/host.ts'
 import { GROUP_TOPIC, isInternalTopic, SHARE_TOPIC } from '../../../../protocol/internal-topics.ts'
 

@@ -1,7 +1,7 @@
 // Lists, creates and deletes ACLs, and explains a decision. The Kafka handlers write the audit records of changes.
 
 import { type Static, Type } from 'typebox'
-import { Access } from '../../../../broker/security/acl/access.ts'
+import { Access } from '../../../../broker/api/service-port.ts'
 import { aclMistake } from '../../../../client/admin/acl-mistakes.ts'
 import { type AclEntry, createAcls, deleteAcls, listAcls } from '../../../../client/admin/acls.ts'
 import { parseCidr } from '../../../../host/ip-address.ts'

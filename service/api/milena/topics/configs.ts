@@ -1,7 +1,7 @@
 // Reads and changes the configs of a topic.
 
 import { Type } from 'typebox'
-import { CONFIG_SOURCE, describeTopicDefaults } from '../../../../broker/config/describe.ts'
+import { CONFIG_SOURCE, describeTopicDefaults } from '../../../../broker/api/service-port.ts'
 import { alterConfigs, describeConfigs, topicResource } from '../../../../client/admin/configs.ts'
 import { compareText } from '../../../../client/partitions.ts'
 import type { Caller } from '../../../caller.ts'

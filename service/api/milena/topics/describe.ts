@@ -1,9 +1,8 @@
 // What the routes say about topics. Offsets, sizes and lag cost requests, so a list has them for one page only.
 
-import type { ServicePort } from '../../../../broker/api/service-port.ts'
+import { Access, type ServicePort } from '../../../../broker/api/service-port.ts'
 import { DELAY_ENABLE, delayTargetOf, enablesDelay, viewSourceOf } from '../../../../broker/metadata/derived-topics.ts'
 import { RESOURCE } from '../../../../broker/metadata/image.ts'
-import { Access } from '../../../../broker/security/acl/access.ts'
 import { groupLags, lagByTopic, type TotalLag } from '../../../../client/admin/lag.ts'
 import { type ReplicaSizes, replicaSizes } from '../../../../client/admin/log-dirs.ts'
 import { type OffsetRange, offsetRanges } from '../../../../client/admin/offsets.ts'

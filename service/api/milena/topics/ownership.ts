@@ -2,9 +2,8 @@
 // whatever the authorizer's settings: internal topics hold secrets, and only a queue's own routes apply its policies.
 
 import { Type } from 'typebox'
-import type { ServicePort } from '../../../../broker/api/service-port.ts'
+import type { Denial, ServicePort } from '../../../../broker/api/service-port.ts'
 import { DELAY_ENABLE, delayTargetOf, inletName, viewSourceOf } from '../../../../broker/metadata/derived-topics.ts'
-import type { Denial } from '../../../../broker/security/audit/audit.ts'
 import type { Operation } from '../../../../protocol/acl.ts'
 import { isInternalTopic, METADATA_TOPIC } from '../../../../protocol/internal-topics.ts'
 import { owningGroup } from '../../../../protocol/subscribers.ts'
