@@ -8,9 +8,9 @@ import { encodeBatch } from '../../client/records/encode.ts'
 import type { OutgoingRecord } from '../../client/records/record.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { encodeHeaders } from '../../protocol/records/headers.ts'
+import { badRequest, INSTANCE_ERROR } from '../api/dms/instances/errors.ts'
 import { unavailable } from '../errors.ts'
 import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
-import { badRequest, INSTANCE_ERROR } from './errors.ts'
 
 const REPLICATION_TIMEOUT_MS = 25_000
 const NO_LIMITS = { maxSize: Number.POSITIVE_INFINITY, maxCount: Number.POSITIVE_INFINITY }

@@ -1,10 +1,10 @@
 // Changes of an instance that its brokers have to carry out. An instance has one at a time.
 
+import { badRequest, INSTANCE_ERROR } from '../api/dms/instances/errors.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { unavailable } from '../errors.ts'
 import type { InstanceContext } from './context.ts'
 import type { Instance, InstanceState } from './definition.ts'
-import { badRequest, INSTANCE_ERROR } from './errors.ts'
 import { statusOf } from './status.ts'
 import { newTask, withTask } from './tasks.ts'
 

@@ -4,11 +4,11 @@ import { fencedClientId, type ServicePort } from '../../broker/api/service-port.
 import type { Entry } from '../../broker/coordinator/catalog/entries.ts'
 import { WireClient } from '../../client/connection/wire-client.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
+import { badRequest, INSTANCE_ERROR, needsSasl } from '../api/dms/instances/errors.ts'
 import { readSecret } from '../identity/stored-secrets.ts'
 import type { Authority } from './authority.ts'
 import { boundedForOperation, boundedForSession } from './bounded-client.ts'
 import { INSTANCES, type Instance, isEnding, SERVICE_USER, serviceSecretContext } from './definition.ts'
-import { badRequest, INSTANCE_ERROR, needsSasl } from './errors.ts'
 import { statusOf } from './status.ts'
 import type { InstanceStore } from './store.ts'
 

@@ -3,11 +3,11 @@
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { KEY_SIZE } from '../../host/aes-gcm.ts'
+import { badRequest, INSTANCE_ERROR } from '../api/dms/instances/errors.ts'
 import { KMS_ERROR } from '../api/kms/errors.ts'
 import { ApiFailure } from '../http/failure.ts'
 import { Keys } from '../keys/keys.ts'
 import type { DiskKey, Instance } from './definition.ts'
-import { badRequest, INSTANCE_ERROR } from './errors.ts'
 
 type Owner = Pick<Instance, 'id' | 'projectId'>
 

@@ -3,8 +3,8 @@
 import { brokerNotes, isMilena, parsePortRange, privateCall, type ServicePort } from '../../broker/api/service-port.ts'
 import type { BrokerImage } from '../../broker/metadata/image.ts'
 import { versions } from '../../protocol/schema.ts'
+import { badRequest, INSTANCE_ERROR } from '../api/dms/instances/errors.ts'
 import { allBrokersOf, type Instance, type InstanceBroker, type LeavingBroker } from './definition.ts'
-import { badRequest, INSTANCE_ERROR } from './errors.ts'
 
 interface PlacementServices extends Pick<ServicePort, 'config' | 'metadata' | 'host'> {
   /** Nodes that are down, but may not be fenced yet. */

@@ -1,6 +1,6 @@
 // What can be ordered. A product is a set of limits, under the names that DMS clients know. It reserves no hardware.
 
-import { badRequest, INSTANCE_ERROR } from './errors.ts'
+import { badRequest, INSTANCE_ERROR } from '../api/dms/instances/errors.ts'
 
 export const ENGINE_VERSIONS = ['1.1.0', '2.3.0', '2.7', '3.x'] as const
 export const MAX_BROKERS = 30

@@ -3,6 +3,7 @@
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { ABSENT, CatalogUnavailable, type Change, catalogKind, put } from '../../broker/coordinator/catalog/entries.ts'
 import type { Address } from '../../host/network.ts'
+import { unknownInstance } from '../api/dms/instances/errors.ts'
 import { unavailable } from '../errors.ts'
 import { ApiFailure, DMS_ERROR } from '../http/failure.ts'
 import { PROJECTS } from '../identity/user-store.ts'
@@ -17,7 +18,6 @@ import {
   leavingOf,
   reportKey,
 } from './definition.ts'
-import { unknownInstance } from './errors.ts'
 
 /** A conflict means that another write has succeeded, so this many attempts outlast any burst within the quotas. */
 const MAX_ATTEMPTS = 1000

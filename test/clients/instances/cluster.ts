@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { INSTANCE_ERROR } from '../../../service/instances/errors.ts'
+import { INSTANCE_ERROR } from '../../../service/api/dms/instances/errors.ts'
 import { RealEtcd } from '../../broker/controller/backends/etcd/real-etcd.ts'
 import { milenaCommand } from '../built.ts'
 import { BRISK_METRICS } from '../dms/session.ts'

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { INSTANCE_ERROR } from '../../../service/instances/errors.ts'
+import { INSTANCE_ERROR } from '../../../service/api/dms/instances/errors.ts'
 import { LOGIN } from '../dms/session.ts'
 import type { Report } from '../harness.ts'
 import { connected, consume, createTopic, kafkaOf, PASSWORD, produce } from './kafka.ts'

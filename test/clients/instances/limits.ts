@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { INSTANCE_ERROR } from '../../../service/instances/errors.ts'
+import { INSTANCE_ERROR } from '../../../service/api/dms/instances/errors.ts'
 import { milenaCommand } from '../built.ts'
 import type { Report } from '../harness.ts'
 import { connected, createTopic, kafkaOf, produce, producerOf } from './kafka.ts'

@@ -18,7 +18,7 @@ import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { START_IF_UNSET } from '../../../../protocol/messages/share-groups/alter-share-group-offsets.ts'
 import { unavailable } from '../../../errors.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
-import { badRequest, INSTANCE_ERROR } from '../../../instances/errors.ts'
+import { badRequest, INSTANCE_ERROR } from '../instances/errors.ts'
 import { wrongCredentials } from './logins.ts'
 import type { InstanceSession } from './sessions.ts'
 

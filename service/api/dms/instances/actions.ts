@@ -11,7 +11,7 @@ import { storeSecret } from '../../../identity/stored-secrets.ts'
 import { awaitChange, beginChange, deleteInstance } from '../../../instances/changes.ts'
 import { type InstanceContext, openInstance } from '../../../instances/context.ts'
 import { userSecretContext } from '../../../instances/definition.ts'
-import { badRequest, INSTANCE_ERROR, needsSasl } from '../../../instances/errors.ts'
+import { badRequest, INSTANCE_ERROR, needsSasl } from './errors.ts'
 import { allPaths, auditedInstance, checkPassword, INSTANCE, InstanceId, InstanceParams, Password } from './schemas.ts'
 
 const MAX_IDS = 50

@@ -3,7 +3,7 @@
 import { ApiFailure } from '../../../http/failure.ts'
 import { type Route, route } from '../../../http/route.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
-import { badRequest, INSTANCE_ERROR } from '../../../instances/errors.ts'
+import { badRequest, INSTANCE_ERROR } from './errors.ts'
 import { allPaths, INSTANCE, InstanceParams } from './schemas.ts'
 
 const PEM = 'application/x-pem-file'

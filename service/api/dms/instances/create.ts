@@ -16,7 +16,6 @@ import {
   userSecretContext,
 } from '../../../instances/definition.ts'
 import { newDiskKey, requireKey } from '../../../instances/disk-key.ts'
-import { badRequest, INSTANCE_ERROR, notSupported } from '../../../instances/errors.ts'
 import {
   availableBrokerCount,
   maxBrokerCount,
@@ -34,6 +33,7 @@ import {
   sizesOf,
 } from '../../../instances/products.ts'
 import { newUuid } from '../../../uuid.ts'
+import { badRequest, INSTANCE_ERROR, notSupported } from './errors.ts'
 import { checkName, labelsOf, UpdatableLabels } from './members.ts'
 import { allPaths, checkPassword, Description, InstanceName, Label, Password, UserName } from './schemas.ts'
 import { Tags, withTags } from './tags.ts'

@@ -7,9 +7,9 @@ import { failsWith, type Route, route } from '../../../http/route.ts'
 import { beginChange } from '../../../instances/changes.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
 import { type Instance, leavingOf } from '../../../instances/definition.ts'
-import { badRequest, INSTANCE_ERROR, notSupported } from '../../../instances/errors.ts'
 import { maxBrokerCount, place } from '../../../instances/placement.ts'
 import { MAX_BROKERS, MAX_STORAGE_GB, PRODUCTS, productOf, sizesOf } from '../../../instances/products.ts'
+import { badRequest, INSTANCE_ERROR, notSupported } from './errors.ts'
 import { allPaths, auditedInstance, INSTANCE, InstanceParams, Label } from './schemas.ts'
 
 const MAX_STORAGE_EXTENSIONS = 20

@@ -7,9 +7,9 @@ import { failsWith, type Route, route } from '../../../http/route.ts'
 import { awaitChange, beginChange, deleteInstance, updateAs } from '../../../instances/changes.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
 import { type Instance, RETENTION_POLICIES } from '../../../instances/definition.ts'
-import { INSTANCE_ERROR, notSupported } from '../../../instances/errors.ts'
 import { statusOf } from '../../../instances/status.ts'
 import { baseUrl } from '../../keystone/common.ts'
+import { INSTANCE_ERROR, notSupported } from './errors.ts'
 import { checkName, labelsOf, UpdatableLabels } from './members.ts'
 import {
   allPaths,

@@ -2,8 +2,8 @@
 
 import { type TObject, Type } from 'typebox'
 import type { Instance } from '../../../instances/definition.ts'
-import { badRequest, INSTANCE_ERROR } from '../../../instances/errors.ts'
 import type { InstanceStore } from '../../../instances/store.ts'
+import { badRequest, INSTANCE_ERROR } from './errors.ts'
 import { Label, TimeOfDay } from './schemas.ts'
 
 export const UpdatableLabels = Type.Object({

@@ -2,7 +2,7 @@
 
 import { type Static, Type } from 'typebox'
 import { failsWith } from '../../../http/route.ts'
-import { badRequest, INSTANCE_ERROR } from '../../../instances/errors.ts'
+import { badRequest, INSTANCE_ERROR } from './errors.ts'
 
 export const INSTANCE = '/instances/{instance_id}'
 

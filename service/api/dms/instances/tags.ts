@@ -8,7 +8,7 @@ import { changedTags, tagsSchema } from '../../../http/tags.ts'
 import { updateAs } from '../../../instances/changes.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
 import type { Instance } from '../../../instances/definition.ts'
-import { INSTANCE_ERROR } from '../../../instances/errors.ts'
+import { INSTANCE_ERROR } from './errors.ts'
 import { auditedInstance, InstanceParams } from './schemas.ts'
 
 export const Tags = tagsSchema(INSTANCE_ERROR.parameter)

@@ -8,7 +8,7 @@ import { type Route, route } from '../../../http/route.ts'
 import { updateAs } from '../../../instances/changes.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
 import type { Task } from '../../../instances/definition.ts'
-import { badRequest, INSTANCE_ERROR } from '../../../instances/errors.ts'
+import { badRequest, INSTANCE_ERROR } from './errors.ts'
 import { settleReassignments } from './kafka/reassignment-tasks.ts'
 import { allPaths, auditedInstance, INSTANCE, InstanceParams } from './schemas.ts'
 

@@ -2,7 +2,7 @@
 
 import { type Route, route } from '../../../http/route.ts'
 import type { InstanceContext } from '../../../instances/context.ts'
-import { notSupported } from '../../../instances/errors.ts'
+import { notSupported } from './errors.ts'
 import { INSTANCE, InstanceParams, v2Paths } from './schemas.ts'
 
 const LISTENS = "an instance listens where the service's nodes do"

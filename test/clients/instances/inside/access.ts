@@ -1,8 +1,8 @@
 // Who may call the routes inside an instance: roles, projects, and instances without users.
 
 import assert from 'node:assert/strict'
+import { INSTANCE_ERROR } from '../../../../service/api/dms/instances/errors.ts'
 import { DMS_ERROR } from '../../../../service/http/failure.ts'
-import { INSTANCE_ERROR } from '../../../../service/instances/errors.ts'
 import type { Report } from '../../harness.ts'
 import { PASSWORD } from '../kafka.ts'
 import { Api, type Json, until } from '../service.ts'

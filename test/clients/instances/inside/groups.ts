@@ -1,7 +1,7 @@
 // Groups and their offsets.
 
 import assert from 'node:assert/strict'
-import { INSTANCE_ERROR } from '../../../../service/instances/errors.ts'
+import { INSTANCE_ERROR } from '../../../../service/api/dms/instances/errors.ts'
 import type { Report } from '../../harness.ts'
 import { connected, producerOf } from '../kafka.ts'
 import { type Json, until } from '../service.ts'

@@ -1,9 +1,9 @@
 // HTTP access to topics at rest_connect_address.
 
 import assert from 'node:assert/strict'
+import { INSTANCE_ERROR } from '../../../../service/api/dms/instances/errors.ts'
 import { QUEUE_ERROR } from '../../../../service/api/dms/queues/errors.ts'
 import { DMS_ERROR } from '../../../../service/http/failure.ts'
-import { INSTANCE_ERROR } from '../../../../service/instances/errors.ts'
 import type { Report } from '../../harness.ts'
 import { consume, PASSWORD, produce } from '../kafka.ts'
 import type { Json } from '../service.ts'

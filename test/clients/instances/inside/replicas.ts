@@ -2,7 +2,7 @@
 // access through different nodes.
 
 import assert from 'node:assert/strict'
-import { INSTANCE_ERROR } from '../../../../service/instances/errors.ts'
+import { INSTANCE_ERROR } from '../../../../service/api/dms/instances/errors.ts'
 import { RealEtcd } from '../../../broker/controller/backends/etcd/real-etcd.ts'
 import { milenaCommand } from '../../built.ts'
 import type { Report } from '../../harness.ts'

@@ -1,7 +1,7 @@
 // Topics through both versions of the API.
 
 import assert from 'node:assert/strict'
-import { INSTANCE_ERROR } from '../../../../service/instances/errors.ts'
+import { INSTANCE_ERROR } from '../../../../service/api/dms/instances/errors.ts'
 import type { Report } from '../../harness.ts'
 import { connected, createTopic, produce } from '../kafka.ts'
 import type { Json } from '../service.ts'

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { type Kafka, Partitioners } from 'kafkajs'
+import { INSTANCE_ERROR } from '../../../../service/api/dms/instances/errors.ts'
 import { SERVICE_USER } from '../../../../service/instances/definition.ts'
-import { INSTANCE_ERROR } from '../../../../service/instances/errors.ts'
 import type { Report } from '../../harness.ts'
 import { connected, consume, kafkaOf, PASSWORD, produce } from '../kafka.ts'
 import { type Json, until } from '../service.ts'

@@ -5,7 +5,7 @@ import { findTopics, type TopicDescription } from '../../../../../client/admin/t
 import type { KafkaClient } from '../../../../../client/kafka-client.ts'
 import { ApiFailure } from '../../../../http/failure.ts'
 import { failsWith } from '../../../../http/route.ts'
-import { badRequest, INSTANCE_ERROR } from '../../../../instances/errors.ts'
+import { badRequest, INSTANCE_ERROR } from '../errors.ts'
 import { InstanceId, type InstanceParams } from '../schemas.ts'
 
 const MAX_PAGE_SIZE = 1000

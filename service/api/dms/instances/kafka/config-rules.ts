@@ -2,7 +2,7 @@
 
 import { Type } from 'typebox'
 import { failsWith } from '../../../../http/route.ts'
-import { badRequest, INSTANCE_ERROR } from '../../../../instances/errors.ts'
+import { badRequest, INSTANCE_ERROR } from '../errors.ts'
 import { checkDistinct } from './common.ts'
 
 export const MAX_MESSAGE_SIZE = 10_485_760

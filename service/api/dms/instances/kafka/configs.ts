@@ -8,7 +8,7 @@ import { jsonResponse } from '../../../../http/json-response.ts'
 import { type Route, route } from '../../../../http/route.ts'
 import { type InstanceContext, openInstance } from '../../../../instances/context.ts'
 import { type Instance, TENANT_PROPERTIES } from '../../../../instances/definition.ts'
-import { badRequest, INSTANCE_ERROR } from '../../../../instances/errors.ts'
+import { badRequest, INSTANCE_ERROR } from '../errors.ts'
 import { auditedInstance, INSTANCE, InstanceParams, v2Paths } from '../schemas.ts'
 import {
   ConfigChanges,

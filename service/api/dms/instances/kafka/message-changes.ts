@@ -7,7 +7,7 @@ import { jsonResponse } from '../../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../../http/route.ts'
 import { anyPartition, append } from '../../../../instances/append.ts'
 import { type InstanceContext, openInstance } from '../../../../instances/context.ts'
-import { badRequest, INSTANCE_ERROR } from '../../../../instances/errors.ts'
+import { badRequest, INSTANCE_ERROR } from '../errors.ts'
 import { INSTANCE, InstanceParams, v2Paths } from '../schemas.ts'
 import {
   audited,

@@ -9,7 +9,7 @@ import type { ConsumedRecord } from '../../../../../client/records/record.ts'
 import { jsonResponse } from '../../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../../http/route.ts'
 import { type InstanceContext, openInstance } from '../../../../instances/context.ts'
-import { INSTANCE_ERROR } from '../../../../instances/errors.ts'
+import { INSTANCE_ERROR } from '../errors.ts'
 import { INSTANCE, InstanceParams, v2Paths } from '../schemas.ts'
 import {
   integer,

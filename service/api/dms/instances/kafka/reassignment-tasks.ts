@@ -20,8 +20,8 @@ import { ServiceError } from '../../../../errors.ts'
 import type { ApiFailure } from '../../../../http/failure.ts'
 import type { InstanceContext } from '../../../../instances/context.ts'
 import { type Instance, isEnding, type Task } from '../../../../instances/definition.ts'
-import { badRequest, INSTANCE_ERROR } from '../../../../instances/errors.ts'
 import { newTask, withTask, withTaskEnded } from '../../../../instances/tasks.ts'
+import { badRequest, INSTANCE_ERROR } from '../errors.ts'
 
 const TASK_NAME = 'kafkaReassignment'
 const POLL_INTERVAL_MS = 1000

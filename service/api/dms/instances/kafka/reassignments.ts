@@ -12,7 +12,7 @@ import { jsonResponse, NO_CONTENT } from '../../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../../http/route.ts'
 import { type InstanceContext, openInstance } from '../../../../instances/context.ts'
 import type { Instance } from '../../../../instances/definition.ts'
-import { badRequest, INSTANCE_ERROR, notSupported } from '../../../../instances/errors.ts'
+import { badRequest, INSTANCE_ERROR, notSupported } from '../errors.ts'
 import { INSTANCE, InstanceParams, v2Paths } from '../schemas.ts'
 import {
   audited,

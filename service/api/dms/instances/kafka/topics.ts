@@ -20,7 +20,7 @@ import { pageOf } from '../../../../http/paging.ts'
 import { failsWith, type Route, route } from '../../../../http/route.ts'
 import { type InstanceContext, openInstance } from '../../../../instances/context.ts'
 import type { Instance } from '../../../../instances/definition.ts'
-import { badRequest, INSTANCE_ERROR } from '../../../../instances/errors.ts'
+import { badRequest, INSTANCE_ERROR } from '../errors.ts'
 import { allPaths, INSTANCE, InstanceParams, v2Paths } from '../schemas.ts'
 import { annotationsConfig, annotationsOf } from './annotations.ts'
 import {

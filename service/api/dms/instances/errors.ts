@@ -1,6 +1,6 @@
 // The DMS error codes of instances.
 
-import { ApiFailure } from '../http/failure.ts'
+import { ApiFailure } from '../../../http/failure.ts'
 
 export const INSTANCE_ERROR = {
   engine: 400007,
