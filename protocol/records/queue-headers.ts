@@ -2,6 +2,8 @@
 
 /** A label. A record may have several. */
 export const LABEL_HEADER = 'dms.tag'
+/** The key by which a FIFO group orders the record. A record's own key orders nothing. */
+export const KEY_HEADER = 'dms.key'
 /** The only queue group that gets the record. A dead letter that is sent back has it. */
 export const ONLY_GROUP_HEADER = 'dms.only.group'
 /** Why a dead letter's last delivery ended: rejected, failed or timeout; unknown after a change of leader. */
