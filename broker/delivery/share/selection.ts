@@ -21,7 +21,12 @@ import type { ReadBatches } from './read-batches.ts'
 const LABEL = Buffer.from(LABEL_HEADER)
 const ONLY_GROUP = Buffer.from(ONLY_GROUP_HEADER)
 
-export class RecordFilter {
+export interface SelectionFilter {
+  /** `headers` is positioned at the header count of the record at `offset`. */
+  accepts(headers: RecordReader, offset: number): boolean
+}
+
+export class RecordFilter implements SelectionFilter {
   readonly #groupId: Buffer
   readonly #labels: readonly Buffer[]
   readonly #needsAll: boolean
@@ -33,7 +38,6 @@ export class RecordFilter {
     this.#needsAll = needsAll
   }
 
-  /** `headers` is positioned at a record's header count. */
   accepts(headers: RecordReader): boolean {
     const labels = this.#labels
     /** Bit i is set if the record has label i. */
@@ -84,7 +88,7 @@ export interface SelectionLimits {
 export function select(
   batches: ReadBatches,
   aborted: FetchedBatches | null,
-  filter: RecordFilter,
+  filter: SelectionFilter,
   limits: SelectionLimits,
 ): Selection & { readonly payloadSize: number } {
   const { fetchOffset, maxRecords, isRecordLimit, maxPayloadSize, needsOne } = limits
@@ -117,7 +121,7 @@ export function select(
     try {
       walkedSize += walkRecords(bytes, view, position, next, ({ offset, key, value }, headers, headersSize) => {
         const size = (key?.length ?? 0) + (value?.length ?? 0) + headersSize + headerObjectsSize(headers)
-        if (!filter.accepts(headers)) return true
+        if (!filter.accepts(headers, offset)) return true
         const fits = payloadSize + size <= maxPayloadSize || (needsOne && count === 0)
         isFull = !fits || (isRecordLimit && count >= maxRecords)
         skipTo(offset)
