@@ -153,8 +153,9 @@ function named(name: string, all: readonly string[]): readonly string[] {
 }
 
 /**
- * Kafka applies some changes after it has responded, so on a busy machine it sometimes gives a stale response. A scenario
- * that differs is therefore repeated on a fresh Kafka. Milena runs once: its responses must equal one of Kafka's two runs.
+ * Kafka applies some changes after it has responded, so on a busy machine it sometimes gives a stale response. A
+ * scenario that differs is therefore repeated on a fresh Kafka. Milena runs only once, and its responses must equal
+ * those of one of Kafka's two runs.
  */
 async function runRound(scenarios: Readonly<Record<string, Scenario>>, names: readonly string[]): Promise<void> {
   const mayRepeat = values.on !== 'kafka' && !process.env['KAFKA']
