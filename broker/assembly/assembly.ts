@@ -578,6 +578,7 @@ function createServices(
     config,
     metadata,
     shareState,
+    calls,
     encryption: cataloged.encryption,
     createTopics,
   })

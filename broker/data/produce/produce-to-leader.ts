@@ -10,7 +10,7 @@ import type { PeerRouter } from '../../network/peers/router.ts'
 import { ACKS_ALL } from '../../replication/leader.ts'
 import { Produce, type ProduceContext } from './produce.ts'
 
-const TIMEOUT_MS = 20_000
+export const PRODUCE_TIMEOUT_MS = 20_000
 
 export interface ProduceRoute extends ProduceContext {
   readonly router: PeerRouter
@@ -26,7 +26,7 @@ export interface Appended {
 /** Resolves to an error code. After an error the batch may have been appended all the same. */
 export async function produceToLeader(route: ProduceRoute, topic: string, index: number, records: Uint8Array) {
   const topicId = route.metadata.image.topics.byName(topic)?.id ?? ZERO_UUID
-  return (await appendAtLeader(route, { topic, topicId, index }, records, TIMEOUT_MS)).errorCode
+  return (await appendAtLeader(route, { topic, topicId, index }, records, PRODUCE_TIMEOUT_MS)).errorCode
 }
 
 export async function appendAtLeader(
@@ -51,7 +51,7 @@ function proofFor({ metadata, router }: ProduceRoute, topic: string): string | n
   return isReservedTopic(topic) ? brokerProof(metadata.image, router.nodeId) : null
 }
 
-class LocalProduce extends Produce {
+export class LocalProduce extends Produce {
   readonly #done: (result: Appended) => void
 
   constructor(context: ProduceContext, done: (result: Appended) => void) {

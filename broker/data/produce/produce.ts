@@ -12,6 +12,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { isInternalTopic } from '../../../protocol/internal-topics.ts'
 import type { ProduceRequest } from '../../../protocol/messages/data/produce.ts'
 import type { Acceptance, AppendOrigin } from '../../../storage/log/append-validator.ts'
+import type { LogConfig } from '../../../storage/log/log-config.ts'
 import { ACKS_ALL } from '../../replication/leader.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { DelayedProduce, ProducedPartition } from './delayed-produce.ts'
@@ -76,6 +77,11 @@ export abstract class Produce extends DelayedProduce {
 
   protected abstract mayWriteInternal(topic: string): boolean
 
+  /** The config by which a batch is validated, if it is not the log's own. */
+  protected rulesOf(_partition: Partition): LogConfig | null {
+    return null
+  }
+
   /** Called instead of `onDone` when a step that ran in a later turn has thrown. */
   protected abstract onBug(): void
 
@@ -125,7 +131,7 @@ export abstract class Produce extends DelayedProduce {
       produced.errorMessage = overLimit
       return
     }
-    if (isCompressed(batch) || this.#context.validations.mayConcern(partition)) {
+    if (isCompressed(batch) || this.#context.validations.mayConcern(partition) || this.rulesOf(partition) !== null) {
       this.#validateAndAppend(partition, batch, produced)
     } else {
       this.#append(partition, batch, 'client', this.#transactionError(partition), produced)
@@ -140,7 +146,8 @@ export abstract class Produce extends DelayedProduce {
       if (produced.errorCode === ErrorCode.KAFKA_STORAGE_ERROR) partition.log.producers.refused(batch)
     }
     const isOverdue = isCompressed(batch) && this.#isOverdue()
-    const acceptance = this.#context.validations.accept(partition, batch, isOverdue, (later) => {
+    const config = this.rulesOf(partition) ?? partition.log.config
+    const acceptance = this.#context.validations.accept(partition, config, batch, isOverdue, (later) => {
       const isAwaited = this.resume(produced, () =>
         append(later, this.#transactionError(partition) ?? transactionEndedError()),
       )

@@ -50,8 +50,14 @@ export class ValidationQueue {
   }
 
   /** Returns the result of the validation if the batch need not wait. Otherwise null, and `append` is called later. */
-  accept(partition: Partition, batch: Uint8Array, isOverdue: boolean, append: Append): Acceptance | null {
-    const { config, cipher } = partition.log
+  accept(
+    partition: Partition,
+    config: LogConfig,
+    batch: Uint8Array,
+    isOverdue: boolean,
+    append: Append,
+  ): Acceptance | null {
+    const { cipher } = partition.log
     const needsKeys = cipher?.isLoading === true
     const now = this.#host.clock.now()
     const before = this.#last.get(partition)

@@ -4,6 +4,7 @@
 //
 // Unlike in Kafka, which gives up after five attempts, a dead letter is never dropped. The write is retried until it
 // succeeds or the group no longer names a dead letter topic; meanwhile its record holds the group's start offset back.
+// A record that exceeds the topic's size limits even when compressed is written whole, beyond those limits.
 
 import type { Host } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
@@ -47,6 +48,8 @@ export interface DeadLetterDependencies {
   readonly maxDecompressedSize: (topic: string) => number
   /** Resolves to an error code once the batch is committed or has failed, wherever the partition is led. */
   readonly produce: (topic: string, index: number, batch: Uint8Array) => Promise<number>
+  /** As `produce`, whatever the topic's size limits. */
+  readonly produceOversized: (topic: string, index: number, batch: Uint8Array) => Promise<number>
   /** Resolves once the partition's leader encrypts, if the source topic is encrypted. */
   readonly inheritEncryption: (source: string, topic: string, index: number) => Promise<void>
   readonly createTopics: (request: RequestOf<'CreateTopics'>) => Promise<ResponseInputOf<'CreateTopics'>>
@@ -141,6 +144,7 @@ export class DeadLetters {
     const builder = new BatchBuilder({ timestamp })
     const maxMessageBytes = this.#dependencies.maxMessageBytes(target.topic)
     let batch: Uint8Array | null = null
+    let fits = true
     let next: Position | null = from
     while (next !== null && batch === null) {
       const { offset } = next
@@ -155,28 +159,17 @@ export class DeadLetters {
       if (builder.size + builder.sizeOf(whole) <= maxMessageBytes) builder.append(whole)
       else if (builder.count > 0) break
       else {
-        const alone = buildBatchWithin(maxMessageBytes, { records: [whole], timestamp })
-        const fits =
-          alone.length <= maxMessageBytes &&
+        batch = buildBatchWithin(maxMessageBytes, { records: [whole], timestamp })
+        fits =
+          batch.length <= maxMessageBytes &&
           builder.sizeOf(whole) <= this.#dependencies.maxDecompressedSize(target.topic)
-        // A record too large for the topic is written without its content, so that it does not block the others.
-        if (fits) batch = alone
-        else {
-          builder.append({ key: null, value: null, headers })
-          this.#warnOfEmptyLetter(letter, offset)
-        }
       }
       next = after(letters, next)
     }
-    const errorCode = await this.#dependencies.produce(target.topic, target.index, batch ?? builder.build())
+    const produce = fits ? this.#dependencies.produce : this.#dependencies.produceOversized
+    const errorCode = await produce(target.topic, target.index, batch ?? builder.build())
     if (errorCode !== ErrorCode.NONE) throw new Error(`${target.topic}-${target.index}: ${errorName(errorCode)}`)
     return next
-  }
-
-  #warnOfEmptyLetter({ groupId, partition }: DeadLetter, offset: number): void {
-    if (!this.#errors.take()) return
-    const fields = { group: groupId, topic: partition.topic, partition: partition.index, offset }
-    this.#dependencies.host.logger.warn('share: a dead letter is too large, and is written without its content', fields)
   }
 }
 

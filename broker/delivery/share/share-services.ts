@@ -1,12 +1,13 @@
 // Wires share group delivery to the other parts of the broker.
 
-import { MAX_DECOMPRESSED_SIZE } from '../../../protocol/records/layout.ts'
 import { owningGroup } from '../../../protocol/subscribers.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { CreateTopics } from '../../coordinator/runtime/internal-topic.ts'
 import type { ShareStateClient } from '../../coordinator/share/share-state-client.ts'
+import { OversizedBatches } from '../../data/produce/oversized-batches.ts'
 import { type ProduceRoute, produceToLeader } from '../../data/produce/produce-to-leader.ts'
 import { RESOURCE } from '../../metadata/image.ts'
+import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import type { Encryption } from '../../security/encryption/encryption.ts'
 import { DeadLetters } from './dead-letters.ts'
 import { type ShareGroupSettings, shareGroupSettings } from './share-group-settings.ts'
@@ -14,6 +15,7 @@ import { SharePartitions } from './share-partitions.ts'
 
 export interface ShareDependencies extends ProduceRoute {
   readonly config: BrokerConfig
+  readonly calls: PrivateCalls
   readonly shareState: ShareStateClient
   readonly encryption: Pick<Encryption, 'inherit'>
   readonly createTopics: CreateTopics
@@ -51,6 +53,7 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
     if (topics.byName(topic) === undefined) return undefined
     return config.topicValues(configs.of(RESOURCE.topic, topic))['errors.deadletterqueue.group.enable']
   }
+  const oversized = new OversizedBatches(dependencies, dependencies.calls)
   const deadLetters = new DeadLetters({
     host,
     settings: (groupId) => {
@@ -66,9 +69,9 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
     },
     partitionCount: (topic) => metadata.image.topics.byName(topic)?.partitions.length ?? 0,
     maxMessageBytes: (topic) => config.logConfigFor(topic).maxMessageBytes,
-    maxDecompressedSize: (topic) =>
-      Math.min(MAX_DECOMPRESSED_SIZE, config.logConfigFor(topic).maxDecompressedMessageBytes),
+    maxDecompressedSize: (topic) => config.logConfigFor(topic).maxDecompressedMessageBytes,
     produce: (topic, index, batch) => produceToLeader(dependencies, topic, index, batch),
+    produceOversized: (topic, index, batch) => oversized.produce(topic, index, batch),
     inheritEncryption: (source, topic, index) => dependencies.encryption.inherit(source, topic, index),
     createTopics,
   })

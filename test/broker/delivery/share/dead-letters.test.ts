@@ -134,25 +134,26 @@ async function withLetters(t: Parameters<typeof SimulatedBroker.start>[0], confi
   return { world, client, topicId }
 }
 
-t.test(
-  'a dead letter that is too large even compressed goes without its content, and others with theirs',
-  async (t) => {
-    const { world, client, topicId } = await withLetters(t, { 'errors.deadletterqueue.copy.record.enable': 'True' })
-    for (const value of [randomBytes(1_500_000).toString('base64'), 'b', 'c'])
-      await client.produce('q', batchOf([value]))
-    const member = await joined(world, await world.connect(), 'g', 'a', ['q'])
-    for (let count = 0; count < 3; ) count += (await world.simulation.complete(member.fetch())).records.length
-    t.equal(await world.simulation.complete(member.acknowledge(topicId, 0, [batch(0, 2, REJECT)])), ErrorCode.NONE)
-    await world.simulation.run(60_000)
-    const { read } = await client.fetch(LETTERS, 0)
-    t.same(
-      read.map(({ value }) => value && Buffer.from(value).toString()),
-      [null, 'b', 'c'],
-    )
-    t.match(world.logLines(), /is written without its content/)
-    await world.stop()
-  },
-)
+t.test('a dead letter that is too large even compressed is stored whole, and its group goes on', async (t) => {
+  const { world, client, topicId } = await withLetters(t, { 'errors.deadletterqueue.copy.record.enable': 'True' })
+  const values = [randomBytes(1_500_000).toString('base64'), 'b', 'c']
+  for (const value of values) await client.produce('q', batchOf([value]))
+  const member = await joined(world, await world.connect(), 'g', 'a', ['q'])
+  for (let count = 0; count < 3; ) count += (await world.simulation.complete(member.fetch())).records.length
+  t.equal(await world.simulation.complete(member.acknowledge(topicId, 0, [batch(0, 2, REJECT)])), ErrorCode.NONE)
+  await world.simulation.run(5_000)
+  const [large] = (await client.fetch(LETTERS, 0)).read
+  t.ok(Buffer.from(large!.value!).toString() === values[0])
+  t.strictSame(
+    (await client.fetch(LETTERS, 1)).read.map(({ value }) => Buffer.from(value!).toString()),
+    ['b', 'c'],
+  )
+  const described = await client.request('DescribeShareGroupOffsets', 1, { groups: [{ groupId: 'g', topics: null }] })
+  t.match(described.groups[0]?.topics[0]?.partitions, [{ lag: 0n }])
+  const refused = await client.produce(LETTERS, batchOf([values[0]!]))
+  t.equal(refused.errorCode, ErrorCode.MESSAGE_TOO_LARGE, 'the limit still holds for clients')
+  await world.stop()
+})
 
 t.test('after a read has failed, the records before it are not taken for deleted', async (t) => {
   const read = (from, _size, _end, _needsOne, done) =>
