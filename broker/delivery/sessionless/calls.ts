@@ -41,6 +41,9 @@ export type LockedRecord = Body<typeof lockedRecord>
 export type Acquired = Body<typeof acquired>
 export type Subscription = Body<typeof subscription>
 
+/** Release 898b9a1e does not send this field. It takes the `headers` of a record for all of them. */
+const caller = { readsEncodedHeaders: bool({ tag: 0 }) }
+
 const acquireRequest = {
   ...subscription,
   partitions: array(int32()),
@@ -53,13 +56,20 @@ const acquireRequest = {
   watcherId: int32(),
   /** Who asks, for people who look at the locks. May be empty. */
   holder: string(),
+  ...caller,
 }
 export type AcquireRequest = Body<typeof acquireRequest>
 export const AcquireRecords = privateCall('AcquireRecords', V0, acquireRequest, acquired)
 
 export const RecordsAvailable = privateCall('RecordsAvailable', V0, { ...subscription, brokerId: int32() }, {})
 
-const claimRequest = { ...subscription, partition: int32(), offsets: array(float64()), lockDurationMs: int32() }
+const claimRequest = {
+  ...subscription,
+  partition: int32(),
+  offsets: array(float64()),
+  lockDurationMs: int32(),
+  ...caller,
+}
 export type ClaimRequest = Body<typeof claimRequest>
 export const ClaimRecords = privateCall('ClaimRecords', V0, claimRequest, acquired)
 

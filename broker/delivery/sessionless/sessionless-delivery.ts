@@ -50,8 +50,8 @@ export class SessionlessDelivery {
       if (!this.#isClosed) void calls.toBroker(brokerId, call.RecordsAvailable, { ...of, brokerId: nodeId })
     }
     const context = { ...options, partitions: new SessionlessPartitions({ ...options, notify }) }
-    calls.serve(call.AcquireRecords, (request) => acquire(context, request))
-    calls.serve(call.ClaimRecords, (request) => claim(context, request))
+    calls.serve(call.AcquireRecords, async (request) => this.#forCaller(request, await acquire(context, request)))
+    calls.serve(call.ClaimRecords, async (request) => this.#forCaller(request, await claim(context, request)))
     calls.serve(call.SettleRecords, (request) => settle(context, request))
     calls.serve(call.DescribeInFlight, (request) => describeInFlight(context, request, request.partition))
     calls.serve(call.ListSubscribers, ({ groupId }) => ({ ids: shares.loadedSubscribers(groupId) }))
@@ -63,6 +63,17 @@ export class SessionlessDelivery {
       for (const index of partitions) shares.onStateReplaced(groupId, topicId, index)
       return {}
     })
+  }
+
+  /**
+   * A node that sees only some headers of a dead letter would resend it without the others, so it gets an error. The
+   * group that reads a queue's dead letters has the name of their topic.
+   */
+  async #forCaller(request: call.AcquireRequest | call.ClaimRequest, acquired: Acquired): Promise<Acquired> {
+    if (request.readsEncodedHeaders || this.#topic(request)?.name !== request.groupId) return acquired
+    if (acquired.records.every(({ encodedHeaders }) => encodedHeaders === null)) return acquired
+    await this.giveBack({ groupId: request.groupId, topicId: request.topicId }, acquired.records)
+    return { errorCode: ErrorCode.UNSUPPORTED_VERSION, records: [] }
   }
 
   /** Resolves as soon as there are records, or without any after `waitMs`; then an error code says if that is why. */
@@ -110,6 +121,7 @@ export class SessionlessDelivery {
       metadataOffset: metadata.image.offset,
       watcherId: nodeId,
       holder: options.holder ?? '',
+      readsEncodedHeaders: true,
     }
     let errorCode: number = ErrorCode.NONE
     for (const [brokerId, partitions] of byLeader(topic, this.#rotation++, firstId)) {
@@ -123,7 +135,7 @@ export class SessionlessDelivery {
 
   /** Locks the given records of one partition. Those that are completed, locked or deleted are left out. */
   async claim(of: Subscription, partition: number, offsets: readonly number[], lockDurationMs: number) {
-    const request = { ...of, partition, offsets: [...offsets], lockDurationMs }
+    const request = { ...of, partition, offsets: [...offsets], lockDurationMs, readsEncodedHeaders: true }
     const leaderId = this.#leaderOf(of, partition)
     return (await this.#options.calls.toBroker(leaderId, call.ClaimRecords, request)) ?? UNAVAILABLE
   }
