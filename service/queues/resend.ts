@@ -7,7 +7,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { contentSizeOf, editHeaders, encodeHeaders } from '../../protocol/records/headers.ts'
 import { DEAD_LETTER_HEADERS, ONLY_GROUP_HEADER } from '../../protocol/records/queue-headers.ts'
 import type { ProjectCaller } from '../caller.ts'
-import { CommonError, ServiceError } from '../errors.ts'
+import { ServiceError } from '../errors.ts'
 import type { GrantedGroup, GroupIds, QueueGroup } from './access.ts'
 import { type QueueContext, topicImage } from './context.ts'
 import { topicOf } from './definition.ts'
@@ -23,6 +23,7 @@ const MAX_RECORDS_PER_STEP = 500
 const MAX_CHOSEN_PER_STEP = 10
 /** Leaves room for other sends in the 32 MiB that the broker's producer holds. */
 const MAX_LETTER_SIZE = 24 * 1024 * 1024
+const TOO_LARGE = 'too-large'
 const STEPS_PER_SECOND = 10
 /** Longer than an append can take, so that nobody else gets a letter that is being appended. */
 const LOCK_DURATION_MS = 60_000
@@ -48,7 +49,10 @@ export interface ResendOptions {
 /** The next letters to send, locked; null when there are no more. */
 type Source = (maxRecords: number) => Promise<readonly LockedRecord[] | null>
 
-/** Letters that somebody holds or has acknowledged are left out. `complete` is false if the time ran out. */
+/**
+ * Letters that somebody holds or has acknowledged are left out. Those that the queue refuses as too large stay dead
+ * letters, and `tooLarge` has their offsets. `complete` is false if the time ran out.
+ */
 export async function resend(
   context: QueueContext,
   caller: ProjectCaller,
@@ -60,23 +64,25 @@ export async function resend(
   checkChoice(choice)
   const { clock, timers } = context.services.host
   const letters = deadLettersOf(context, target)
-  const next = await sourceOf(context, target, choice)
+  const tooLarge = new Set<number>()
+  const next = await sourceOf(context, target, choice, tooLarge)
   const stepSize = Math.min(MAX_RECORDS_PER_STEP, Math.ceil(rate / STEPS_PER_SECOND))
   const startMs = clock.monotonic()
   let resent = 0
   try {
     while (!signal.aborted && clock.monotonic() - startMs < TIME_LIMIT_MS) {
       const records = await next(stepSize)
-      if (records === null) return { resent, complete: true }
+      if (records === null) return { resent, complete: true, tooLarge: [...tooLarge] }
       const earlyMs = startMs + (resent * 1000) / rate - clock.monotonic()
       if (earlyMs > 0) await sleep(timers, Math.ceil(earlyMs))
-      await move(context, target, letters, records)
-      resent += records.length
+      const refused = await move(context, target, letters, records)
+      for (const offset of refused) tooLarge.add(offset)
+      resent += records.length - refused.length
     }
   } catch (error) {
     throw withProgress(error, `Resent before that: ${resent}.`)
   }
-  return { resent, complete: false }
+  return { resent, complete: false, tooLarge: [...tooLarge] }
 }
 
 /** Takes the same letters as `resend`, but all of them only with `isAll`, so that a misspelt choice loses nothing. */
@@ -143,18 +149,32 @@ async function giveUp(
   throw failure
 }
 
-async function sourceOf(context: QueueContext, target: QueueGroup, choice: Choice): Promise<Source> {
-  const { offsets, cause, endOffset = Number.POSITIVE_INFINITY } = choice
+/** `skipped` are the offsets of letters that were given back. The caller may add to it. */
+async function sourceOf(
+  context: QueueContext,
+  target: QueueGroup,
+  { offsets, cause, endOffset = Number.POSITIVE_INFINITY }: Choice,
+  skipped: ReadonlySet<number> = new Set(),
+): Promise<Source> {
   const letters = deadLettersOf(context, target)
-  const chosen = (all: readonly number[]) =>
+  const chosenBefore = (end: number) => (all: readonly number[]) =>
     chosenLetters(
       context,
       letters,
-      all.filter((offset) => offset < endOffset),
+      all.filter((offset) => offset < end && !skipped.has(offset)),
     )
-  if (offsets !== undefined) return chosen(offsets)
-  if (cause === undefined) return allLetters(context, letters, endOffset)
-  const steps = listLetters(context, target, cause)
+  if (offsets !== undefined) return chosenBefore(endOffset)(offsets)
+  // The source stops at the present end, or a message that fails again would go round for ever.
+  const [logEnd = 0] = await offsetsAt(context, topicImage(context, letters.groupId), END)
+  const end = Math.min(logEnd, endOffset)
+  const listed = listedLetters(listLetters(context, target, cause), chosenBefore(end))
+  if (cause !== undefined) return listed
+  const received = allLetters(context, letters, end)
+  // Receiving is faster, but would return a skipped letter again and again.
+  return (maxRecords) => (skipped.size === 0 ? received : listed)(maxRecords)
+}
+
+function listedLetters(steps: ReturnType<typeof listLetters>, chosen: (offsets: readonly number[]) => Source): Source {
   let current = chosen([])
   return async (maxRecords) => {
     const records = await current(maxRecords)
@@ -166,11 +186,7 @@ async function sourceOf(context: QueueContext, target: QueueGroup, choice: Choic
   }
 }
 
-/** Stops at the present end, or a message that fails again would go round for ever. */
-async function allLetters(context: QueueContext, letters: Subscription, endOffset: number): Promise<Source> {
-  const { sessionless } = context.services
-  const [logEnd = 0] = await offsetsAt(context, topicImage(context, letters.groupId), END)
-  const end = Math.min(logEnd, endOffset)
+function allLetters({ services: { sessionless } }: QueueContext, letters: Subscription, end: number): Source {
   return async (maxRecords) => {
     const limits = { maxRecords, maxPayloadSize: MAX_PAYLOAD_SIZE, lockDurationMs: LOCK_DURATION_MS, waitMs: WAIT_MS }
     const { errorCode, records } = await sessionless.receive(letters, limits)
@@ -192,21 +208,29 @@ function chosenLetters({ services }: QueueContext, letters: Subscription, offset
   }
 }
 
+/** Resolves to the offsets of the letters that are too large for the queue, which are unlocked again. */
 async function move(
   context: QueueContext,
   target: GrantedGroup,
   letters: Subscription,
   records: readonly LockedRecord[],
-): Promise<void> {
+): Promise<number[]> {
   const { queue, group } = target
   const topic = topicImage(context, topicOf(queue))
   const index = choosePartition(context, topic)
   const steps = bySize(records)
-  for (const [at, step] of steps.entries()) {
+  const tooLarge: number[] = []
+  for (let step = steps.shift(); step !== undefined; step = steps.shift()) {
     const failure = lossOfRights(target) ?? (await appendCopies(context, topic.name, index, group.id, step))
-    if (failure !== null) await giveUp(context, letters, steps.slice(at).flat(), failure)
-    await accept(context, letters, step, 'Resent dead letters')
+    if (failure === null) await accept(context, letters, step, 'Resent dead letters')
+    else if (failure !== TOO_LARGE) await giveUp(context, letters, [step, ...steps].flat(), failure)
+    else if (step.length > 1) steps.unshift(...step.map((letter) => [letter]))
+    else {
+      await context.services.sessionless.giveBack(letters, step)
+      tooLarge.push(step[0]!.offset)
+    }
   }
+  return tooLarge
 }
 
 /** Resolves to null once the letters are in the queue, with all their headers. */
@@ -216,16 +240,8 @@ async function appendCopies(
   index: number,
   groupId: string,
   letters: readonly LockedRecord[],
-): Promise<ServiceError | null> {
-  const first = letters[0]!
-  const tooLarge = () => {
-    const advice = 'discard it, or choose the other letters by their offsets'
-    return new CommonError(
-      'too-large',
-      `The dead letter at offset ${first.offset} is too large for the queue; ${advice}.`,
-    )
-  }
-  if (contentSizeOf(first) > MAX_LETTER_SIZE) return tooLarge()
+): Promise<ServiceError | typeof TOO_LARGE | null> {
+  if (contentSizeOf(letters[0]!) > MAX_LETTER_SIZE) return TOO_LARGE
   const copies = letters.map(({ key, value, headers, encodedHeaders }) => {
     const mark = textHeader(ONLY_GROUP_HEADER, groupId)
     return {
@@ -236,7 +252,7 @@ async function appendCopies(
     }
   })
   const failure = await append(context, topic, index, copies)
-  return failure?.reason === 'too-large' && letters.length === 1 ? tooLarge() : failure
+  return failure?.reason === TOO_LARGE ? TOO_LARGE : failure
 }
 
 /** `what` begins the message of a failure. */

@@ -1,6 +1,8 @@
 // Records that expand to far more than their batch, on simulated nodes. The codec is lz4, which needs no thread pool.
 
+import { randomBytes } from 'node:crypto'
 import t from 'tap'
+import { ClaimRecords } from '../../broker/delivery/sessionless/calls.ts'
 import { applyFormat, parseFormat } from '../../cli/records/format-string.ts'
 import type { AuditEvent } from '../../client/audit/events.ts'
 import { type Scan, scanAudit } from '../../client/audit/trail.ts'
@@ -75,6 +77,34 @@ await t.test('a record keeps all its headers through the dead letters, and shows
   const exported = (await cluster.ok('POST', `${queue}/messages/export`, {})).lines.split('\n')[2]
   t.ok(exported === formatRecord(records[2]!))
   t.ok(Buffer.from(encodedHeaders).equals(encodeHeaders(parseRecord(exported).headers!.slice(0, -1))))
+})
+
+await t.test('a resend leaves a letter that is too large for the queue, names it, and goes on', async (t) => {
+  for (const mode of ['FIFO', 'NORMAL']) {
+    const { group, topic } = await cluster.createQueue({ ...FIFO, queue_mode: mode })
+    // This value fits a batch of the queue, but not with the header that a resend adds.
+    for (const value of ['1', randomBytes(1_048_510), '3']) {
+      t.equal(await store(topic, [recordOf(value)], 'none'), ErrorCode.NONE)
+      await fail(group)
+    }
+    const resend = (body: object) => cluster.ok('POST', `${group}/deadletters/resend`, body)
+    t.strictSame(await resend({ rate: 10 }), { resent: 2, complete: true, too_large: [1] })
+    t.strictSame(await resend({ cause: 'failed' }), { resent: 0, complete: true, too_large: [1] })
+    t.equal((await cluster.ok('POST', `${group}/deadletters/discard`, { all: true })).discarded, 1)
+  }
+})
+
+await t.test('a node of the old release gets no dead letter whose headers it would drop', async (t) => {
+  const { group, topic } = await cluster.createQueue(FIFO)
+  await store(topic, [{ ...recordOf('1'), encodedHeaders: emptyHeaders(2000) }])
+  await fail(group)
+  const { privateCalls, metadata } = cluster.nodes.services(1)
+  const groupId = group.split('/').at(-1)!
+  const { name, id } = [...metadata.image.topics.values()].find((one) => one.name.endsWith(groupId))!
+  const request = { groupId: name, topicId: id, partition: 0, offsets: [0], lockDurationMs: 60_000 }
+  const claimed = privateCalls.toLeader(name, 0, ClaimRecords, { ...request, readsEncodedHeaders: false })
+  t.strictSame({ ...(await cluster.complete(claimed)) }, { errorCode: ErrorCode.UNSUPPORTED_VERSION, records: [] })
+  t.equal((await cluster.ok('POST', `${group}/deadletters/resend`, {})).resent, 1)
 })
 
 await t.test('an export names the record that it cannot write whole', async (t) => {

@@ -128,18 +128,23 @@ async function apply(
   // With a rate, a request takes about ten seconds, well within its time limit.
   const step = Math.min(MAX_CHOSEN, (options.rate ?? MAX_CHOSEN) * 10)
   let count = 0
+  const tooLarge = new Set<number>()
   for (let at = 0; at < offsets.length; ) {
     const messages = offsets.slice(at, at + step).map((offset) => ({ message_offset: offset }))
-    type Outcome = Record<typeof counter, number> & { complete: boolean }
+    type Outcome = Record<typeof counter, number> & { complete: boolean; too_large?: number[] }
     const body = { messages, rate: options.rate }
     const outcome = await target.rest.call<Outcome>('POST', `${target.path}/deadletters/${path}`, { body })
     count += outcome[counter]
+    for (const offset of outcome.too_large ?? []) tooLarge.add(offset)
     if (outcome.complete || outcome[counter] === 0) at += step
     output.progress(`${done} ${count} of ${offsets.length}`)
   }
   report(count, `${done} ${text(count)}.`)
   if (count === offsets.length) return
-  output.warn(`${countOf(offsets.length - count, 'letter was', 'letters were')} left out, because a consumer has them`)
+  if (tooLarge.size > 0) output.warn(`these letters are too large for the queue, and stay: ${[...tooLarge].join(', ')}`)
+  const heldCount = offsets.length - count - tooLarge.size
+  if (heldCount > 0)
+    output.warn(`${countOf(heldCount, 'letter was', 'letters were')} left out, because a consumer has them`)
   context.exitCode = ExitCode.FAILED
 }
 

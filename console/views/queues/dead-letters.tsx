@@ -206,13 +206,15 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
 interface Outcome {
   readonly resent?: number
   readonly discarded?: number
+  readonly too_large?: readonly number[]
   readonly complete: boolean
 }
 
-function report({ resent, discarded, complete }: Outcome, expected: number): void {
+function report({ resent, discarded, complete, too_large: tooLarge }: Outcome, expected: number): void {
   const count = resent ?? discarded ?? 0
   const done = `${resent === undefined ? 'Discarded' : 'Redrove'} ${formatCount(count, 'dead letter')}`
   if (!complete) toast(`${done}. The time ran out; repeat it for the rest.`, 'warning')
+  else if (tooLarge) toast(`${done}. These are too large for the queue, and stay: ${tooLarge.join(', ')}.`, 'warning')
   else if (count < expected) toast(`${done}. The others are locked by a consumer, or gone.`, 'warning')
   else toast(done)
 }

@@ -90,7 +90,7 @@ async function throughQueue(t: Test, note: string, batch: Uint8Array, size: numb
     )
     if (browsed === null) await browse(t, `${group}/deadletters`, note)
     const resent = await node.call('POST', `${group}/deadletters/resend`, {}, note)
-    if (size > SHOWN && resent.status !== 200) {
+    if (size > SHOWN && resent.json().too_large !== undefined) {
       t.equal((await receive(`${group}/deadletters`, note)).origin.message_offset, 0, 'a refused letter stays')
       return
     }

@@ -131,11 +131,18 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     params: GroupParams,
     body: ResendRequest,
     pool: 'dead_letter_changes',
-    responses: { 200: Type.Object({ resent: Type.Integer(), complete: Type.Boolean() }) },
+    responses: {
+      200: Type.Object({
+        resent: Type.Integer(),
+        complete: Type.Boolean(),
+        too_large: Type.Optional(Type.Array(Type.Integer())),
+      }),
+    },
     audit: { name: 'resendDeadLetters', resources: auditedGroup },
     handle: async ({ caller, params, body, request: { signal } }) => {
       const options = { rate: body.rate ?? MAX_RATE, signal }
-      return jsonResponse(200, await resend(context, caller, groupIds(params), choiceOf(body), options))
+      const { tooLarge, ...outcome } = await resend(context, caller, groupIds(params), choiceOf(body), options)
+      return jsonResponse(200, { ...outcome, ...(tooLarge.length > 0 && { too_large: tooLarge }) })
     },
   }),
   route({
