@@ -3,6 +3,7 @@
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { CatalogUnavailable, remove } from '../../broker/coordinator/catalog/entries.ts'
 import { earliestTime } from '../../host/earliest-time.ts'
+import { every } from '../../host/scheduling/every.ts'
 import { PROJECTS } from '../identity/user-store.ts'
 import { KEYS, type Keys } from './keys.ts'
 
@@ -11,15 +12,13 @@ const INTERVAL_MS = 3_600_000
 /** Returns the function that stops it. */
 export function startKeyPurge(services: ServicePort, keys: Keys): () => void {
   const { host, catalog } = services
-  const run = (): void => {
-    timer = host.timers.after(INTERVAL_MS, run)
+  const timer = every(host.timers, INTERVAL_MS, () => {
     if (!catalog.isLeader) return
     purge(services, keys).catch((error) => {
       const level = error instanceof CatalogUnavailable ? 'warn' : 'error'
       host.logger[level]('keys that are due for deletion stay for another hour', { error })
     })
-  }
-  let timer = host.timers.after(INTERVAL_MS, run)
+  })
   return () => timer.cancel()
 }
 

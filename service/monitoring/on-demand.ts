@@ -1,12 +1,11 @@
 // Loads the sampler when this node leads the catalog and there is an instance or a queue, and serves its history to the
 // other nodes.
 
-import { privateCall } from '../../broker/api/service-port.ts'
+import { loadOnDemand, privateCall } from '../../broker/api/service-port.ts'
 import { array, bool, float64, string, versions } from '../../protocol/schema.ts'
 import { INSTANCES } from '../instances/definition.ts'
 import type { QueueContext } from '../queues/context.ts'
 import { QUEUES } from '../queues/definition.ts'
-import type { Sampler } from './sampler.ts'
 
 const V0 = versions(0, 0, { flexible: 0 })
 const series = { metric: string(), labels: array(string()) }
@@ -26,38 +25,24 @@ export const ReadSeries = privateCall(
 )
 
 /** Returns the function that stops sampling. */
-export function sampleOnDemand(context: QueueContext): () => void {
-  const { catalog, host, privateCalls } = context.services
-  let sampler: Sampler | null = null
-  let isStopped = false
-  const load = async (): Promise<void> => {
-    try {
+export function sampleOnDemand(context: QueueContext): () => Promise<void> {
+  const { catalog, privateCalls } = context.services
+  const { part: sampler, stop } = loadOnDemand(context.services, {
+    kinds: [INSTANCES, QUEUES],
+    isForLeaderOnly: true,
+    load: async () => {
       const { Sampler } = await import('./sampler.ts')
-      if (isStopped) return
-      sampler ??= new Sampler(context)
-      sampler.wake()
-    } catch (error) {
-      host.logger.error('Cloud Eye: the sampler cannot be loaded', { error: String(error) })
-    }
-  }
-  const wake = (): void => {
-    if (sampler !== null) sampler.wake()
-    else if (catalog.isLeader && catalog.list(INSTANCES).length + catalog.list(QUEUES).length > 0) void load()
-  }
-  catalog.subscribe(INSTANCES, wake)
-  catalog.subscribe(QUEUES, wake)
-  catalog.onStatusChange(wake)
-  wake()
+      return () => new Sampler(context)
+    },
+    failure: 'Cloud Eye: the sampler cannot be loaded',
+  })
   privateCalls.serve(ListSeries, ({ projectId }) => ({
     isLeader: catalog.isLeader,
-    series: sampler?.list(projectId) ?? [],
+    series: sampler()?.list(projectId) ?? [],
   }))
   privateCalls.serve(ReadSeries, ({ projectId, metric, labels }) => ({
     isLeader: catalog.isLeader,
-    points: sampler?.read(projectId, metric, labels) ?? [],
+    points: sampler()?.read(projectId, metric, labels) ?? [],
   }))
-  return () => {
-    isStopped = true
-    sampler?.stop()
-  }
+  return stop
 }

@@ -1,11 +1,11 @@
 // Measures all instances and queues at the start of every period. It runs at the catalog's leader, which alone has the
 // history.
 
+import { LeaderTask } from '../../broker/api/service-port.ts'
 import { mapConcurrently } from '../../client/admin/batches.ts'
-import type { Timer } from '../../host/host.ts'
 import { INSTANCES, type Instance, isEnding } from '../instances/definition.ts'
 import type { QueueContext } from '../queues/context.ts'
-import type { Queue } from '../queues/definition.ts'
+import { QUEUES, type Queue } from '../queues/definition.ts'
 import { History, type Owner } from './history.ts'
 import type { InstanceRound } from './measure-instance.ts'
 import { measureQueue, nodeTraffic } from './measure-queues.ts'
@@ -32,25 +32,26 @@ export class Sampler {
   #measureInstance: ((round: InstanceRound) => Promise<void>) | null = null
   /** The instances whose measurement has outlasted its round. They are skipped until it has ended. */
   readonly #busyIds = new Set<string>()
-  #timer: Timer | null = null
-  #isRunning = false
+  readonly #task: LeaderTask
   #isStopped = false
 
   constructor(context: QueueContext) {
     this.#context = context
     this.#periodMs = context.services.config.get('milena.service.metrics.period.ms')
-  }
-
-  /** Begins to sample unless it does already. Sampling ends when this node does not lead or has nothing to measure. */
-  wake(): void {
-    if (this.#isRunning || this.#isStopped) return
-    this.#isRunning = true
-    void this.#run()
+    this.#task = new LeaderTask(context.services, {
+      kinds: [INSTANCES, QUEUES],
+      step: () => this.#step(),
+      onDeposed: () => {
+        this.#term = null
+      },
+      retry: { firstMs: this.#periodMs, maxMs: this.#periodMs },
+      log: (error) => this.#logFailure(error),
+    })
   }
 
   stop(): void {
     this.#isStopped = true
-    this.#timer?.cancel()
+    this.#task.stop()
   }
 
   list(projectId: string) {
@@ -62,25 +63,23 @@ export class Sampler {
     return points.map(({ slot, value }) => ({ timeMs: slot * this.#periodMs, value }))
   }
 
-  async #run(): Promise<void> {
+  async #step(): Promise<number | null> {
     const { catalog, host } = this.#context.services
     const defined = catalog.list(INSTANCES).flatMap(({ value }) => (isEnding(value) ? [] : value))
     const queues = this.#context.store.all()
-    if (!catalog.isLeader || defined.length + queues.length === 0) {
+    if (defined.length + queues.length === 0) {
       this.#term = null
-      this.#isRunning = false
-      return
+      return null
     }
     const slot = Math.floor(host.clock.now() / this.#periodMs)
-    try {
-      const instances = defined.filter(({ state }) => state !== 'creating')
-      await this.#sample(slot, instances, queues)
-    } catch (error) {
-      if (!this.#isStopped) host.logger.error('Cloud Eye: a sample failed', { error })
-    }
-    if (this.#isStopped) return
-    const delayMs = Math.min(this.#periodMs, Math.max(1, (slot + 1) * this.#periodMs - host.clock.now()))
-    this.#timer = host.timers.after(delayMs, () => void this.#run())
+    const instances = defined.filter(({ state }) => state !== 'creating')
+    // After a failure, too, the next sample is due at the start of a period.
+    await this.#sample(slot, instances, queues).catch((error) => this.#logFailure(error))
+    return Math.min(this.#periodMs, Math.max(1, (slot + 1) * this.#periodMs - host.clock.now()))
+  }
+
+  #logFailure(error: unknown): void {
+    if (!this.#isStopped) this.#context.services.host.logger.error('Cloud Eye: a sample failed', { error })
   }
 
   async #sample(slot: number, instances: readonly Instance[], queues: readonly Queue[]): Promise<void> {

@@ -91,7 +91,6 @@ export class Encryption implements LogCiphers {
         this.#untilLoaded?.end()
         this.#untilLoaded = null
       }
-      this.#maintenance.request()
     })
     metadata.subscribe((_image, { deletedTopics, changedConfigs }) => {
       for (const { id } of deletedTopics) this.#topics.delete(id)

@@ -2,14 +2,14 @@
 // master key, adds the versions that are due, removes the keys of deleted topics, and sets milena.encryption.enable
 // again on topics that have keys. Every step is a conditional write, so a pass can stop anywhere and be repeated.
 
-import type { Host, Timer } from '../../../host/host.ts'
-import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
+import type { Host } from '../../../host/host.ts'
 import { BROKER_PRINCIPAL } from '../../../protocol/acl.ts'
 import { apis } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Catalog } from '../../coordinator/catalog/catalog.ts'
 import { type Entry, remove } from '../../coordinator/catalog/entries.ts'
+import { LeaderTask } from '../../coordinator/catalog/leader-task.ts'
 import type { ControllerChannel } from '../../metadata/controller-channel.ts'
 import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
 import { DATA_KEYS, type KeyStore, SECRETS, type StoredKeys } from './key-store.ts'
@@ -34,67 +34,54 @@ export interface KeyMaintenanceOptions {
 
 export class KeyMaintenance {
   readonly #options: KeyMaintenanceOptions
-  readonly #errors: LogRateLimiter
+  readonly #task: LeaderTask
   /** Topics whose config the controller would not set. Kafka's controllers know no milena.* configs. */
   readonly #unsettable = new Set<string>()
-  #timer: Timer | null = null
-  #isRunning = false
-  #isRequested = false
-  #isStopped = false
 
   constructor(options: KeyMaintenanceOptions) {
     this.#options = options
-    this.#errors = new LogRateLimiter(options.host.clock)
+    const intervalMs = options.master.isRemote ? TRANSIT_INTERVAL_MS : FILE_INTERVAL_MS
+    this.#task = new LeaderTask(options, {
+      step: async () => {
+        if (!this.#isResponsible) return null
+        await this.#pass().catch((error) => this.#report(error))
+        return intervalMs
+      },
+      retry: { firstMs: intervalMs, maxMs: intervalMs },
+      log: (error) => {
+        const text = error instanceof Error ? error.message : String(error)
+        options.host.logger.error('encryption: key maintenance failed; retrying', { error: text })
+      },
+    })
   }
 
   /** Starts a pass, after the one that is running. It does nothing unless this node leads a catalog with keys. */
   request(): void {
-    this.#isRequested = true
-    if (!this.#isRunning && this.#isResponsible) void this.#run()
+    this.#task.wake()
   }
 
   stop(): void {
-    this.#isStopped = true
-    this.#timer?.cancel()
+    this.#task.stop()
   }
 
   get #isResponsible(): boolean {
-    const { catalog } = this.#options
-    return !this.#isStopped && catalog.isLeader && catalog.get(DATA_KEYS, SECRETS) !== undefined
-  }
-
-  async #run(): Promise<void> {
-    const { host, master } = this.#options
-    this.#isRunning = true
-    this.#timer?.cancel()
-    while (this.#isRequested && this.#isResponsible) {
-      this.#isRequested = false
-      await this.#attempt(() => this.#pass())
-    }
-    this.#isRunning = false
-    if (!this.#isResponsible) return
-    this.#timer = host.timers.after(master.isRemote ? TRANSIT_INTERVAL_MS : FILE_INTERVAL_MS, () => this.request())
+    return this.#task.isActive && this.#options.catalog.get(DATA_KEYS, SECRETS) !== undefined
   }
 
   async #pass(): Promise<void> {
     const { catalog } = this.#options
     await catalog.sync()
-    await this.#attempt(() => this.#rewrapAll())
+    // A part that fails does not hold up the others, and the next pass repeats it.
+    await this.#rewrapAll().catch((error) => this.#report(error))
     for (const entry of catalog.list(DATA_KEYS)) {
       if (!this.#isResponsible) return
-      if (entry.key !== SECRETS) await this.#attempt(() => this.#maintainTopic(entry))
+      if (entry.key !== SECRETS) await this.#maintainTopic(entry).catch((error) => this.#report(error))
     }
   }
 
-  /** A failure is logged, and the step is repeated by the next pass. */
-  async #attempt(step: () => Promise<void>): Promise<void> {
-    try {
-      await step()
-    } catch (error) {
-      if (!this.#isResponsible || !this.#errors.take()) return
-      const text = error instanceof Error ? error.message : String(error)
-      this.#options.host.logger.error('encryption: key maintenance failed; retrying', { error: text })
-    }
+  /** A loss of leadership explains a failure. */
+  #report(error: unknown): void {
+    if (this.#isResponsible) this.#task.report(error)
   }
 
   async #rewrapAll(): Promise<void> {

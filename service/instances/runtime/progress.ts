@@ -3,6 +3,7 @@
 
 import { ANY_REVISION, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
 import { alterConfigs } from '../../../client/admin/configs.ts'
+import type { Task } from '../../../host/scheduling/task.ts'
 import type { InstanceClients } from '../clients.ts'
 import { allBrokersOf, BROKER_REPORTS, INSTANCES, type Instance, isEnding, reportKey } from '../definition.ts'
 import { limitProperties } from '../limits.ts'
@@ -10,7 +11,7 @@ import { hasSettled, problemOf } from '../status.ts'
 import type { InstanceStore } from '../store.ts'
 import { withTaskEnded } from '../tasks.ts'
 import type { InstanceNode } from './node.ts'
-import { Worker } from './worker.ts'
+import { instanceWorker } from './worker.ts'
 
 /** For a creation, and for each broker of a restart or an extension. */
 const TIMEOUT_MS = 120_000
@@ -22,7 +23,7 @@ export async function failCreation(store: InstanceStore, id: string, failure: st
 }
 
 export class Progress {
-  readonly worker: Worker
+  readonly worker: Task
   readonly #node: InstanceNode
   readonly #store: InstanceStore
   readonly #clients: InstanceClients
@@ -35,7 +36,7 @@ export class Progress {
     this.#store = store
     this.#clients = clients
     this.#id = id
-    this.worker = new Worker(node.services.host, id, () => this.#step())
+    this.worker = instanceWorker(node.services.host, id, () => this.#step())
   }
 
   async #step(): Promise<number | null> {

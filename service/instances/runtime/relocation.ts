@@ -11,13 +11,14 @@ import { describeCluster, unregisterBroker } from '../../../client/admin/cluster
 import { listReassignments, startReassignments } from '../../../client/admin/reassignments.ts'
 import { listTopics } from '../../../client/admin/topics.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
+import type { Task } from '../../../host/scheduling/task.ts'
 import type { InstanceClients } from '../clients.ts'
 import { BROKER_REPORTS, INSTANCES, type Instance, type LeavingBroker, leavingOf, reportKey } from '../definition.ts'
 import { isDrained, placeOneMore, responds } from '../placement.ts'
 import type { BrokerView, InstanceStore } from '../store.ts'
 import { type Contents, evacuationMoves, problemWithout } from './evacuation.ts'
 import type { InstanceNode } from './node.ts'
-import { Worker } from './worker.ts'
+import { instanceWorker } from './worker.ts'
 
 const POLL_MS = 1000
 /** A node that is unregistered while it runs registers again within this time. */
@@ -26,7 +27,7 @@ const REMOVED_AFTER_MS = 5000
 const FIRST_SUCCESSOR_ID = 100
 
 export class Relocation {
-  readonly worker: Worker
+  readonly worker: Task
   readonly #node: InstanceNode
   readonly #store: InstanceStore
   readonly #clients: InstanceClients
@@ -39,7 +40,7 @@ export class Relocation {
     this.#store = store
     this.#clients = clients
     this.#id = id
-    this.worker = new Worker(node.services.host, id, () => this.#step())
+    this.worker = instanceWorker(node.services.host, id, () => this.#step())
   }
 
   async #step(): Promise<number | null> {

@@ -5,6 +5,7 @@ import { ANY_REVISION, CatalogUnavailable, check, put } from '../../../broker/co
 import { type BrokerProcess, heapFullReason, PULSE_INTERVAL_MS } from '../../../host/broker-process.ts'
 import { NetworkError } from '../../../host/network.ts'
 import { every } from '../../../host/scheduling/every.ts'
+import type { Task } from '../../../host/scheduling/task.ts'
 import type { Authority } from '../authority.ts'
 import {
   allBrokersOf,
@@ -25,7 +26,7 @@ import type { InstanceNode } from './node.ts'
 import { failCreation } from './progress.ts'
 import { type BrokerHosts, brokerHosts, brokerProperties, tlsProperties } from './properties.ts'
 import { type Finding, Vitals } from './vitals.ts'
-import { Worker } from './worker.ts'
+import { instanceWorker } from './worker.ts'
 
 const FIRST_BACKOFF_MS = 100
 /** A broker that has run for this long starts again from the first back-off. */
@@ -53,7 +54,7 @@ interface Child {
 }
 
 export class Supervisor {
-  readonly worker: Worker
+  readonly worker: Task
   readonly #node: InstanceNode
   readonly #store: InstanceStore
   readonly #authority: Authority
@@ -81,7 +82,7 @@ export class Supervisor {
     this.#authority = authority
     this.#id = id
     this.#directory = new InstanceDirectory(node, id)
-    this.worker = new Worker(node.services.host, id, () => this.#step())
+    this.worker = instanceWorker(node.services.host, id, () => this.#step())
   }
 
   async stop(): Promise<void> {

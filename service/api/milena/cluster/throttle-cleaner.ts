@@ -2,10 +2,8 @@
 // stay connected: a catalog entry records that throttles are set, and the catalog's leader acts on it, also after a
 // restart. The entry is a lock too, so that no reassignment starts while the last one's throttles are being removed.
 
-import { BROKER, type Term } from '../../../../broker/api/service-port.ts'
+import { BROKER, LeaderTask, type Term } from '../../../../broker/api/service-port.ts'
 import { catalogKind, remove } from '../../../../broker/coordinator/catalog/entries.ts'
-import type { Timer } from '../../../../host/host.ts'
-import { LogRateLimiter } from '../../../../host/logging/log-rate-limiter.ts'
 import type { ServiceParts } from '../../../parts.ts'
 import { isReassigning } from './layout.ts'
 
@@ -23,26 +21,21 @@ const CHECK_INTERVAL_MS = 1000
 /** Returns the shutdown hook. */
 export function startThrottleCleaner(parts: Pick<ServiceParts, 'services' | 'localClient'>): () => void {
   const { catalog, metadata, host } = parts.services
-  const errors = new LogRateLimiter(host.clock)
-  /** Not null while a check waits or runs. */
-  let timer: Timer | null = null
-  let isStopped = false
-
-  function schedule(): void {
-    if (timer !== null || isStopped || !catalog.isLeader || catalog.get(THROTTLES, THROTTLE_KEY) === undefined) return
-    timer = host.timers.after(CHECK_INTERVAL_MS, async () => {
+  const task = new LeaderTask(parts.services, {
+    kinds: [THROTTLES],
+    delayMs: CHECK_INTERVAL_MS,
+    step: async () => {
       const term = catalog.term()
-      try {
-        if (term !== null) await clean(term)
-      } catch (error) {
-        term?.abandon()
-        if (!isStopped && errors.take())
-          host.logger.warn('replication throttles cannot be removed; retrying', { error })
-      }
-      timer = null
-      schedule()
-    })
-  }
+      if (term === null || catalog.get(THROTTLES, THROTTLE_KEY) === undefined) return null
+      await clean(term).catch((error) => {
+        term.abandon()
+        throw error
+      })
+      return CHECK_INTERVAL_MS
+    },
+    retry: { firstMs: CHECK_INTERVAL_MS, maxMs: CHECK_INTERVAL_MS },
+    log: (error) => host.logger.warn('replication throttles cannot be removed; retrying', { error }),
+  })
 
   async function clean(term: Term): Promise<void> {
     if (isReassigning(metadata.image)) return
@@ -60,11 +53,5 @@ export function startThrottleCleaner(parts: Pick<ServiceParts, 'services' | 'loc
     await catalog.write([remove(THROTTLES, THROTTLE_KEY, entry.revision)])
   }
 
-  catalog.subscribe(THROTTLES, schedule)
-  catalog.onStatusChange(schedule)
-  schedule()
-  return () => {
-    isStopped = true
-    timer?.cancel()
-  }
+  return () => task.stop()
 }
