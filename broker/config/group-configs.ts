@@ -45,7 +45,7 @@ export const groupConfigs = {
   }),
   'milena.delivery.limit': int(null, {
     min: 1,
-    max: 100,
+    max: 1000,
     also: -1,
     doc: 'Delivery attempts per record, or -1 for no limit. Replaces `share.delivery.count.limit`.',
   }),

@@ -85,7 +85,7 @@ export class QueueAccess {
       const queue = this.#allowedQueue(caller, action, queueId)
       const group = queue.groups.find(isWanted)
       if (group === undefined) throw unknownGroup(groupId)
-      this.#enforce(caller, action, queue, group)
+      this.enforce(caller, action, queue, group)
       return { caller, queue, group }
     }
     caller.addCondition(allowedGroup)
@@ -124,11 +124,12 @@ export class QueueAccess {
   #allowedQueue(caller: ProjectCaller, action: Action, queueId: string): Queue {
     const queue = this.#store.get(queueId)
     if (queue === undefined) throw unknownQueue(queueId)
-    this.#enforce(caller, action, queue, undefined)
+    this.enforce(caller, action, queue)
     return queue
   }
 
-  #enforce(caller: ProjectCaller, action: Action, queue: Queue, group: Group | undefined): void {
+  /** Throws and audits a denial. */
+  enforce(caller: ProjectCaller, action: Action, queue: Queue, group?: Group): void {
     const denial = this.#denial(caller, action, queue, group)
     if (denial === null) return
     const isVisible = isVisibleTo(queue, actorOf(caller))

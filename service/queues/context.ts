@@ -1,10 +1,12 @@
 // What the operations on queues work with.
 
 import type { TopicImage } from '../../broker/metadata/image.ts'
+import type { ProjectCaller } from '../caller.ts'
 import { unavailable } from '../errors.ts'
 import type { ServiceParts } from '../parts.ts'
 import type { QueueAccess } from './access.ts'
 import type { Queue } from './definition.ts'
+import type { Action } from './policies.ts'
 import type { QueueStore } from './store.ts'
 
 const APPLY_TIMEOUT_MS = 20_000
@@ -19,6 +21,20 @@ export function topicImage({ services }: QueueContext, name: string): TopicImage
   const topic = services.metadata.image.topics.byName(name)
   if (topic === undefined) throw unavailable(`The topic ${name} does not exist at present.`)
   return topic
+}
+
+/** Authorizes the action, stores the change and waits until it is in effect. `change` is as for `QueueStore.update`. */
+export async function redefine(
+  context: QueueContext,
+  caller: ProjectCaller,
+  action: Action,
+  id: string,
+  change: (next: Queue) => Queue,
+): Promise<Queue> {
+  await context.access.queue(caller, action, id)
+  const queue = await context.store.update(caller, id, change)
+  await applied(context, queue)
+  return queue
 }
 
 /** Resolves when a change of the definition is in effect. */

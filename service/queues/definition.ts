@@ -7,6 +7,7 @@
 
 import type { BrokerConfig } from '../../broker/api/service-port.ts'
 import { catalogKind } from '../../broker/coordinator/catalog/entries.ts'
+import type { StoredSettings } from './settings.ts'
 
 export const QUEUE_MODES = ['NORMAL', 'FIFO', 'KAFKA_HA', 'KAFKA_HT'] as const
 export type QueueMode = (typeof QUEUE_MODES)[number]
@@ -38,17 +39,18 @@ export interface Policy {
   readonly actions: readonly string[]
 }
 
-export interface Queue {
+export interface Queue extends StoredSettings {
   readonly id: string
   readonly projectId: string
   readonly name: string
   readonly description: string
   readonly mode: QueueMode
-  readonly retentionHours: number
   /** Attempts after which a message becomes a dead letter; null: it is retried until it expires. */
   readonly maxConsumeCount: number | null
   readonly partitionCount: number
   readonly createdAtMs: number
+  /** When the settings were last changed. Absent until then. */
+  readonly changedAtMs?: number
   readonly groups: readonly Group[]
   /** Deleted groups whose resources may still exist. */
   readonly deletedGroups: readonly Group[]
@@ -74,6 +76,8 @@ export const QUEUES = catalogKind<Queue>('queue')
 export const QUEUE_STATUSES = catalogKind<QueueStatus>('queue-status')
 
 export const topicOf = ({ projectId, id }: Queue): string => `k-${projectId}-${id}`
+
+export const changedAtMsOf = ({ changedAtMs, createdAtMs }: Queue): number => changedAtMs ?? createdAtMs
 
 export const deadLetterName = (config: BrokerConfig, groupId: string): string =>
   `${config.get('errors.deadletterqueue.topic.name.prefix') || 'dlq.'}${groupId}`

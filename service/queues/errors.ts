@@ -11,6 +11,7 @@ type Reason =
   | 'dead-letters-not-allowed'
   | 'dead-letters-disabled'
   | 'dead-letters-permanent'
+  | 'dead-letter-queue'
   | 'attempts-range'
   | 'attempts-need-dead-letters'
   | 'unknown-tag'
@@ -31,6 +32,9 @@ type Reason =
   | 'foreign-handle'
   | 'letters-not-chosen'
   | 'letters-chosen-twice'
+  | 'move-task-running'
+  | 'move-task-target'
+  | 'unknown-move-task'
 
 /** An error has a message only if that varies. Otherwise each API words the reason in the terms of its requests. */
 export class QueueError extends ResourceError<Reason> {

@@ -3,15 +3,14 @@
 import type { ProjectCaller } from '../caller.ts'
 import { newUuid } from '../uuid.ts'
 import type { GroupIds } from './access.ts'
-import { applied, type QueueContext } from './context.ts'
+import { applied, type QueueContext, redefine } from './context.ts'
 import { deadLetterName, type Group, type Queue } from './definition.ts'
 import { QueueError, unknownGroup } from './errors.ts'
-import { redefine } from './manage-queues.ts'
 
 /** Bounds the queue's entry in the catalog while Kafka consumers keep deleted groups alive. */
 const MAX_DELETED_GROUPS = 100
 
-type NewGroup = Pick<Group, 'name' | 'isBroadcast' | 'labelRule'>
+export type NewGroup = Pick<Group, 'name' | 'isBroadcast' | 'labelRule'>
 
 /** Creates all or none. */
 export async function createGroups(
@@ -34,7 +33,7 @@ export async function deleteGroup(context: QueueContext, caller: ProjectCaller, 
   await applied(context, changed)
 }
 
-function withGroups({ services }: QueueContext, queue: Queue, asked: readonly NewGroup[]): Queue {
+export function withGroups({ services }: QueueContext, queue: Queue, asked: readonly NewGroup[]): Queue {
   const { config, host } = services
   const names = [...queue.groups, ...asked].map((group) => group.name)
   const repeated = names.find((one, at) => names.indexOf(one) < at)

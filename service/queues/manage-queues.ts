@@ -1,40 +1,47 @@
-// Creates, lists, changes and deletes queues. Each operation authorizes its caller, and resolves when it is in effect.
+// Creates, finds, changes and deletes queues. Each operation authorizes its caller, and resolves when it is in effect.
 
 import type { ProjectCaller } from '../caller.ts'
 import { newUuid } from '../uuid.ts'
-import { applied, type QueueContext } from './context.ts'
+import { applied, type QueueContext, redefine } from './context.ts'
+import { checkDeadLetterQueue } from './dead-letter-queues.ts'
 import { deadLetterName, type Group, isKafkaMode, type Queue, type QueueMode, RETENTION_HOURS } from './definition.ts'
 import { QueueError } from './errors.ts'
+import { type NewGroup, withGroups } from './manage-groups.ts'
 import type { Action } from './policies.ts'
+import { checkSettings, type QueueSettings, settingsOf, wholeHours } from './settings.ts'
+import { withTags } from './tags.ts'
 
-export const MAX_CONSUME_COUNT = 100
+export const MAX_ATTEMPTS = 1000
+
+type Optional<Members> = { readonly [Name in keyof Members]?: Members[Name] | undefined }
 
 /** An absent member keeps its value, or has its default in a new queue. */
-export interface QueueSettings {
+export interface QueueChange extends Optional<QueueSettings> {
   readonly description?: string | undefined
-  readonly retentionHours?: number | undefined
+  /** Naming a dead letter queue implies it. */
   readonly hasDeadLetters?: boolean | undefined
   readonly maxConsumeCount?: number | undefined
 }
 
-export async function createQueue(
-  context: QueueContext,
-  caller: ProjectCaller,
-  name: string,
-  mode: QueueMode,
-  settings: QueueSettings,
-): Promise<Queue> {
+export interface NewQueue extends QueueChange {
+  readonly name: string
+  readonly mode: QueueMode
+  readonly groups?: readonly NewGroup[]
+  readonly tags?: Queue['tags']
+}
+
+/** The queue, its groups and its tags are stored in one write. */
+export async function createQueue(context: QueueContext, caller: ProjectCaller, asked: NewQueue): Promise<Queue> {
   const { host, config } = context.services
-  const maxConsumeCount = settings.hasDeadLetters ? (settings.maxConsumeCount ?? 0) : null
-  checkSettings(mode, maxConsumeCount, settings)
-  const queue: Queue = {
+  const { name, mode, groups = [], tags = [], ...change } = asked
+  const empty: Queue = {
     id: newUuid(host.random),
     projectId: caller.project.id,
     name,
-    description: settings.description ?? '',
+    description: '',
     mode,
-    retentionHours: settings.retentionHours ?? RETENTION_HOURS,
-    maxConsumeCount,
+    retentionHours: RETENTION_HOURS,
+    maxConsumeCount: null,
     partitionCount: mode === 'FIFO' ? 1 : config.get('milena.queues.partitions'),
     createdAtMs: Math.floor(host.clock.now()),
     groups: [],
@@ -44,6 +51,9 @@ export async function createQueue(
     isDeleted: false,
     version: 1,
   }
+  // The dead letter queue may have been created through another node a moment ago.
+  if (change.deadLetterQueueId != null) await context.services.catalog.sync()
+  const queue = withTags(withGroups(context, changed(context, caller, empty, change), groups), tags)
   await context.store.create(caller, queue)
   await applied(context, queue)
   return queue
@@ -55,55 +65,78 @@ export async function listQueues({ services, store, access }: QueueContext, call
   return store.ofProject(caller.project.id).filter((queue) => access.allows(caller, 'GetQueue', queue))
 }
 
+/** Finds a queue of any project by its name, and authorizes the action. */
+export async function queueNamed(
+  { services, store, access }: QueueContext,
+  caller: ProjectCaller,
+  action: Action,
+  projectId: string,
+  name: string,
+): Promise<Queue> {
+  if (store.named(projectId, name) === undefined) await services.catalog.sync()
+  const queue = store.named(projectId, name)
+  try {
+    if (queue !== undefined) return await access.queue(caller, action, queue.id)
+  } catch (error) {
+    // The message of that error has the queue's id, which would show an outsider that the name is in use.
+    if (!(error instanceof QueueError && error.reason === 'unknown-queue')) throw error
+  }
+  throw new QueueError('unknown-queue', `The queue ${name} does not exist.`)
+}
+
 export function changeQueue(
   context: QueueContext,
   caller: ProjectCaller,
   id: string,
-  settings: QueueSettings,
+  change: QueueChange,
 ): Promise<Queue> {
-  return redefine(context, caller, 'ChangeSettings', id, (next) => changed(context, next, settings))
+  return redefine(context, caller, 'ChangeSettings', id, (next) => ({
+    ...changed(context, caller, next, change),
+    changedAtMs: Math.floor(context.services.host.clock.now()),
+  }))
 }
 
 export async function deleteQueue(context: QueueContext, caller: ProjectCaller, id: string): Promise<void> {
   await redefine(context, caller, 'DeleteQueue', id, (next) => ({ ...next, isDeleted: true }))
 }
 
-/** Authorizes the action, stores the change and waits until it is in effect. `change` is as for `QueueStore.update`. */
-export async function redefine(
-  context: QueueContext,
-  caller: ProjectCaller,
-  action: Action,
-  id: string,
-  change: (next: Queue) => Queue,
-): Promise<Queue> {
-  await context.access.queue(caller, action, id)
-  const queue = await context.store.update(caller, id, change)
-  await applied(context, queue)
-  return queue
-}
-
-function changed({ services }: QueueContext, queue: Queue, settings: QueueSettings): Queue {
-  const hadDeadLetters = queue.maxConsumeCount !== null
-  const { hasDeadLetters = hadDeadLetters } = settings
-  if (hadDeadLetters && !hasDeadLetters) throw new QueueError('dead-letters-permanent')
-  if (!hasDeadLetters && settings.maxConsumeCount !== undefined) throw new QueueError('attempts-need-dead-letters')
-  const maxConsumeCount = hasDeadLetters ? (settings.maxConsumeCount ?? queue.maxConsumeCount ?? 0) : null
-  checkSettings(queue.mode, maxConsumeCount, settings)
+function changed(context: QueueContext, caller: ProjectCaller, queue: Queue, change: QueueChange): Queue {
+  const { description = queue.description, hasDeadLetters: _, maxConsumeCount: __, ...asked } = change
+  const given = Object.fromEntries(Object.entries(asked).filter(([, value]) => value !== undefined))
+  const maxConsumeCount = attemptsAfter(queue, change)
+  // A group keeps its dead letter topic for good, so that no change of the settings loses a dead letter.
   const withDeadLetters = (group: Group): Group => {
-    return { ...group, deadLetters: deadLetterName(services.config, group.id), version: queue.version }
+    if (maxConsumeCount === null || group.deadLetters !== null) return group
+    return { ...group, deadLetters: deadLetterName(context.services.config, group.id), version: queue.version }
   }
-  return {
+  const next: Queue = {
     ...queue,
-    description: settings.description ?? queue.description,
-    retentionHours: settings.retentionHours ?? queue.retentionHours,
+    description,
+    retentionHours: asked.retentionMs === undefined ? queue.retentionHours : wholeHours(asked.retentionMs),
     maxConsumeCount,
-    groups: hasDeadLetters && !hadDeadLetters ? queue.groups.map(withDeadLetters) : queue.groups,
+    groups: queue.groups.map(withDeadLetters),
+    settings: { ...queue.settings, ...given },
   }
+  const settings = settingsOf(next)
+  checkSettings(settings)
+  if (isKafkaMode(queue.mode) && settings.delayMs > 0) throw new QueueError('delay-not-allowed')
+  if (asked.deadLetterQueueId != null) checkDeadLetterQueue(context, caller, next, asked.deadLetterQueueId)
+  return next
 }
 
-function checkSettings(mode: QueueMode, maxConsumeCount: number | null, { retentionHours }: QueueSettings): void {
-  if (retentionHours !== undefined && !isKafkaMode(mode)) throw new QueueError('retention-not-allowed')
-  if (maxConsumeCount === null) return
-  if (isKafkaMode(mode)) throw new QueueError('dead-letters-not-allowed')
-  if (maxConsumeCount < 1 || maxConsumeCount > MAX_CONSUME_COUNT) throw new QueueError('attempts-range')
+function attemptsAfter(queue: Queue, change: QueueChange): number | null {
+  const formerTargetId = settingsOf(queue).deadLetterQueueId
+  const { deadLetterQueueId = formerTargetId } = change
+  const hadDeadLetters = queue.maxConsumeCount !== null
+  const { hasDeadLetters = hadDeadLetters || deadLetterQueueId !== null } = change
+  if (!hasDeadLetters) {
+    if (deadLetterQueueId !== null) throw new QueueError('dead-letter-queue', 'A dead letter queue needs dead letters.')
+    if (hadDeadLetters && formerTargetId === null) throw new QueueError('dead-letters-permanent')
+    if (change.maxConsumeCount !== undefined) throw new QueueError('attempts-need-dead-letters')
+    return null
+  }
+  if (isKafkaMode(queue.mode)) throw new QueueError('dead-letters-not-allowed')
+  const attempts = change.maxConsumeCount ?? queue.maxConsumeCount ?? 0
+  if (attempts < 1 || attempts > MAX_ATTEMPTS) throw new QueueError('attempts-range')
+  return attempts
 }

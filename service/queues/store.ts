@@ -7,6 +7,7 @@ import { CommonError, projectDeleted } from '../errors.ts'
 import { PROJECTS } from '../identity/user-store.ts'
 import { QUEUE_STATUSES, QUEUES, type Queue, type QueueStatus } from './definition.ts'
 import { QueueError, unknownQueue } from './errors.ts'
+import { QueueIndex } from './queue-index.ts'
 
 /** A conflict means that another write has succeeded, so this many attempts outlast any burst within the quotas. */
 const MAX_ATTEMPTS = 1000
@@ -15,11 +16,13 @@ export const MAX_DELETED_QUEUES = 100
 
 export class QueueStore {
   readonly #services: ServicePort
+  readonly #index: QueueIndex
   /** By queue id, the calls that wait for its status. */
   readonly #waiters = new Map<string, Set<() => void>>()
 
   constructor(services: ServicePort) {
     this.#services = services
+    this.#index = new QueueIndex(services)
     const wake = (id: string): void => {
       for (const waiter of [...(this.#waiters.get(id) ?? [])]) waiter()
     }
@@ -32,6 +35,10 @@ export class QueueStore {
     return queue?.isDeleted ? undefined : queue
   }
 
+  named(projectId: string, name: string): Queue | undefined {
+    return this.#index.of(projectId).byName.get(name)
+  }
+
   status(id: string): QueueStatus | undefined {
     return this.#services.catalog.get(QUEUE_STATUSES, id)?.value
   }
@@ -42,7 +49,7 @@ export class QueueStore {
 
   /** Oldest first. */
   ofProject(projectId: string): Queue[] {
-    const queues = this.all().filter((queue) => queue.projectId === projectId)
+    const queues = [...this.#index.of(projectId).byName.values()]
     return queues.sort((a, b) => a.createdAtMs - b.createdAtMs || (a.name < b.name ? -1 : 1))
   }
 
@@ -54,14 +61,13 @@ export class QueueStore {
       caller.confirm()
       const project = catalog.get(PROJECTS, projectId)
       if (project === undefined) throw projectDeleted()
-      const others = this.ofProject(projectId)
+      const { byName, deletedIds } = this.#index.of(projectId)
       const quota = config.get('milena.queues.max.per.project')
-      if (others.some((other) => other.name === name)) {
+      if (byName.has(name)) {
         throw new QueueError('queue-exists', `A queue named ${name} exists already.`)
       }
-      if (others.length >= quota) throw new CommonError('quota-exceeded', `A project may have ${quota} queues.`)
-      const deleted = catalog.list(QUEUES).filter(({ value }) => value.isDeleted && value.projectId === projectId)
-      if (deleted.length >= Math.max(quota, MAX_DELETED_QUEUES)) {
+      if (byName.size >= quota) throw new CommonError('quota-exceeded', `A project may have ${quota} queues.`)
+      if (deletedIds.size >= Math.max(quota, MAX_DELETED_QUEUES)) {
         throw new CommonError('quota-exceeded', 'Too many deleted queues of the project still have Kafka consumers.')
       }
       // Rewriting the project serializes this with other creations, and with the deletion of the project.

@@ -1,6 +1,7 @@
 // The topics and the group configs that a queue's definition stands for.
 
 import { type Group, isKafkaMode, type Queue, RETENTION_HOURS, topicOf } from '../definition.ts'
+import { HOUR_MS, MAX_MESSAGE_SIZE, settingsOf } from '../settings.ts'
 
 export type Configs = Readonly<Record<string, string>>
 
@@ -11,21 +12,22 @@ export interface WantedTopic {
   readonly configs: Configs
 }
 
-const HOUR_MS = 3_600_000
 /** Retention deletes whole segments, so a message outlives its retention time by up to this share of it. */
 const SEGMENTS_PER_RETENTION = 12
 /** Kafka's default, which holds the largest request over REST twice. */
 const MAX_BATCH_SIZE = 1_048_588
+/** Holds the largest message with all its headers. */
+const MAX_LARGE_BATCH_SIZE = 2 * MAX_MESSAGE_SIZE
 /** A dead letter is the message, uncompressed, with more headers. */
 const MAX_DEAD_LETTER_SIZE = 8 * MAX_BATCH_SIZE
 const NO_LIMIT = -1
 
-function topicConfigs(retentionHours: number, maxBatchSize: number, isFsynced: boolean): Configs {
+function topicConfigs(retentionMs: number, maxBatchSize: number, isFsynced: boolean): Configs {
   return {
     'cleanup.policy': 'delete',
-    'retention.ms': String(retentionHours * HOUR_MS),
+    'retention.ms': String(retentionMs),
     'retention.bytes': String(NO_LIMIT),
-    'segment.ms': String((retentionHours * HOUR_MS) / SEGMENTS_PER_RETENTION),
+    'segment.ms': String(Math.ceil(retentionMs / SEGMENTS_PER_RETENTION)),
     // Retention goes by timestamps, so a producer's clock must not set them.
     'message.timestamp.type': 'LogAppendTime',
     'max.message.bytes': String(maxBatchSize),
@@ -35,20 +37,23 @@ function topicConfigs(retentionHours: number, maxBatchSize: number, isFsynced: b
 }
 
 export function wantedTopics(queue: Queue): WantedTopic[] {
+  // The limit is not lowered with the setting, because delayed messages and dead letters of the former size may return.
+  const maxBatchSize = queue.settings?.maxMessageSize === undefined ? MAX_BATCH_SIZE : MAX_LARGE_BATCH_SIZE
   const configs = {
-    ...topicConfigs(queue.retentionHours, MAX_BATCH_SIZE, queue.mode !== 'KAFKA_HT'),
+    ...topicConfigs(settingsOf(queue).retentionMs, maxBatchSize, queue.mode !== 'KAFKA_HT'),
     ...(!isKafkaMode(queue.mode) && { 'milena.delay.enable': 'true' }),
   }
   return [
     { name: topicOf(queue), partitionCount: queue.partitionCount, configs },
-    ...queue.groups.flatMap(deadLetterTopics),
+    ...queue.groups.flatMap((group) => deadLetterTopics(queue, group)),
   ]
 }
 
 /** One partition, which keeps the order of a FIFO queue. */
-export function deadLetterTopics({ deadLetters }: Group): WantedTopic[] {
+export function deadLetterTopics(queue: Queue, { deadLetters }: Group): WantedTopic[] {
+  const retentionMs = Math.max(RETENTION_HOURS, queue.retentionHours) * HOUR_MS
   const configs = {
-    ...topicConfigs(RETENTION_HOURS, MAX_DEAD_LETTER_SIZE, true),
+    ...topicConfigs(retentionMs, MAX_DEAD_LETTER_SIZE, true),
     'errors.deadletterqueue.group.enable': 'true',
   }
   return deadLetters === null ? [] : [{ name: deadLetters, partitionCount: 1, configs }]

@@ -3,7 +3,9 @@
 import { MAX_SUBSCRIBER_NAME_LENGTH } from '../../../../protocol/subscribers.ts'
 import { DMS_ERROR, errorTable } from '../../../http/failure.ts'
 import { QueueError } from '../../../queues/errors.ts'
-import { MAX_CONSUME_COUNT } from '../../../queues/manage-queues.ts'
+
+/** DMS's limit. The field max_attempts allows more. */
+export const MAX_CONSUME_COUNT = 100
 
 /** The codes that schemas or several reasons use. */
 export const QUEUE_ERROR = {
@@ -47,6 +49,7 @@ export const queueErrors = errorTable(QueueError, {
     invalidField,
     'redrive_policy cannot be disabled, because dead letters would be lost.',
   ],
+  'dead-letter-queue': [400, invalidField],
   'attempts-range': [400, maxConsumeCount, `Redrive needs a max_consume_count from 1 to ${MAX_CONSUME_COUNT}.`],
   'attempts-need-dead-letters': [400, maxConsumeCount, 'max_consume_count needs the redrive_policy enable.'],
   'unknown-tag': [404, 10240426],
@@ -75,4 +78,7 @@ export const queueErrors = errorTable(QueueError, {
   'foreign-handle': [400, 10540004, 'The handler belongs to another queue or consumer group.'],
   'letters-not-chosen': [400, invalidField, 'Give messages, cause, or all as true.'],
   'letters-chosen-twice': [400, invalidField, 'Give messages or cause, not both.'],
+  'move-task-running': [409, invalidField, 'The queue has a running move task already.'],
+  'move-task-target': [400, invalidField],
+  'unknown-move-task': [404, invalidUrlParameter, 'The queue has no running move task with this id.'],
 })

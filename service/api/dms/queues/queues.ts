@@ -3,42 +3,26 @@
 import { type Static, Type } from 'typebox'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { oneOf } from '../../../http/one-of.ts'
-import { failsWith, type Route, route } from '../../../http/route.ts'
+import { type Route, route } from '../../../http/route.ts'
 import { InstanceStore } from '../../../instances/store.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { backlogOf, queueCounters } from '../../../queues/counters.ts'
-import { isKafkaMode, QUEUE_MODES, type Queue, RETENTION_HOURS, topicOf } from '../../../queues/definition.ts'
-import { MAX_PAYLOAD_SIZE } from '../../../queues/delivery.ts'
-import { changeQueue, createQueue, deleteQueue, listQueues, type QueueSettings } from '../../../queues/manage-queues.ts'
+import { changedAtMsOf, QUEUE_MODES, type Queue, topicOf } from '../../../queues/definition.ts'
+import { changeQueue, createQueue, deleteQueue, listQueues } from '../../../queues/manage-queues.ts'
 import { STORAGE_QUOTA } from '../../../queues/storage-quota.ts'
 import { QUEUE_ERROR } from './errors.ts'
 import { auditedQueue, Counter, name, ownPaths, paths, QUEUE, QueueParams } from './schemas.ts'
+import { changeOf, OwnSettings, Settings, showSettings } from './settings.ts'
 
-const MAX_QUOTA = 500
+const MAX_QUEUES = 5000
+const MAX_INSTANCES = 500
 const MIB = 1024 * 1024
 const MAX_INT32 = 2 ** 31 - 1
-
-const QueueChange = Type.Object({
-  description: Type.Optional(
-    Type.String({
-      maxLength: 160,
-      pattern: '^[^<>]*$',
-      ...failsWith(QUEUE_ERROR.descriptionCharacters, { maxLength: QUEUE_ERROR.descriptionLength }),
-    }),
-  ),
-  redrive_policy: Type.Optional(oneOf(['enable', 'disable'])),
-  max_consume_count: Type.Optional(
-    Type.Integer({ description: '1 to 100; needed with redrive', ...failsWith(QUEUE_ERROR.maxConsumeCount) }),
-  ),
-  retention_hours: Type.Optional(
-    Type.Integer({ minimum: 1, maximum: RETENTION_HOURS, ...failsWith(QUEUE_ERROR.retentionRange) }),
-  ),
-})
 
 const NewQueue = Type.Object({
   name: name(64, QUEUE_ERROR.queueNameLength),
   queue_mode: Type.Optional(oneOf(QUEUE_MODES)),
-  ...QueueChange.properties,
+  ...Settings.properties,
 })
 
 const Created = Type.Object({ id: Type.String(), name: Type.String(), kafka_topic: Type.String() })
@@ -50,6 +34,7 @@ const ShownQueue = Type.Object({
   reservation: Type.Integer({ description: 'The retention in minutes' }),
   created: Type.Integer(),
   eff_date: Type.Integer(),
+  updated: Type.Integer({ description: 'When the settings were last changed' }),
   max_msg_size_byte: Type.Integer(),
   produced_messages: Counter,
   delayed_messages: Counter,
@@ -57,6 +42,7 @@ const ShownQueue = Type.Object({
   redrive_policy: Type.String(),
   max_consume_count: Type.Optional(Type.Integer()),
   retention_hours: Type.Optional(Type.Integer()),
+  ...OwnSettings.properties,
   partition_count: Type.Integer(),
   available_messages: Type.Optional(Type.Integer({ description: 'Of the shared group that has the most' })),
   available_deadletters: Type.Optional(Type.Integer({ description: 'Of all groups together' })),
@@ -89,7 +75,8 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
     responses: { 201: Created },
     audit: { name: 'createQueue', resources: ({ body }) => [{ type: 'queue', name: body.name }] },
     handle: async ({ caller, body }) => {
-      const queue = await createQueue(context, caller, body.name, body.queue_mode ?? 'NORMAL', settingsOf(body))
+      const mode = body.queue_mode ?? 'NORMAL'
+      const queue = await createQueue(context, caller, { name: body.name, mode, ...changeOf(mode, body) })
       return jsonResponse(201, { id: queue.id, name: queue.name, kafka_topic: topicOf(queue) })
     },
   }),
@@ -134,14 +121,15 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
   route({
     method: 'PATCH',
     paths: ownPaths(QUEUE),
-    summary: "Changes a queue's description, retention or number of attempts, or enables its dead letters",
+    summary: "Changes a queue's settings",
     access: 'full',
     params: QueueParams,
-    body: QueueChange,
+    body: Settings,
     responses: { 200: ShownQueue },
     audit: { name: 'updateQueue', resources: auditedQueue },
     handle: async ({ caller, params, body }) => {
-      const queue = await changeQueue(context, caller, params.queue_id, settingsOf(body))
+      const { id, mode } = await context.access.queue(caller, 'ChangeSettings', params.queue_id)
+      const queue = await changeQueue(context, caller, id, changeOf(mode, body))
       return jsonResponse(200, await show(context, queue, context.access.allows(caller, 'GetQueue', queue)))
     },
   }),
@@ -169,17 +157,17 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
       const { catalog, config, queueStorage } = context.services
       await catalog.sync()
       const { id } = caller.project
-      const resource = (type: string, quota: number, { length: used }: readonly unknown[]) => ({
+      const resource = (type: string, quota: number, max: number, { length: used }: readonly unknown[]) => ({
         type,
         quota,
         used,
         min: 0,
-        max: MAX_QUOTA,
+        max,
       })
       const instances = new InstanceStore(context.services).ofProject(id)
       const resources = [
-        resource('queue', config.get('milena.queues.max.per.project'), context.store.ofProject(id)),
-        resource('kafkaInstance', config.get('milena.instances.max.per.project'), instances),
+        resource('queue', config.get('milena.queues.max.per.project'), MAX_QUEUES, context.store.ofProject(id)),
+        resource('kafkaInstance', config.get('milena.instances.max.per.project'), MAX_INSTANCES, instances),
         storageQuota(config.get(STORAGE_QUOTA), await queueStorage.usedBy(id)),
       ]
       return jsonResponse(200, { quotas: { resources } })
@@ -193,32 +181,19 @@ function storageQuota(quotaSize: number, usedSize: number): Static<typeof Quota>
   return { type: 'queueStorageMiB', quota: inMib(quotaSize), used: inMib(usedSize), min: 0, max: MAX_INT32 }
 }
 
-function settingsOf(body: Static<typeof QueueChange>): QueueSettings {
-  return {
-    description: body.description,
-    retentionHours: body.retention_hours,
-    hasDeadLetters: body.redrive_policy === undefined ? undefined : body.redrive_policy === 'enable',
-    maxConsumeCount: body.max_consume_count,
-  }
-}
-
 async function show(context: QueueContext, queue: Queue, hasCounters = true) {
   const counters = hasCounters ? await queueCounters(context, queue) : null
   return {
     id: queue.id,
     name: queue.name,
-    description: queue.description,
     queue_mode: queue.mode,
-    reservation: queue.retentionHours * 60,
+    ...showSettings(queue),
     created: queue.createdAtMs,
     eff_date: queue.createdAtMs,
-    max_msg_size_byte: MAX_PAYLOAD_SIZE,
+    updated: changedAtMsOf(queue),
     produced_messages: counters?.produced,
     delayed_messages: counters?.delayed,
     group_count: queue.groups.length,
-    redrive_policy: queue.maxConsumeCount === null ? 'disable' : 'enable',
-    max_consume_count: queue.maxConsumeCount ?? undefined,
-    retention_hours: isKafkaMode(queue.mode) ? queue.retentionHours : undefined,
     kafka_topic: topicOf(queue),
     partition_count: queue.partitionCount,
   }

@@ -7,10 +7,12 @@ import { oneOf } from '../../../http/one-of.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { listQueues } from '../../../queues/manage-queues.ts'
-import { changeTags, MAX_TAGS } from '../../../queues/tags.ts'
+import { removeTags, setTags } from '../../../queues/tags.ts'
 import { QUEUE_ERROR } from './errors.ts'
 import { paths, QueueParams } from './schemas.ts'
 
+/** DMS's limit. A queue can have more tags, and longer ones, through another API. */
+const MAX_TAGS = 10
 /** No control characters, and none of = * < > \ , | / */
 const TAG_CHARACTERS = String.raw`^[^\x00-\x1f\x7f=*<>\\,|/]*$`
 const { tagKeyFormat, tagKeyMissing, tagValueFormat } = QUEUE_ERROR
@@ -48,7 +50,9 @@ export const tagRoutes = (context: QueueContext): Route[] => [
       resources: ({ params, body }) => body.tags.map(({ key }) => ({ type: 'tag', name: key, queue: params.queue_id })),
     },
     handle: async ({ caller, params, body }) => {
-      await changeTags(context, caller, params.queue_id, body.action, body.tags)
+      const keys = body.tags.map(({ key }) => key)
+      if (body.action === 'create') await setTags(context, caller, params.queue_id, body.tags, MAX_TAGS)
+      else await removeTags(context, caller, params.queue_id, keys)
       return NO_CONTENT
     },
   }),
@@ -58,7 +62,7 @@ export const tagRoutes = (context: QueueContext): Route[] => [
     summary: 'Lists the tags of a queue',
     access: 'read-only',
     params: QueueParams,
-    responses: { 200: Type.Object({ tags: Type.Array(Tag) }) },
+    responses: { 200: Type.Object({ tags: Type.Array(Type.Object({ key: Type.String(), value: Type.String() })) }) },
     audit: null,
     handle: async ({ caller, params }) => {
       await context.services.catalog.sync()
